@@ -9,10 +9,11 @@ from contextlib import contextmanager
 import pytest
 
 from pgq_sql import Client
-from support.servers import ROOT, wait_until
+from support.releases import tree, versions
+from support.servers import wait_until
 from support.web import checked_page, chromium, running
 
-EXAMPLE = ROOT / "examples/django"
+EXAMPLE = "examples/django"
 MANAGE = (sys.executable, "manage.py")
 TIMEOUT = 120
 
@@ -31,7 +32,6 @@ def dsn(server, monkeypatch):
 def manage(*arguments, **env):
     done = subprocess.run(
         [*MANAGE, *arguments],
-        cwd=EXAMPLE,
         env=os.environ | env,
         capture_output=True,
         text=True,
@@ -48,7 +48,7 @@ def worker(log):
     command, env = [*MANAGE, "pgq", "worker"], os.environ | {"PYTHONUNBUFFERED": "1"}
     with (
         log.open("w") as file,
-        subprocess.Popen(command, cwd=EXAMPLE, env=env, stdout=file, stderr=file) as process,
+        subprocess.Popen(command, env=env, stdout=file, stderr=file) as process,
     ):
 
         def has_printed(text):
@@ -63,7 +63,9 @@ def worker(log):
             process.kill()
 
 
-def test_the_example(dsn, tmp_path):
+@pytest.mark.parametrize("written_for", versions(EXAMPLE, since="0.3"))
+def test_the_example(dsn, tmp_path, monkeypatch, written_for):
+    monkeypatch.chdir(tree(written_for) / EXAMPLE)
     manage("migrate")
     admin = ("--username=ada", "--email=ada@example.com")
     manage("createsuperuser", "--noinput", *admin, DJANGO_SUPERUSER_PASSWORD="secret")
@@ -74,7 +76,7 @@ def test_the_example(dsn, tmp_path):
     runserver = (*MANAGE, "runserver", "--noreload", "127.0.0.1:0")
     with (
         worker(tmp_path / "worker.log") as wait_for_output,
-        running(*runserver, cwd=EXAMPLE, PYTHONUNBUFFERED="1") as site,
+        running(*runserver, PYTHONUNBUFFERED="1") as site,
         chromium() as browser,
         checked_page(browser) as page,
         Client(dsn) as client,

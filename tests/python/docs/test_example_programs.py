@@ -1,4 +1,7 @@
-"""Runs the programs in examples/. Every consumer passes the same tests."""
+"""Runs the programs in examples/. Every consumer passes the same tests.
+
+The programs of earlier releases also run, where they differ.
+"""
 
 import os
 import runpy
@@ -16,9 +19,11 @@ from psycopg.conninfo import conninfo_to_dict
 from psycopg.types.json import Jsonb
 
 from support.injection import inject, redefine
+from support.releases import tree, versions
 from support.servers import ROOT, wait_until
 
-EXAMPLES = ROOT / "examples"
+CONSUMERS = {"fastapi": "examples/fastapi/worker.py", "node": "examples/node", "go": "examples/go"}
+NODE_MODULES = ROOT / "examples/node/node_modules"
 GO_DRIVER = Path("/usr/share/gocode/src/github.com/lib/pq")
 FOREVER = 600  # seconds; longer than any test
 
@@ -28,14 +33,21 @@ def require(found, remedy):
         (pytest.fail if os.getenv("PGQ_TEST_EXAMPLES") == "required" else pytest.skip)(remedy)
 
 
-@pytest.fixture(scope="module", params=["fastapi", "node", "go"])
+@pytest.fixture(
+    scope="module",
+    params=[(name, one) for name, path in CONSUMERS.items() for one in versions(path, since="0.2")],
+    ids="-".join,
+)
 def command(request, tmp_path_factory):
-    source = EXAMPLES / request.param
-    if request.param == "fastapi":
+    name, written_for = request.param
+    source = tree(written_for) / "examples" / name
+    if name == "fastapi":
         return [sys.executable, source / "worker.py"]
-    if request.param == "node":
-        found = shutil.which("node") and (source / "node_modules/pg").exists()
+    if name == "node":
+        found = shutil.which("node") and (NODE_MODULES / "pg").exists()
         require(found, "install Node.js and run `npm ci --prefix examples/node`")
+        if not (source / "node_modules").exists():
+            (source / "node_modules").symlink_to(NODE_MODULES)
         return ["node", source / "worker.js"]
     require(shutil.which("go") and GO_DRIVER.exists(), "install golang-go golang-github-lib-pq-dev")
     build = shutil.copytree(source, tmp_path_factory.mktemp("go") / "source")
@@ -169,12 +181,14 @@ def test_shutdown(receipts):
     assert receipts.states() == [("ready", 0), ("done", 1)]
 
 
-def test_fastapi_commits_an_order_with_its_job(empty_database, monkeypatch, request):
+@pytest.mark.parametrize("written_for", versions("examples/fastapi", since="0.2"))
+def test_fastapi_commits_an_order_with_its_job(empty_database, monkeypatch, request, written_for):
+    source = tree(written_for) / "examples/fastapi"
     monkeypatch.setenv("PGQ_DSN", empty_database)
-    monkeypatch.syspath_prepend(EXAMPLES / "fastapi")
-    app = runpy.run_path(str(EXAMPLES / "fastapi/app.py"))["app"]
+    monkeypatch.syspath_prepend(source)
+    app = runpy.run_path(str(source / "app.py"))["app"]
     request.addfinalizer(lambda: sys.modules.pop("database").engine.dispose())
-    config = Config(EXAMPLES / "fastapi/alembic.ini")
+    config = Config(source / "alembic.ini")
     alembic.command.upgrade(config, "head")
     alembic.command.check(config)
     with psycopg.connect(empty_database, autocommit=True) as conn:

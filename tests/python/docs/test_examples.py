@@ -6,17 +6,20 @@ import psycopg
 import pytest
 
 from support.pages import STATEMENT, code, queue_is_empty, run_sql, set_clock
+from support.releases import tree, versions
 
 PACES = pytest.mark.parametrize("pause", [0.001, 600], ids=["pasted", "read slowly"])
 
 
 @PACES
-def test_readme(conn, database, monkeypatch, pause):
+@pytest.mark.parametrize("written_for", versions("README.md", since="0.2"))
+def test_readme(conn, database, monkeypatch, pause, written_for):
+    page = str(tree(written_for) / "README.md")
     monkeypatch.setenv("PGQ_DSN", database)
 
-    run_sql(conn, "README.md", pause)
+    run_sql(conn, page, pause)
     names = {"__name__": "__main__"}
-    exec(code("README.md", "python"), names)
+    exec(code(page, "python"), names)
     names["client"].close()
 
     assert conn.execute("select id from orders where mailed").fetchall() == [(8,)]

@@ -16,6 +16,7 @@ from httpx2 import get
 from support import servers
 from support.install_methods import run
 from support.pages import code, queue_is_empty, run_sql, text_of
+from support.releases import tree, versions
 from support.servers import wait_until
 
 PYTHON, SQL = "docs/start/python.md", "docs/start/sql.md"
@@ -45,14 +46,16 @@ def until_ctrl_c(command, log):
             process.kill()
 
 
-def test_python(empty_database, tmp_path, monkeypatch):
+@pytest.mark.parametrize("written_for", versions(PYTHON, since="0.3"))
+def test_python(empty_database, tmp_path, monkeypatch, written_for):
+    start = str(tree(written_for) / PYTHON)
     monkeypatch.setenv("PGQ_DSN", empty_database)
     monkeypatch.setenv("PATH", sysconfig.get_path("scripts"), prepend=os.pathsep)
     monkeypatch.chdir(tmp_path)
-    (tmp_path / "app.py").write_text(code(PYTHON, "python"))
+    (tmp_path / "app.py").write_text(code(start, "python"))
 
     def follow(heading):
-        for command, expected in session(f"{PYTHON}#{heading}"):
+        for command, expected in session(f"{start}#{heading}"):
             if not command.startswith("export PGQ_DSN="):
                 output = subprocess.check_output(shlex.split(command), text=True)
                 assert shows(expected, output), output
@@ -60,17 +63,17 @@ def test_python(empty_database, tmp_path, monkeypatch):
     follow("Install the schema")
     follow("Enqueue a job")
 
-    ((command, expected),) = session(f"{PYTHON}#Run a worker")
+    ((command, expected),) = session(f"{start}#Run a worker")
     with until_ctrl_c(command, tmp_path / "worker.log") as log:
         follow("Get the result")
         assert shows(expected, log()), log()
 
-    ((command, expected),) = session(f"{PYTHON}#Open the dashboard")
+    ((command, expected),) = session(f"{start}#Open the dashboard")
     with until_ctrl_c(f"{command} --port 0", tmp_path / "web.log") as log:
         wait_until(lambda: "\n" in log(), timeout=60, message="the dashboard's address")
         (port,) = re.findall(r":(\d+)/", log())
         assert log() == expected.replace("8642", port)
-        (url,) = re.findall(r"<(http:\S+)>", text_of(f"{PYTHON}#Open the dashboard"))
+        (url,) = re.findall(r"<(http:\S+)>", text_of(f"{start}#Open the dashboard"))
         page = get(url.replace("8642", port), timeout=60, trust_env=False)
 
     assert page.status_code == 200
@@ -87,12 +90,14 @@ def test_the_extras_exist(page):
 
 @pytest.mark.skipif(not servers.psql(), reason="psql is not installed")
 @pytest.mark.parametrize("pause", [0.001, 600], ids=["pasted", "read slowly"])
-def test_sql(empty_database, pause):
-    _create, (install, _), _connect = session(SQL)
+@pytest.mark.parametrize("written_for", versions(SQL, since="0.3"))
+def test_sql(empty_database, pause, written_for):
+    start = str(tree(written_for) / SQL)
+    _create, (install, _), _connect = session(start)
     arguments = [empty_database if word == "tutorial" else word for word in install.split()[1:]]
 
     assert not run(servers.psql(), "-X", *arguments).err
 
     with psycopg.connect(empty_database, autocommit=True) as conn:
-        run_sql(conn, SQL, pause)
+        run_sql(conn, start, pause)
         assert queue_is_empty(conn)

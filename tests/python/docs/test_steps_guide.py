@@ -9,6 +9,7 @@ from unittest.mock import Mock, call
 import pytest
 
 from pgq_sql.testing import drain
+from support.releases import tree, versions
 from support.resources import WAIT_TIMEOUT
 from support.servers import ROOT
 
@@ -63,11 +64,13 @@ def test_reminders_end_with_an_approval_or_a_refund(app):
     app.payments.refund.assert_called_once_with(2)
 
 
-def test_example_program(database, monkeypatch):
+@pytest.mark.parametrize("written_for", versions("examples/steps", since="0.3"))
+def test_example_program(database, monkeypatch, written_for):
+    examples = tree(written_for) / "examples"
     monkeypatch.setenv("PGQ_DSN", database)
-    command = [sys.executable, ROOT / "examples/steps/fulfil.py"]
+    command = [sys.executable, examples / "steps/fulfil.py"]
 
     done = subprocess.run(command, capture_output=True, text=True, timeout=WAIT_TIMEOUT, check=True)
 
     assert len(done.stdout.splitlines()) == 5
-    assert f"fulfil.py\n{done.stdout}```" in (ROOT / "examples/README.md").read_text()
+    assert f"fulfil.py\n{done.stdout}```" in (examples / "README.md").read_text()
