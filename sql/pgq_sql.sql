@@ -5194,7 +5194,8 @@ comment on function _delete_done_job is 'Private: deletes a job''s history row, 
 -- Notes:  For partitions that also hold unexpired rows: done_job_long, and a partition of the ring
 --         that was used again before a sweep truncated it.
 --         It stops after the row that exceeds the bytes of the call's budget. As in
---         _purge_dead_jobs, the stored size counts.
+--         _purge_dead_jobs, the stored size counts. 100,000 rows spend all the bytes, which tells
+--         sweep that work is left.
 --         The rows are not locked when they are selected, so the deletion tests them again. IS TRUE
 --         keeps it from using the index.
 create or replace function _delete_history(part regclass, today date)
@@ -5227,7 +5228,8 @@ begin
     taken := taken || address;
     bytes := bytes + size;
   end loop;
-  perform _spend_budget('history', cardinality(taken), bytes);
+  perform _spend_budget('history', cardinality(taken),
+    case when cardinality(taken) < 100000 then bytes else allowed end);
   execute format($sql$
     with deleted as (
       delete from %s
@@ -14959,6 +14961,65 @@ $$;
 
 comment on function _check_times is 'Private: validates the cron expression, interval and time zone of a schedule.';
 
+-- _earlier_version: finds the list in force that a list of schedules replaces, if unrelated
+-- services may use its application's name. It also returns the schedules that the same service has
+-- declared.
+--
+-- Locks:  none. The caller has locked schedule_declaration.
+-- Raises: nothing.
+-- Notes:  The earlier version is the list with the most schedule names in common, and at least one.
+--         The service's schedules are those of that list, and the undeclared ones of the lists
+--         before it. A schedule that has moved to another list in force belongs to that list.
+create or replace function _earlier_version(
+  application text,
+  queues text[],
+  names text[],
+  out digest bytea,
+  out schedules text[]
+)
+language plpgsql
+stable
+set search_path from current
+as $$
+#variable_conflict use_variable
+begin
+  with recursive lists as (
+    select d.digest, d.schedules, d.replaced_at is null as in_force
+    from schedule_declaration d
+    where d.application = application collate "C"
+      and coalesce(d.queues && queues collate "C", true)
+  ),
+  earlier as (
+    select l.digest, l.schedules
+    from lists l
+    where l.in_force and l.schedules && names collate "C"
+    order by (select count(*) from unnest(l.schedules) s where s = any (names collate "C")) desc,
+      cardinality(l.schedules), l.digest
+    limit 1
+  ),
+  related (name) as (
+    select unnest(names collate "C" || (select e.schedules from earlier e))
+    union
+    select unnest(l.schedules)
+    from related r
+    join lists l on not l.in_force and r.name = any (l.schedules)
+  )
+  select (select e.digest from earlier e), array(
+    select unnest(e.schedules) from earlier e
+    union
+    select o.schedule
+    from related r
+    join schedule_owner o on o.schedule = r.name and o.state = 'undeclared'
+    except
+    select unnest(l.schedules)
+    from lists l
+    where l.in_force and l.digest not in (select e.digest from earlier e))
+  into digest, schedules;
+end
+$$;
+
+comment on function _earlier_version is 'Private: finds the list in force that a list of schedules replaces, if unrelated services may use its application''s name. It also returns the schedules that the same service has declared.';
+
 -- _enqueue_tick: enqueues the job of a schedule for one tick, and returns the result of enqueue.
 --
 -- Locks:  as enqueue.
@@ -15428,6 +15489,9 @@ comment on function _tick_headers is 'Private: adds the schedule name and the ti
 --         that the rollout has not reached. One that arrives later is a rollback.
 --         Payloads and headers may differ at each start of the same code. They therefore only
 --         distinguish lists whose outline, which is everything else, is in force.
+--         A default name is stored without its prefix, as earlier releases stored it. An empty list
+--         has no schedule by which to recognize its service. Under a default name it therefore
+--         replaces another list only in order to prune, and only if no second one is in force.
 create or replace function declare_schedules(
   application text,
   schedules jsonb[],
@@ -15443,6 +15507,9 @@ set search_path from current
 as $$
 #variable_conflict use_variable
 declare
+  by_default boolean := starts_with(application collate "C", 'default:');
+  earlier_digest bytea;
+  own text[];
   names text[];
   digest bytea;
   outline bytea;
@@ -15455,6 +15522,9 @@ declare
 begin
   perform _check_caller('declare_schedules');
   perform _require_read_committed('declare_schedules');
+  if by_default then
+    application := substr(application, length('default:') + 1);
+  end if;
   if not coalesce(octet_length(application) between 1 and 200, false) then
     raise exception 'application must have 1 to 200 bytes' using errcode = '22023';
   end if;
@@ -15485,6 +15555,16 @@ begin
   where d.application = application collate "C" and d.outline = outline
     and (d.digest = digest or not in_force);
   refused := coalesce(replaced_at > clock - _rollout_period() and force is not true, false);
+  if by_default and prune and names = '{}' then
+    select count(*) > 1 into by_default
+    from schedule_declaration d
+    where d.application = application collate "C" and d.replaced_at is null
+      and d.schedules <> '{}' and coalesce(d.queues && queues collate "C", true);
+  end if;
+  if by_default then
+    select e.digest, e.schedules into earlier_digest, own
+    from _earlier_version(application, queues, names) e;
+  end if;
 
   for item in
     select n.schedule, n.definition, o.digest as declared, s.name is not null as present,
@@ -15497,6 +15577,7 @@ begin
       join schedule s on s.name = o.schedule and s.changed_at = o.changed_at
       where o.application = application collate "C"
         and coalesce(o.queues && queues collate "C", true)
+        and (not by_default or o.schedule = any (own collate "C"))
         and o.state <> 'pruned'
         and o.schedule <> all (names collate "C")
     ) n (schedule, definition)
@@ -15559,12 +15640,19 @@ begin
     and (d.application, d.digest) <> (application collate "C", digest)
     and (d.schedules && changed collate "C"
       or d.application = application collate "C"
-        and coalesce(d.queues && queues collate "C", true));
+        and coalesce(d.queues && queues collate "C", true)
+        and (not by_default or d.digest = earlier_digest or d.schedules = '{}' and names <> '{}'));
   insert into schedule_declaration as d values (application, digest, outline, queues, names)
   on conflict on constraint schedule_declaration_pkey do update
   set replaced_at = null, refused_at = null
   where d.replaced_at is not null;
-  delete from schedule_declaration d where d.replaced_at < clock - interval '30 days';
+  -- _earlier_version needs the old list to find the service of an undeclared schedule.
+  delete from schedule_declaration d
+  where d.replaced_at < clock - interval '30 days'
+    and not exists (
+      select from schedule_owner o
+      where o.schedule = any (d.schedules) and o.application = d.application
+        and o.state = 'undeclared');
   delete from schedule_owner o
   where o.state = 'pruned' and o.changed_at < clock - interval '30 days';
 end
@@ -15587,7 +15675,9 @@ Returns one row per schedule, in name order, with one of these outcomes:
 Other payloads or headers do not make a replaced list new.
 
 Arguments:
-  application: The name of the application, 1 to 200 bytes.
+  application: The name of the application, 1 to 200 bytes. Put `default:` before a name that
+    unrelated services may also use. Two lists then belong to one application only if they have a
+    schedule name in common. An empty list prunes only if a single application uses that name.
   schedules: One JSON object per schedule, whose keys are the arguments of `schedule`. The names
     must be distinct.
   queues: The queues of the application, or null. Applications with the same name are distinct if
@@ -16089,39 +16179,41 @@ $$;
 
 comment on function _check_topic is 'Private: rejects an invalid topic.';
 
--- _reject_remote_topic: rejects a topic with subscribers on other shards, unless a router calls.
+-- _report_remote_topic: warns of a topic with subscribers on other shards, unless a router calls.
 --
 -- Locks:  none.
--- Raises: JQ004.
+-- Raises: JQ004 instead of the warning if `reject` is true.
 -- Notes:  A router publishes on every shard. It is recognized by its application_name, which the
---         routers of every release set. This prevents a mistake, and is not an access check.
-create or replace function _reject_remote_topic(topic text)
+--         routers of every release set. This reveals a mistake, and is not an access check.
+--         An application may also publish on every shard itself, so the default is a warning.
+create or replace function _report_remote_topic(topic text, reject boolean)
 returns void
 language plpgsql
 stable
 set search_path from current
 as $$
 declare
-  example record;
+  problem constant text := 'the topic has subscribers on another shard';
+  remedy constant text :=
+    'Publish through the router. In a transaction, enqueue a job whose handler does so.';
+  example text;
 begin
   if current_setting('application_name') = 'pgq-router' then
     return;
   end if;
-  select r.shard, r.pattern into example
+  select format('topic "%s" matches "%s" on shard %s', topic, r.pattern, r.shard) into example
   from _subscribers(topic) r
   where r.shard is not null
-  order by 1, 2;
-  if found then
-    raise exception 'the topic has subscribers on another shard'
-      using errcode = 'JQ004',
-        detail = format(
-          'topic "%s" matches "%s" on shard %s', topic, example.pattern, example.shard),
-        hint = 'Publish through the router. In a transaction, enqueue a job whose handler does so.';
+  order by r.shard, r.pattern;
+  if found and reject then
+    raise exception '%', problem using errcode = 'JQ004', detail = example, hint = remedy;
+  elsif found then
+    raise warning '%', problem using errcode = 'JQ004', detail = example, hint = remedy;
   end if;
 end
 $$;
 
-comment on function _reject_remote_topic is 'Private: rejects a topic with subscribers on other shards, unless a router calls.';
+comment on function _report_remote_topic is 'Private: warns of a topic with subscribers on other shards, unless a router calls.';
 
 -- _subscribers: returns the local and remote subscriptions whose pattern matches a topic.
 --
@@ -16194,7 +16286,7 @@ comment on function _subscribers is 'Private: returns the local and remote subsc
 --
 -- Locks:  as enqueue, in queue id order.
 -- Raises: as enqueue, before any insert; 22023 for an invalid topic; JQ004 if strict is true and no
---         queue is subscribed; as _reject_remote_topic.
+--         queue is subscribed; as _report_remote_topic.
 -- Notes:  Normally one statement inserts all jobs. As with enqueue, a concurrently dropped queue
 --         still receives its job, which sweep later moves to dead_job.
 --         A dedup_key, a queue policy or an option other than keep_done requires one enqueue per
@@ -16246,7 +16338,7 @@ begin
     select array_agg(r.queue_id), bool_or(r.shard is not null) into queue_ids, has_remote
     from _subscribers(topic) r;
     if has_remote then
-      perform _reject_remote_topic(topic);
+      perform _report_remote_topic(topic, publish.strict);
     end if;
     targets := array(
       select q
@@ -16318,8 +16410,8 @@ Returns the number of matching queues, including those that already hold `dedup_
 uses its own attempt and retry settings. The arguments that `enqueue` also has keep their ranges and
 meanings.
 
-On a shard, a call that does not come from a router raises JQ004 if the topic has subscribers on
-another shard.
+On a shard, a call that does not come from a router reaches only that shard's queues. It sends a
+warning if the topic has subscribers on another shard.
 
 Arguments:
   topic: Up to 255 bytes of words separated by dots. A word consists of ASCII letters, digits and
@@ -16336,7 +16428,8 @@ Arguments:
   dedup_for: How long the dedup key is held.
   dedup_max_wait: With `debounce`, the longest wait after the first call.
   expires_in: How long after their run time the jobs expire. Null selects each queue's setting.
-  strict: If no queue matches, true raises JQ004 and false returns 0. It must not be null.
+  strict: Whether to raise JQ004 if no queue matches, or if the call would miss a subscriber on
+    another shard. It must not be null.
   options: The options of `enqueue`.
 
 Errors: as `enqueue`, JQ004, 22023.
@@ -16380,8 +16473,8 @@ $$;
 comment on function set_remote_subscriptions is $comment$
 Replaces the list of patterns to which the queues of another shard subscribe.
 
-A router calls this function. Afterwards, `publish` raises JQ004 for a topic that matches one of the
-patterns, unless a router forwards the call.
+A router calls this function. Afterwards, `publish` warns of a topic that matches one of the
+patterns, or raises JQ004 with `strict`, unless a router forwards the call.
 
 Arguments:
   shard: The number of the other shard, from 0 to 127.
@@ -25388,7 +25481,7 @@ $$;
 
 comment on function _dead_letter_expired is 'Private: dead-letters as many of these expired jobs as the budget allows, and returns their number.';
 
--- _expire_in_queue: dead-letters up to n expired jobs of one queue and returns their number.
+-- _expire_in_queue: dead-letters up to n expired jobs for one queue and returns their number.
 --
 -- Locks:  the job rows (SKIP LOCKED), oldest first; as _dead_letter_expired.
 -- Raises: nothing.
@@ -25396,7 +25489,9 @@ comment on function _dead_letter_expired is 'Private: dead-letters as many of th
 --         100, or 10 * n with `whole`. If there are more, it also searches the queue's own lanes.
 --         A claim searches between tail and head, where _advance_watermarks leaves expired jobs. It
 --         also does so once a minute, for jobs that had expired before they were committed.
---         A claim also expires the jobs that become its queue's dead letters (_expires_for).
+--         A claim also expires the jobs that become its queue's dead letters (_expires_for). With
+--         the rest of its budget, it expires the other entries that it has read, because their
+--         queues may have no consumer. Those do not make the next claim continue at once.
 --         `whole` searches all of each lane, and ignores _expiry_checked_at.
 create or replace function _expire_in_queue(queue_id bigint, n integer, whole boolean)
 returns bigint
@@ -25414,16 +25509,18 @@ declare
     case when whole then '-infinity' else _expiry_checked_at(queue_id, clock) end;
   entries constant bigint := case when whole then greatest(10::bigint * n, 100) else 100 end;
   ids bigint[];
+  others bigint[];
+  expired_others bigint := 0::bigint;
   crowded boolean;
   expired bigint := 0::bigint;
 begin
-  select
-    coalesce(array_agg(x.id) filter (where case when whole then _queue_of(x.lane_id) = queue_id
-      else _expires_for(queue_id, x.lane_id) end), '{}'),
-    count(*) > entries
-  into ids, crowded
+  select coalesce(array_agg(x.id) filter (where x.own), '{}'),
+    array_agg(x.id) filter (where not x.own and not whole), count(*) > entries
+  into ids, others, crowded
   from (
-    select j.id, j.lane_id from job j
+    select j.id, case when whole then _queue_of(j.lane_id) = queue_id
+      else _expires_for(queue_id, j.lane_id) end as own
+    from job j
     where j.expires_at between checked_at - interval '3 seconds' and clock
     order by j.expires_at desc
     limit entries + 1
@@ -25464,14 +25561,24 @@ begin
   if crowded and expired > 0 and not whole then
     -- More may lie beyond the head, so the next claim must continue.
     perform _spend_budget('expiry', n);
-  elsif (_budget_left('expiry')).n > 0 then
+    return expired;
+  end if;
+  if others is not null and (_budget_left('expiry')).n > 0 then
+    expired_others := _dead_letter_expired(array(
+      select j.id from job j
+      where j.id = any (others) and (j.expires_at <= clock) is true
+      order by j.expires_at, j.id
+      limit n - expired
+      for update skip locked));
+  end if;
+  if (_budget_left('expiry')).n > 0 and not (crowded and expired_others > 0) then
     perform _record_expiry_check(queue_id, clock);
   end if;
-  return expired;
+  return expired + expired_others;
 end
 $$;
 
-comment on function _expire_in_queue is 'Private: dead-letters up to n expired jobs of one queue and returns their number.';
+comment on function _expire_in_queue is 'Private: dead-letters up to n expired jobs for one queue and returns their number.';
 
 -- _expire_oldest_jobs: dead-letters up to n expired jobs of any queue and returns their number.
 --
@@ -25563,8 +25670,8 @@ $$;
 
 comment on function _expired_leases_past_head is 'Private: returns the expired leases among the first n jobs from a lane''s head. A null head means the start of the lane.';
 
--- _expires_for: returns whether the claims of a queue expire the jobs of a lane: those of the queue
--- itself, and those that become its dead letters, in case only it has a consumer.
+-- _expires_for: returns whether the claims of a queue expire the jobs of a lane before others:
+-- those of the queue itself, and those that become its dead letters.
 --
 -- Locks:  none.
 -- Raises: nothing.
@@ -25585,7 +25692,7 @@ begin
 end
 $$;
 
-comment on function _expires_for is 'Private: returns whether the claims of a queue expire the jobs of a lane: those of the queue itself, and those that become its dead letters, in case only it has a consumer.';
+comment on function _expires_for is 'Private: returns whether the claims of a queue expire the jobs of a lane before others: those of the queue itself, and those that become its dead letters.';
 
 -- _expiry_checked_at: returns when this session last finished expiring the jobs of a queue, or
 -- -infinity if it has not, or if the clock was set back.
@@ -25826,8 +25933,8 @@ comment on function _next_queues is 'Private: returns the ids of up to n queues 
 --
 -- Locks:  none.
 -- Raises: nothing.
--- Notes:  Returns false until the session has run _sweep_batch in this minute, and if more jobs
---         have expired in all queues than _expire_in_queue reads.
+-- Notes:  Returns false until the session has run _sweep_batch in this minute, and if a job of any
+--         queue has expired since the session last checked.
 create or replace function _nothing_to_sweep(queue_id bigint, clock timestamptz)
 returns boolean
 language plpgsql
@@ -25849,11 +25956,7 @@ begin
       and current_setting(_setting_name('errors_swept'), true)
         = floor(date_part('epoch', clock) / 60)::bigint::text
       and not exists (
-        select
-        from (
-          select j.lane_id from job j where j.expires_at between since and clock limit 101
-        ) e
-        having count(*) > 100 or bool_or(_expires_for(q.id, e.lane_id))
+        select from job j where j.expires_at between since and clock
         union all
         select from schedule s where s.queue = q.name and s.due_at <= clock + interval '100 ms'
         union all
@@ -25985,6 +26088,37 @@ as $$
 $$;
 
 comment on function _record_sweep is 'Private: records that a sweep starts now, or that a sweep has left work undone.';
+
+-- _renew_budget: gives tasks their rows again, but not their bytes. It returns the most rows that
+-- one of them had used.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  Null selects every task that has begun.
+create or replace function _renew_budget(task text default null)
+returns bigint
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  budget constant jsonb := _budget();
+  used bigint;
+  renewed jsonb;
+begin
+  select max(budget['rows']::bigint - t.value['rows']::bigint),
+    jsonb_object_agg(t.key, jsonb_set(t.value, '{rows}', budget['rows']))
+  into used, renewed
+  from jsonb_each(budget) t
+  where t.value ? 'rows' and t.key = coalesce(task, t.key);
+  if used > 0 then
+    perform set_config(_setting_name('budget'), (budget || renewed)::text, true);
+  end if;
+  return coalesce(used, 0);
+end
+$$;
+
+comment on function _renew_budget is 'Private: gives tasks their rows again, but not their bytes. It returns the most rows that one of them had used.';
 
 -- _repair_job_links: removes stale links and repairs the jobs that they affect. It handles up to n
 -- of each kind and returns the number of jobs repaired.
@@ -26779,12 +26913,13 @@ $comment$;
 --         It scans each lane from its start, to find jobs enqueued after the clock was set back.
 --         While a snapshot is held, that scan passes every job finished since, so call it about
 --         once a minute.
---         It visits up to greatest(n, 100) queues, starting after sweep_cursor. The next call
+--         From the default n up, the rows of the budget are renewed for each queue, until the call
+--         has used 100,000. A scheduler that calls it once a minute thus keeps up with many queues.
+--         It visits up to max_queues queues, starting after sweep_cursor. The next call
 --         starts after the first queue in which a task reached its limit, so that one queue cannot
 --         use up every budget.
---         Work is left if a task reached its limit, if the pass over the queues is incomplete, or
---         if history was removed, whose count is in days. stranded is no sign of remaining work,
---         because it can count a job again.
+--         Work is left if a task reached its limit or if the pass over the queues is incomplete.
+--         stranded is no sign of remaining work, because it can count a job again.
 --         The count of `unfinished` is n, because older callers repeat while any count reaches n.
 create or replace function sweep(n integer default 1000)
 returns table (task text, count bigint)
@@ -26798,7 +26933,10 @@ set enable_bitmapscan = off
 set jit = off
 as $$
 declare
-  max_queues constant integer := greatest(n, 100);
+  per_queue constant boolean := n >= 1000;
+  max_queues constant integer := greatest(n, case when per_queue then 10000 else 100 end);
+  extra_rows constant bigint := case when per_queue then 100000::bigint - n else 0::bigint end;
+  renewed bigint := 0::bigint;
   start bigint := 0::bigint;
   queue_ids bigint[];
   covers_all boolean;
@@ -26811,7 +26949,7 @@ declare
   purged bigint := 0::bigint;
   stranded bigint := 0::bigint;
   dropped bigint := 0::bigint;
-  expired bigint;
+  expired bigint := 0::bigint;
   fired record;
   history bigint;
   next_start bigint;
@@ -26842,6 +26980,9 @@ begin
     if stopped_at is null and _budget_is_spent() then
       stopped_at := target_id;
     end if;
+    if renewed < extra_rows then
+      renewed := renewed + _renew_budget();
+    end if;
   end loop;
   next_start := case
     when stopped_at is not null then -stopped_at
@@ -26849,14 +26990,20 @@ begin
     when start < 0 then -target_id
     else target_id end;
 
-  expired := _expire_oldest_jobs(n);
+  -- All queues share the index of expiry times, so each queue adds one batch of the oldest jobs.
+  for queues_left in reverse greatest(cardinality(queue_ids) - 1, 0)..0 loop
+    expired := expired + _expire_oldest_jobs(n);
+    exit when queues_left = 0 or expired > extra_rows or (_budget_left('expiry')).n > 0;
+    perform _renew_budget('expiry');
+    exit when (_budget_left('expiry')).n = 0;
+  end loop;
   unfinished := true = any (array[
     next_start <> 0, start < 0 and not covers_all, _budget_is_spent(), _sweep_side_rows(n)]);
   stranded := stranded + _repair_job_links(queue_ids, n);
   perform _sample_queues();
   fired := _fire_due_schedules(n);
   history := _sweep_history();
-  unfinished := unfinished or fired.unfinished or history > 0;
+  unfinished := unfinished or fired.unfinished or (_budget_left('history')).bytes <= 0;
   if recorded then
     perform setval('sweep_cursor', next_start);
     if unfinished then
@@ -26892,9 +27039,11 @@ that case, call the function again. A sweep also samples the backlogs for `queue
 records its start for `reserve_sweep`.
 
 Arguments:
-  n: The limit on the rows of each task in the whole call, at least 0. Their size is limited to `n`
-    times 64 KiB, but at least 2 MiB. A call visits up to `n` queues, but at least 100, and the next
-    call continues with the others.
+  n: The limit on the rows of each task, at least 0. Below 1,000, it applies to the whole call,
+    which visits up to `n` queues, but at least 100. From 1,000, each queue adds `n` rows until the
+    call has handled about 100,000, and the call visits at least 10,000 queues. The next call
+    continues with the others. The size of a task's rows in the whole call is limited to `n` times
+    64 KiB, but at least 2 MiB.
 
 Errors: 22023; 25001 above READ COMMITTED.
 
@@ -27926,10 +28075,11 @@ comment on function _evaluate_group_heads is 'Private: evaluates the dependencie
 
 -- _evaluate_lane_heads: evaluates the dependencies of the next n jobs in each lane of a queue.
 --
--- Locks:  as _evaluate_deps.
+-- Locks:  as _evaluate_deps and _unpark_for_claim.
 -- Raises: nothing.
 -- Notes:  If too few may run, the scan widens to 1,000 jobs. One failure can cancel thousands of
---         dependents, and an empty claim would make the worker sleep.
+--         dependents, and an empty claim would make the worker sleep. If there are still too few,
+--         it unparks deferred dependents and scans again. They become due after the call began.
 create or replace function _evaluate_lane_heads(queue_id bigint, n integer)
 returns void
 language plpgsql
@@ -27943,10 +28093,11 @@ set enable_mergejoin = off
 set jit = off
 as $$
 declare
-  clock constant timestamptz := _now();
+  clock timestamptz := _now();
   reach bigint := n::bigint + 10;
   candidates bigint[];
   ready bigint;
+  unparked boolean := false;
 begin
   if _pending_link_flags() is not null then
     perform _flag_linked(_pending_link_flags());
@@ -27974,8 +28125,17 @@ begin
       order by j.run_at, j.id
       limit reach
     ) r;
-    exit when candidates is null or ready + _evaluate_deps(candidates) >= n or reach >= 1000;
-    reach := least(10 * reach, 1000);
+    if candidates is not null then
+      ready := ready + _evaluate_deps(candidates);
+    end if;
+    exit when ready >= n;
+    if candidates is not null and reach < 1000 then
+      reach := least(10 * reach, 1000);
+    else
+      exit when unparked or not _unpark_for_claim(queue_id);
+      unparked := true;
+      clock := _now();
+    end if;
   end loop;
 end
 $$;
@@ -28889,6 +29049,37 @@ end
 $$;
 
 comment on function _try_lock_ready is 'Private: locks the first n of the jobs that are claimable and returns their ctids.';
+
+-- _unpark_for_claim: unparks a batch of a queue's deferred dependents, and returns whether it found
+-- any.
+--
+-- Locks:  as _unpark_deferred_dependents.
+-- Raises: nothing.
+-- Notes:  Maintenance does this only once a second, and a consumer may stop at its first empty
+--         claim. The work counts toward the budget of the claim's maintenance, and like that it is
+--         skipped above READ COMMITTED.
+create or replace function _unpark_for_claim(queue_id bigint)
+returns boolean
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  perform from passed_over p
+  where p.queue_id = _unpark_for_claim.queue_id and p.job_id is not null limit 1;
+  if not found or current_setting('transaction_isolation') <> 'read committed' then
+    return false;
+  end if;
+  perform _open_claim_budget();
+  return _unpark_deferred_dependents(queue_id, _unpark_batch()) > 0;
+end
+$$;
+
+comment on function _unpark_for_claim is 'Private: unparks a batch of a queue''s deferred dependents, and returns whether it found any.';
 
 -- _limited_until: returns when rate_limit and max_running next allow a start, if no lease is
 -- settled or renewed. The result is null or in the past if they allow one now.
@@ -30076,6 +30267,7 @@ begin
     from lane l where l.id between _first_lane(target.id) and _last_lane(target.id);
     if linked then
       perform _evaluate_lane_heads(target.id, n);
+      clock := _now();
       run_time := _queue_run_limit(target.id);
     end if;
     if _max_bytes() is not null then

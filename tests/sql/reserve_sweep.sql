@@ -3,7 +3,7 @@ begin;
 set local search_path = pgq_sql, tap, public;
 \ir support/clock.sql
 \ir support/helpers.sql
-select plan(15);
+select plan(14);
 select create_queue('q', keep_done => '30 days');
 create function pg_temp.due() returns boolean return reserve_sweep('1 h') = interval '0';
 
@@ -31,8 +31,6 @@ select enqueue('q');
 select ack(c.job_id, c.token) from claim('q', 'w') c;
 select set_config('test.ahead', '40 days', true);
 select is((select count from sweep() where task = 'history'), 1::bigint, 'history is removed');
-select ok(pg_temp.due(), 'more history may remain');
-select count(*) from sweep();
 select ok(not pg_temp.due(), 'no history remains');
 
 select set_config('test.ahead', '41 days', true);

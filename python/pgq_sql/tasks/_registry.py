@@ -60,8 +60,8 @@ class Tasks(TaskRegistry):
 
     `middleware` holds handler decorators, such as `traced`. The first is the outermost.
 
-    `application` names the owner of the schedules. By default, two `Tasks` objects are versions of
-    one application if modules of the same name create them and they have a queue in common.
+    `application` names the owner of the schedules. Without it, two `Tasks` objects are versions of
+    one application only if they have a module name, a queue and a schedule name in common.
     """
 
     _queue_defaults: Mapping[str, Any] = {}

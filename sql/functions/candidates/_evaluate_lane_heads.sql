@@ -1,9 +1,10 @@
 -- _evaluate_lane_heads: evaluates the dependencies of the next n jobs in each lane of a queue.
 --
--- Locks:  as _evaluate_deps.
+-- Locks:  as _evaluate_deps and _unpark_for_claim.
 -- Raises: nothing.
 -- Notes:  If too few may run, the scan widens to 1,000 jobs. One failure can cancel thousands of
---         dependents, and an empty claim would make the worker sleep.
+--         dependents, and an empty claim would make the worker sleep. If there are still too few,
+--         it unparks deferred dependents and scans again. They become due after the call began.
 create or replace function _evaluate_lane_heads(queue_id bigint, n integer)
 returns void
 language plpgsql
@@ -17,10 +18,11 @@ set enable_mergejoin = off
 set jit = off
 as $$
 declare
-  clock constant timestamptz := _now();
+  clock timestamptz := _now();
   reach bigint := n::bigint + 10;
   candidates bigint[];
   ready bigint;
+  unparked boolean := false;
 begin
   if _pending_link_flags() is not null then
     perform _flag_linked(_pending_link_flags());
@@ -48,8 +50,17 @@ begin
       order by j.run_at, j.id
       limit reach
     ) r;
-    exit when candidates is null or ready + _evaluate_deps(candidates) >= n or reach >= 1000;
-    reach := least(10 * reach, 1000);
+    if candidates is not null then
+      ready := ready + _evaluate_deps(candidates);
+    end if;
+    exit when ready >= n;
+    if candidates is not null and reach < 1000 then
+      reach := least(10 * reach, 1000);
+    else
+      exit when unparked or not _unpark_for_claim(queue_id);
+      unparked := true;
+      clock := _now();
+    end if;
   end loop;
 end
 $$;

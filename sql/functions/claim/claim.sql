@@ -80,6 +80,7 @@ begin
     from lane l where l.id between _first_lane(target.id) and _last_lane(target.id);
     if linked then
       perform _evaluate_lane_heads(target.id, n);
+      clock := _now();
       run_time := _queue_run_limit(target.id);
     end if;
     if _max_bytes() is not null then

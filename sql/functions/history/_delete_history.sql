@@ -6,7 +6,8 @@
 -- Notes:  For partitions that also hold unexpired rows: done_job_long, and a partition of the ring
 --         that was used again before a sweep truncated it.
 --         It stops after the row that exceeds the bytes of the call's budget. As in
---         _purge_dead_jobs, the stored size counts.
+--         _purge_dead_jobs, the stored size counts. 100,000 rows spend all the bytes, which tells
+--         sweep that work is left.
 --         The rows are not locked when they are selected, so the deletion tests them again. IS TRUE
 --         keeps it from using the index.
 create or replace function _delete_history(part regclass, today date)
@@ -39,7 +40,8 @@ begin
     taken := taken || address;
     bytes := bytes + size;
   end loop;
-  perform _spend_budget('history', cardinality(taken), bytes);
+  perform _spend_budget('history', cardinality(taken),
+    case when cardinality(taken) < 100000 then bytes else allowed end);
   execute format($sql$
     with deleted as (
       delete from %s

@@ -1,4 +1,4 @@
--- _expire_in_queue: dead-letters up to n expired jobs of one queue and returns their number.
+-- _expire_in_queue: dead-letters up to n expired jobs for one queue and returns their number.
 --
 -- Locks:  the job rows (SKIP LOCKED), oldest first; as _dead_letter_expired.
 -- Raises: nothing.
@@ -6,7 +6,9 @@
 --         100, or 10 * n with `whole`. If there are more, it also searches the queue's own lanes.
 --         A claim searches between tail and head, where _advance_watermarks leaves expired jobs. It
 --         also does so once a minute, for jobs that had expired before they were committed.
---         A claim also expires the jobs that become its queue's dead letters (_expires_for).
+--         A claim also expires the jobs that become its queue's dead letters (_expires_for). With
+--         the rest of its budget, it expires the other entries that it has read, because their
+--         queues may have no consumer. Those do not make the next claim continue at once.
 --         `whole` searches all of each lane, and ignores _expiry_checked_at.
 create or replace function _expire_in_queue(queue_id bigint, n integer, whole boolean)
 returns bigint
@@ -24,16 +26,18 @@ declare
     case when whole then '-infinity' else _expiry_checked_at(queue_id, clock) end;
   entries constant bigint := case when whole then greatest(10::bigint * n, 100) else 100 end;
   ids bigint[];
+  others bigint[];
+  expired_others bigint := 0::bigint;
   crowded boolean;
   expired bigint := 0::bigint;
 begin
-  select
-    coalesce(array_agg(x.id) filter (where case when whole then _queue_of(x.lane_id) = queue_id
-      else _expires_for(queue_id, x.lane_id) end), '{}'),
-    count(*) > entries
-  into ids, crowded
+  select coalesce(array_agg(x.id) filter (where x.own), '{}'),
+    array_agg(x.id) filter (where not x.own and not whole), count(*) > entries
+  into ids, others, crowded
   from (
-    select j.id, j.lane_id from job j
+    select j.id, case when whole then _queue_of(j.lane_id) = queue_id
+      else _expires_for(queue_id, j.lane_id) end as own
+    from job j
     where j.expires_at between checked_at - interval '3 seconds' and clock
     order by j.expires_at desc
     limit entries + 1
@@ -74,9 +78,19 @@ begin
   if crowded and expired > 0 and not whole then
     -- More may lie beyond the head, so the next claim must continue.
     perform _spend_budget('expiry', n);
-  elsif (_budget_left('expiry')).n > 0 then
+    return expired;
+  end if;
+  if others is not null and (_budget_left('expiry')).n > 0 then
+    expired_others := _dead_letter_expired(array(
+      select j.id from job j
+      where j.id = any (others) and (j.expires_at <= clock) is true
+      order by j.expires_at, j.id
+      limit n - expired
+      for update skip locked));
+  end if;
+  if (_budget_left('expiry')).n > 0 and not (crowded and expired_others > 0) then
     perform _record_expiry_check(queue_id, clock);
   end if;
-  return expired;
+  return expired + expired_others;
 end
 $$;

@@ -1,5 +1,5 @@
--- _expires_for: returns whether the claims of a queue expire the jobs of a lane: those of the queue
--- itself, and those that become its dead letters, in case only it has a consumer.
+-- _expires_for: returns whether the claims of a queue expire the jobs of a lane before others:
+-- those of the queue itself, and those that become its dead letters.
 --
 -- Locks:  none.
 -- Raises: nothing.

@@ -2,8 +2,8 @@
 --
 -- Locks:  none.
 -- Raises: nothing.
--- Notes:  Returns false until the session has run _sweep_batch in this minute, and if more jobs
---         have expired in all queues than _expire_in_queue reads.
+-- Notes:  Returns false until the session has run _sweep_batch in this minute, and if a job of any
+--         queue has expired since the session last checked.
 create or replace function _nothing_to_sweep(queue_id bigint, clock timestamptz)
 returns boolean
 language plpgsql
@@ -25,11 +25,7 @@ begin
       and current_setting(_setting_name('errors_swept'), true)
         = floor(date_part('epoch', clock) / 60)::bigint::text
       and not exists (
-        select
-        from (
-          select j.lane_id from job j where j.expires_at between since and clock limit 101
-        ) e
-        having count(*) > 100 or bool_or(_expires_for(q.id, e.lane_id))
+        select from job j where j.expires_at between since and clock
         union all
         select from schedule s where s.queue = q.name and s.due_at <= clock + interval '100 ms'
         union all

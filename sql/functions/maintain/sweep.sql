@@ -7,12 +7,13 @@
 --         It scans each lane from its start, to find jobs enqueued after the clock was set back.
 --         While a snapshot is held, that scan passes every job finished since, so call it about
 --         once a minute.
---         It visits up to greatest(n, 100) queues, starting after sweep_cursor. The next call
+--         From the default n up, the rows of the budget are renewed for each queue, until the call
+--         has used 100,000. A scheduler that calls it once a minute thus keeps up with many queues.
+--         It visits up to max_queues queues, starting after sweep_cursor. The next call
 --         starts after the first queue in which a task reached its limit, so that one queue cannot
 --         use up every budget.
---         Work is left if a task reached its limit, if the pass over the queues is incomplete, or
---         if history was removed, whose count is in days. stranded is no sign of remaining work,
---         because it can count a job again.
+--         Work is left if a task reached its limit or if the pass over the queues is incomplete.
+--         stranded is no sign of remaining work, because it can count a job again.
 --         The count of `unfinished` is n, because older callers repeat while any count reaches n.
 create or replace function sweep(n integer default 1000)
 returns table (task text, count bigint)
@@ -26,7 +27,10 @@ set enable_bitmapscan = off
 set jit = off
 as $$
 declare
-  max_queues constant integer := greatest(n, 100);
+  per_queue constant boolean := n >= 1000;
+  max_queues constant integer := greatest(n, case when per_queue then 10000 else 100 end);
+  extra_rows constant bigint := case when per_queue then 100000::bigint - n else 0::bigint end;
+  renewed bigint := 0::bigint;
   start bigint := 0::bigint;
   queue_ids bigint[];
   covers_all boolean;
@@ -39,7 +43,7 @@ declare
   purged bigint := 0::bigint;
   stranded bigint := 0::bigint;
   dropped bigint := 0::bigint;
-  expired bigint;
+  expired bigint := 0::bigint;
   fired record;
   history bigint;
   next_start bigint;
@@ -70,6 +74,9 @@ begin
     if stopped_at is null and _budget_is_spent() then
       stopped_at := target_id;
     end if;
+    if renewed < extra_rows then
+      renewed := renewed + _renew_budget();
+    end if;
   end loop;
   next_start := case
     when stopped_at is not null then -stopped_at
@@ -77,14 +84,20 @@ begin
     when start < 0 then -target_id
     else target_id end;
 
-  expired := _expire_oldest_jobs(n);
+  -- All queues share the index of expiry times, so each queue adds one batch of the oldest jobs.
+  for queues_left in reverse greatest(cardinality(queue_ids) - 1, 0)..0 loop
+    expired := expired + _expire_oldest_jobs(n);
+    exit when queues_left = 0 or expired > extra_rows or (_budget_left('expiry')).n > 0;
+    perform _renew_budget('expiry');
+    exit when (_budget_left('expiry')).n = 0;
+  end loop;
   unfinished := true = any (array[
     next_start <> 0, start < 0 and not covers_all, _budget_is_spent(), _sweep_side_rows(n)]);
   stranded := stranded + _repair_job_links(queue_ids, n);
   perform _sample_queues();
   fired := _fire_due_schedules(n);
   history := _sweep_history();
-  unfinished := unfinished or fired.unfinished or history > 0;
+  unfinished := unfinished or fired.unfinished or (_budget_left('history')).bytes <= 0;
   if recorded then
     perform setval('sweep_cursor', next_start);
     if unfinished then
@@ -120,9 +133,11 @@ that case, call the function again. A sweep also samples the backlogs for `queue
 records its start for `reserve_sweep`.
 
 Arguments:
-  n: The limit on the rows of each task in the whole call, at least 0. Their size is limited to `n`
-    times 64 KiB, but at least 2 MiB. A call visits up to `n` queues, but at least 100, and the next
-    call continues with the others.
+  n: The limit on the rows of each task, at least 0. Below 1,000, it applies to the whole call,
+    which visits up to `n` queues, but at least 100. From 1,000, each queue adds `n` rows until the
+    call has handled about 100,000, and the call visits at least 10,000 queues. The next call
+    continues with the others. The size of a task's rows in the whole call is limited to `n` times
+    64 KiB, but at least 2 MiB.
 
 Errors: 22023; 25001 above READ COMMITTED.
 

@@ -8,6 +8,9 @@
 --         that the rollout has not reached. One that arrives later is a rollback.
 --         Payloads and headers may differ at each start of the same code. They therefore only
 --         distinguish lists whose outline, which is everything else, is in force.
+--         A default name is stored without its prefix, as earlier releases stored it. An empty list
+--         has no schedule by which to recognize its service. Under a default name it therefore
+--         replaces another list only in order to prune, and only if no second one is in force.
 create or replace function declare_schedules(
   application text,
   schedules jsonb[],
@@ -23,6 +26,9 @@ set search_path from current
 as $$
 #variable_conflict use_variable
 declare
+  by_default boolean := starts_with(application collate "C", 'default:');
+  earlier_digest bytea;
+  own text[];
   names text[];
   digest bytea;
   outline bytea;
@@ -35,6 +41,9 @@ declare
 begin
   perform _check_caller('declare_schedules');
   perform _require_read_committed('declare_schedules');
+  if by_default then
+    application := substr(application, length('default:') + 1);
+  end if;
   if not coalesce(octet_length(application) between 1 and 200, false) then
     raise exception 'application must have 1 to 200 bytes' using errcode = '22023';
   end if;
@@ -65,6 +74,16 @@ begin
   where d.application = application collate "C" and d.outline = outline
     and (d.digest = digest or not in_force);
   refused := coalesce(replaced_at > clock - _rollout_period() and force is not true, false);
+  if by_default and prune and names = '{}' then
+    select count(*) > 1 into by_default
+    from schedule_declaration d
+    where d.application = application collate "C" and d.replaced_at is null
+      and d.schedules <> '{}' and coalesce(d.queues && queues collate "C", true);
+  end if;
+  if by_default then
+    select e.digest, e.schedules into earlier_digest, own
+    from _earlier_version(application, queues, names) e;
+  end if;
 
   for item in
     select n.schedule, n.definition, o.digest as declared, s.name is not null as present,
@@ -77,6 +96,7 @@ begin
       join schedule s on s.name = o.schedule and s.changed_at = o.changed_at
       where o.application = application collate "C"
         and coalesce(o.queues && queues collate "C", true)
+        and (not by_default or o.schedule = any (own collate "C"))
         and o.state <> 'pruned'
         and o.schedule <> all (names collate "C")
     ) n (schedule, definition)
@@ -139,12 +159,19 @@ begin
     and (d.application, d.digest) <> (application collate "C", digest)
     and (d.schedules && changed collate "C"
       or d.application = application collate "C"
-        and coalesce(d.queues && queues collate "C", true));
+        and coalesce(d.queues && queues collate "C", true)
+        and (not by_default or d.digest = earlier_digest or d.schedules = '{}' and names <> '{}'));
   insert into schedule_declaration as d values (application, digest, outline, queues, names)
   on conflict on constraint schedule_declaration_pkey do update
   set replaced_at = null, refused_at = null
   where d.replaced_at is not null;
-  delete from schedule_declaration d where d.replaced_at < clock - interval '30 days';
+  -- _earlier_version needs the old list to find the service of an undeclared schedule.
+  delete from schedule_declaration d
+  where d.replaced_at < clock - interval '30 days'
+    and not exists (
+      select from schedule_owner o
+      where o.schedule = any (d.schedules) and o.application = d.application
+        and o.state = 'undeclared');
   delete from schedule_owner o
   where o.state = 'pruned' and o.changed_at < clock - interval '30 days';
 end
@@ -167,7 +194,9 @@ Returns one row per schedule, in name order, with one of these outcomes:
 Other payloads or headers do not make a replaced list new.
 
 Arguments:
-  application: The name of the application, 1 to 200 bytes.
+  application: The name of the application, 1 to 200 bytes. Put `default:` before a name that
+    unrelated services may also use. Two lists then belong to one application only if they have a
+    schedule name in common. An empty list prunes only if a single application uses that name.
   schedules: One JSON object per schedule, whose keys are the arguments of `schedule`. The names
     must be distinct.
   queues: The queues of the application, or null. Applications with the same name are distinct if

@@ -108,6 +108,17 @@ def test_claims_unpark_their_dependents_although_another_queue_has_no_consumer(d
     assert scalar(db, "select claim_delay_ms('q')") == 1000
 
 
+@pytest.mark.parametrize("function", ["claim", "claim_group"])
+def test_no_claim_is_empty_while_dependents_are_deferred(db, function):
+    fan_out(db, 50)
+    db.execute(CLAIM)
+    db.execute("select ack(1, 1)")
+    finished = 0
+    while jobs := db.execute(f"select ack(job_id, token) from {function}('q', 'w', 7)").rowcount:
+        finished += jobs
+    assert finished == 50
+
+
 def test_no_deferred_dependent_of_a_dead_job_runs(db):
     fan_out(db, 50)
     db.execute("select dead_letter(1, 1)")
@@ -164,7 +175,7 @@ def test_large_history_is_deleted_a_few_rows_at_a_time(db):
         select alter_queue('q', keep_done => '90 days'), enqueue('q');
         select ack(job_id, token) from claim('q', 'w')""")
     set_clock(db, 30 * 86400)
-    assert sweep_until_finished(db, "sweep(32)", "select count(*) from done_job") == [20, 9, 1, 1]
+    assert sweep_until_finished(db, "sweep(32)", "select count(*) from done_job") == [20, 9, 1]
 
 
 @pytest.mark.slow

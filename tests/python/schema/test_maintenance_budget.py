@@ -1,4 +1,4 @@
-"""Maintenance has one budget for the whole call, and repeated calls finish the work."""
+"""The maintenance of one call is bounded, and repeated calls finish the work."""
 
 import pytest
 
@@ -61,7 +61,7 @@ def test_large_jobs_are_handled_a_few_at_a_time(db, backlog, call):
     assert left == [19, 8, 0]
 
 
-def test_a_claim_expires_only_its_own_jobs_however_many_others_have_expired(db):
+def test_a_claim_expires_its_own_jobs_however_many_others_have_expired(db):
     db.execute("""
         select create_queue('other'), enqueue('q', expires_in => '1 s');
         select enqueue_many('other', array_fill('1'::jsonb, '{300}'), expires_in => '2 s')""")
@@ -71,6 +71,47 @@ def test_a_claim_expires_only_its_own_jobs_however_many_others_have_expired(db):
     db.execute("select enqueue('q', delay => '1 day')")
     db.execute("update job set expires_at = _now() - interval '9 s' where run_at > _now()")
     assert sweep(db, "sweep_queue('q', 2)") == {"expired": 1}
+
+
+def test_claims_expire_the_jobs_of_other_queues_a_few_at_a_time(db):
+    db.execute("""
+        select create_queue('other');
+        select enqueue_many('other', array_fill('1'::jsonb, '{250}'), expires_in => '1 s')""")
+    dead = []
+    for seconds in (10, 10.1, 20, 30):
+        set_clock(db, seconds)
+        db.execute(CLAIM)
+        dead.append(scalar(db, "select count(*) from dead_job"))
+    assert dead == [101, 101, 202, 250]
+
+
+def test_the_default_limit_applies_to_each_queue(db):
+    db.execute("""
+        select create_queue('r');
+        select enqueue_many('q', array_fill('1'::jsonb, '{1100}'));
+        select enqueue_many('r', array_fill('1'::jsonb, '{900}'));
+        select claim(q, 'w', 1100) from unnest('{q,r}'::text[]) q""")
+    set_clock(db, 3600)
+    assert sweep(db, "sweep()") == {"recovered": 1900, "unfinished": 1000}
+    assert sweep(db, "sweep()") == {"recovered": 100}
+    db.execute("select enqueue_many('q', array_fill('1'::jsonb, '{2100}'), expires_in => '0')")
+    assert sweep(db, "sweep()") == {"expired": 2000, "unfinished": 1000}
+    assert sweep(db, "sweep()") == {"expired": 100}
+
+
+@pytest.mark.slow
+def test_the_default_sweep_is_bounded(db):
+    db.execute("""
+        select create_queue('q' || g) from generate_series(1, 110) g;
+        select enqueue_many('q', array_fill('1'::jsonb, '{100500}'), expires_in => '0')""")
+    assert sweep(db, "sweep()") == {"expired": 100_000, "unfinished": 1000}
+
+
+def test_removed_history_is_no_sign_of_remaining_work(db):
+    db.execute("select alter_queue('q', keep_done => '1 h'), enqueue('q')")
+    db.execute("select ack(job_id, token) from claim('q', 'w')")
+    set_clock(db, 2 * 86400)
+    assert sweep(db, "sweep()") == {"history": 1}
 
 
 def test_a_claim_expires_the_jobs_that_become_its_dead_letters(db):

@@ -8,6 +8,7 @@ import pytest
 from psycopg.conninfo import make_conninfo
 
 from pgq_sql import Client, InvalidArgument, NotAllowed, QueueNotFound, Schedule, Worker, testing
+from pgq_sql._schema._install import migrate
 from pgq_sql.cli._connection import grant_hint
 from pgq_sql.tasks import Tasks
 from support import upgrade
@@ -61,13 +62,75 @@ def test_removed_schedule_is_reported_and_pruned(start, client, conn, limited):
     client.schedule("manual", "q", cron=OLD)
     start({"foreign": OLD}, queue="other")
     start({"named": OLD}, name="billing")
-    start({"a": OLD}, client=limited)
-    assert start({})["a"].startswith("the code no longer declares it")
+    start({"a": OLD, "kept": OLD}, client=limited)
+    assert start({"kept": OLD})["a"].startswith("the code no longer declares it")
     assert "a" in stored(conn)
     assert findings(client) == ["undeclared schedule"]
-    assert list(start({}, client=limited, prune_schedules=True)) == ["a"]
+    assert list(start({"kept": OLD}, client=limited, prune_schedules=True)) == ["a"]
+    assert list(start({}, client=limited, prune_schedules=True)) == ["kept"]
     assert set(stored(conn)) == {"manual", "foreign", "named"}
     assert findings(client) == []
+
+
+@pytest.fixture(params=["tasks", "handlers"])
+def deploy(request, client, conn):
+    """Starts a worker without an application name, and returns the names of all schedules.
+
+    Each letter is a schedule.
+    """
+
+    def run(names, cron=OLD, prune=True):
+        if request.param == "tasks":
+            worker = application(client, dict.fromkeys(names, cron)).worker(prune_schedules=prune)
+        else:
+            schedules = [Schedule(name, "q", cron=cron) for name in names]
+            worker = Worker(client, {"q": print}, schedules=schedules, prune_schedules=prune)
+        worker.run(until_idle=True)
+        return "".join(sorted(stored(conn)))
+
+    return run
+
+
+def test_services_on_one_queue_are_independent(deploy, client, conn):
+    assert [deploy("ab"), deploy("", prune=False), deploy("xy")] == ["ab", "ab", "abxy"]
+    client.unschedule("a")
+    assert [deploy("ab"), deploy("")] == ["abxy", "abxy"]
+    assert findings(client) == []
+    assert [deploy("a", NEW, prune=False), deploy("x"), deploy("a", NEW)] == ["abxy", "abx", "ax"]
+    assert [deploy("ab"), deploy("xy")] == ["ax", "ax"]
+    assert stored(conn) == {"a": NEW, "x": OLD}
+
+
+@pytest.mark.parametrize("cron", [OLD, NEW])
+def test_a_schedule_can_move_to_another_service(deploy, cron):
+    deploy("abm"), deploy("xy")
+    assert [deploy("xym", cron), deploy("xym", cron), deploy("ab")] == ["abmxy"] * 3
+
+
+def test_an_undeclared_schedule_is_pruned_many_versions_later(deploy, conn):
+    deploy("ab"), deploy("bc", prune=False), deploy("cd", prune=False)
+    conn.execute(
+        "update pgq_sql.schedule_declaration set replaced_at = replaced_at - '40 days'::interval"
+    )
+    assert [deploy("x"), deploy("cd")] == ["abcdx", "cdx"]
+
+
+def test_an_old_worker_without_schedules_prunes_nothing(deploy):
+    assert [deploy(""), deploy("a"), deploy("")] == ["", "a", "a"]
+
+
+def test_a_named_application_can_replace_all_its_schedules(start, conn):
+    start({"a": OLD}, name="shop")
+    assert list(start({"b": OLD}, name="shop", prune_schedules=True)) == ["a"]
+    assert stored(conn) == {"b": OLD}
+
+
+@pytest.mark.full
+def test_schedules_declared_before_the_upgrade_keep_their_service(deploy, database):
+    migrate(database, to="0003", downgrade=True)
+    deploy("ab"), deploy("xy", prune=False)
+    migrate(database)
+    assert [deploy("x"), deploy("a")] == ["abx", "ax"]
 
 
 def test_old_worker_changes_nothing_until_it_is_forced(start, client, conn):

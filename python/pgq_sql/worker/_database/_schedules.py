@@ -14,6 +14,9 @@ from .._options import Options, Schedule
 from .._runtime._log import log
 from ._access import DatabaseAccess
 
+_DEFAULT_NAME = "default:"
+"""Tells `declare_schedules` that unrelated services may use the same application name."""
+
 _MESSAGES = {
     "created": (logging.INFO, "created or updated"),
     "updated": (logging.INFO, "created or updated"),
@@ -52,9 +55,10 @@ def declare_schedules(
     client, outcomes = access.client, []
     with conn.transaction():
         if access.can_call(conn, "declare_schedules"):
-            for application, its_queues, schedules in lists:
+            prefix = _DEFAULT_NAME if client.schema_version(conn=conn) >= "0004" else ""
+            for application, named, its_queues, schedules in lists:
                 outcomes += client.declare_schedules(
-                    application,
+                    application if named else prefix + application,
                     [_arguments(one) for one in schedules],
                     queues=its_queues,
                     prune=options.prune_schedules,
@@ -79,8 +83,8 @@ def declare_schedules(
 
 def _lists(
     queues: Iterable[str], options: Options
-) -> Iterator[tuple[str, Sequence[str] | None, list[Schedule]]]:
-    """Yield the name, the queues and the schedules of each application that the worker declares.
+) -> Iterator[tuple[str, bool, Sequence[str] | None, list[Schedule]]]:
+    """Yield each application's name, whether its code chose that name, its queues and schedules.
 
     The schedules of tasks are a list of their own, because only some of the workers that run the
     tasks may have further schedules.
@@ -88,7 +92,7 @@ def _lists(
     rest, tasks = {one.name: one for one in options.schedules}, options.tasks
     if tasks is not None:
         own = [rest.pop(name) for name in tasks.schedules if name in rest]
-        yield tasks.application, tasks.queues, own
+        yield tasks.application, tasks.queues is None, tasks.queues, own
     # A worker without schedules often serves the same queues as one that has them.
     if rest or (options.prune_schedules and tasks is None):
         name = f"worker of {', '.join(sorted(queues))}"
@@ -96,7 +100,7 @@ def _lists(
             name = (
                 f"{encoded[:150].decode(errors='ignore')} {hashlib.sha256(encoded).hexdigest():.32}"
             )
-        yield name, None, list(rest.values())
+        yield name, False, None, list(rest.values())
 
 
 def _arguments(schedule: Schedule) -> dict[str, Any]:
