@@ -29,11 +29,21 @@ from opentelemetry.propagators.textmap import Getter
 from opentelemetry.trace import Link, Span, SpanKind, Status, StatusCode
 from opentelemetry.util.types import AttributeValue
 
-from . import AbandonLease, AsyncClient, Client, DeadLetter, Job, PauseGroup, Retry, Snooze
+from . import (
+    AbandonLease,
+    AsyncClient,
+    Client,
+    DeadLetter,
+    Job,
+    JobWaiting,
+    PauseGroup,
+    Retry,
+    Snooze,
+)
 from ._db._caller_transaction import AsyncJoinable, Joinable
 from ._task_names import shown_task
 from .client._internal import Row
-from .worker._internal import HandlerT, Work, is_wait, jobs_of, wrap_handler
+from .worker._internal import HandlerT, Work, consists_of, deciding_member, jobs_of, wrap_handler
 
 # The traced SQL functions, and the argument (or key of a tree's root) with the destination.
 SENDS = {
@@ -232,7 +242,7 @@ def _is_list(value: object) -> TypeGuard[Sequence[object]]:
 
 
 def _disposition(error: BaseException) -> str | None:
-    match error:
+    match deciding_member(error):
         case Retry():
             return "retry"
         case PauseGroup():
@@ -243,13 +253,13 @@ def _disposition(error: BaseException) -> str | None:
             return "dead_letter"
         case AbandonLease():
             return "abandon"
-    return "wait" if is_wait(error) else None
+    return "wait" if consists_of(error, JobWaiting) else None
 
 
 def _record_unless_deferred(
     span: Span, error: BaseException, attributes: Mapping[str, AttributeValue] | None = None
 ) -> None:
-    if not (isinstance(error, Retry | Snooze) or is_wait(error)):
+    if not consists_of(error, Retry, Snooze, JobWaiting):
         _record_error(span, error, attributes)
 
 

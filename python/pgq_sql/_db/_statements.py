@@ -35,7 +35,7 @@ Adapter: TypeAlias = Callable[[str, object], object]
 
 
 class JsonText(str):
-    """An element of `error_details` that the worker has encoded, bypassing the client's `dumps`."""
+    """A JSON value that is already encoded, and so bypasses the client's `dumps`."""
 
     __slots__ = ()
 
@@ -50,7 +50,7 @@ class Statements:
         self._schema = sql.Identifier(schema).as_string(None).replace("%", "%%")
         self._calls: dict[tuple[str, ...], tuple[bytes, list[tuple[str, Adapter]]]] = {}
         self._dumps = dumps
-        self._adapters: dict[str, Adapter] = {**ADAPTERS, "jsonb": lambda _, value: dumps(value)}
+        self._adapters: dict[str, Adapter] = {**ADAPTERS, "jsonb": self._json}
 
     def call(self, function: str, arguments: Mapping[str, object]) -> tuple[bytes, Values]:
         """Return the statement and its parameters. Optional arguments that are None are omitted.
@@ -93,6 +93,9 @@ class Statements:
         element = kind.removesuffix("[]")
         return self._adapters[kind] if element == kind else partial(self._array, element)
 
+    def _json(self, _name: str, value: object) -> str:
+        return str(value) if type(value) is JsonText else self._dumps(value)
+
     def _filter(self, name: str, conditions: object) -> str:
         """Encode each value separately, so that `dumps` receives it as it would a payload."""
         if not isinstance(conditions, Mapping):
@@ -113,7 +116,7 @@ class Statements:
             return [one if type(one) is plain or one is None else adapt(name, one) for one in items]
         if name in NULLABLE:
             return dumps_each(self._dumps, items)
-        if name == "error_details" and JsonText in map(type, items):
+        if JsonText in map(type, items):
             return [item and str(item) for item in items]
         texts = iter(dumps_each(self._dumps, [item for item in items if item is not None]))
         return [None if item is None else next(texts) for item in items]

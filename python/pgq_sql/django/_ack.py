@@ -14,7 +14,7 @@ from django.db import connections, transaction
 from .._task_names import task_name
 from ..errors import InvalidState
 from ..worker import AsyncRunningJob, RunningJob
-from ..worker._internal import ACK_COMMITTED, FrameworkAck, current_work, is_coroutine_function
+from ..worker._internal import FrameworkAck, current_work, is_coroutine_function
 from . import _settings
 from ._registry import tasks
 from ._test_isolation import is_test_block
@@ -89,7 +89,7 @@ def _transaction(job: object) -> Iterator[list[object]]:
         return
     if not isinstance(job, RunningJob | AsyncRunningJob):
         raise InvalidState("atomic_ack cannot ack a batch", hint="Use Batch.transaction().")
-    if job._transaction.ack is ACK_COMMITTED:
+    if job._claim.is_acked:
         raise InvalidState(
             "the job is already acked", hint="Use atomic_ack once, as the last step."
         )

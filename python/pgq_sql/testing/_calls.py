@@ -19,10 +19,9 @@ from ..worker._internal import (
     HeldJob,
     StartContext,
     _django,
-    batch_of,
-    call_async_handler,
-    call_handler,
+    async_execute,
     current_call,
+    execute,
 )
 from ._inline import InlineWorker, Stalled
 from ._transactions import Transaction, run_in
@@ -78,7 +77,7 @@ class Calls:
             return False
         call, consumer = _Call(self.worker.transaction), self.worker.consumers[job.queue]
         (settlement,) = self._context_for(job, outer).run(
-            call_handler, consumer, batch_of([job]), lambda: None, call.run
+            execute, consumer, [job], lambda: None, call.run
         )
         self.worker.finish(settlement, call.raised)
         return True
@@ -87,9 +86,7 @@ class Calls:
         if (job := await run_in(self.worker.transaction, self.worker.claim)) is None:
             return False
         call, consumer = _Call(self.worker.transaction), self.worker.consumers[job.queue]
-        calling = call_async_handler(
-            consumer, batch_of([job]), lambda: None, lambda: False, call.run_async
-        )
+        calling = async_execute(consumer, [job], lambda: None, lambda: False, call.run_async)
         (settlement,) = await asyncio.create_task(calling, context=self._context_for(job, outer))
         await run_in(self.worker.transaction, partial(self.worker.finish, settlement, call.raised))
         return True

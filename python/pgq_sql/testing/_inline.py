@@ -12,35 +12,33 @@ from ..client import AsyncClient, Client
 from ..client._internal import joining
 from ..errors import QueueNotFound
 from ..models import Job
-from ..worker import (
-    AbandonLease,
-    AsyncWorker,
-    DeadLetter,
-    Retry,
-    Snooze,
-    Worker,
-)
+from ..worker import AbandonLease, AsyncWorker, DeadLetter, JobWaiting, Retry, Snooze, Worker
 from ..worker._internal import (
+    SETTLE,
     AnyConsumer,
     BegunWait,
     CallTimeout,
+    Claimer,
     ClaimRequest,
     DatabaseAccess,
+    Exchange,
     HeldJob,
     Leases,
-    RoundTrip,
+    ProgressWriter,
+    Reply,
     Settlement,
-    Settler,
     StepState,
     TaskExit,
     Watchdog,
+    WorkerContext,
+    check_schema,
+    conclude,
+    consists_of,
     is_pattern,
-    is_wait,
     job_factory,
     log_outcome,
-    outcome,
 )
-from ._joined_round_trip import JoinedRoundTrip
+from ._joined import LEASE, JoinedAccess, JoinedProgress, repeat_own_calls
 from ._skipping import Skipping
 from ._transactions import Transaction, for_jobs
 
@@ -50,6 +48,9 @@ MAX_RUNS = 1000
 """The number of runs after which a drain without a limit raises Runaway."""
 
 CLOSE_TIMEOUT = 5.0
+
+OUTCOMES = (Retry, DeadLetter, Snooze, AbandonLease, JobWaiting)
+"""The exceptions that do not mean that a handler has failed."""
 
 
 class Runaway(AssertionError):
@@ -116,22 +117,23 @@ class InlineWorker:
         self._watchdog = Watchdog()
         timings = worker._options.timings
         call_timeout = CallTimeout(self._watchdog, timings.call_timeout)
-        access = DatabaseAccess(self.client, call_timeout, timings, log)
-        self._round_trip: RoundTrip | JoinedRoundTrip
+        progress: ProgressWriter | JoinedProgress
         if transaction is None:
-            make_job = job_factory(joining(transactions, None), call_timeout)
-            self._round_trip = RoundTrip(access, worker.worker, make_job)
+            access = DatabaseAccess(self.client, call_timeout, timings, log)
+            progress, transactions = ProgressWriter(access), joining(transactions, None)
         else:
-            make_job = job_factory(for_jobs(transaction, transactions), call_timeout)
-            self._round_trip = JoinedRoundTrip(self.client, worker.worker, make_job)
+            access = JoinedAccess(self.client, call_timeout, timings, log)
+            progress, transactions = JoinedProgress(), for_jobs(transaction, transactions)
+        make_job = job_factory(WorkerContext(transactions, call_timeout, progress, log))
+        claimer = Claimer(worker.worker, make_job, LEASE if transaction else None)
+        self._exchange = Exchange(access, claimer, progress.flush)
         try:
-            self._round_trip.check(self.consumers)
+            check_schema(access, self.consumers)
         except BaseException:
             self._watchdog.close(CLOSE_TIMEOUT)
             raise
         # A handler may stop at a breakpoint for longer than its lease.
         self._leases = Leases(access, self)
-        self._settler = Settler(access, self._leases)
 
     def claim(self) -> HeldJob | None:
         """Claim the next job to run, or return None if the drain is complete."""
@@ -141,31 +143,25 @@ class InlineWorker:
     def _claim(self) -> HeldJob | None:
         promoted: set[int] = set()
         while (started := len(self.runs) + len(self.running)) != self._limit:
-            sent_at = time.monotonic()
-            request = self._claim_ready()
-            if request is None and self.skipping:
+            job = self._claim_ready()
+            if job is None and self.skipping:
                 queues = list(self._queues())
                 if self.skipping.skip_next(
                     self.client, self.transaction, queues, promoted, self.waits
                 ):
                     continue
                 # A job that has become due since the claim is no longer listed as scheduled.
-                request = self._claim_ready()
-            if request is None:
+                job = self._claim_ready()
+            if job is None:
                 return None
-            (job,) = request.jobs
-            self._leases.add([job], sent_at, renew=self.transaction is None)
             if self._limit is None and started == MAX_RUNS:
                 self._settle(Settlement(job, "release"))
                 raise Runaway(
                     f"job {job.job_id} in queue {job.queue} is still ready after {MAX_RUNS} runs"
                 )
-            failures = self._settler.take_unreadable(request, sent_at)
-            if not failures:
-                self.running.add(job.job_id)
-                job._transaction.steps = StepState(savepoints=self.transaction)
-                return job
-            self.finish(failures[0])
+            self.running.add(job.job_id)
+            job._state.steps = StepState(savepoints=self.transaction)
+            return job
         return None
 
     def finish(self, settlement: Settlement, raised: BaseException | None = None) -> None:
@@ -178,12 +174,10 @@ class InlineWorker:
             error = None if outcome in {"acked", "lost"} else settlement.error
             job, name = settlement.job, None
             self.waits.pop(job.job_id, None)
-            if outcome == "released" and (wait := job._transaction.begun_wait):
+            if outcome == "released" and (wait := job._state.begun_wait):
                 outcome, name, self.waits[job.job_id] = "waiting", wait.name, wait
             self.runs.append(Run(job, outcome, error, raised, name))
-        if raised is None or isinstance(raised, Retry | DeadLetter | Snooze | AbandonLease):
-            return
-        if is_wait(raised):
+        if raised is None or consists_of(raised, *OUTCOMES):
             return
         if (
             self._reraise
@@ -203,7 +197,7 @@ class InlineWorker:
         for job in jobs:
             job.lost.set()
 
-    expired = overdue = lost
+    expired = lost
 
     def _queues(self) -> Iterator[str]:
         """Yield each named queue and each queue that matches a pattern."""
@@ -213,32 +207,46 @@ class InlineWorker:
                 names = [one.queue for one in self.client.poll_queues(names)]
             yield from names
 
-    def _claim_ready(self) -> ClaimRequest | None:
+    def _claim_ready(self) -> HeldJob | None:
         """Claim one job from the first queue that has a ready job."""
         for queue in self._queues():
             try:
-                request = self._claim_from(queue)
+                if job := self._claim_from(queue):
+                    return job
             except QueueNotFound:
                 if queue in self.consumers:
-                    raise
-                continue  # It matched a pattern, and was then dropped.
-            if request.jobs:
-                return request
+                    raise  # otherwise it matched a pattern, and was then dropped
         return None
 
-    def _claim_from(self, queue: str) -> ClaimRequest:
+    def _claim_from(self, queue: str) -> HeldJob | None:
+        request = ClaimRequest(queue, self.consumers[queue], n=1, with_due_time=True)
         while True:
-            request = ClaimRequest(queue, self.consumers[queue], n=1, with_due_time=True)
-            self._round_trip.run([], [request])
-            if not request.stopped_early:
-                return request
+            reply = self._send([], [request])
+            (poll,) = reply.polls
+            for job in poll.jobs:
+                # No other thread can renew a lease in the test's transaction.
+                job._claim.is_final = self.transaction is not None
+                self._leases.add([job], reply.sent_at)
+                return job
+            if not poll.stopped_early:
+                return None
 
     def _settle(self, settlement: Settlement) -> str:
-        if self._leases.is_overdue(settlement.job):
+        job, response = settlement.job, "lost"
+        if job._claim.is_overdue(time.monotonic()):
             settlement.verb = "abandon"
-        self._settler.drop_invalid_result(settlement)
-        pending = self._settler.begin([settlement])
-        self._round_trip.run(pending, [])
-        self._settler.complete(pending)
-        log_outcome(settlement, result := outcome(settlement))
-        return result
+        if self.transaction is not None:
+            repeat_own_calls(self.client, job)
+        job._claim.apply(SETTLE)
+        if not job._claim.has_ended:
+            response = self._send([settlement], []).responses[settlement]
+        outcome = conclude(settlement, response)
+        self._leases.drop([job])
+        log_outcome(settlement, outcome, response)
+        return outcome
+
+    def _send(self, settlements: list[Settlement], requests: list[ClaimRequest]) -> Reply:
+        reply = self._exchange.send(settlements, requests)
+        if reply.failure:
+            raise reply.failure.error
+        return reply

@@ -3,9 +3,9 @@
 from ..client import AsyncClient, Client
 from ..errors import Closed, InvalidArgument
 from ._handlers._consumers import AsyncHandlers, BatchConsumer, Consumer, Handlers
-from ._handlers._settlements import AbandonLease, DeadLetter, PauseGroup, Retry, Snooze
-from ._job._held_job import JobWaiting, Lost
+from ._job._held_job import Lost
 from ._job._jobs import AsyncBatch, AsyncRunningJob, Batch, RunningJob
+from ._job._outcomes import AbandonLease, DeadLetter, JobWaiting, PauseGroup, Retry, Snooze
 from ._options import Schedule
 from ._status import Health, Report
 from ._worker import CONNECTIONS, DRAIN_TIMEOUT, POLL_INTERVAL, AsyncWorker, Worker

@@ -12,19 +12,21 @@ from dataclasses import replace
 from typing import Any
 
 from ..client import AsyncClient, Client
+from ._application import Rebuildable
+from ._claim import SETTLE
 from ._database._access import DatabaseAccess
-from ._database._exchange import RoundTrip
+from ._database._exchange import Exchange
 from ._database._leases import Leases
 from ._database._listener import PROBE_CHANNEL
-from ._database._pauses import send_pauses, snooze_instead
-from ._database._protocols import ClaimProtocol, ClaimRequest, CombinedCall, SeparateCalls
-from ._database._settler import Settler
+from ._database._messages import ClaimRequest, Poll, Reply
+from ._database._progress import ProgressWriter
+from ._database._protocols import Claimer
 from ._handlers._consumers import AnyConsumer, _Options, is_coroutine_function, is_pattern
-from ._handlers._context import StartContext, adopt, current_work
+from ._handlers._context import StartContext, adopt
 from ._handlers._decorators import HandlerT, Work, jobs_of, wrap_handler
-from ._handlers._execute import call_async_handler, call_handler
+from ._handlers._execute import async_execute, execute
 from ._handlers._outcome_log import log_outcome
-from ._handlers._settlements import Settlement, UnknownTask, is_permanent, outcome
+from ._handlers._settlements import Settlement, conclude, is_fatal
 from ._handlers._traceback import is_library
 from ._host import _django
 from ._host._django_setup import (
@@ -36,19 +38,10 @@ from ._host._django_setup import (
 from ._host._exit import event_loop
 from ._host._signals import handle_signals
 from ._job._framework_ack import FrameworkAck, result_encoder
-from ._job._held_job import (
-    ACK_COMMITTED,
-    RELEASED,
-    BegunWait,
-    HeldJob,
-    StepState,
-    ids_and_tokens,
-    is_wait,
-)
-from ._job._jobs import batch_of, job_factory
-from ._job._progress import sending_text
+from ._job._held_job import BegunWait, HeldJob, StepState, WorkerContext, current_work
+from ._job._jobs import job_factory
+from ._job._outcomes import UnknownTask, consists_of, deciding_member
 from ._options import Options, TaskDeclarations
-from ._process._application import Rebuildable
 from ._runners._coroutines import in_thread
 from ._runners._loops import TaskExit, containing_exits, run_resuming, run_until_done
 from ._runners._waits import current_call
@@ -60,6 +53,7 @@ from ._runtime._outage import Outage
 from ._runtime._timings import TIMINGS
 from ._runtime._watchdog import Watchdog
 from ._services._new_queues import creation_order, may_not_create, with_create_hint
+from ._services._startup import check_schema
 from ._worker import SWEEP_INTERVAL, AsyncWorker, Worker
 
 

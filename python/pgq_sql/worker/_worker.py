@@ -21,16 +21,14 @@ from .._db._conninfo import Connection
 from ..client import AsyncClient, Client
 from ..client._internal import blocking_client, database_of, for_handlers, for_worker, with_database
 from ..errors import Closed, InvalidArgument
+from ._application import Application, HasApplication
 from ._database._access import DatabaseAccess
 from ._dispatch._dispatcher import Dispatcher
 from ._handlers._consumers import AsyncHandlers, Handlers, consumers, is_coroutine_function
 from ._host._exit import detach_executor, limit_exit
 from ._host._orphans import collect_orphans
 from ._host._signals import handle_signals
-from ._job._jobs import job_factory
 from ._options import Options, Schedule
-from ._process._application import Application, HasApplication
-from ._process._runner import ProcessRunner
 from ._runners._call import Runner, RunnerEvents
 from ._runners._coroutines import AsyncRunner, in_thread
 from ._runners._loops import containing_exits, report_exit
@@ -140,6 +138,8 @@ class _Worker(HasApplication):
                 raise Closed("the worker is already running", hint="Create another worker.")
             collect_orphans()
             if self._options.processes:
+                from ._process._runner import ProcessRunner
+
                 application = replace(self._application, client=client)
                 runner = ProcessRunner(self.worker, options, application, self._fail)
                 start_runner = runner.start
@@ -156,7 +156,7 @@ class _Worker(HasApplication):
                 DatabaseAccess(self._own_client, call_timeout, options.timings),
                 self._consumers,
                 start_runner,
-                job_factory(transactions, call_timeout),
+                transactions,
                 self._counts,
                 worker=self.worker,
                 options=options,

@@ -5,6 +5,7 @@ from __future__ import annotations
 import os
 import socket
 from contextlib import suppress
+from functools import partial
 from traceback import format_exception
 from typing import Any
 
@@ -13,7 +14,7 @@ from django.utils import timezone
 from ...client import Client
 from ...errors import NotAllowed
 from ...worker import AbandonLease, DeadLetter, Retry, RunningJob, Snooze
-from ...worker._internal import ACK_COMMITTED, RELEASED, is_permanent, result_encoder
+from ...worker._internal import deciding_member, is_fatal, result_encoder
 from ._api import base, signals
 from ._jobs import as_json
 from ._options import ConfiguredBackend
@@ -42,10 +43,10 @@ def run(
         value = as_json(returned)
     except BaseException as error:
         # Unlike `dead_letter_on`, this does not apply to the crash of a child process.
-        job._transaction.retries = retries
-        if job._transaction.ack is ACK_COMMITTED:
+        job._state.retries = retries
+        if job._claim.is_acked:
             _finish(result, backend, job, status=Status.SUCCESSFUL)
-        elif _is_final(error, retries, job):
+        elif _is_final(error, job):
             kind = type(error)
             result.errors.append(
                 base.TaskError(
@@ -73,21 +74,23 @@ def _running_result(
     return result_of(task, alias, running)
 
 
-def _is_final(error: BaseException, retries: bool, job: RunningJob) -> bool:
+def _is_final(error: BaseException, job: RunningJob) -> bool:
     """Return whether the worker will dead-letter the job for this exception."""
+    error = deciding_member(error, partial(is_fatal, job))
     if isinstance(error, Snooze | AbandonLease):
         return False
-    retries = retries and not is_permanent(job, error)
-    retried = isinstance(error, Retry) or (retries and not isinstance(error, DeadLetter))
+    retried = isinstance(error, Retry) or not (
+        is_fatal(job, error) or isinstance(error, DeadLetter)
+    )
     return not retried or job.attempt >= job.max_attempts
 
 
 def _finish(
     result: base.TaskResult[..., Any], backend: ConfiguredBackend, job: RunningJob, **values: object
 ) -> None:
-    if job._transaction.release is RELEASED:
+    if job._claim.is_released:
         return  # the job waits, and will run again
     # Another attempt decides the outcome of a job whose lease is lost.
-    if not job.lost or job._transaction.ack is ACK_COMMITTED:
+    if not job.lost or job._claim.is_acked:
         update(result, finished_at=timezone.now(), **values)
         signals.task_finished.send_robust(type(backend), task_result=result)

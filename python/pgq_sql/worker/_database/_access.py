@@ -4,27 +4,30 @@ from __future__ import annotations
 
 import logging
 import math
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
+from typing import TypeVar
+
+from psycopg.errors import LockNotAvailable
 
 from ..._db._conninfo import Connection
 from ...client import Client
-from ...client._internal import database_of
+from ...client._internal import database_of, read_committed
+from ...errors import translated
 from .._runtime._call_timeout import CallTimeout
 from .._runtime._log import log
 from .._runtime._outage import Outage
 from .._runtime._timings import Timings
+from ._features import Features
+from ._session import OwnSession, Session
 
-CALLABLE = b"""\
-select pg_catalog.count(distinct p.proname)
-from pg_catalog.pg_proc p join pg_catalog.pg_namespace n on n.oid = p.pronamespace
-where n.nspname = %(schema)s::text
-  and p.proname = any (pg_catalog.string_to_array(%(functions)s::text, ' '))
-  and pg_catalog.has_function_privilege(p.oid, 'execute')"""
+T = TypeVar("T")
+
+MIN_LOCK_TIMEOUT = 0.001
 
 
 class DatabaseAccess:
-    """The worker's client, the timeout of its calls, and the record of their failures."""
+    """The worker's client, the timeout of its calls, and what it knows about the database."""
 
     def __init__(
         self, client: Client, call_timeout: CallTimeout, timings: Timings, log: logging.Logger = log
@@ -33,17 +36,40 @@ class DatabaseAccess:
         self.call_timeout, self.watchdog = call_timeout, call_timeout.watchdog
         self.timings, self.log = timings, log
         self.outage = Outage(log, self.watchdog, timings)
+        self.features = Features(client.schema)
 
     @contextmanager
-    def borrow(self, timeout: float = math.inf) -> Iterator[Connection]:
-        """Borrow a connection, which is aborted after `timeout` or the call timeout."""
-        with self.database.borrow() as conn, self.call_timeout.guard(conn, timeout):
-            yield conn
+    def session(self, timeout: float = math.inf) -> Iterator[Session]:
+        """Borrow a connection, on which each call has `timeout` or else the call timeout."""
+        with (
+            translated(),
+            self.database.borrow() as conn,
+            self.call_timeout.guard(conn, timeout) as call,
+        ):
+            yield OwnSession(self.database, conn, call)
 
-    def can_call(self, conn: Connection, *functions: str) -> bool:
-        """Return whether the functions exist and the role may execute them.
+    @contextmanager
+    def connection(self) -> Iterator[Connection]:
+        """Borrow a connection for the methods of `client`."""
+        with self.session() as session:
+            assert session.conn is not None
+            with read_committed(session.conn):
+                yield session.conn
 
-        Calling a function to find out would write an error to the server's log.
-        """
-        values: dict[str, object] = {"schema": self.client.schema, "functions": " ".join(functions)}
-        return self.database.run(conn, CALLABLE, values).fetchall() == [(len(functions),)]
+
+def around_locks(
+    send: Callable[[Sequence[T], float], None], items: Sequence[T], lock_timeout: float
+) -> list[T]:
+    """Send the items that no other transaction has locked, and return the others.
+
+    `send` receives some of the items and a lock timeout.
+    """
+    try:
+        send(items, lock_timeout)
+    except LockNotAvailable:
+        if len(items) == 1:
+            return list(items)
+        middle = len(items) // 2
+        locked = around_locks(send, items[:middle], MIN_LOCK_TIMEOUT)
+        return locked + around_locks(send, items[middle:], MIN_LOCK_TIMEOUT)
+    return []

@@ -83,7 +83,7 @@ class Listener:
             while not self._closed:
                 try:
                     with self._connect() as conn:
-                        _Session(self, conn).serve()
+                        _Listening(self, conn).serve()
                 except UNREACHABLE as error:
                     self._sleep(self._access.outage.failed("listener", error))
                 except Exception as error:
@@ -106,7 +106,7 @@ class Listener:
                 pass
 
 
-class _Session:
+class _Listening:
     """The listener's state for one connection."""
 
     def __init__(self, listener: Listener, conn: Connection) -> None:
@@ -151,7 +151,7 @@ class _Session:
         channel = sql.Identifier(PROBE_CHANNEL)
         with self._call_timeout():
             self._conn.execute(sql.SQL("listen {}").format(channel))
-        with self._access.borrow() as other:
+        with self._access.connection() as other:
             other.execute("select pg_notify(%s, %s)", [PROBE_CHANNEL, nonce])
         deadline = time.monotonic() + self._access.timings.probe_timeout
         while not (received := (PROBE_CHANNEL, nonce) in self._received) and not listener._closed:

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import logging
-import math
 import threading
 import time
 from collections.abc import Iterable, Sequence
@@ -12,18 +11,19 @@ from typing import NamedTuple
 
 import psycopg
 
-from ...client._internal import read_committed
-from .._job._held_job import NO_ACK, HeldJob, ids_and_tokens
-from .._job._progress import sending_text
+from ..._db._statements import JsonText
+from .._job._held_job import HeldJob, ids_and_tokens
 from .._runtime._failures import log_failure, new_thread
 from .._runtime._log import log_job
 from .._runtime._outage import one_line
-from ._access import DatabaseAccess
+from ._access import DatabaseAccess, around_locks
 
 WRITE_INTERVAL = 0.5
 """Seconds between writes. Only the latest value of each job is written."""
 WRITE_TIMEOUT = 5.0
-"""Seconds that a write in the background may wait, for example for a locked row."""
+"""Seconds that a write may wait for the database."""
+LOCK_TIMEOUT = 0.01
+"""Seconds that a write may wait for a locked job. Settlements may be waiting for the write."""
 GIVE_UP_AFTER = 60.0
 """Seconds for which a value is sent again while the database is unavailable."""
 
@@ -35,7 +35,7 @@ class Unwritten(NamedTuple):
     """The latest progress of a job, as JSON text."""
 
     job: HeldJob
-    text: str
+    text: JsonText
     reported_at: float
 
 
@@ -44,8 +44,7 @@ class ProgressWriter:
 
     def __init__(self, access: DatabaseAccess) -> None:
         self._access = access
-        self._client = sending_text(access.client)
-        self.unwritten: dict[tuple[int, int], Unwritten] = {}
+        self._unwritten: dict[tuple[int, int], Unwritten] = {}
         """An entry stays until its write has finished, so that `flush` waits for that write."""
         self._deferred: set[tuple[int, int]] = set()
         self._running = False
@@ -53,9 +52,9 @@ class ProgressWriter:
         # Held during a write, so that an older value cannot overtake a newer one.
         self._writing = threading.Lock()
 
-    def report(self, job: HeldJob, text: str) -> None:
+    def report(self, job: HeldJob, text: JsonText) -> None:
         with self._lock:
-            self.unwritten[job.key] = Unwritten(job, text, time.monotonic())
+            self._unwritten[job.key] = Unwritten(job, text, time.monotonic())
             if not self._running:
                 new_thread(self._run, "pgq-progress", self._failed).start()
                 self._running = True
@@ -65,23 +64,24 @@ class ProgressWriter:
             self._deferred.discard(job.key)
             return
         self._deferred.add(job.key)
-        if job.key in self.unwritten:
+        if job.key in self._unwritten:
             with self._writing:
                 pass
 
-    def flush(self, jobs: Iterable[HeldJob], timeout: float = math.inf) -> None:
+    def flush(self, jobs: Iterable[HeldJob]) -> None:
         """Write the progress of jobs that are about to be settled."""
-        if keys := [job.key for job in jobs if job.key in self.unwritten]:
+        if self._unwritten and (keys := [job.key for job in jobs if job.key in self._unwritten]):
             with self._writing:
-                self._write([one for key in keys if (one := self.unwritten.get(key))], timeout)
+                entries = [self._unwritten[key] for key in keys if key in self._unwritten]
+                self._write(entries, LOCK_TIMEOUT)
 
     def _run(self) -> None:
         while True:
             with self._writing, suppress(*TEMPORARY):
-                self._write(self._due(), WRITE_TIMEOUT)
+                around_locks(self._write, self._due(), LOCK_TIMEOUT)
             time.sleep(WRITE_INTERVAL)
             with self._lock:
-                if not self.unwritten or self._access.watchdog.aborting:
+                if not self._unwritten or self._access.watchdog.aborting:
                     self._running = False
                     return
 
@@ -91,26 +91,23 @@ class ProgressWriter:
 
     def _due(self) -> list[Unwritten]:
         with self._lock:
-            entries = list(self.unwritten.values())
+            entries = list(self._unwritten.values())
         self._forget([one for one in entries if one.job.lost])
-        return [
-            one
-            for one in entries
-            # A handler's own ack has locked or deleted the row.
-            if not (one.job.lost or one.job.key in self._deferred)
-            and one.job._transaction.ack is NO_ACK
-        ]
+        # A handler's own ack has locked or deleted the row.
+        entries = [one for one in entries if not (one.job.lost or one.job._claim.may_be_acked)]
+        return [one for one in entries if one.job.key not in self._deferred]
 
-    def _write(self, entries: Sequence[Unwritten], timeout: float) -> None:
+    def _write(self, entries: Sequence[Unwritten], lock_timeout: float) -> None:
         if not entries:
             return
+        jobs, texts = [one.job for one in entries], [one.text for one in entries]
         try:
-            with self._access.borrow(timeout) as conn, read_committed(conn):
-                rows = self._client.heartbeat_many(
-                    *ids_and_tokens([one.job for one in entries]),
-                    progresses=[one.text for one in entries],
-                    conn=conn,
+            with self._access.session(WRITE_TIMEOUT) as session:
+                rows = session.call(
+                    "heartbeat_many", lock_timeout, **ids_and_tokens(jobs), progresses=texts
                 )
+        except psycopg.errors.LockNotAvailable:
+            raise
         except TEMPORARY:
             too_old = time.monotonic() - GIVE_UP_AFTER
             self._drop([one for one in entries if one.reported_at < too_old], "no connection")
@@ -120,10 +117,10 @@ class ProgressWriter:
                 self._drop(entries, one_line(error))
             else:
                 for one in entries:
-                    self._write([one], timeout)
+                    self._write([one], lock_timeout)
         else:
-            for one, row in zip(entries, rows, strict=True):
-                if str(row.outcome) == "progress too large":
+            for one, (_, _, outcome, *_) in zip(entries, rows, strict=True):
+                if outcome == "progress too large":
                     self._drop([one], "too large")
             self._forget(entries)
 
@@ -138,5 +135,5 @@ class ProgressWriter:
         """Remove the entries, except those that a newer value has replaced."""
         with self._lock:
             for one in entries:
-                if self.unwritten.get(one.job.key) is one:
-                    del self.unwritten[one.job.key]
+                if self._unwritten.get(one.job.key) is one:
+                    del self._unwritten[one.job.key]

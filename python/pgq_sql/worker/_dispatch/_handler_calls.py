@@ -8,12 +8,10 @@ import threading
 import time
 from collections import Counter, defaultdict
 from collections.abc import Callable, Iterable, Mapping, Sequence
-from dataclasses import dataclass
 from operator import attrgetter
 
 from .._handlers._settlements import Settlement, from_exception, from_timeout, released
 from .._job._held_job import HeldJob
-from .._job._jobs import batch_of
 from .._options import Options
 from .._runners._call import (
     ABANDONED,
@@ -27,47 +25,12 @@ from .._runners._call import (
 )
 from .._runtime._log import log_job
 from .._runtime._watchdog import Bell, Watchdog
+from .._services._reporter import Activity
 from ._polling import QueuePoller
 from ._prefetch import Prefetch
 from ._result_waits import ResultWaits, warn
 
-MAX_SUM = 1e15
-"""The largest figure that `report_worker` accepts."""
-
 _lost = attrgetter("lost")
-
-
-@dataclass(slots=True)
-class Activity:
-    """One queue's figures since the last report, named as in `counts` of `report_worker`."""
-
-    completed: int = 0
-    retried: int = 0
-    dead: int = 0
-    waits: int = 0
-    wait_seconds: float = 0.0
-    max_wait_seconds: float = 0.0
-    runs: int = 0
-    run_seconds: float = 0.0
-    max_run_seconds: float = 0.0
-
-    def add_claim(self, jobs: Sequence[HeldJob]) -> None:
-        """Add the waits of one claim. A large claim is estimated from 8 to 15 of its jobs."""
-        now = jobs[0].observed_at.timestamp()
-        waits = [now - job.run_at.timestamp() for job in jobs[:: len(jobs) // 8 or 1]]
-        total = max(sum(waits), 0) * len(jobs) / len(waits)
-        self.waits += len(jobs)
-        self.wait_seconds = min(self.wait_seconds + total, MAX_SUM)
-        self.max_wait_seconds = max(self.max_wait_seconds, *waits)
-
-    def add_outcome(self, outcome: str, count: int) -> None:
-        """Count settlements. Released and lost claims are not part of the time series."""
-        if outcome == "acked":
-            self.completed += count
-        elif outcome == "retried":
-            self.retried += count
-        elif outcome == "dead":
-            self.dead += count
 
 
 def _mark_paused(calls: Iterable[HandlerCall], settlements: Iterable[Settlement]) -> None:
@@ -90,7 +53,6 @@ class HandlerCalls:
         options: Options,
         pollers: Mapping[str, QueuePoller],
         start_runner: Callable[[RunnerEvents], Runner],
-        check_result: Callable[[Settlement], None],
         counts: Counter[str],
         watchdog: Watchdog,
         bell: Bell,
@@ -99,7 +61,6 @@ class HandlerCalls:
         self._slots = options.slots
         self._timings = options.timings
         self._pollers = pollers
-        self._check_result = check_result
         self._counts = counts
         self.watchdog = watchdog
         self._bell = bell
@@ -130,14 +91,16 @@ class HandlerCalls:
         slots = self.runner.slots
         return self.prefetch.wanted(slots - self.active) if slots else 0
 
-    def submit(self, poller: QueuePoller, calls: list[HandlerCall], size: int) -> None:
+    def submit(
+        self, poller: QueuePoller, calls: list[HandlerCall], size: int, unsent: list[Settlement]
+    ) -> None:
         """Queue the calls of one claim, whose jobs have `size` bytes together."""
         call_bytes = size / len(calls)
         calls = self._protect_last_attempts(calls)
         with self.lock:
             self._calls.update(dict.fromkeys(calls))
             # The pauses that have not been sent yet did not apply to this claim.
-            _mark_paused(calls, self.settlements)
+            _mark_paused(calls, unsent + self.settlements)
             poller.running += len(calls)
             self.active += len(calls)
         self.prefetch.add(calls, call_bytes, self._timings.max_prefetch_wait)
@@ -199,6 +162,10 @@ class HandlerCalls:
             taken, self.activity = self.activity, defaultdict(Activity)
         return taken
 
+    def stuck_calls(self) -> int:
+        """Return the number of handlers that have timed out and still occupy a slot."""
+        return len(self.in_state(STUCK))
+
     def running_jobs(self) -> int:
         """Return the number of unsettled jobs whose handler has started."""
         with self.lock:
@@ -237,7 +204,7 @@ class HandlerCalls:
             self.finished(call, releases)
             return False
         with self.lock:
-            call.jobs = batch_of([job for job in call.jobs if job.group_key not in groups])
+            call.jobs = [job for job in call.jobs if job.group_key not in groups]
             self.add_settlements(releases)
         return True
 
@@ -266,16 +233,12 @@ class HandlerCalls:
                     call.state = SETTLED
 
     def finished(self, call: HandlerCall, settlements: Sequence[Settlement]) -> None:
-        pauses = False
-        for settlement in settlements:
-            if settlement.result is not None:
-                self._check_result(settlement)
-            elif settlement.pause is not None:
-                pauses = True
         with self.lock:
-            if pauses:
-                _mark_paused(self._calls, settlements)
-            # This also ends a deadline that `overdue` has set since the handler returned.
+            for settlement in settlements:
+                if settlement.pause is not None:
+                    _mark_paused(self._calls, settlements)
+                    break
+            # This also ends a deadline that `_stop_overdue` has set since the handler returned.
             del self._calls[call]
             if call.state is not ABANDONED:
                 self.prefetch.finished += 1
@@ -293,6 +256,8 @@ class HandlerCalls:
 
     def expired(self, jobs: Sequence[HeldJob]) -> None:
         """Set `job.lost`, and cancel the handlers whose jobs are all lost."""
+        if overdue := [job for job in jobs if job._claim.is_overdue(time.monotonic())]:
+            self._stop_overdue(overdue)
         for job in jobs:
             job.lost.set()
         with self.lock:
@@ -300,7 +265,7 @@ class HandlerCalls:
                 if all(map(_lost, call.jobs)):
                     self.runner.cancel(call)
 
-    def overdue(self, jobs: Sequence[HeldJob]) -> None:
+    def _stop_overdue(self, jobs: Sequence[HeldJob]) -> None:
         """Stop each handler whose jobs are all overdue or lost, as after a timeout.
 
         The worker leaves the leases to expire, so that the database records the failure. It must
@@ -339,12 +304,8 @@ class HandlerCalls:
         self._settle(call, settlements)
         self._cancel(call)
         for job in call.jobs:
-            # The handler's transaction locks the job's row, which would block the settlement.
-            if (connection := job._transaction.abortable) is not None:
+            for connection in job._state.abortable:
                 connection.abort()
-            if (steps := job._transaction.steps) is not None:
-                for connection in steps.abortable.copy():
-                    connection.abort()
 
     def _abandon(self, call: HandlerCall) -> None:
         allowed = len(self.in_state(ABANDONED)) < self._max_abandoned

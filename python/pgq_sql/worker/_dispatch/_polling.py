@@ -9,7 +9,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from itertools import islice
 
-from .._database._protocols import UNKNOWN_DELAY, ClaimRequest
+from .._database._messages import UNKNOWN_DELAY, ClaimRequest, Poll
 from .._handlers._consumers import AnyConsumer, is_pattern
 from .._options import Options
 from .._runtime._outage import jittered
@@ -94,7 +94,8 @@ class QueuePoller:
     @property
     def needs_due_time(self) -> bool:
         """Whether the next poll is likely to be empty and should also query `next_run_at`."""
-        # A claim that postpones suspects sends a notification itself.
+        # A claim that only postpones suspects notifies its own worker. So after repeated false
+        # wakeups, a notification no longer suggests that a job is due.
         return self.empty and (not self._notified or self.needs_claim or self._false_wakeups > 1)
 
     @property
@@ -108,7 +109,7 @@ class QueuePoller:
         return ClaimRequest(self.name, self.consumer, n, with_due_time, self.empty)
 
     def end_poll(self, jobs: int, more: bool, with_due_time: bool, due_in: float | None) -> None:
-        """Schedule the next poll from the result of this one; see `ClaimRequest`."""
+        """Schedule the next poll from the result of this one; see `Poll`."""
         now = time.monotonic()
         self.failure_logged = self.needs_claim = False
         self.empty = not jobs
@@ -135,14 +136,14 @@ class QueuePoller:
         if due_in is not None and due_in > 0:
             self.next_poll = min(self.next_poll, now + max(due_in, MIN_PAUSE))
 
-    def apply_delay(self, request: ClaimRequest) -> None:
+    def apply_delay(self, poll: Poll) -> None:
         """Poll earlier than `end_poll` planned, if the server knows when a claim can succeed."""
-        if request.stopped_early:
+        if poll.stopped_early:
             self._empty_polls = self._false_wakeups = 0
             self.idle = False
             self.claim_now()
-        elif request.delay is not None and request.delay != UNKNOWN_DELAY:
-            self.next_poll = min(self.next_poll, time.monotonic() + request.delay)
+        elif poll.delay is not None and poll.delay != UNKNOWN_DELAY:
+            self.next_poll = min(self.next_poll, time.monotonic() + poll.delay)
 
     def failed(self) -> None:
         """Record a rejected claim, and postpone the next poll by the full poll interval."""
@@ -223,17 +224,19 @@ class Queues(dict[str, QueuePoller]):
             for poller, jobs in allocate([one for one in due if one not in polled], free).items()
         ]
 
-    def record(self, request: ClaimRequest) -> None:
-        """Schedule the next poll from the result of a request."""
+    def record(self, poll: Poll) -> None:
+        """Schedule the queue's next poll from the result of this one."""
+        request = poll.request
         poller = self[request.queue]
         if poller.name in self._patterns:
-            for name in request.found:
+            for name in poll.found:
                 if name not in self:
                     self._add(name)
             poller.end_poll(0, more=False, with_due_time=True, due_in=None)
-        elif request.n or (request.found and request.due_in != 0):
-            poller.end_poll(len(request.jobs), request.more, request.with_due_time, request.due_in)
-            poller.apply_delay(request)
+        elif request.n or (poll.found and poll.due_in != 0):
+            jobs = sum(map(len, poll.batches))
+            poller.end_poll(jobs, poll.more, request.with_due_time, poll.due_in)
+            poller.apply_delay(poll)
         else:
             poller.claim_now()  # if the queue is missing, the claim reports it
 

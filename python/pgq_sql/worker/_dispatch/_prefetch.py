@@ -8,7 +8,7 @@ from collections import deque
 from collections.abc import Iterable
 from contextlib import suppress
 
-from .._database._protocols import PREFETCH_BYTES
+from .._database._messages import PREFETCH_BYTES
 from .._runners._call import HandlerCall
 
 PREFETCH_SECONDS = 0.05

@@ -2,14 +2,11 @@
 
 from __future__ import annotations
 
-from contextvars import Context, ContextVar, copy_context
+from contextvars import Context, copy_context
 from copy import copy
 
 MUTABLE = {("decimal", "Context"), ("sentry_sdk.scope", "Scope")}
 """Classes whose libraries change the value of a context variable in place instead of setting it."""
-
-current_work: ContextVar[object] = ContextVar("pgq_sql.work")
-"""The job or batch that the running handler has received."""
 
 
 class StartContext:

@@ -1,6 +1,6 @@
-"""Calls a handler and returns the settlements. Runners and drains call handlers through here.
+"""Runs the jobs of one handler call. Every runner and every drain uses these functions.
 
-The caller runs each of these functions in a new copy of its `StartContext`.
+The caller runs each of them in a new copy of its `StartContext`.
 """
 
 from __future__ import annotations
@@ -10,67 +10,84 @@ import inspect
 from collections.abc import Awaitable, Callable, Sequence
 
 from .._host import _django
-from .._job._held_job import HeldJob
+from .._job._held_job import HeldJob, current_work
+from .._job._jobs import batch_of
 from ._consumers import AnyConsumer, BatchConsumer
-from ._context import current_work
 from ._outcome_log import log_failures
-from ._settlements import Settlement, from_exception, from_result, released
+from ._settlements import Settlement, from_exception, from_result, from_unreadable, released
 
 
-def call_handler(
+def execute(
     consumer: AnyConsumer,
     jobs: Sequence[HeldJob],
     returned: Callable[[], None],
     call: Callable[..., object] = _django.call,
 ) -> list[Settlement]:
-    """Call a synchronous handler, and call `returned` as soon as it ends.
+    """Call a synchronous handler, and return one settlement for each job.
 
-    `call` receives the handler and its argument. A drain replaces it, because Django's connections
-    belong to the test. A child replaces it to run a coroutine.
+    `returned` stops the handler's timeout. `call` receives the handler and its argument. A drain
+    replaces it, because Django's connections belong to the test. A child replaces it to run a
+    coroutine.
     """
-    try:
+    jobs, settlements = _without_unreadable(jobs)
+    if jobs:
         try:
-            work = jobs if isinstance(consumer, BatchConsumer) else jobs[0]
-            current_work.set(work)
-            result = call(consumer.handler, work)
-        finally:
-            returned()
-        if inspect.iscoroutine(result):
-            result.close()
-            raise TypeError("the handler returned a coroutine, which requires an AsyncWorker")
-        settlements = from_result(consumer, jobs, result)
-        if result is None:
-            return settlements
-    except BaseException as error:
-        settlements = from_exception(consumer, jobs, error)
+            try:
+                result = call(consumer.handler, _begin_work(consumer, jobs))
+            finally:
+                returned()
+            if result is not None and inspect.iscoroutine(result):
+                result.close()
+                raise TypeError("the handler returned a coroutine, which requires an AsyncWorker")
+            settlements += from_result(consumer, jobs, result)
+        except BaseException as error:
+            settlements += from_exception(consumer, jobs, error)
     log_failures(settlements)
     return settlements
 
 
-async def call_async_handler(
+async def async_execute(
     consumer: AnyConsumer,
     jobs: Sequence[HeldJob],
     returned: Callable[[], None],
     cancelled: Callable[[], bool],
     call: Callable[..., Awaitable[object]] = _django.call_async,
 ) -> list[Settlement]:
-    """Like `call_handler`. The jobs are released if the worker has `cancelled` the coroutine."""
+    """Like `execute`. The jobs are released if the worker has `cancelled` the coroutine."""
 
     def ended() -> None:
-        if (steps := jobs[0]._transaction.steps) is not None:
-            steps.ended = True
+        if jobs[0]._state.steps is not None:
+            jobs[0]._state.steps.ended = True
         returned()
 
-    try:
-        work = jobs if isinstance(consumer, BatchConsumer) else jobs[0]
-        current_work.set(work)
-        result = await call(consumer.handler, work, returned=ended)
-        settlements = from_result(consumer, jobs, result)
-        if result is None:
-            return settlements
-    except BaseException as error:
-        if cancelled() and issubclass(type(error), asyncio.CancelledError):
-            return released(jobs)
-        settlements = from_exception(consumer, jobs, error)
+    jobs, settlements = _without_unreadable(jobs)
+    if jobs:
+        try:
+            result = await call(consumer.handler, _begin_work(consumer, jobs), returned=ended)
+            settlements += from_result(consumer, jobs, result)
+        except BaseException as error:
+            if cancelled() and issubclass(type(error), asyncio.CancelledError):
+                settlements += released(jobs)
+            else:
+                settlements += from_exception(consumer, jobs, error)
     log_failures(settlements)
     return settlements
+
+
+def _without_unreadable(jobs: Sequence[HeldJob]) -> tuple[list[HeldJob], list[Settlement]]:
+    """Return the jobs that could be decoded, and the settlements of the others."""
+    readable, failures = [], []
+    for job in jobs:
+        failure = from_unreadable(job)
+        if failure is None:
+            readable.append(job)
+        else:
+            failures.append(failure)
+    return readable, failures
+
+
+def _begin_work(consumer: AnyConsumer, jobs: Sequence[HeldJob]) -> object:
+    """Return the handler's argument, and make it the `current_work`."""
+    work = batch_of(jobs) if isinstance(consumer, BatchConsumer) else jobs[0]
+    current_work.set(work)
+    return work

@@ -6,7 +6,6 @@ import logging
 from collections.abc import Iterable
 from contextlib import suppress
 
-from .._job._held_job import ACK_SENT, RELEASED
 from .._runtime._log import log_job
 from ._settlements import NOT_COMMITTED, Settlement
 from ._traceback import from_handler
@@ -15,8 +14,10 @@ from ._traceback import from_handler
 def log_failures(settlements: Iterable[Settlement]) -> None:
     """Log the expected outcome of each failure, in the handler's process and context."""
     for one in settlements:
+        if one.failure is None:
+            continue
         # The outcome of a lost job is not the handler's, and that of a sent ack is unknown.
-        if one.failure is None or one.job.lost or one.job._transaction.ack is ACK_SENT:
+        if one.job.lost or (one.job._claim.may_be_acked and not one.job._claim.is_acked):
             continue
         expected = _expected_outcome(one)
         # The job must be settled whatever the application's log handlers raise.
@@ -26,7 +27,7 @@ def log_failures(settlements: Iterable[Settlement]) -> None:
         one.failure = None
 
 
-def log_outcome(settlement: Settlement, outcome: str) -> None:
+def log_outcome(settlement: Settlement, outcome: str, response: str | None = None) -> None:
     """Log the outcome unless it is an ordinary ack or release, or has already been logged."""
     if outcome == settlement.logged:
         return
@@ -34,12 +35,12 @@ def log_outcome(settlement: Settlement, outcome: str) -> None:
     if outcome == "lost" and settlement.verb == "abandon":
         log_job(logging.WARNING, job, "%s", reason)
     elif outcome == "lost":
-        log_job(logging.WARNING, job, "%s returned %s", settlement.verb, settlement.response)
+        log_job(logging.WARNING, job, "%s returned %s", settlement.verb, response)
     elif outcome == "dead":
         _log_failure(logging.ERROR, "dead-lettered: %s", settlement, reason)
     elif outcome == "retried":
         _log_failure(logging.WARNING, "will be retried: %s", settlement, reason)
-    elif outcome == "released" and reason and job._transaction.release is RELEASED:
+    elif outcome == "released" and reason and job._claim.is_released:
         _log_failure(
             logging.WARNING,
             "the job waits, but its handler did not stop cleanly: %s",

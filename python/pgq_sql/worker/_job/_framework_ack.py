@@ -2,19 +2,20 @@
 
 from __future__ import annotations
 
-import logging
-from collections.abc import Callable, Iterator
-from contextlib import AbstractContextManager, contextmanager
+from collections.abc import Callable
+from contextlib import AbstractContextManager
 from contextvars import ContextVar
 
 from ..._db._caller_transaction import Joinable
 from ...client import Client
-from ...client._internal import blocking_client, database_of
+from ...client._internal import blocking_client
 from ...errors import PayloadTooLarge
-from .._runtime._log import log_job
-from ._held_job import ACK_COMMITTED, ACK_SENT, HeldJob
-from ._jobs import AsyncRunningJob, RunningJob, _ack, _store_progress
-from ._transaction import _defer_progress, require_acked, require_context
+from .._claim import Event
+from ._ack import ack_in
+from ._held_job import HeldJob, context_of
+from ._progress import progress_deferred
+from ._results import encode_result, log_dropped_result
+from ._sync_and_async import run_blocking
 
 result_encoder: ContextVar[Callable[[object], object]] = ContextVar("pgq_sql.result_encoder")
 """Converts the return value of the running task to the job's result."""
@@ -24,54 +25,33 @@ class FrameworkAck:
     """The ack of a job on `conn`. `savepoint` returns a nested transaction of that connection."""
 
     def __init__(
-        self,
-        job: RunningJob | AsyncRunningJob,
-        conn: Joinable,
-        savepoint: Callable[[], AbstractContextManager[object]],
+        self, job: HeldJob, conn: Joinable, savepoint: Callable[[], AbstractContextManager[object]]
     ) -> None:
-        client = require_context(job._context).client  # type: ignore[misc]
+        client = context_of(job).client
         self._client = client if isinstance(client, Client) else blocking_client(client)
-        self._job: HeldJob = job
-        self._conn, self._savepoint = conn, savepoint
+        self._job, self._conn, self._savepoint = job, conn, savepoint
 
-    @contextmanager
-    def one_snapshot(self) -> Iterator[None]:
+    def one_snapshot(self) -> AbstractContextManager[None]:
         """Keep the worker from writing progress, after which such a transaction could not ack."""
-        _defer_progress([self._job], True)
-        try:
-            yield
-        finally:
-            _defer_progress([self._job], False)
+        return progress_deferred([self._job])
 
     def send(self, *returned: object) -> None:
         """Ack the job, with the handler's return value if one is given. Raises LeaseLost."""
-        result = self._storable(*returned) if returned else None
-        _store_progress(self._client, [self._job], self._conn)
-        require_acked([self._job], [self._ack(result)])
-        self._job._transaction.record(ACK_SENT)
-
-    def committed(self) -> None:
-        """Record the commit, after which the worker has nothing to send."""
-        self._job._transaction.record(ACK_COMMITTED)
-
-    # A worker also drops a result that it cannot store, because the handler's work is done.
-
-    def _storable(self, value: object) -> object:
-        if isinstance(value, BaseException):
-            raise value  # a handler may return its failure
-        result = encode(value) if (encode := result_encoder.get(None)) else value
-        try:
-            database_of(self._client).statements.call("ack", {"result": result})
-        except Exception:  # the application's `dumps` may raise anything
-            log_job(logging.WARNING, self._job, "result dropped: not JSON serializable")
-            return None
-        return result
-
-    def _ack(self, result: object) -> str:
+        job, result = self._job, None
+        if returned:
+            (value,) = returned
+            if isinstance(value, BaseException):
+                raise value  # a handler may return its failure
+            convert = result_encoder.get(None)
+            result = encode_result(job, convert(value) if convert else value)
         if result is not None:
             try:
                 with self._savepoint():
-                    return _ack(self._client, self._job, self._conn, result)
+                    return run_blocking(ack_in([job], self._conn, result, self._client))
             except PayloadTooLarge:
-                log_job(logging.WARNING, self._job, "result dropped: too large")
-        return _ack(self._client, self._job, self._conn)
+                log_dropped_result(job, "too large")
+        return run_blocking(ack_in([job], self._conn, None, self._client))
+
+    def committed(self) -> None:
+        """Record the commit, after which the worker has nothing to send."""
+        self._job._claim.apply(Event.COMMIT_ACK)

@@ -2,19 +2,26 @@
 
 from __future__ import annotations
 
+import logging
 import threading
 from collections.abc import Sequence
+from contextvars import ContextVar
 from dataclasses import dataclass, field
 from datetime import timedelta
-from enum import Enum, auto
-from typing import Any, ClassVar, NamedTuple, Protocol
+from typing import Any, NamedTuple, Protocol
 
 from ..._db import _fork
 from ..._db._socket_abort import AbortableConnection
+from ..._db._statements import JsonText
+from ...errors import Closed, LeaseLost
 from ...models import Job
+from .._claim import Claim
+from .._runtime._call_timeout import CallTimeout
+from .._runtime._log import log
+from ._outcomes import checked_delay
 
-MAX_DELAY = timedelta(milliseconds=9_007_199_254_740)
-"""The longest duration that the schema accepts."""
+current_work: ContextVar[object] = ContextVar("pgq_sql.work")
+"""The job or batch that the running handler has received."""
 
 
 class Lost:
@@ -51,48 +58,6 @@ class Lost:
         return self._set or event.wait(timeout)
 
 
-class Ack(Enum):
-    """The progress of an ack in a handler's own transaction."""
-
-    NONE = auto()
-    """The handler has sent no ack, or its ack was rolled back."""
-    SENT = auto()
-    """The ack may have been committed, so a missing job does not imply a lost lease."""
-    COMMITTED = auto()
-    """The ack is known to have been committed."""
-
-
-# Reading a member from its class is slow in Python 3.11, and the worker does so for each job.
-NO_ACK, ACK_SENT, ACK_COMMITTED = Ack
-
-
-class Release(Enum):
-    """The progress of the release with which `wait_for` ends a claim."""
-
-    NONE = auto()
-    """The handler holds the job."""
-    SENT = auto()
-    """The job may have been released, so a rejected renewal does not imply a lost lease."""
-    COMMITTED = auto()
-    """The job was released, and the worker has nothing to renew or settle."""
-
-
-NO_RELEASE, RELEASE_SENT, RELEASED = Release
-
-
-class JobWaiting(BaseException):
-    """Ends a handler whose job `wait_for` or `sleep` has released. Do not catch or raise it."""
-
-    __module__ = "pgq_sql"
-
-
-def is_wait(error: BaseException | None) -> bool:
-    """Return whether an exception is JobWaiting, or a group that contains nothing else."""
-    if isinstance(error, BaseExceptionGroup):
-        return all(map(is_wait, error.exceptions))
-    return isinstance(error, JobWaiting)
-
-
 class BegunWait(NamedTuple):
     """A call of `wait_for` or `sleep` that released its job."""
 
@@ -126,52 +91,53 @@ class StepState:
     """Whether a call of `wait_for` is in progress."""
     ended: bool = False
     """Whether a coroutine handler has ended, although tasks that it started may still run."""
-    abortable: set[AbortableConnection] = field(default_factory=set)
-    """The connections of the transactional steps in progress."""
     permanent: list[BaseException] = field(default_factory=list)
     """The errors that a retry would repeat, and which therefore dead-letter the job."""
     databases: dict[object, Any] = field(default_factory=dict)
-    """For each client, the copy of its database that passes JSON as text."""
+    """For each client, the copy of its database that returns JSON as text."""
     savepoints: Savepoints | None = None
     lock: threading.Lock = field(default_factory=threading.Lock)
 
 
 @dataclass(slots=True, eq=False)
-class TransactionState:
-    """The state of the handler's own calls that ack or release a job."""
+class HandlerState:
+    """What a handler has done with its job, as far as that does not change the claim."""
 
-    setup: ClassVar[bytes] = b""
-    """A statement to run before the transaction locks the job's row."""
-    abortable: AbortableConnection | None = None
     conn: Any = None
-    """The transaction's connection while it is open."""
-    ack: Ack = NO_ACK
+    """The connection of `job.transaction()` while it is open."""
+    abortable: tuple[AbortableConnection, ...] = ()
+    """The connections of that transaction and of transactional steps, which a timeout aborts."""
     keep_done: timedelta | None = None
     """The argument of `keep_for`, which applies to any ack of this attempt."""
-    progress: str | None = None
-    """The JSON text of the last call of `set_progress`."""
+    progress: JsonText | None = None
+    """The value of the last call of `set_progress`."""
     retries: bool = True
     """False if the exception that the handler is about to raise must dead-letter the job."""
-    release: Release = NO_RELEASE
     begun_wait: BegunWait | None = None
-    """Set in the handler's process once `release` is COMMITTED."""
     steps: StepState | None = None
     """Created by the first step or wait."""
-
-    def record(self, ack: Ack) -> None:
-        """Set `ack`, unless an earlier transaction has committed."""
-        if self.ack is not ACK_COMMITTED:
-            self.ack = ack
 
 
 class ProgressSink(Protocol):
     """Receives the progress of running jobs, and stores it before their settlements."""
 
-    def report(self, job: HeldJob, text: str) -> None:
-        """Store this JSON text soon."""
+    def report(self, job: HeldJob, text: JsonText) -> None:
+        """Store this value soon."""
 
     def defer(self, job: HeldJob, deferred: bool) -> None:
         """Stop or resume storing the job's progress. Stopping waits for a write that has begun."""
+
+
+class WorkerContext(NamedTuple):
+    """The parts of a worker that the methods of its jobs use."""
+
+    client: Any
+    """A Client for a RunningJob, and an AsyncClient for an AsyncRunningJob."""
+    call_timeout: CallTimeout
+    progress: ProgressSink
+    log: logging.Logger = log
+    setup: bytes = b""
+    """A statement to run at the start of each transaction of a handler."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -180,10 +146,9 @@ class HeldJob(Job):
 
     lost: Lost = field(default_factory=Lost, compare=False, repr=False)
     """Set when the lease is lost or the handler times out. The handler should then stop."""
-    _transaction: TransactionState = field(
-        default_factory=TransactionState, compare=False, repr=False
-    )
-    _progress: ProgressSink | None = field(default=None, compare=False, repr=False, kw_only=True)
+    _claim: Claim = field(default_factory=Claim, compare=False, repr=False)
+    _state: HandlerState = field(default_factory=HandlerState, compare=False, repr=False)
+    _context: WorkerContext | None = field(default=None, compare=False, repr=False)
 
     @property
     def key(self) -> tuple[int, int]:
@@ -195,18 +160,21 @@ class HeldJob(Job):
 
         This overrides the `keep_done` of the job and its queue. Call it before the ack.
         """
-        self._transaction.keep_done = checked_delay(duration, "duration")
+        self._state.keep_done = checked_delay(duration, "duration")
 
 
-def ids_and_tokens(jobs: Sequence[HeldJob]) -> tuple[list[int], list[int]]:
-    """Return the jobs' ids and tokens as parallel lists."""
-    return [job.job_id for job in jobs], [job.token for job in jobs]
+def context_of(job: HeldJob) -> WorkerContext:
+    """Return the job's context, or raise Closed if the application has created the job itself."""
+    if job._context is None:
+        raise Closed("the job was not claimed by a worker", hint="Call this method from a handler.")
+    return job._context
 
 
-def checked_delay(delay: object, name: str = "delay") -> timedelta:
-    """Return `delay` after checking its type and range."""
-    if not isinstance(delay, timedelta):
-        raise TypeError(f"{name} must be timedelta, not {type(delay).__name__}")
-    if not timedelta(0) <= delay <= MAX_DELAY:
-        raise ValueError(f"{name} must be from 0 to 285 years, not {delay}")
-    return delay
+def ids_and_tokens(jobs: Sequence[HeldJob]) -> dict[str, Any]:
+    """Return the arguments that name these jobs in a call such as `ack_many`."""
+    return {"job_ids": [job.job_id for job in jobs], "tokens": [job.token for job in jobs]}
+
+
+def lease_lost(job: HeldJob, hint: str) -> LeaseLost:
+    """Return the error for a claim that has ended."""
+    return LeaseLost("the lease is lost", detail=f"job {job.job_id}, token {job.token}", hint=hint)

@@ -4,9 +4,9 @@
 
 from __future__ import annotations
 
-from collections.abc import AsyncIterator, Awaitable, Callable, Iterator, Sequence
-from contextlib import asynccontextmanager, contextmanager
-from dataclasses import dataclass, field
+from collections.abc import Awaitable, Callable, Sequence
+from contextlib import AbstractAsyncContextManager, AbstractContextManager
+from dataclasses import dataclass
 from datetime import timedelta
 from functools import partial
 from typing import Any, TypeVar, overload
@@ -16,21 +16,15 @@ from psycopg import AsyncConnection
 from ..._db._caller_transaction import AsyncJoinable, Joinable
 from ..._db._conninfo import Connection
 from ...client import AsyncClient, Client
-from ...client._internal import async_keeps_snapshot, database_of, keeps_snapshot
 from ...models import Child
-from .._runtime._call_timeout import CallTimeout
+from ._ack import ack_in, require_may_ack
 from ._frozen import constructor
-from ._held_job import ACK_SENT, HeldJob, ids_and_tokens
-from ._progress import GET_PROGRESS_RELEASE, decode_progress, send_progress, sending_text
-from ._step_calls import run_blocking
-from ._steps import Steps, open_connection
-from ._transaction import (
-    WorkerContext,
-    job_transaction,
-    require_acked,
-    require_context,
-    require_may_ack,
-)
+from ._held_job import HeldJob, WorkerContext, context_of
+from ._progress import read_progress, send_progress
+from ._step_calls import open_connection
+from ._steps import Steps
+from ._sync_and_async import run_blocking
+from ._transaction import async_transaction, transaction
 
 T = TypeVar("T")
 
@@ -39,10 +33,7 @@ T = TypeVar("T")
 class RunningJob(HeldJob):
     """A claimed job, as passed to a synchronous handler."""
 
-    _context: WorkerContext[Client] | None = field(default=None, compare=False, repr=False)
-
-    @contextmanager
-    def transaction(self) -> Iterator[Connection]:
+    def transaction(self) -> AbstractContextManager[Connection]:
         """Open a transaction that commits the block's statements together with the job's ack.
 
         It starts with `require_lease`, so only one attempt of the job can commit; other attempts
@@ -50,23 +41,7 @@ class RunningJob(HeldJob):
         job is retried unless the handler catches the exception. Once the block has committed,
         nothing that the handler does or raises undoes the ack.
         """
-        client, call_timeout = require_context(self._context)
-        require_may_ack([self])  # before borrowing, because a step may have the last connection
-        for this_try in database_of(client).sessions.tries():
-            with (
-                this_try,
-                database_of(client).borrow() as conn,
-                job_transaction([self], conn, call_timeout, keeps_snapshot(conn)) as handler_block,
-                conn.transaction(),
-            ):
-                if self._transaction.setup:
-                    conn.execute(self._transaction.setup)
-                client.require_lease(self.job_id, self.token, conn=conn)
-                this_try.hand_over(conn)
-                with handler_block:
-                    yield conn
-                _store_progress(client, [self], conn)
-                require_acked([self], [_ack(client, self, conn)])
+        return transaction([self], checks_lease=True)
 
     def ack(self, *, conn: Joinable) -> None:
         """Ack the job in the caller's transaction. Raises LeaseLost if the claim has ended.
@@ -74,11 +49,8 @@ class RunningJob(HeldJob):
         The ack commits with the rest of the transaction, which may belong to SQLAlchemy or Django.
         Make it the last statement. Then either commit and return, or roll back and raise.
         """
-        client, _ = require_context(self._context)
         require_may_ack([self])
-        _store_progress(client, [self], conn)
-        require_acked([self], [_ack(client, self, conn)])
-        self._transaction.record(ACK_SENT)
+        run_blocking(ack_in([self], conn))
 
     def set_progress(self, value: object) -> bool:
         """Report any JSON value as the job's progress, without waiting for the database.
@@ -87,7 +59,7 @@ class RunningJob(HeldJob):
         job. A rollback of `transaction` does not undo it. Returns False, and stores nothing, if
         `lost` is set or the handler has acked the job. Raises InvalidJson or PayloadTooLarge.
         """
-        return send_progress(self, require_context(self._context).client, value)
+        return send_progress(self, value)
 
     def get_progress(self) -> Any:
         """Return the job's latest progress, from this attempt or an earlier one, or None.
@@ -95,14 +67,7 @@ class RunningJob(HeldJob):
         Before schema release 0003, reading that of an earlier attempt requires the observer
         capability.
         """
-        client, _ = require_context(self._context)
-        if (text := self._transaction.progress) is not None:
-            return decode_progress(client, text)
-        conn = open_connection(self)
-        if client.schema_version(conn=conn) >= GET_PROGRESS_RELEASE:
-            return client.get_progress(self.job_id, conn=conn)
-        found = client.get_job(self.job_id, conn=conn)
-        return found and found.progress
+        return run_blocking(read_progress(self, open_connection(self)))
 
     def child_results(self) -> list[Child]:
         """Return the outcomes of the job's finished children, in id order.
@@ -111,7 +76,7 @@ class RunningJob(HeldJob):
         children or has yet to wait for them. Inside a `transaction` block or a transactional step,
         the query runs in that transaction.
         """
-        client, _ = require_context(self._context)
+        client: Client = context_of(self).client
         return client.child_results(self.job_id, conn=open_connection(self))
 
     def step(
@@ -127,7 +92,7 @@ class RunningJob(HeldJob):
         to SQLAlchemy or Django, so the writes of `fn` on it happen exactly once. Commit it before
         the next wait, and roll it back if this method raises.
         """
-        result: T = run_blocking(Steps(self, self._context).step(name, fn, type, conn))
+        result: T = run_blocking(Steps(self).step(name, fn, type, conn))
         return result
 
     def transactional_step(
@@ -138,7 +103,7 @@ class RunningJob(HeldJob):
         The writes happen exactly once, and the job is not acked. If the connection fails before
         the commit, `fn` is called again in a new transaction.
         """
-        result: T = run_blocking(Steps(self, self._context).transactional_step(name, fn, type))
+        result: T = run_blocking(Steps(self).transactional_step(name, fn, type))
         return result
 
     @overload
@@ -173,11 +138,11 @@ class RunningJob(HeldJob):
         handler with JobWaiting. The handler runs again from its start at the signal, or `timeout`
         after the first call, when this raises SignalTimeout. A batch handler cannot wait.
         """
-        return run_blocking(Steps(self, self._context).wait_for(name, timeout, signal, type))
+        return run_blocking(Steps(self).wait_for(name, timeout, signal, type))
 
     def sleep(self, name: str, duration: timedelta) -> None:
         """Release the job for `duration`, as `wait_for` does. A signal `name` ends the sleep."""
-        run_blocking(Steps(self, self._context).sleep(name, duration))
+        run_blocking(Steps(self).sleep(name, duration))
 
 
 class Batch(tuple[RunningJob, ...]):
@@ -185,81 +150,39 @@ class Batch(tuple[RunningJob, ...]):
 
     __slots__ = ()
 
-    @contextmanager
-    def transaction(self) -> Iterator[Connection]:
+    def transaction(self) -> AbstractContextManager[Connection]:
         """Open a transaction that commits the block's statements together with every job's ack.
 
         If any lease is lost, it rolls back and raises LeaseLost. An exception in the block also
         rolls it back, and the jobs are retried unless the handler catches the exception.
         """
-        client, call_timeout = require_context(self[0]._context)
-        require_may_ack(self)
-        for this_try in database_of(client).sessions.tries():
-            with (
-                this_try,
-                database_of(client).borrow() as conn,
-                job_transaction(self, conn, call_timeout, keeps_snapshot(conn)) as handler_block,
-                conn.transaction(),
-            ):
-                this_try.hand_over(conn)
-                with handler_block:
-                    yield conn
-                _store_progress(client, self, conn)
-                # The row locks of ack_many exclude other attempts, as require_lease does for a job.
-                require_acked(self, _ack_batch(client, self, conn))
+        return transaction(self, checks_lease=False)
 
 
 @dataclass(frozen=True, slots=True)
 class AsyncRunningJob(HeldJob):
     """A claimed job, as passed to a coroutine handler."""
 
-    _context: WorkerContext[AsyncClient] | None = field(default=None, compare=False, repr=False)
-
-    @asynccontextmanager
-    async def transaction(self) -> AsyncIterator[AsyncConnection[Any]]:
+    def transaction(self) -> AbstractAsyncContextManager[AsyncConnection[Any]]:
         """Open a transaction that also acks the job. See `RunningJob.transaction`."""
-        client, call_timeout = require_context(self._context)
-        require_may_ack([self])  # before borrowing, because a step may have the last connection
-        for this_try in database_of(client).sessions.tries():
-            async with this_try, database_of(client).borrow() as conn:
-                snapshot = await async_keeps_snapshot(conn)
-                with job_transaction([self], conn, call_timeout, snapshot) as handler_block:
-                    async with conn.transaction():
-                        if self._transaction.setup:
-                            await conn.execute(self._transaction.setup)
-                        await client.require_lease(self.job_id, self.token, conn=conn)
-                        this_try.hand_over(conn)
-                        with handler_block:
-                            yield conn
-                        await _async_store_progress(client, [self], conn)
-                        require_acked([self], [await _async_ack(client, self, conn)])
+        return async_transaction([self], checks_lease=True)
 
     async def ack(self, *, conn: AsyncJoinable) -> None:
         """Ack the job in the caller's transaction. See `RunningJob.ack`."""
-        client, _ = require_context(self._context)
         require_may_ack([self])
-        await _async_store_progress(client, [self], conn)
-        require_acked([self], [await _async_ack(client, self, conn)])
-        self._transaction.record(ACK_SENT)
+        await ack_in([self], conn)
 
     def set_progress(self, value: object) -> bool:
         """Report the job's progress. This is not a coroutine. See `RunningJob.set_progress`."""
-        return send_progress(self, require_context(self._context).client, value)
+        return send_progress(self, value)
 
     async def get_progress(self) -> Any:
         """Return the job's latest progress. See `RunningJob.get_progress`."""
-        client, _ = require_context(self._context)
-        if (text := self._transaction.progress) is not None:
-            return decode_progress(client, text)
-        conn = open_connection(self)
-        if await client.schema_version(conn=conn) >= GET_PROGRESS_RELEASE:
-            return await client.get_progress(self.job_id, conn=conn)
-        found = await client.get_job(self.job_id, conn=conn)
-        return found and found.progress
+        return await read_progress(self, open_connection(self))
 
     async def child_results(self) -> list[Child]:
         """Return the outcomes of the job's children. See `RunningJob.child_results`."""
-        client, _ = require_context(self._context)
+        client: AsyncClient = context_of(self).client
         return await client.child_results(self.job_id, conn=open_connection(self))
 
     @overload
@@ -289,14 +212,14 @@ class AsyncRunningJob(HeldJob):
         conn: AsyncJoinable | None = None,
     ) -> Any:
         """Run a step, and await the result of `fn` if it is awaitable. See `RunningJob.step`."""
-        result: Any = await Steps(self, self._context).step(name, fn, type, conn)
+        result: Any = await Steps(self).step(name, fn, type, conn)
         return result
 
     async def transactional_step(
         self, name: str, fn: Callable[[AsyncConnection[Any]], Awaitable[T]], *, type: object = None
     ) -> T:
         """Run a step in a transaction. See `RunningJob.transactional_step`."""
-        result: T = await Steps(self, self._context).transactional_step(name, fn, type)
+        result: T = await Steps(self).transactional_step(name, fn, type)
         return result
 
     @overload
@@ -326,11 +249,11 @@ class AsyncRunningJob(HeldJob):
         type: object = None,
     ) -> Any:
         """Return the value of a signal, once other steps have ended. See `RunningJob.wait_for`."""
-        return await Steps(self, self._context).wait_for(name, timeout, signal, type)
+        return await Steps(self).wait_for(name, timeout, signal, type)
 
     async def sleep(self, name: str, duration: timedelta) -> None:
         """Release the job for `duration`. See `RunningJob.sleep`."""
-        await Steps(self, self._context).sleep(name, duration)
+        await Steps(self).sleep(name, duration)
 
 
 class AsyncBatch(tuple[AsyncRunningJob, ...]):
@@ -338,74 +261,17 @@ class AsyncBatch(tuple[AsyncRunningJob, ...]):
 
     __slots__ = ()
 
-    @asynccontextmanager
-    async def transaction(self) -> AsyncIterator[AsyncConnection[Any]]:
+    def transaction(self) -> AbstractAsyncContextManager[AsyncConnection[Any]]:
         """Open a transaction that also acks every job. See `Batch.transaction`."""
-        client, call_timeout = require_context(self[0]._context)
-        require_may_ack(self)
-        for this_try in database_of(client).sessions.tries():
-            async with this_try, database_of(client).borrow() as conn:
-                snapshot = await async_keeps_snapshot(conn)
-                with job_transaction(self, conn, call_timeout, snapshot) as handler_block:
-                    async with conn.transaction():
-                        this_try.hand_over(conn)
-                        with handler_block:
-                            yield conn
-                        await _async_store_progress(client, self, conn)
-                        require_acked(self, await _async_ack_batch(client, self, conn))
+        return async_transaction(self, checks_lease=False)
 
 
-def job_factory(client: Client | AsyncClient, call_timeout: CallTimeout) -> Callable[..., HeldJob]:
-    """Return the constructor of jobs whose transactions use `client`, which decides their class."""
-    if isinstance(client, Client):
-        return partial(constructor(RunningJob), _context=WorkerContext(client, call_timeout))
-    return partial(constructor(AsyncRunningJob), _context=WorkerContext(client, call_timeout))
+def job_factory(context: WorkerContext) -> Callable[..., HeldJob]:
+    """Return the constructor of jobs with this context, whose client decides their class."""
+    kind = RunningJob if isinstance(context.client, Client) else AsyncRunningJob
+    return partial(constructor(kind), _context=context)
 
 
 def batch_of(jobs: Sequence[Any]) -> Batch | AsyncBatch:
     """Return the kind of batch that matches the jobs' class."""
     return Batch(jobs) if isinstance(jobs[0], RunningJob) else AsyncBatch(jobs)
-
-
-def _store_progress(client: Client, jobs: Sequence[HeldJob], conn: Joinable) -> None:
-    """Write the last progress in the transaction that acks the jobs, so that history keeps it."""
-    if any(texts := [job._transaction.progress for job in jobs]):
-        sending_text(client).heartbeat_many(*ids_and_tokens(jobs), progresses=texts, conn=conn)
-
-
-async def _async_store_progress(
-    client: AsyncClient, jobs: Sequence[HeldJob], conn: AsyncJoinable
-) -> None:
-    if any(texts := [job._transaction.progress for job in jobs]):
-        sender = sending_text(client)
-        await sender.heartbeat_many(*ids_and_tokens(jobs), progresses=texts, conn=conn)
-
-
-def _ack(client: Client, job: HeldJob, conn: Joinable, result: object = None) -> str:
-    if (keep_done := job._transaction.keep_done) is None:
-        return client.ack(*job.key, result, conn=conn)
-    return client.ack_and_keep(*job.key, keep_done, result, conn=conn)
-
-
-def _ack_batch(client: Client, jobs: Batch, conn: Joinable) -> list[str]:
-    if all(job._transaction.keep_done is None for job in jobs):
-        return [row.outcome for row in client.ack_many(*ids_and_tokens(jobs), conn=conn)]
-    # Rows must be locked in id order.
-    outcomes = {job.key: _ack(client, job, conn) for job in sorted(jobs, key=lambda j: j.key)}
-    return [outcomes[job.key] for job in jobs]
-
-
-async def _async_ack(client: AsyncClient, job: HeldJob, conn: AsyncJoinable) -> str:
-    if (keep_done := job._transaction.keep_done) is None:
-        return await client.ack(*job.key, conn=conn)
-    return await client.ack_and_keep(*job.key, keep_done, conn=conn)
-
-
-async def _async_ack_batch(client: AsyncClient, jobs: AsyncBatch, conn: AsyncJoinable) -> list[str]:
-    if all(job._transaction.keep_done is None for job in jobs):
-        return [row.outcome for row in await client.ack_many(*ids_and_tokens(jobs), conn=conn)]
-    # Rows must be locked in id order.
-    outcomes = {
-        job.key: await _async_ack(client, job, conn) for job in sorted(jobs, key=lambda j: j.key)
-    }
-    return [outcomes[job.key] for job in jobs]

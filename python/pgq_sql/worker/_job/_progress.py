@@ -1,51 +1,61 @@
-"""Checks the progress that a handler reports, and converts it to and from JSON text."""
+"""The progress that a handler reports and reads."""
 
 from __future__ import annotations
 
 import json
-from typing import Any, TypeVar
+from collections.abc import Iterator, Sequence
+from contextlib import contextmanager
+from typing import Any
 
 from ..._db import _json
-from ...client import AsyncClient, Client
-from ...client._internal import database_of, with_database
+from ..._db._statements import JsonText
+from ..._sql_interface import FUNCTIONS
+from ...client._internal import database_of
 from ...errors import PayloadTooLarge
-from ._held_job import ACK_COMMITTED, RELEASED, HeldJob
+from ._held_job import HeldJob, context_of
+from ._sync_and_async import resolved
 
-GET_PROGRESS_RELEASE = "0003"
 MAX_BYTES = 65536
 """The limit of `heartbeat`, which applies to the text that the server prints."""
 
-C = TypeVar("C", Client, AsyncClient)
 
-
-def send_progress(job: HeldJob, client: Client | AsyncClient, value: object) -> bool:
+def send_progress(job: HeldJob, value: object) -> bool:
     """Pass the value to the worker, and return whether the handler still holds the job."""
-    text = _encode(client, value)
-    if job.lost or job._transaction.ack is ACK_COMMITTED or job._progress is None:
+    context = context_of(job)
+    database = database_of(context.client)
+    # Raise the errors that the server would.
+    text = JsonText(database.encode(value))
+    plain = json.loads(text)
+    if database.dumps is not None:
+        _json.dumps(plain)  # an application's encoder may write NUL or NaN
+    size = len(json.dumps(plain, ensure_ascii=False).encode())
+    if size > MAX_BYTES:
+        raise PayloadTooLarge(f"progress has {size} bytes as JSON text; the limit is {MAX_BYTES}")
+    if job.lost or job._claim.outcome:
         return False
-    if job._transaction.release is RELEASED:
-        return False
-    job._transaction.progress = text
-    job._progress.report(job, text)
+    job._state.progress = text
+    context.progress.report(job, text)
     return True
 
 
-def _encode(client: Client | AsyncClient, value: object) -> str:
-    """Return the value as JSON text, or raise the error that the server would."""
-    text = database_of(client).encode(value)
-    plain = json.loads(text)
-    if database_of(client).dumps is not None:
-        _json.dumps(plain)  # an application's encoder may write NUL or NaN
-    if (size := len(json.dumps(plain, ensure_ascii=False).encode())) > MAX_BYTES:
-        raise PayloadTooLarge(f"progress has {size} bytes as JSON text; the limit is {MAX_BYTES}")
-    return text
+async def read_progress(job: HeldJob, conn: object) -> Any:
+    """Return the progress of this attempt, or else the stored one."""
+    client = context_of(job).client
+    if job._state.progress is not None:
+        return (database_of(client).loads or json.loads)(str(job._state.progress))
+    if await resolved(client.schema_version(conn=conn)) >= FUNCTIONS["get_progress"].release:
+        return await resolved(client.get_progress(job.job_id, conn=conn))
+    found = await resolved(client.get_job(job.job_id, conn=conn))
+    return found and found.progress
 
 
-def decode_progress(client: Client | AsyncClient, text: str) -> Any:
-    """Return the value as a read from the database would."""
-    return (database_of(client).loads or json.loads)(text)
-
-
-def sending_text(client: C) -> C:
-    """Return a copy of the client whose JSON arguments are already encoded."""
-    return with_database(client, database_of(client).with_codec(str, str))
+@contextmanager
+def progress_deferred(jobs: Sequence[HeldJob]) -> Iterator[None]:
+    """Keep the worker from writing the jobs' progress during the block."""
+    try:
+        for job in jobs:
+            context_of(job).progress.defer(job, True)
+        yield
+    finally:
+        for job in jobs:
+            context_of(job).progress.defer(job, False)

@@ -1,18 +1,14 @@
-"""The database calls of steps and waits, for sync and async jobs.
-
-They are written once, as coroutines. With a synchronous client they never suspend, so
-`run_blocking` completes them without an event loop.
-"""
+"""The database calls of steps and waits, for sync and async jobs."""
 
 from __future__ import annotations
 
 import asyncio
-import inspect
 import math
 import time
-from collections.abc import AsyncIterator, Awaitable, Callable, Coroutine
+from collections.abc import AsyncIterator, Awaitable, Callable
 from contextlib import AsyncExitStack, asynccontextmanager
-from typing import Any, TypeVar
+from contextvars import ContextVar
+from typing import Any, NamedTuple, TypeVar
 
 import psycopg
 
@@ -21,9 +17,9 @@ from ...client import Client
 from ...client._internal import Row, async_read_committed, database_of, read_committed
 from .._runtime._outage import UNREACHABLE, jittered
 from .._runtime._timings import TIMINGS
-from ._held_job import HeldJob, StepState
-from ._progress import sending_text
-from ._transaction import WorkerContext, lease_lost, outside_call_timeout
+from ._held_job import HeldJob, StepState, context_of, lease_lost
+from ._sync_and_async import resolved
+from ._transaction import ApplicationCode, abortable_by_timeout
 
 T = TypeVar("T")
 
@@ -40,28 +36,39 @@ select pg_catalog.pg_xact_status(id::xid8) = 'in progress'
 from pg_catalog.string_to_table(%(ids)s::text, ' ') id"""
 
 
-def run_blocking(coroutine: Coroutine[Any, Any, T]) -> T:
-    """Return the result of a coroutine that does not suspend."""
-    try:
-        coroutine.send(None)
-    except StopIteration as stop:
-        return stop.value  # type: ignore[no-any-return]
-    raise AssertionError("a synchronous job's coroutine was suspended")
+class Enclosing(NamedTuple):
+    """The step whose function is running."""
+
+    state: StepState
+    name: str
+    in_transaction: bool
+    conn: object
+    """The connection of a transactional step."""
 
 
-async def resolved(value: Any) -> Any:
-    """Return the value, after awaiting it if it is awaitable."""
-    return await value if inspect.isawaitable(value) else value
+enclosing_step: ContextVar[Enclosing | None] = ContextVar("pgq_sql.step", default=None)
+
+
+def open_connection(job: HeldJob) -> Any:
+    """Return the connection that the calling code has borrowed through the job, if any.
+
+    A read must use it, because every other connection of the pool may be borrowed too.
+    """
+    step = enclosing_step.get()
+    if step and step.state is job._state.steps and step.name in step.state.running:
+        return step.conn
+    return job._state.conn
 
 
 class StepCalls:
     """The calls of one job through one client. JSON is passed and returned as text."""
 
-    def __init__(self, job: HeldJob, context: WorkerContext[Any], state: StepState) -> None:
-        self._job, self._call_timeout, self._state = job, context.call_timeout, state
+    def __init__(self, job: HeldJob, state: StepState) -> None:
+        self._job = job
+        self._context = context = context_of(job)
         self.blocking = isinstance(context.client, Client)
         if context.client not in state.databases:
-            state.databases[context.client] = database_of(sending_text(context.client))
+            state.databases[context.client] = database_of(context.client).with_codec(str, str)
         self._database = state.databases[context.client]
 
     async def pause(self, seconds: float) -> None:
@@ -113,15 +120,11 @@ class StepCalls:
     async def transaction(self) -> AsyncIterator[tuple[Any, Any]]:
         """Open a transaction. Yield its connection and a context for the application's code."""
         async with self._borrow() as (conn, call), AsyncExitStack() as stack:
-            self._state.abortable.add(call.abortable)
-            stack.callback(self._state.abortable.discard, call.abortable)
-            # A concurrent timeout is either seen here or finds the connection to abort.
-            if self._job.lost:
-                raise lease_lost(self._job, "job.lost was set before the transaction began.")
+            stack.enter_context(abortable_by_timeout([self._job], call.abortable))
             await self._enter(stack, conn.transaction())
-            if setup := self._job._transaction.setup:
-                await resolved(conn.execute(setup))
-            yield conn, outside_call_timeout(call, conn)
+            if self._context.setup:
+                await resolved(conn.execute(self._context.setup))
+            yield conn, ApplicationCode(call, conn)
 
     async def _run(self, conn: object, send: Callable[[object], Any]) -> list[Row]:
         if conn is not None or self._database.current is not None:
@@ -139,7 +142,7 @@ class StepCalls:
         try:
             async with AsyncExitStack() as stack:
                 conn = await self._enter(stack, self._database.borrow())
-                with self._call_timeout.guard(conn) as call:
+                with self._context.call_timeout.guard(conn) as call:
                     yield conn, call
         except (*UNREACHABLE, *REFUSALS) as error:
             # The application's code may also raise these errors, for another connection.

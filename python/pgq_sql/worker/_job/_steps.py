@@ -1,14 +1,13 @@
-"""The steps and waits of a running job. `_step_calls` explains how sync jobs use the coroutines."""
+"""The steps and waits of a running job. Sync jobs use these coroutines too."""
 
 from __future__ import annotations
 
 import inspect
 from collections.abc import AsyncIterator, Callable, Iterator
 from contextlib import asynccontextmanager, contextmanager
-from contextvars import ContextVar
 from datetime import timedelta
 from functools import partial
-from typing import Any, NamedTuple
+from typing import Any
 
 from ..._db import _fork
 from ...client._internal import database_of
@@ -20,55 +19,26 @@ from ...errors import (
     PgqError,
     SignalTimeout,
 )
-from .._handlers._context import current_work
+from .._claim import Event
+from ._ack import require_not_waiting
 from ._held_job import (
-    NO_ACK,
-    NO_RELEASE,
-    RELEASE_SENT,
-    RELEASED,
     BegunWait,
     HeldJob,
-    JobWaiting,
     StepState,
-    checked_delay,
-)
-from ._step_calls import StepCalls, resolved
-from ._step_values import StepValue
-from ._transaction import (
-    WorkerContext,
-    _defer_progress,
+    context_of,
+    current_work,
+    ids_and_tokens,
     lease_lost,
-    require_context,
-    require_not_waiting,
 )
+from ._outcomes import JobWaiting, checked_delay
+from ._progress import progress_deferred
+from ._step_calls import Enclosing, StepCalls, enclosing_step
+from ._step_values import StepValue
+from ._sync_and_async import Stopped, resolved
 
 MAX_NAME_BYTES = 200
 TURN_INTERVAL = 0.005
 """Seconds between the checks with which concurrent steps and waits take turns."""
-
-
-class _Enclosing(NamedTuple):
-    """The step whose function is running."""
-
-    state: StepState
-    name: str
-    in_transaction: bool
-    conn: object
-    """The connection of a transactional step."""
-
-
-_enclosing: ContextVar[_Enclosing | None] = ContextVar("pgq_sql.step", default=None)
-
-
-def open_connection(job: HeldJob) -> Any:
-    """Return the connection that the calling code has borrowed through the job, if any.
-
-    A read must use it, because every other connection of the pool may be borrowed too.
-    """
-    step = _enclosing.get()
-    if step and step.state is job._transaction.steps and step.name in step.state.running:
-        return step.conn
-    return job._transaction.conn
 
 
 class _AlreadySaved(Exception):
@@ -78,13 +48,12 @@ class _AlreadySaved(Exception):
 class Steps:
     """Runs one step or wait. The state that outlasts it is the job's `StepState`."""
 
-    def __init__(self, job: HeldJob, context: WorkerContext[Any] | None) -> None:
-        context = require_context(context)
-        self._loads = database_of(context.client).loads
+    def __init__(self, job: HeldJob) -> None:
+        self._loads = database_of(context_of(job).client).loads
         with _fork.lock:
-            self._state = job._transaction.steps = job._transaction.steps or StepState()
-        self._job, self._calls = job, StepCalls(job, context, self._state)
-        enclosing = _enclosing.get()
+            self._state = job._state.steps = job._state.steps or StepState()
+        self._job, self._calls = job, StepCalls(job, self._state)
+        enclosing = enclosing_step.get()
         self._enclosing = enclosing if enclosing and enclosing.state is self._state else None
 
     async def step(self, name: str, fn: Callable[[], Any], annotation: object, conn: object) -> Any:
@@ -176,7 +145,7 @@ class Steps:
         conn: object = None,
     ) -> str:
         """Call the step's function, and return its result as JSON text."""
-        token = _enclosing.set(_Enclosing(self._state, name, in_transaction, conn))
+        token = enclosing_step.set(Enclosing(self._state, name, in_transaction, conn))
         try:
             result = fn()
             if self._calls.blocking and inspect.iscoroutine(result):
@@ -187,8 +156,12 @@ class Steps:
                 )
             if not self._calls.blocking:
                 result = await resolved(result)
+        except StopIteration as error:
+            if self._calls.blocking:
+                raise Stopped(error) from None
+            raise
         finally:
-            _enclosing.reset(token)
+            enclosing_step.reset(token)
         with self._permanent(InvalidArgument):
             return value.encode(result)
 
@@ -274,7 +247,7 @@ class Steps:
                 await self._require_committed(name)
                 await self._calls.let_tasks_run()
                 if state.ended:
-                    # The release would replace the retry, and a failed step would wait too.
+                    # The handler has failed, so releasing the job would cancel its retry.
                     raise InvalidState(f"wait {name!r} cannot run after its handler has ended")
                 return await self._send_wait(wait)
         except BaseException:
@@ -310,18 +283,13 @@ class Steps:
 
     async def _send_wait(self, wait: BegunWait) -> tuple[str, str]:
         name, timeout, signal, _ = wait
-        job, shared = self._job, self._job._transaction
+        job, progress = self._job, self._job._state.progress
 
         async def send(_: bool) -> tuple[str, str]:
-            if shared.progress is not None:
-                await self._calls.call(
-                    None,
-                    "heartbeat_many",
-                    job_ids=[job.job_id],
-                    tokens=[job.token],
-                    progresses=[shared.progress],
-                )
-            repeated, shared.release = shared.release is RELEASE_SENT, RELEASE_SENT
+            if progress is not None:
+                arguments = ids_and_tokens([job])
+                await self._calls.call(None, "heartbeat_many", **arguments, progresses=[progress])
+            is_first_call = job._claim.apply(Event.SEND_WAIT)
             ((outcome, text, _deadline),) = await self._calls.call(
                 None,
                 "wait_for",
@@ -331,25 +299,22 @@ class Steps:
                 timeout=timeout,
                 signal=signal,
             )
-            # The lease has not expired, so the call without a response must have released the job.
-            released = repeated and outcome in ("lost", "gone") and not job.lost
-            return "waiting" if released else outcome, text
+            if outcome in ("lost", "gone") and not is_first_call and not job.lost:
+                # The lease has not expired, so the call without a response has released the job.
+                return "waiting", text
+            return outcome, text
 
         # An older value that the worker is writing must not overtake the last progress.
-        deferred = [] if shared.progress is None else [job]
-        _defer_progress(deferred, True)
-        try:
-            with self._permanent(InvalidArgument, LimitExceeded, name=name):
-                outcome, text = await self._calls.retrying(send)
-        except PgqError:
-            shared.release = NO_RELEASE
-            raise
-        else:
-            shared.release = RELEASED if outcome == "waiting" else NO_RELEASE
-        finally:
-            _defer_progress(deferred, False)
+        with progress_deferred([] if progress is None else [job]):
+            try:
+                with self._permanent(InvalidArgument, LimitExceeded, name=name):
+                    outcome, text = await self._calls.retrying(send)
+            except PgqError:
+                job._claim.apply(Event.SKIP_WAIT)
+                raise
+            job._claim.apply(Event.BEGIN_WAIT if outcome == "waiting" else Event.SKIP_WAIT)
         if outcome == "waiting":
-            shared.begun_wait = wait
+            job._state.begun_wait = wait
             raise JobWaiting(f"job {job.job_id} waits for {name!r}")
         if outcome in ("lost", "gone"):
             job.lost.set()
@@ -362,7 +327,7 @@ class Steps:
         with self._permanent(InvalidArgument):
             _check_name("name", name)
         self._require_held(label := f"{kind} {name!r}")
-        if self._job._transaction.conn is not None:
+        if self._job._state.conn is not None:
             with self._permanent(InvalidState):
                 raise InvalidState(
                     f"{label} cannot run inside job.transaction()",
@@ -371,7 +336,7 @@ class Steps:
 
     def _require_held(self, label: str) -> None:
         require_not_waiting(self._job)
-        if self._job._transaction.ack is not NO_ACK:
+        if self._job._claim.may_be_acked:
             raise InvalidState(f"{label} cannot run after the job's ack")
         if self._job.lost:
             raise lease_lost(self._job, f"The handler stopped at {label}.")
@@ -403,10 +368,13 @@ class Steps:
         if self._state.stored is None:
             self._state.stored = await self._calls.retrying(lambda _: self._read(None))
         outcome, text = self._state.stored.get(name, (None, ""))
-        if outcome is not None and is_wait == (outcome == "saved"):
-            kind = "step" if is_wait else "wait"
+        kind = "wait" if is_wait else "step"
+        stored_kind = "step" if outcome == "saved" else "wait"
+        if outcome is not None and stored_kind != kind:
             with self._permanent(InvalidState):
-                raise InvalidState(f"the name {name!r} belongs to a {kind} of an earlier run")
+                raise InvalidState(
+                    f"the name {name!r} belongs to a {stored_kind} of an earlier run"
+                )
         return outcome, text
 
     async def _in_progress(self, transaction_ids: set[str]) -> bool:

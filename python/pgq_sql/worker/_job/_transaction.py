@@ -1,158 +1,146 @@
-"""The steps and checks behind `job.transaction()`, shared by sync and async jobs."""
+"""The transactions of a handler: `transaction()` of a job or a batch, and those of steps."""
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable, Iterator
-from contextlib import AbstractContextManager, ExitStack, contextmanager
-from typing import Generic, NamedTuple, TypeVar
+from collections.abc import AsyncIterator, Iterator, Sequence
+from contextlib import asynccontextmanager, contextmanager, nullcontext
+from typing import Any
 
 import psycopg
 from psycopg.pq import TransactionStatus
 
-from ..._db._conninfo import AnyConnection
-from ...errors import Closed, InvalidState, LeaseLost
-from .._runtime._call_timeout import Call, CallTimeout
+from ..._db import _fork
+from ..._db._conninfo import AnyConnection, Connection
+from ..._db._socket_abort import AbortableConnection
+from ...client._internal import async_keeps_snapshot, database_of, keeps_snapshot
+from ...errors import InvalidState
+from .._claim import Event
+from .._runtime._call_timeout import TimedCall
 from .._runtime._outage import UNREACHABLE
-from ._held_job import (
-    ACK_COMMITTED,
-    ACK_SENT,
-    NO_ACK,
-    RELEASED,
-    HeldJob,
-    JobWaiting,
-    TransactionState,
-)
-
-ClientT = TypeVar("ClientT")
-
-
-class WorkerContext(NamedTuple, Generic[ClientT]):
-    """The parts of a worker that a job needs for its own database calls."""
-
-    client: ClientT
-    call_timeout: CallTimeout
-
-
-def require_context(context: WorkerContext[ClientT] | None) -> WorkerContext[ClientT]:
-    """Return `context`, or raise Closed if the job was not claimed by a worker."""
-    if context is None:
-        raise Closed("the job was not claimed by a worker", hint="Call this method from a handler.")
-    return context
+from ._ack import ack_in, require_may_ack
+from ._held_job import HeldJob, context_of, lease_lost
+from ._progress import progress_deferred
+from ._sync_and_async import run_blocking
 
 
 @contextmanager
-def job_transaction(
-    jobs: Collection[HeldJob], conn: AnyConnection, call_timeout: CallTimeout, snapshot: bool
-) -> Iterator[AbstractContextManager[None]]:
-    """Track a transaction on `conn` that acks the jobs, and let the worker abort it on a timeout.
+def transaction(jobs: Sequence[HeldJob], *, checks_lease: bool) -> Iterator[Connection]:
+    """Run the handler's block and the ack of the jobs in one transaction.
 
-    Open the transaction inside this context. Run the handler's block in the context that this one
-    yields, and then send the ack.
+    Without `checks_lease`, only the row locks of the ack exclude other attempts.
+    """
+    context, first = context_of(jobs[0]), jobs[0]
+    database = database_of(context.client)
+    require_may_ack(jobs)  # before borrowing, because a step may have the last connection
+    for this_try in database.sessions.tries():
+        with this_try, database.borrow() as conn:
+            snapshot = keeps_snapshot(conn)
+            with _tracked(jobs, conn, snapshot) as application_code, conn.transaction():
+                if context.setup:
+                    conn.execute(context.setup)
+                if checks_lease:
+                    context.client.require_lease(first.job_id, first.token, conn=conn)
+                this_try.hand_over(conn)
+                with application_code:
+                    yield conn
+                run_blocking(ack_in(jobs, conn))
+
+
+@asynccontextmanager
+async def async_transaction(jobs: Sequence[HeldJob], *, checks_lease: bool) -> AsyncIterator[Any]:
+    """Like `transaction`, for a coroutine."""
+    context, first = context_of(jobs[0]), jobs[0]
+    database: Any = database_of(context.client)
+    require_may_ack(jobs)
+    for this_try in database.sessions.tries():
+        async with this_try, database.borrow() as conn:
+            snapshot = await async_keeps_snapshot(conn)
+            with _tracked(jobs, conn, snapshot) as application_code:
+                async with conn.transaction():
+                    if context.setup:
+                        await conn.execute(context.setup)
+                    if checks_lease:
+                        await context.client.require_lease(first.job_id, first.token, conn=conn)
+                    this_try.hand_over(conn)
+                    with application_code:
+                        yield conn
+                    await ack_in(jobs, conn)
+
+
+@contextmanager
+def _tracked(
+    jobs: Sequence[HeldJob], conn: AnyConnection, snapshot: bool
+) -> Iterator[ApplicationCode]:
+    """Tell the claims how the transaction in this context ends, and let the worker abort it.
 
     A transaction that keeps one `snapshot` cannot ack a job that another session has updated, so
     the worker does not write progress meanwhile.
     """
-    if any(job._transaction.abortable is not None for job in jobs):
+    if any(job._state.conn is not None for job in jobs):
         # A second transaction would wait for the first, a deadlock that PostgreSQL cannot detect.
         raise InvalidState("the job already has an open transaction", hint="Use that transaction.")
     require_may_ack(jobs)
-    with call_timeout.guard(conn) as call:
-        for job in jobs:
-            job._transaction.abortable, job._transaction.conn = call.abortable, conn
-        try:
-            # Check after registering, so that a concurrent timeout is either seen here or finds the
-            # connection to abort.
-            if lost := next((job for job in jobs if job.lost), None):
-                raise lease_lost(lost, "job.lost was set before the transaction began.")
-            if snapshot:
-                _defer_progress(jobs, True)
-            with ExitStack() as after_commit:
-                yield _handler_block(jobs, call, conn, after_commit)
-        finally:
+    # A failure of this transaction says nothing about an earlier `job.ack(conn=...)`.
+    unacked = [job for job in jobs if not job._claim.may_be_acked]
+    for job in jobs:
+        job._state.conn = conn
+    try:
+        with (
+            context_of(jobs[0]).call_timeout.guard(conn) as call,
+            abortable_by_timeout(jobs, call.abortable),
+            progress_deferred(jobs) if snapshot else nullcontext(),
+        ):
+            yield ApplicationCode(call, conn)
             for job in jobs:
-                job._transaction.abortable = job._transaction.conn = None
-            if snapshot:
-                _defer_progress(jobs, False)
-
-
-def _defer_progress(jobs: Iterable[HeldJob], deferred: bool) -> None:
-    for job in jobs:
-        if job._progress is not None:
-            job._progress.defer(job, deferred)
-
-
-@contextmanager
-def _handler_block(
-    jobs: Collection[HeldJob], call: Call, conn: AnyConnection, after_commit: ExitStack
-) -> Iterator[None]:
-    with outside_call_timeout(call, conn):
-        yield
-    after_commit.enter_context(_committing([job._transaction for job in jobs]))
-
-
-@contextmanager
-def outside_call_timeout(call: Call, conn: AnyConnection) -> Iterator[None]:
-    """Suspend the call timeout for the handler's block, which must not end the transaction."""
-    call.pause()
-    try:
-        yield
-    except psycopg.Rollback as error:
-        # psycopg would suppress Rollback, and the handler would continue as if it had committed.
-        raise InvalidState(
-            "the transaction was rolled back", hint="Raise Retry to roll back and retry the job."
-        ) from error
-    finally:
-        call.restart()
-    if conn.info.transaction_status == TransactionStatus.IDLE:
-        raise InvalidState(
-            "the handler ended the job's transaction",
-            hint="Do not run COMMIT or ROLLBACK inside the block; it commits on exit.",
-        )
-
-
-@contextmanager
-def _committing(states: Collection[TransactionState]) -> Iterator[None]:
-    """Record in `states` the progress of the ack and commit that run inside this context."""
-    for state in states:
-        state.record(ACK_SENT)
-    try:
-        yield
+                job._claim.apply(Event.COMMIT_ACK)
     except BaseException as error:
-        # After a connection error the commit may have succeeded. If it did, the worker's settlement
-        # returns `gone`.
+        # After a connection error, the commit may have succeeded.
         if not isinstance(error, UNREACHABLE):
-            for state in states:
-                state.record(NO_ACK)
+            for job in unacked:
+                job._claim.apply(Event.ROLL_BACK_ACK)
         raise
-    for state in states:
-        state.record(ACK_COMMITTED)
+    finally:
+        for job in jobs:
+            job._state.conn = None
 
 
-def require_not_waiting(job: HeldJob) -> None:
-    """Raise JobWaiting again if the handler has caught it and continued."""
-    if job._transaction.release is RELEASED:
-        raise JobWaiting(f"job {job.job_id} was released to wait")
+@contextmanager
+def abortable_by_timeout(jobs: Sequence[HeldJob], conn: AbortableConnection) -> Iterator[None]:
+    """Let a handler timeout abort the connection, whose locks would block the jobs' settlements."""
+    with _fork.lock:
+        for job in jobs:
+            job._state.abortable += (conn,)
+    try:
+        # A concurrent timeout is either seen here or finds the connection to abort.
+        for job in jobs:
+            if job.lost:
+                raise lease_lost(job, "job.lost was set before the transaction began.")
+        yield
+    finally:
+        with _fork.lock:
+            for job in jobs:
+                job._state.abortable = tuple(set(job._state.abortable) - {conn})
 
 
-def require_may_ack(jobs: Iterable[HeldJob]) -> None:
-    """Reject an ack after a wait, or during a step, whose writes could then no longer commit."""
-    for job in jobs:
-        require_not_waiting(job)
-        if (steps := job._transaction.steps) and (running := steps.running.copy()):
+class ApplicationCode:
+    """The context for the application's part of a transaction, which has no call timeout."""
+
+    def __init__(self, call: TimedCall, conn: AnyConnection) -> None:
+        self._call, self._conn = call, conn
+
+    def __enter__(self) -> None:
+        self._call.pause()
+
+    def __exit__(self, kind: object, error: BaseException | None, traceback: object) -> None:
+        self._call.restart()
+        if isinstance(error, psycopg.Rollback):
+            # psycopg would suppress it, and the handler would continue as if it had committed.
             raise InvalidState(
-                f"the job's ack cannot run during step {min(running)!r}",
-                hint="Call job.transaction() or job.ack() after the last step.",
+                "the transaction was rolled back",
+                hint="Raise Retry to roll back and retry the job.",
+            ) from error
+        if error is None and self._conn.pgconn.transaction_status == TransactionStatus.IDLE:
+            raise InvalidState(
+                "the handler ended the job's transaction",
+                hint="Do not run COMMIT or ROLLBACK inside the block; it commits on exit.",
             )
-
-
-def require_acked(jobs: Iterable[HeldJob], outcomes: Iterable[str]) -> None:
-    """Raise LeaseLost, which rolls the transaction back, unless every job was acked."""
-    for job, outcome in zip(jobs, outcomes, strict=True):
-        if outcome != "acked":
-            require_not_waiting(job)
-            raise lease_lost(job, "The lease ended during the transaction, which must roll back.")
-
-
-def lease_lost(job: HeldJob, hint: str) -> LeaseLost:
-    """Return the error for a claim that has ended."""
-    return LeaseLost("the lease is lost", detail=f"job {job.job_id}, token {job.token}", hint=hint)

@@ -6,7 +6,6 @@ import sys
 from collections import ChainMap, UserDict, defaultdict
 from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from contextlib import suppress
-from dataclasses import dataclass
 from functools import cached_property, partial
 from importlib import import_module
 from operator import attrgetter
@@ -16,7 +15,8 @@ from typing import Any
 from ...client import AsyncClient, Client
 from ...client._internal import database_of
 from ...errors import InvalidArgument
-from .._handlers._consumers import AnyConsumer, BatchConsumer, Consumer
+from .._application import Application, HasApplication, Rebuildable
+from .._handlers._consumers import BatchConsumer, Consumer
 from .._host._django_setup import django_is_ready, import_application, set_up_django
 from ._pickling import Loader, copy_with_closures, plain_copy
 
@@ -26,40 +26,15 @@ HINT = (
 )
 
 
-@dataclass(frozen=True)
-class Application:
-    """The application's objects that a worker uses."""
-
-    client: Client | AsyncClient
-    consumers: Mapping[str, AnyConsumer]
-    references: Sequence[str] = ()
-    """The `module:name` paths that `pgq worker` has imported. A child imports them too."""
-
-    def loader(self) -> Callable[[], Application]:
-        """Return a picklable function that returns an equivalent object in another process."""
-        loaders = _Loaders(self)
-        consumers = {
-            queue: loaders.require(one, f"the handler for queue {queue}")
-            for queue, one in self.consumers.items()
-        }
-        client = loaders.require(self.client, "the client")
-        return partial(_load, self.references, django_is_ready(), client, consumers)
-
-
-class HasApplication:
-    """The base class by which a module-level worker is recognized."""
-
-    _application: Application
-
-
-class Rebuildable:
-    """A consumer that the application's own objects can create again in a child."""
-
-    __slots__ = ()
-
-    def _recipe(self, is_async: bool) -> Callable[[], object]:
-        """Return a function that creates an equivalent consumer."""
-        raise NotImplementedError
+def loader_for(application: Application) -> Callable[[], Application]:
+    """Return a picklable function that returns an equivalent application in another process."""
+    loaders = _Loaders(application)
+    consumers = {
+        queue: loaders.require(one, f"the handler for queue {queue}")
+        for queue, one in application.consumers.items()
+    }
+    client = loaders.require(application.client, "the client")
+    return partial(_load, application.references, django_is_ready(), client, consumers)
 
 
 class _Loaders:

@@ -2,11 +2,11 @@
 
 The child loads the application and sends `ready` or `failed`. For each `call` it sets the flag
 `started`, sends `returned` if the call has a timeout, and sends `finished`. During a call it may
-send `transaction` and `progress`, and it sends `waiting` while the handler waits for a result. It
+send `claim` and `progress`, and it sends `waiting` while the handler waits for a result. It
 ends on `exit`.
 
 The main thread reads the calls itself. Another thread reads a second channel, on which the parent
-sends `lost`, and confirms `transaction` and `progress` with `recorded`. Log records use a third.
+sends `lost`, and confirms `claim` and `progress` with `recorded`. Log records use a third.
 """
 
 from __future__ import annotations
@@ -14,7 +14,6 @@ from __future__ import annotations
 import asyncio
 import inspect
 import json
-import logging
 import operator
 import os
 import signal
@@ -28,37 +27,39 @@ from functools import partial
 from multiprocessing import current_process, spawn
 from typing import Any
 
-from ...client import AsyncClient, Client
+from ..._db._statements import JsonText
+from ...client import AsyncClient
 from ...client._internal import database_of, for_handlers
 from ...models import Unreadable
+from .._application import Application
+from .._claim import Claim, Event
 from .._handlers._consumers import Consumers
 from .._handlers._context import adopt
 from .._handlers._error_text import error_text
-from .._handlers._execute import call_handler
-from .._handlers._outcome_log import log_failures
-from .._handlers._settlements import Settlement, from_unreadable
+from .._handlers._execute import execute
 from .._host import _django
 from .._host._exit import event_loop, limit_exit
 from .._host._signals import STOP_SIGNALS, handle_signals
-from .._job._held_job import HeldJob, Lost, TransactionState
-from .._job._jobs import batch_of, job_factory
+from .._job._held_job import HeldJob, Lost, WorkerContext
+from .._job._jobs import job_factory
 from .._runners._loops import run_resuming
 from .._runners._waits import current_call, reporting_waits
 from .._runtime._call_timeout import CallTimeout
-from .._runtime._encoded import Encoded
 from .._runtime._failures import ended_by, log_failure, new_thread
-from .._runtime._log import log_job
 from .._runtime._timings import TIMINGS
 from .._runtime._watchdog import Watchdog
-from ._application import Application
 from ._channel import Channel, SharedFlag
 from ._logs import forward_logs
-from ._rows import Row, from_row, key_of
+from ._rows import Row, from_row, key_of, settlement_row
 
 CONNECTIONS = 8
 """The connection limit for one call, which may use several jobs of a batch at once."""
 THREAD_TIMEOUT = 5.0
 """Seconds that an exiting child waits for threads before it runs its exit handlers."""
+# The statement of a killed child would otherwise run on and keep the job's row locked. A server on
+# Windows rejects the setting.
+TRANSACTION_SETUP = b"""do $$ begin set local client_connection_check_interval = 200;
+    exception when invalid_parameter_value then null; end $$"""
 
 
 def main(calls: int, notices: int, logs: int, started: int) -> None:
@@ -81,14 +82,14 @@ def main(calls: int, notices: int, logs: int, started: int) -> None:
             application = load()
             del vars(current_process())["_inheriting"]
             forward_logs(log_settings, log_channel)
-            handlers = Handlers(application, label, parent, stack)
+            executor = Executor(application, label, parent, stack)
         except BaseException as error:
             parent.send("failed", error_text(error))
             return
         new_thread(parent.listen, "pgq-parent", log_failure).start()
         parent.send("ready")
         for rows, has_timeout in parent.calls():
-            handlers.call(rows, has_timeout)
+            executor.call(rows, has_timeout)
 
 
 def _open_channel(descriptor: int) -> Channel:
@@ -113,22 +114,19 @@ class Parent:
         with self._sending:
             self._channel.send(*message)
 
-    def record(self, key: tuple[int, int], name: str, value: object) -> None:
-        """Set a field of the parent's `TransactionState`. Return only when the parent has it."""
-        self._request("transaction", key, name, value)
-
-    def report(self, job: HeldJob, text: str) -> None:
+    def report(self, job: HeldJob, text: JsonText) -> None:
         """Call `ProgressSink.report` in the parent."""
-        self._request("progress", job.key, "report", text)
+        self.record("progress", job.key, "report", text)
 
     def defer(self, job: HeldJob, deferred: bool) -> None:
         """Call `ProgressSink.defer` in the parent."""
-        self._request("progress", job.key, "defer", deferred)
+        self.record("progress", job.key, "defer", deferred)
 
-    def _request(self, kind: str, key: tuple[int, int], name: str, value: object) -> None:
+    def record(self, kind: str, key: tuple[int, int], *values: object) -> None:
+        """Send a message about a job of the current call. Return only when the parent has it."""
         with self._recording:
             if key in self.lost:
-                self.send(kind, key, name, value)
+                self.send(kind, key, *values)
                 self._recorded.acquire()
 
     def report_wait(self, key: tuple[int, int], blocks_loop: bool) -> None:
@@ -163,36 +161,19 @@ class Parent:
                         self._recorded.release()
 
 
-def _shared(name: str) -> Any:
-    """Return a property that reports each change of a field of `TransactionState`."""
-    slot = getattr(TransactionState, name)
+class ReportedClaim(Claim):
+    """Tells the parent about each event first, because an ack or a wait looks like a lost lease."""
 
-    def set_value(state: SharedTransactionState, value: object) -> None:
-        if value != getattr(state, name, value):
-            state._record(name, value)
-        slot.__set__(state, value)
-
-    return property(slot.__get__, set_value)
-
-
-class SharedTransactionState(TransactionState):
-    """Tells the parent about an ack or a wait first, because either looks like a lost lease."""
-
-    # The statement of a killed child would otherwise run on and keep the job's row locked. A server
-    # on Windows rejects the setting.
-    setup = b"""do $$ begin set local client_connection_check_interval = 200;
-        exception when invalid_parameter_value then null; end $$"""
-
-    def __init__(self, record: Callable[[str, object], None]) -> None:
-        self._record = record
+    def __init__(self, report: Callable[[Event], None]) -> None:
         super().__init__()
+        self._report = report
 
-    ack = _shared("ack")
-    keep_done = _shared("keep_done")
-    release = _shared("release")
+    def apply(self, event: Event) -> bool:
+        self._report(event)
+        return super().apply(event)
 
 
-class Handlers:
+class Executor:
     """Calls the handlers in the main thread. All coroutines share one event loop."""
 
     def __init__(
@@ -201,9 +182,12 @@ class Handlers:
         self._parent = parent
         self._context = reporting_waits(parent.report_wait)
         self._consumers = Consumers(application.consumers)
-        self._client = client = for_handlers(application.client, CONNECTIONS, label)
+        client = for_handlers(application.client, CONNECTIONS, label)
         self._decode = partial(_decode, database_of(client).loads or json.loads)
-        self._make_job = job_factory(client, CallTimeout(Watchdog(), TIMINGS.call_timeout))
+        timeout = CallTimeout(Watchdog(), TIMINGS.call_timeout)
+        self._make_job = job_factory(
+            WorkerContext(client, timeout, parent, setup=TRANSACTION_SETUP)
+        )
         run: Callable[..., object] = operator.call
         self._call: Callable[..., object] = _django.call
         if isinstance(client, AsyncClient):
@@ -219,37 +203,17 @@ class Handlers:
 
     def call(self, rows: Sequence[Row], has_timeout: bool) -> None:
         """Call the handler for these jobs and send their settlements."""
-        parent, jobs, settlements = self._parent, [], []
+        parent, jobs = self._parent, []
         for row in rows:
-            key = key_of(row)
-            job = self._make_job(
-                *from_row(row, self._decode),
-                lost=parent.lost[key],
-                _progress=parent,
-                _transaction=SharedTransactionState(partial(parent.record, key)),
-            )
-            if failure := from_unreadable(job):
-                settlements.append(failure)
-            else:
-                jobs.append(job)
-        log_failures(settlements)
-        if jobs:
-            context = self._context.copy()
-            context.run(current_call.set, jobs[0].key)
-            settlements += context.run(
-                call_handler,
-                self._consumers[jobs[0].queue],
-                batch_of(jobs),
-                partial(parent.send, "returned") if has_timeout else lambda: None,
-                self._call,
-            )
-        parent.finish([self._as_row(one) for one in settlements])
-
-    def _as_row(self, one: Settlement) -> tuple[object, ...]:
-        """Return the first fields of a settlement, with the job's key in place of the job."""
-        result = _encode_result(self._client, one)
-        rest = one.exception_class, one.logged, one.pause
-        return one.job.key, one.verb, one.error, one.delay, result, *rest
+            key, values = key_of(row), from_row(row, self._decode)
+            claim = ReportedClaim(partial(parent.record, "claim", key))
+            jobs.append(self._make_job(*values, lost=parent.lost[key], _claim=claim))
+        returned = partial(parent.send, "returned") if has_timeout else lambda: None
+        context = self._context.copy()
+        context.run(current_call.set, jobs[0].key)
+        consumer = self._consumers[jobs[0].queue]
+        settlements = context.run(execute, consumer, jobs, returned, self._call)
+        parent.finish([settlement_row(one) for one in settlements])
 
 
 def _run_in_loop(loop: asyncio.Runner, function: Callable[..., Any], *arguments: object) -> object:
@@ -272,14 +236,3 @@ def _decode(loads: Callable[[str], object], text: str) -> object:
         return Unreadable(text, error)
     except BaseException as error:
         return Unreadable(text, ended_by("the client's loads", error))
-
-
-def _encode_result(client: Client | AsyncClient, settlement: Settlement) -> Encoded | None:
-    """Encode the settlement's result, or drop it if the client cannot."""
-    if settlement.result is None:
-        return None
-    try:
-        return Encoded(database_of(client).encode(settlement.result))
-    except BaseException:
-        log_job(logging.WARNING, settlement.job, "result dropped: not JSON serializable")
-        return None

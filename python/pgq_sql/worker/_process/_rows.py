@@ -18,6 +18,10 @@ _NAMES = [one.name for one in fields(Job)]
 _JSON = [_NAMES.index("payload"), _NAMES.index("headers")]
 _TIMES = [n for n, one in enumerate(fields(Job)) if one.type in (datetime, "datetime")]
 _columns = attrgetter(*_NAMES)
+# The first fields of a settlement, in order, with the job's key in place of the job.
+settlement_row = attrgetter(
+    "job.key", "verb", "error", "delay", "result", "keep_done", "exception_class", "logged", "pause"
+)
 _dump_zone = lru_cache(pickle.dumps)
 _load_zone = lru_cache(pickle.loads)
 

@@ -14,18 +14,18 @@ from multiprocessing import spawn
 from typing import Self
 
 from ...errors import InvalidArgument, InvalidState
+from .._application import Application
 from .._handlers._settlements import Settlement, from_exception, released
 from .._host._signals import STOP_SIGNALS
-from .._job._held_job import NO_ACK
+from .._job._held_job import context_of
 from .._options import Options
 from .._runners._call import (
-    UNSETTLED,
     HandlerCall,
     RunnerEvents,
 )
 from .._runtime._failures import new_thread
 from .._runtime._log import log
-from ._application import HINT, Application
+from ._application import HINT, loader_for
 from ._group import ProcessGroup
 from ._logs import log_settings
 from ._memory import MemoryLimit
@@ -55,7 +55,7 @@ class ProcessRunner:
             raise InvalidArgument("processes requires a POSIX system, such as Linux or macOS")
         self._max_jobs = options.max_jobs_per_process or math.inf
         self._memory = MemoryLimit(options.max_memory_per_process)
-        self._load = application.loader()
+        self._load = loader_for(application)
         self._preparation = spawn.get_preparation_data("pgq-handler")
         self._preparation["authkey"] = bytes(self._preparation["authkey"])
         self._restart_pause = options.timings.restart_pause
@@ -88,8 +88,6 @@ class ProcessRunner:
             self._wakeups.put(None)
 
     def cancel(self, call: HandlerCall) -> None:
-        if call.state is UNSETTLED and all(job._transaction.ack is not NO_ACK for job in call.jobs):
-            return  # the lease ended with the handler's own ack, so the handler may continue
         with self._lock:
             if call.executor is not None:
                 call.executor.kill()
@@ -184,11 +182,11 @@ class ProcessRunner:
             child.send("call", [to_row(job) for job in call.jobs], call.deadline != math.inf)
             while True:
                 match child.receive(CHECK_INTERVAL):
-                    case "transaction", key, name, value if key in jobs:
-                        setattr(jobs[key]._transaction, name, value)
+                    case "claim", key, event if key in jobs:
+                        jobs[key]._claim.apply(event)
                         child.notify("recorded")
                     case "progress", key, method, value if key in jobs:
-                        getattr(jobs[key]._progress, method)(jobs[key], value)
+                        getattr(context_of(jobs[key]).progress, method)(jobs[key], value)
                         child.notify("recorded")
                     case "waiting", blocks_loop:
                         self._events.waiting(call, blocks_loop)

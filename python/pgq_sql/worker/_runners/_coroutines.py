@@ -12,7 +12,7 @@ from functools import partial
 from typing import Any, Self
 
 from ...errors import InvalidState
-from .._handlers._execute import call_async_handler
+from .._handlers._execute import async_execute
 from .._runtime._failures import ended_by, log_error
 from ._call import HandlerCall, RunnerEvents
 from ._waits import current_call, reporting_waits
@@ -131,7 +131,7 @@ class AsyncRunner:
         events = self._events
         try:
             try:
-                settlements = await call_async_handler(
+                settlements = await async_execute(
                     call.consumer, call.jobs, lambda: events.returned(call), lambda: call.cancelled
                 )
             finally:

@@ -8,7 +8,7 @@ import threading
 import time
 from functools import partial
 
-from .._handlers._execute import call_handler
+from .._handlers._execute import execute
 from .._host import _django
 from .._runtime._failures import new_thread
 from ._call import ABANDONED, HandlerCall, RunnerEvents
@@ -74,7 +74,7 @@ class ThreadRunner:
                 context.run(current_call.set, call)
                 try:
                     settlements = context.run(
-                        call_handler, call.consumer, call.jobs, partial(events.returned, call)
+                        execute, call.consumer, call.jobs, partial(events.returned, call)
                     )
                     events.finished(call, settlements)
                 except BaseException as error:

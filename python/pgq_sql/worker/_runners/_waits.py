@@ -12,14 +12,14 @@ from .._handlers._context import StartContext
 current_call: ContextVar[Any] = ContextVar("pgq_sql.call")
 """Identifies the call in a handler, and in the tasks and callbacks that it creates."""
 
-Report = Callable[[Any, bool], None]
+ReportWait = Callable[[Any, bool], None]
 """Receives the `current_call` that waits, and whether its wait blocks an event loop."""
 
 
 class _WaitReporter:
     runs_jobs = False
 
-    def __init__(self, report: Report) -> None:
+    def __init__(self, report: ReportWait) -> None:
         self._report = report
 
     def polled(self, job_id: int, has_timeout: bool) -> bool:  # noqa: ARG002
@@ -31,7 +31,7 @@ class _WaitReporter:
         return False
 
 
-def reporting_waits(report: Report) -> StartContext:
+def reporting_waits(report: ReportWait) -> StartContext:
     """Return the start context of a runner, which must set `current_call` in each copy."""
     context = copy_context()
     context.run(wait_hook.set, _WaitReporter(report))

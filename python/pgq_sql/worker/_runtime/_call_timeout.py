@@ -22,7 +22,7 @@ class NoResponse(psycopg.OperationalError):
     __module__ = "pgq_sql.worker"
 
 
-class Call:
+class TimedCall:
     """A database call in progress and its deadline."""
 
     __slots__ = ("_seconds", "_wake_by", "abortable", "deadline")
@@ -55,7 +55,7 @@ class CallTimeout:
     def __init__(self, watchdog: Watchdog, seconds: float) -> None:
         self.watchdog = watchdog
         self._seconds = seconds
-        self._calls: set[Call] = set()
+        self._calls: set[TimedCall] = set()
         self._lock = threading.Lock()
         self._in_child = False
         watchdog.add(self._abort_overdue)
@@ -70,11 +70,11 @@ class CallTimeout:
             self.watchdog.wake_by(deadline)
 
     @contextmanager
-    def guard(self, conn: AnyConnection, timeout: float = math.inf) -> Iterator[Call]:
+    def guard(self, conn: AnyConnection, timeout: float = math.inf) -> Iterator[TimedCall]:
         """Abort `conn` and raise NoResponse if the block's call exceeds the timeout."""
         seconds = min(self._seconds, timeout)
         with AbortableConnection(conn) as abortable:
-            call = Call(abortable, self._wake_by, seconds)
+            call = TimedCall(abortable, self._wake_by, seconds)
             with self._lock:
                 self._calls.add(call)
             self._wake_by(call.deadline)

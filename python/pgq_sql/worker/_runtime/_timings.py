@@ -9,8 +9,10 @@ class Timings:
 
     call_timeout: float = 15.0
     """The wait for a response from the database, which normally takes milliseconds."""
-    isolated_timeout: float = 2.0
-    """The wait for each settlement when a blocked batch is resent one by one."""
+    lock_timeout: float = 0.1
+    """The wait for a lock in a call that concerns several jobs."""
+    single_lock_timeout: float = 1.0
+    """The wait for a lock when one settlement is resent."""
     first_backoff: float = 0.1
     """The pause after a connection error. It doubles with each failure, up to `max_backoff`."""
     max_backoff: float = 5.0

@@ -7,22 +7,68 @@ import os
 import secrets
 import socket
 import threading
-from collections.abc import Iterable
-from dataclasses import asdict
+from collections.abc import Iterable, Sequence
+from dataclasses import asdict, dataclass
 from datetime import timedelta
 from functools import partial
+from typing import Protocol
 
-from ..._db._conninfo import Connection
+from ..._db._statements import JsonText
 from ..._schema._versions import PACKAGE
 from .._database._access import DatabaseAccess
-from .._dispatch._handler_calls import HandlerCalls
-from .._runners._call import STUCK
+from .._database._features import Feature
+from .._database._session import Session
+from .._job._held_job import HeldJob
+from .._options import Options
 from .._runtime._failures import new_thread
 from .._runtime._log import log
 from .._runtime._outage import one_line
 
 MIN_EVERY = timedelta(seconds=1)
 """The shortest interval that `report_worker` accepts."""
+MAX_SUM = 1e15
+"""The largest figure that `report_worker` accepts."""
+
+
+@dataclass(slots=True)
+class Activity:
+    """One queue's figures since the last report, named as in `counts` of `report_worker`."""
+
+    completed: int = 0
+    retried: int = 0
+    dead: int = 0
+    waits: int = 0
+    wait_seconds: float = 0.0
+    max_wait_seconds: float = 0.0
+    runs: int = 0
+    run_seconds: float = 0.0
+    max_run_seconds: float = 0.0
+
+    def add_claim(self, jobs: Sequence[HeldJob]) -> None:
+        """Add the waits of one claim. A large claim is estimated from 8 to 15 of its jobs."""
+        now = jobs[0].observed_at.timestamp()
+        waits = [now - job.run_at.timestamp() for job in jobs[:: len(jobs) // 8 or 1]]
+        total = max(sum(waits), 0) * len(jobs) / len(waits)
+        self.waits += len(jobs)
+        self.wait_seconds = min(self.wait_seconds + total, MAX_SUM)
+        self.max_wait_seconds = max(self.max_wait_seconds, *waits)
+
+    def add_outcome(self, outcome: str, count: int) -> None:
+        """Count settlements. Released and lost claims are not part of the time series."""
+        if outcome == "acked":
+            self.completed += count
+        elif outcome == "retried":
+            self.retried += count
+        elif outcome == "dead":
+            self.dead += count
+
+
+class Figures(Protocol):
+    """What the reporter reads of `HandlerCalls`."""
+
+    def take_activity(self) -> dict[str, Activity]: ...
+    def stuck_calls(self) -> int: ...
+    def running_jobs(self) -> int: ...
 
 
 class Reporter:
@@ -31,24 +77,18 @@ class Reporter:
     def __init__(
         self,
         access: DatabaseAccess,
-        calls: HandlerCalls,
-        *,
+        calls: Figures,
         worker: str,
         queues: Iterable[str],
-        concurrency: int,
-        interval: timedelta | None,
+        options: Options,
     ) -> None:
-        # The application's encoder may wrap or encrypt values.
-        self._database = access.database.with_codec(json.dumps, json.loads)
         self._calls = calls
         self._access, self._outage, self._timings = access, access.outage, access.timings
-        self._worker = worker
-        self._queues = list(queues)
-        self._concurrency = concurrency
-        self._interval = interval
+        self._worker, self._queues = worker, list(queues)
+        self._concurrency, self._interval = options.slots, options.report_interval
         self._instance = secrets.token_hex(16)
         self._seq = 0
-        self._unconfirmed: dict[str, dict[str, float]] | None = None
+        self._unconfirmed: JsonText | None = None
         self._final = False
         self._closed = threading.Event()
         self._thread: threading.Thread | None = None
@@ -80,23 +120,23 @@ class Reporter:
 
     def _report(self, every: timedelta, *, stopped: bool) -> None:
         try:
-            with self._access.borrow() as conn:
-                allowed = self._access.can_call(conn, "report_worker")
+            with self._access.session() as session:
+                allowed = Feature.REPORTS in self._access.features.refresh(session)
                 if allowed and self._unconfirmed is not None:
-                    self._send(conn, every, stopped=False)
+                    self._send(session, every, stopped=False)
                 counts = self._calls.take_activity()
                 if allowed:
                     self._seq += 1
-                    self._unconfirmed = {queue: asdict(one) for queue, one in counts.items()}
-                    self._send(conn, every, stopped=stopped)
+                    # The application's encoder may wrap or encrypt values.
+                    self._unconfirmed = JsonText(json.dumps(counts, default=asdict))
+                    self._send(session, every, stopped=stopped)
         except Exception as error:
             # The dispatcher logs outages, and jobs do not depend on reports.
             log.debug("cannot report the worker: %s", one_line(error))
 
-    def _send(self, conn: Connection, every: timedelta, *, stopped: bool) -> None:
-        stuck = len(self._calls.in_state(STUCK))
-        self._database.execute(
-            conn,
+    def _send(self, session: Session, every: timedelta, *, stopped: bool) -> None:
+        stuck = self._calls.stuck_calls()
+        session.call(
             "report_worker",
             worker=self._worker,
             queues=self._queues,

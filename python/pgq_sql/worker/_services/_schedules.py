@@ -11,6 +11,7 @@ from typing import Any
 from ..._db._conninfo import Connection
 from ...models import DeclaredSchedule
 from .._database._access import DatabaseAccess
+from .._database._features import Feature
 from .._options import Options, Schedule
 from .._runtime._log import log
 
@@ -54,7 +55,7 @@ def declare_schedules(
         return
     client, outcomes = access.client, []
     with conn.transaction():
-        if access.can_call(conn, "declare_schedules"):
+        if Feature.DECLARATIONS in access.features:
             prefix = _DEFAULT_NAME if client.schema_version(conn=conn) >= "0004" else ""
             for application, named, its_queues, schedules in lists:
                 outcomes += client.declare_schedules(

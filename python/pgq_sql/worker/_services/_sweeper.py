@@ -11,6 +11,8 @@ from functools import partial
 
 from ..._db._conninfo import Connection
 from .._database._access import DatabaseAccess
+from .._database._features import Feature
+from .._database._session import OwnSession, Session
 from .._runtime._call_timeout import CallTimeout
 from .._runtime._failures import new_thread
 from .._runtime._log import log
@@ -19,8 +21,6 @@ from .._runtime._watchdog import Bell
 
 MAX_DELAY = 0.1
 """The fraction of the interval by which a worker asks late, so that workers ask one by one."""
-ONLY_IF_UNFINISHED = timedelta(days=365)
-"""An interval so long that only a sweep that left work undone makes the next one due."""
 
 
 class Sweeper:
@@ -79,7 +79,7 @@ class Sweeper:
             if due_in := self._ask(interval):
                 return due_in
             with self._access.database.connect() as conn:
-                self._sweep(conn)
+                self._sweep(conn, interval)
         except Exception as error:
             if self._failure_logged or self._closed or self._access.watchdog.aborting:
                 log.debug("cannot sweep: %s", one_line(error))
@@ -92,27 +92,23 @@ class Sweeper:
         """Call `reserve_sweep` on a pooled connection, if the schema and the role allow it."""
         if not self._access.outage.cause:
             try:
-                with self._access.borrow() as conn:
-                    if self._access.can_call(conn, "reserve_sweep", "sweep"):
-                        return self._reserve(conn, interval)
+                with self._access.session() as session:
+                    if Feature.SWEEPS in self._access.features.refresh(session):
+                        return _reserve(session, interval)
             except UNREACHABLE as error:
                 # The dispatcher logs outages.
                 log.debug("cannot reserve a sweep: %s", one_line(error))
         return interval.total_seconds()
 
-    def _reserve(self, conn: Connection, interval: timedelta) -> float:
-        ((due_in,),) = self._access.database.execute(conn, "reserve_sweep", every=interval)
-        seconds: float = due_in.total_seconds()
-        return seconds
-
-    def _sweep(self, conn: Connection) -> None:
+    def _sweep(self, conn: Connection, interval: timedelta) -> None:
         """Sweep until no work is left or another worker has taken over."""
         while not self._closed:
             started_at = time.monotonic()
-            with self._timeout.guard(conn):
-                counts = self._access.database.execute(conn, "sweep").fetchall()
-                finished = self._reserve(conn, ONLY_IF_UNFINISHED) > 0
-            log.debug("swept: %s", {task: count for task, count in counts if count})
+            with self._timeout.guard(conn) as call:
+                session = OwnSession(self._access.database, conn, call)
+                counts = {row[0]: row[1] for row in session.call("sweep")}
+                finished = "unfinished" not in counts or _reserve(session, interval) > 0
+            log.debug("swept: %s", {task: count for task, count in counts.items() if count})
             if self._failure_logged:
                 self._failure_logged = False
                 log.info("sweeping resumed")
@@ -120,3 +116,10 @@ class Sweeper:
                 return
             # Catching up uses at most half of one server process.
             self._bell.wait(time.monotonic() - started_at)
+
+
+def _reserve(session: Session, interval: timedelta) -> float:
+    """Take the turn and return 0, or return the seconds until the next sweep is due."""
+    ((due_in,),) = session.call("reserve_sweep", every=interval)
+    seconds: float = due_in.total_seconds()
+    return seconds

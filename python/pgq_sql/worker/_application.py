@@ -1,0 +1,35 @@
+"""The application's objects that a worker uses, which a child process must find again."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping, Sequence
+from dataclasses import dataclass
+
+from ..client import AsyncClient, Client
+from ._handlers._consumers import AnyConsumer
+
+
+@dataclass(frozen=True)
+class Application:
+    """The application's objects that a worker uses."""
+
+    client: Client | AsyncClient
+    consumers: Mapping[str, AnyConsumer]
+    references: Sequence[str] = ()
+    """The `module:name` paths that `pgq worker` has imported. A child imports them too."""
+
+
+class HasApplication:
+    """The base class by which a module-level worker is recognized."""
+
+    _application: Application
+
+
+class Rebuildable:
+    """A consumer that the application's own objects can create again in a child."""
+
+    __slots__ = ()
+
+    def _recipe(self, is_async: bool) -> Callable[[], object]:
+        """Return a function that creates an equivalent consumer."""
+        raise NotImplementedError

@@ -1,0 +1,149 @@
+"""The exceptions with which a handler chooses the outcome of its job, alone or in a group."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from datetime import UTC, datetime, timedelta
+from typing import TypeAlias
+
+Pause: TypeAlias = timedelta | datetime
+"""The duration or the end of a group's pause."""
+
+MAX_DELAY = timedelta(milliseconds=9_007_199_254_740)
+"""The longest duration that the schema accepts."""
+
+
+class Retry(Exception):
+    """Raise in a handler to retry the job after `delay`, or after its backoff by default."""
+
+    __module__ = "pgq_sql"
+
+    def __init__(self, delay: timedelta | None = None, reason: str = "retry") -> None:
+        super().__init__(reason)
+        self.delay = None if delay is None else checked_delay(delay)
+
+
+class DeadLetter(Exception):
+    """Raise in a handler to dead-letter the job without further attempts."""
+
+    __module__ = "pgq_sql"
+
+    def __init__(self, reason: str = "failed") -> None:
+        super().__init__(reason)
+
+
+class Snooze(Exception):
+    """Raise in a handler to run the job again after `delay` without using an attempt."""
+
+    __module__ = "pgq_sql"
+
+    def __init__(self, delay: timedelta) -> None:
+        super().__init__(f"snoozed for {delay}")
+        self.delay = checked_delay(delay)
+
+
+class PauseGroup(Snooze):
+    """Raise in a handler to pause the job's group for `duration`, or until the time `until`.
+
+    The job keeps its attempt and its place in the group. The worker also releases the group's jobs
+    that it has claimed but not started. A longer pause is not shortened. A job without a group is
+    snoozed for that time. Requires schema release 0003.
+    """
+
+    __module__ = "pgq_sql"
+
+    def __init__(self, duration: timedelta | None = None, *, until: datetime | None = None) -> None:
+        pause = checked_pause(duration, until)
+        super().__init__(pause_as_delay(pause))
+        self.args = (f"group paused {'for' if until is None else 'until'} {pause}",)
+        self.duration, self.until = duration, until
+
+
+class UnknownTask(Snooze):
+    """Snoozes a job and tells the database that this worker lacks its task, for `doctor`."""
+
+
+class AbandonLease(Exception):
+    """Raise in a handler to leave the job unsettled until its lease expires, as after a crash."""
+
+    __module__ = "pgq_sql"
+
+
+class JobWaiting(BaseException):
+    """Ends a handler whose job `wait_for` or `sleep` has released. Do not catch or raise it."""
+
+    __module__ = "pgq_sql"
+
+
+def members(error: BaseException) -> list[BaseException]:
+    """Return the exceptions in a group and in its subgroups, or else the exception itself."""
+    found, seen, unread = [], set(), [error]
+    while unread:
+        one = unread.pop()
+        if not isinstance(one, BaseExceptionGroup):
+            found.append(one)
+        elif id(one) not in seen:
+            seen.add(id(one))
+            unread += reversed(one.exceptions)
+    return found or [error]
+
+
+def deciding_member(
+    error: BaseException, is_fatal: Callable[[BaseException], bool] = lambda _: False
+) -> BaseException:
+    """Return the member of a group that decides the job's outcome, or else the exception itself.
+
+    `is_fatal` returns whether an ordinary exception dead-letters the job.
+    """
+
+    def precedence(one: BaseException) -> tuple[int, timedelta]:
+        match one:
+            case Retry():
+                return 4, one.delay or timedelta(0)
+            case DeadLetter():
+                return 5, timedelta(0)
+            case PauseGroup():
+                return 1, one.delay
+            case Snooze():
+                return 0, one.delay
+            case AbandonLease():
+                return 2, timedelta(0)
+        return 5 if is_fatal(one) else 3, timedelta(0)
+
+    if not isinstance(error, BaseExceptionGroup):
+        return error
+    return max(members(error), key=precedence)
+
+
+def consists_of(error: BaseException, *kinds: type[BaseException]) -> bool:
+    """Return whether an exception is of these kinds, or is a group that contains nothing else."""
+    return all(isinstance(one, kinds) for one in members(error))
+
+
+def checked_delay(delay: object, name: str = "delay") -> timedelta:
+    """Return `delay` after checking its type and range."""
+    if not isinstance(delay, timedelta):
+        raise TypeError(f"{name} must be timedelta, not {type(delay).__name__}")
+    if not timedelta(0) <= delay <= MAX_DELAY:
+        raise ValueError(f"{name} must be from 0 to 285 years, not {delay}")
+    return delay
+
+
+def checked_pause(duration: object, until: object) -> Pause:
+    """Return the one of the two arguments that is given, after checking it."""
+    if (duration is None) == (until is None):
+        raise TypeError("PauseGroup requires exactly one of duration and until")
+    if until is None:
+        return checked_delay(duration, "duration")
+    if not isinstance(until, datetime):
+        raise TypeError(f"until must be datetime, not {type(until).__name__}")
+    if until.utcoffset() is None:
+        raise ValueError("until must have a time zone")
+    if abs(until - datetime.now(UTC)) > MAX_DELAY:
+        raise ValueError(f"until must be within 285 years from now, not {until}")
+    return until.astimezone(UTC)
+
+
+def pause_as_delay(pause: Pause) -> timedelta:
+    """Return the time from now to the end of a pause."""
+    return pause if isinstance(pause, timedelta) else max(pause - datetime.now(UTC), timedelta(0))

@@ -1,0 +1,30 @@
+"""Encodes a handler's result.
+
+A result that cannot be stored is dropped and its job is still acked, because the handler's work is
+done and a retry would repeat it.
+"""
+
+from __future__ import annotations
+
+import logging
+
+from ..._db._statements import JsonText
+from ...client._internal import database_of
+from .._runtime._log import log_job
+from ._held_job import HeldJob, context_of
+
+
+def encode_result(job: HeldJob, result: object) -> JsonText | None:
+    """Return the result as JSON text, or None if there is none to store."""
+    if result is None:
+        return None
+    try:
+        return JsonText(database_of(context_of(job).client).encode(result))
+    except BaseException:  # the application's `dumps` may raise anything
+        log_dropped_result(job, "not JSON serializable")
+        return None
+
+
+def log_dropped_result(job: HeldJob, reason: str) -> None:
+    """Log why the job is acked without its result."""
+    log_job(logging.WARNING, job, "result dropped: %s", reason, logger=context_of(job).log)
