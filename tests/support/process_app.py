@@ -12,7 +12,6 @@ import subprocess
 import sys
 import threading
 import time
-from datetime import timedelta
 from types import MappingProxyType
 
 import psycopg
@@ -65,12 +64,6 @@ def ack(job):
 def record(*numbers):
     with psycopg.connect(os.environ["PGQ_DSN"]) as conn:
         conn.execute("insert into effects select unnest(%s::bigint[])", [list(numbers)])
-
-
-def outlive_lease(job):
-    transaction(job)
-    job.lost.wait()
-    record(1)
 
 
 def hold_gil(job):
@@ -130,11 +123,6 @@ async def coroutine(job):
 
 
 HANDLERS = {"q": lambda job: globals()[job.payload](job)}
-
-
-def keep_for_payload(job):
-    if job.payload is not None:
-        job.keep_for(timedelta(seconds=job.payload))
 
 
 LEAK = 200 * 2**20

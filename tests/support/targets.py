@@ -54,6 +54,7 @@ VERSIONED = (
     "faults/test_crashes.py",
     "faults/test_failover.py",
     "faults/test_unlogged.py",
+    "handlers/test_transactions.py",
     "install/test_install.py",
     "install/test_replication.py",
     "install/test_storage.py",

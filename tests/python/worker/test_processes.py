@@ -151,10 +151,9 @@ def test_children_are_recycled(client, conn):
 
 
 @slow
-def test_a_handler_can_hold_the_gil_or_continue_after_its_commit(client, conn, caplog):
+def test_a_handler_can_hold_the_gil(client, caplog):
     client.alter_queue("q", visibility_timeout=2 * SECOND)
-    assert run(client, ["hold_gil", "outlive_lease"]) == Report(claimed=2, acked=2)
-    assert effects(conn) == [0, 1]
+    assert run(client, ["hold_gil"]) == Report(claimed=1, acked=1)
     assert messages(caplog.records, logging.WARNING) == []
 
 

@@ -1,9 +1,8 @@
-"""`job.transaction()` and `job.ack()` commit the handler's writes atomically with the ack."""
+"""`job.ack()` with SQLAlchemy, and the cases of `job.transaction()` that need no other mode."""
 
 import asyncio
 import logging
 from dataclasses import fields
-from datetime import timedelta
 
 import psycopg
 import pytest
@@ -16,15 +15,14 @@ from pgq_sql import (
     AsyncWorker,
     Closed,
     Job,
-    LeaseLost,
     Report,
     RunningJob,
     Worker,
 )
 from pgq_sql.worker._handlers._held_job import NO_ACK
-from support.consumers import EFFECTS, run_async
+from support.consumers import EFFECTS
 from support.sql import scalar
-from support.workers import WAIT_TIMEOUT, messages
+from support.workers import messages
 
 JOBS = "select count(*) from pgq_sql.jobs"
 WRITE = "insert into effects select 1"
@@ -44,44 +42,6 @@ def engine(database):
     engine.dispose()
 
 
-def test_both_commit(client, conn):
-    def handle(job):
-        with job.transaction() as mine:
-            mine.execute(WRITE)
-            assert scalar(conn, EFFECTS) == []
-        assert scalar(conn, EFFECTS) == [1]
-        assert scalar(conn, JOBS) == 0
-
-    report = Worker(client, {"q": handle}).run(until_idle=True)
-    assert report == Report(claimed=1, acked=1)
-    assert scalar(conn, EFFECTS) == [1]
-
-
-def test_neither_commits(client, conn):
-    def handle(job):
-        with job.transaction() as mine:
-            mine.execute(WRITE)
-            if job.attempt == 1:
-                raise ValueError("boom")
-
-    report = Worker(client, {"q": handle}).run(until_idle=True)
-    assert report == Report(claimed=2, acked=1, retried=1)
-    assert scalar(conn, EFFECTS) == [1]
-
-
-def test_connection_lost_before_commit(client, conn):
-
-    def handle(job):
-        with job.transaction() as mine:
-            mine.execute(WRITE)
-            if job.attempt == 1:
-                conn.execute("select pg_terminate_backend(%s)", [mine.info.backend_pid])
-
-    report = Worker(client, {"q": handle}).run(until_idle=True)
-    assert report == Report(claimed=2, acked=1, retried=1)
-    assert scalar(conn, EFFECTS) == [1]
-
-
 def test_commit_response_lost(client, conn):
     """The job has one effect and does not run again."""
 
@@ -97,131 +57,12 @@ def test_commit_response_lost(client, conn):
     assert scalar(conn, EFFECTS) == [1]
 
 
-def test_lease_lost_before_transaction(client, conn):
-    errors = []
-
-    def handle(job):
-        if not errors:  # a release costs no attempt
-            client.release(job.job_id, job.token)
-        try:
-            with job.transaction() as mine:
-                mine.execute(WRITE)
-        except LeaseLost as error:
-            errors.append(type(error))
-            raise
-
-    report = Worker(client, {"q": handle}, concurrency=1).run(until_idle=True)
-    assert errors == [LeaseLost]
-    assert (report.claimed, report.acked, report.lost) == (2, 1, 1)
-    assert scalar(conn, EFFECTS) == [1]
-
-
-def test_lease_expires_during_transaction(client, conn):
-    def handle(job):
-        with job.transaction() as mine:
-            mine.execute(WRITE)
-            if job.attempt == 1:
-                mine.execute("select pgq_sql.heartbeat(%s, %s, '1 ms')", [job.job_id, job.token])
-                mine.execute("select pg_sleep(0.01)")
-
-    report = Worker(client, {"q": handle}).run(until_idle=True)
-    assert report.acked == 1
-    assert scalar(conn, EFFECTS) == [1]
-
-
-def test_exception_after_commit_keeps_ack(client, conn):
-    def handle(job):
-        with job.transaction() as mine:
-            mine.execute(WRITE)
-        raise ValueError("boom")
-
-    report = Worker(client, {"q": handle}).run(until_idle=True)
-    assert report == Report(claimed=1, acked=1)
-    assert scalar(conn, JOBS) == 0
-
-
-def test_committed_job_is_not_counted_as_lost(client, conn):
-    client.enqueue("q", visibility_timeout=timedelta(seconds=2))
-    conn.execute("delete from pgq_sql.job where id = 1")
-
-    def handle(job):
-        with job.transaction() as mine:
-            mine.execute(WRITE)
-        # Outlast the renewal that is due after a third of the lease.
-        conn.execute("select pg_sleep(1.5)")
-
-    assert Worker(client, {"q": handle}).run(until_idle=True) == Report(claimed=1, acked=1)
-
-
-def test_one_transaction_per_thread(client, conn):
-    """Open transactions do not use up the connections for renewals and acks."""
-    client.enqueue_many("q", list(range(30)))
-
-    def handle(job):
-        with job.transaction() as mine:
-            mine.execute("select pg_sleep(0.02)")
-            mine.execute(WRITE)
-
-    report = Worker(client, {"q": handle}, concurrency=20).run(until_idle=True)
-    assert report == Report(claimed=31, acked=31)
-    assert scalar(conn, "select count(*) from effects") == 31
-
-
-@pytest.mark.parametrize("statement", ["select no_such_function()", "select 1 / 0"])
-def test_handler_sql_errors_are_not_translated(client, statement):
-    def handle(job):
-        with pytest.raises(psycopg.Error), job.transaction() as mine:
-            mine.execute(statement)
-
-    assert Worker(client, {"q": handle}).run(until_idle=True) == Report(claimed=1, acked=1)
-
-
 def test_outside_of_a_worker():
     job = RunningJob(*[None] * len(fields(Job)))
     with pytest.raises(Closed), job.transaction():
         pass
     with pytest.raises(Closed):
         job.child_results()
-
-
-class TestAsync:
-    def test_commit_rollback_and_after(self, client, conn, database):
-        client.enqueue("q", "after")
-
-        async def handle(job):
-            async with job.transaction() as mine:
-                await mine.execute(WRITE)
-                if job.attempt == 1 and job.payload != "after":
-                    raise ValueError("boom")
-            if job.payload == "after":
-                raise ValueError("boom")
-
-        assert run_async(database, {"q": handle}) == Report(claimed=3, acked=2, retried=1)
-        assert scalar(conn, EFFECTS) == [1, 1]
-
-    def test_cancelled_during_transaction(self, client, conn, database):
-        assert client is not None
-
-        async def main():
-            async with AsyncClient(database) as mine:
-                began = asyncio.Event()
-
-                async def handle(job):
-                    async with job.transaction() as own:
-                        await own.execute(WRITE)
-                        began.set()
-                        await asyncio.sleep(60)
-
-                worker = AsyncWorker(mine, {"q": handle}, drain_timeout=timedelta(seconds=0.1))
-                running = asyncio.create_task(worker.run())
-                await asyncio.wait_for(began.wait(), WAIT_TIMEOUT)
-                worker.stop()
-                return await running
-
-        report = asyncio.run(main())
-        assert (report.claimed, report.acked) == (1, 0)
-        assert scalar(conn, EFFECTS) == []
-        assert scalar(conn, JOBS) == 1
 
 
 class TestAck:
