@@ -2,6 +2,8 @@
 
 from datetime import timedelta
 
+import pytest
+
 SETTINGS = """
 TASKS = {"default": {"BACKEND": "pgq_sql.django.backend.PgqBackend"}}
 DATABASES["default"]["OPTIONS"] = {"isolation_level": 3}  # REPEATABLE READ
@@ -142,3 +144,78 @@ def test_writes_commit_with_the_ack(project, client, conn):
     project.write("shop/tasks.py", TASKS)
     project.write("settings.py", SETTINGS)
     project.script(RUN)
+
+
+CONTINUING_TASKS = """
+import asyncio, time
+from datetime import timedelta
+
+PAST_THE_LEASE = 2.7
+
+def finish(name):
+    write(f"{name} {'lost' if current_job().lost else 'finished'}")
+
+def commit():
+    with atomic_ack():
+        pass
+
+@tasks.task()
+def continues() -> None:
+    commit()
+    time.sleep(PAST_THE_LEASE)
+    finish("function")
+
+@tasks.task()
+async def coroutine_continues() -> None:
+    await sync_to_async(commit)()
+    await asyncio.sleep(PAST_THE_LEASE)
+    await sync_to_async(finish)("coroutine")
+
+@tasks.task(timeout=timedelta(seconds=3))
+async def hangs() -> None:
+    await sync_to_async(commit)()
+    await asyncio.sleep(20)
+    await sync_to_async(write)("the timeout did not apply")
+
+@tasks.task()
+def rolls_back_once() -> None:
+    with atomic_ack():
+        write(f"attempt {current_job().attempt}")
+        transaction.set_rollback(current_job().attempt == 1)
+"""
+
+RUN_CONTINUING = """
+import asyncio
+from django.conf import settings
+from django.db import connection
+from pgq_sql.django import client, tasks
+from pgq_sql.testing import drain
+from shop.tasks import continues, coroutine_continues, hangs, rolls_back_once
+
+connection.settings_dict["NAME"] = settings.TEST_NAME
+jobs = [task.enqueue() for task in (continues, coroutine_continues, rolls_back_once)]
+if {times_out}:
+    jobs.append(hangs.enqueue())
+report = {run}
+assert (report.acked, report.retried, report.lost) == (len(jobs), 1, 0), report
+"""
+
+RUNS = {
+    "threads": "tasks.worker().run(until_idle=True)",
+    "processes": "tasks.worker(processes=2).run(until_idle=True)",
+    "loop": "asyncio.run(tasks.async_worker().run(until_idle=True))",
+    "drain": "drain(client, tasks)",
+}
+
+
+@pytest.mark.parametrize("mode", RUNS)
+def test_a_task_continues_past_its_old_lease(project, client, conn, mode):
+    conn.execute("create table writes (text text)")
+    client.create_queue(
+        "default", max_attempts=2, retry_delay=timedelta(0), visibility_timeout=timedelta(seconds=2)
+    )
+    project.write("shop/tasks.py", TASKS + CONTINUING_TASKS)
+    project.write("settings.py", SETTINGS)
+    project.script(RUN_CONTINUING.format(run=RUNS[mode], times_out=mode != "drain"))
+    written = sorted(text for (text,) in conn.execute("select text from writes"))
+    assert written == ["attempt 2", "coroutine finished", "function finished"]
