@@ -28,6 +28,8 @@ FULL = (
     "client/test_driver_values.py",
     "client/test_encodings.py",
     "client/test_session_settings.py",
+    "handlers/test_after_the_ack.py",
+    "handlers/test_locked_jobs.py",
     "schema/test_arguments.py",
     "schema/test_cron.py",
     "schema/test_dedup_windows.py",
