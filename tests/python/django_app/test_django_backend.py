@@ -135,3 +135,58 @@ def test_child_processes_run_both_kinds_of_task_and_recover_a_crash(shop):
         "SUCCESSFUL 2 ChildProcessError",
         "FAILED 1 KeyError",
     ]
+
+
+OUTCOME_TASKS = """
+from datetime import timedelta
+
+from pgq_sql import AbandonLease, DeadLetter, PauseGroup, Retry, Snooze
+
+HOUR = timedelta(hours=1)
+OUTCOMES = {
+    "retry": lambda: Retry(HOUR),
+    "dead": DeadLetter,
+    "snooze": lambda: Snooze(HOUR),
+    "pause": lambda: PauseGroup(HOUR),
+    "abandon": AbandonLease,
+}
+
+
+@task
+def end_with(name, wrapped):
+    error = OUTCOMES[name]()
+    raise ExceptionGroup("outer", [ExceptionGroup("inner", [error])]) if wrapped else error
+"""
+
+RUN_OUTCOMES = """
+from importlib import import_module
+
+from django.conf import settings
+from django.core.management import call_command
+
+from pgq_sql.django import client, tasks
+from pgq_sql.testing import drain
+from shop.tasks import OUTCOMES, end_with
+
+finished = []
+
+def record(task_result, **_):
+    classes = [error.exception_class_path for error in task_result.errors]
+    finished.append((task_result.args[0], task_result.status, classes))
+
+call_command("migrate")
+import_module(f"{settings.API}.signals").task_finished.connect(record)
+for backend in ("default", "retrying"):
+    for wrapped in (False, True):
+        finished.clear()
+        for name in OUTCOMES:
+            end_with.using(backend=backend).enqueue(name, wrapped)
+        found = [run.outcome for run in drain(client, tasks).runs]
+        assert found == ["retried", "dead", "released", "released", "lost"], (wrapped, found)
+        assert finished == [("dead", "FAILED", ["pgq_sql.DeadLetter"])], (wrapped, finished)
+"""
+
+
+def test_task_finished_treats_an_outcome_in_a_group_like_a_bare_one(shop):
+    shop.write("shop/tasks.py", OUTCOME_TASKS)
+    shop.script(RUN_OUTCOMES)

@@ -242,6 +242,16 @@ class TestTimed:
         assert drain(client, {"again": handle}).acked == 1
         assert timings("again")["count{}"] == 2
 
+    def test_an_outcome_in_a_group_is_like_a_bare_one(self, client):
+        @timed
+        def handle(job):
+            raise ExceptionGroup("one", [Snooze(HOUR)]) if job.payload else Snooze(HOUR)
+
+        client.create_queue("wrapped")
+        client.enqueue_many("wrapped", [False, True])
+        assert drain(client, {"wrapped": handle}).released == 2
+        assert timings("wrapped")["count{}"] == 2
+
     def test_duration(self, client):
         client.create_queue("slow")
         client.enqueue("slow")

@@ -13,6 +13,7 @@ from opentelemetry.semconv.attributes.error_attributes import ERROR_TYPE
 from opentelemetry.trace import SpanKind, StatusCode
 
 from pgq_sql import (
+    AbandonLease,
     AsyncClient,
     AsyncWorker,
     BatchConsumer,
@@ -157,6 +158,39 @@ class TestProcess:
         assert "in handle" in str(event.attributes["exception.stacktrace"])
         disposition = attributes(span).get("messaging.pgq_sql.disposition")
         assert disposition == ("dead_letter" if isinstance(error, DeadLetter) else None)
+
+    @pytest.mark.parametrize(
+        "error",
+        [
+            Retry(),
+            Snooze(timedelta(hours=1)),
+            PauseGroup(timedelta(hours=1)),
+            DeadLetter("no address"),
+            AbandonLease(),
+        ],
+        ids=lambda error: type(error).__name__,
+    )
+    @pytest.mark.parametrize("returned", [False, True], ids=["raised", "returned for a batch"])
+    def test_an_outcome_in_a_group_is_like_a_bare_one(self, client, spans, error, returned):
+        def handle(work):
+            job = work[0] if returned else work
+            inner = ExceptionGroup("inner", [error])
+            outcome = ExceptionGroup("outer", [inner]) if job.payload == "wrapped" else error
+            if returned:
+                return [outcome]
+            raise outcome
+
+        def summary(span):
+            found = attributes(span)
+            disposition = found.get("messaging.pgq_sql.disposition")
+            status = span.status.status_code, span.status.description
+            return disposition, status, found.get(ERROR_TYPE), len(span.events)
+
+        client.enqueue_many("emails", ["bare", "wrapped"], max_attempts=1)
+        consumer = BatchConsumer(traced(handle), size=1) if returned else traced(handle)
+        drain(client, {"emails": consumer})
+        bare, wrapped = spans.named("process emails")
+        assert summary(wrapped) == summary(bare)
 
     def test_exception_whose_str_raises(self, client, spans):
         class OddError(Exception):
