@@ -1,5 +1,6 @@
 """Workers, which run a handler for each job of their queues in threads or in an event loop."""
 
+from .. import _old_pickles
 from ..client import AsyncClient, Client
 from ..errors import Closed, InvalidArgument
 from ._handlers._consumers import AsyncHandlers, BatchConsumer, Consumer, Handlers
@@ -7,8 +8,12 @@ from ._handlers._held_job import JobWaiting, Lost
 from ._handlers._jobs import AsyncBatch, AsyncRunningJob, Batch, RunningJob
 from ._handlers._settlements import AbandonLease, DeadLetter, PauseGroup, Retry, Snooze
 from ._options import Schedule
+from ._runners._loops import TaskExit
+from ._runtime._call_timeout import NoResponse
 from ._status import Health, Report
 from ._worker import CONNECTIONS, DRAIN_TIMEOUT, POLL_INTERVAL, AsyncWorker, Worker
+
+_old_pickles.register(__name__)
 
 __all__ = [
     "CONNECTIONS",
@@ -31,11 +36,13 @@ __all__ = [
     "InvalidArgument",
     "JobWaiting",
     "Lost",
+    "NoResponse",
     "PauseGroup",
     "Report",
     "Retry",
     "RunningJob",
     "Schedule",
     "Snooze",
+    "TaskExit",
     "Worker",
 ]
