@@ -16179,41 +16179,39 @@ $$;
 
 comment on function _check_topic is 'Private: rejects an invalid topic.';
 
--- _report_remote_topic: warns of a topic with subscribers on other shards, unless a router calls.
+-- _reject_remote_topic: rejects a topic with subscribers on other shards, unless a router calls.
 --
 -- Locks:  none.
--- Raises: JQ004 instead of the warning if `reject` is true.
+-- Raises: JQ004.
 -- Notes:  A router publishes on every shard. It is recognized by its application_name, which the
---         routers of every release set. This reveals a mistake, and is not an access check.
---         An application may also publish on every shard itself, so the default is a warning.
-create or replace function _report_remote_topic(topic text, reject boolean)
+--         routers of every release set. This prevents a mistake, and is not an access check.
+create or replace function _reject_remote_topic(topic text)
 returns void
 language plpgsql
 stable
 set search_path from current
 as $$
 declare
-  problem constant text := 'the topic has subscribers on another shard';
-  remedy constant text :=
-    'Publish through the router. In a transaction, enqueue a job whose handler does so.';
-  example text;
+  example record;
 begin
   if current_setting('application_name') = 'pgq-router' then
     return;
   end if;
-  select format('topic "%s" matches "%s" on shard %s', topic, r.pattern, r.shard) into example
+  select r.shard, r.pattern into example
   from _subscribers(topic) r
   where r.shard is not null
-  order by r.shard, r.pattern;
-  if found and reject then
-    raise exception '%', problem using errcode = 'JQ004', detail = example, hint = remedy;
-  elsif found then
-    raise warning '%', problem using errcode = 'JQ004', detail = example, hint = remedy;
+  order by 1, 2;
+  if found then
+    raise exception 'the topic has subscribers on another shard'
+      using errcode = 'JQ004',
+        detail = format(
+          'topic "%s" matches "%s" on shard %s', topic, example.pattern, example.shard),
+        hint = 'Publish through the router. In a transaction, enqueue a job whose handler does so.';
   end if;
 end
 $$;
 
-comment on function _report_remote_topic is 'Private: warns of a topic with subscribers on other shards, unless a router calls.';
+comment on function _reject_remote_topic is 'Private: rejects a topic with subscribers on other shards, unless a router calls.';
 
 -- _subscribers: returns the local and remote subscriptions whose pattern matches a topic.
 --
@@ -16286,7 +16284,7 @@ comment on function _subscribers is 'Private: returns the local and remote subsc
 --
 -- Locks:  as enqueue, in queue id order.
 -- Raises: as enqueue, before any insert; 22023 for an invalid topic; JQ004 if strict is true and no
---         queue is subscribed; as _report_remote_topic.
+--         queue is subscribed; as _reject_remote_topic.
 -- Notes:  Normally one statement inserts all jobs. As with enqueue, a concurrently dropped queue
 --         still receives its job, which sweep later moves to dead_job.
 --         A dedup_key, a queue policy or an option other than keep_done requires one enqueue per
@@ -16338,7 +16336,7 @@ begin
     select array_agg(r.queue_id), bool_or(r.shard is not null) into queue_ids, has_remote
     from _subscribers(topic) r;
     if has_remote then
-      perform _report_remote_topic(topic, publish.strict);
+      perform _reject_remote_topic(topic);
     end if;
     targets := array(
       select q
@@ -16410,8 +16408,8 @@ Returns the number of matching queues, including those that already hold `dedup_
 uses its own attempt and retry settings. The arguments that `enqueue` also has keep their ranges and
 meanings.
 
-On a shard, a call that does not come from a router reaches only that shard's queues. It sends a
-warning if the topic has subscribers on another shard.
+On a shard, a call that does not come from a router raises JQ004 if the topic has subscribers on
+another shard.
 
 Arguments:
   topic: Up to 255 bytes of words separated by dots. A word consists of ASCII letters, digits and
@@ -16428,8 +16426,7 @@ Arguments:
   dedup_for: How long the dedup key is held.
   dedup_max_wait: With `debounce`, the longest wait after the first call.
   expires_in: How long after their run time the jobs expire. Null selects each queue's setting.
-  strict: Whether to raise JQ004 if no queue matches, or if the call would miss a subscriber on
-    another shard. It must not be null.
+  strict: If no queue matches, true raises JQ004 and false returns 0. It must not be null.
   options: The options of `enqueue`.
 
 Errors: as `enqueue`, JQ004, 22023.
@@ -16473,8 +16470,8 @@ $$;
 comment on function set_remote_subscriptions is $comment$
 Replaces the list of patterns to which the queues of another shard subscribe.
 
-A router calls this function. Afterwards, `publish` warns of a topic that matches one of the
-patterns, or raises JQ004 with `strict`, unless a router forwards the call.
+A router calls this function. Afterwards, `publish` raises JQ004 for a topic that matches one of the
+patterns, unless a router forwards the call.
 
 Arguments:
   shard: The number of the other shard, from 0 to 127.

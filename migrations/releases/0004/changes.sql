@@ -311,35 +311,6 @@ $$;
 
 comment on function _renew_budget is 'Private: gives tasks their rows again, but not their bytes. It returns the most rows that one of them had used.';
 
-create or replace function _report_remote_topic(topic text, reject boolean)
-returns void
-language plpgsql
-stable
-set search_path from current
-as $$
-declare
-  problem constant text := 'the topic has subscribers on another shard';
-  remedy constant text :=
-    'Publish through the router. In a transaction, enqueue a job whose handler does so.';
-  example text;
-begin
-  if current_setting('application_name') = 'pgq-router' then
-    return;
-  end if;
-  select format('topic "%s" matches "%s" on shard %s', topic, r.pattern, r.shard) into example
-  from _subscribers(topic) r
-  where r.shard is not null
-  order by r.shard, r.pattern;
-  if found and reject then
-    raise exception '%', problem using errcode = 'JQ004', detail = example, hint = remedy;
-  elsif found then
-    raise warning '%', problem using errcode = 'JQ004', detail = example, hint = remedy;
-  end if;
-end
-$$;
-
-comment on function _report_remote_topic is 'Private: warns of a topic with subscribers on other shards, unless a router calls.';
-
 create or replace function _unpark_for_claim(queue_id bigint)
 returns boolean
 language plpgsql
@@ -712,154 +683,6 @@ Example:
   -- digest | created
 $comment$;
 
-create or replace function publish(
-  topic text,
-  payload jsonb default '{}',
-  priority integer default 0,
-  delay interval default null,
-  run_at timestamptz default null,
-  group_key text default null,
-  headers jsonb default null,
-  dedup_key text default null,
-  dedup_mode text default null,
-  dedup_for interval default null,
-  dedup_max_wait interval default null,
-  expires_in interval default null,
-  strict boolean default false,
-  options jsonb default '{}'
-)
-returns bigint
-language plpgsql
-volatile
-security definer
-set search_path from current
-as $$
-#variable_conflict use_variable
-declare
-  queue_ids bigint[];
-  has_remote boolean;
-  targets queue[];
-  target queue;
-  lane bigint;
-  clock timestamptz;
-begin
-  perform _check_topic(topic);
-  perform _check_dedup(dedup_key, dedup_mode, dedup_for, dedup_max_wait,
-    timed => num_nonnulls(delay, run_at) > 0);
-  perform _check_group(group_key);
-  perform _check_duration('expires_in', expires_in);
-  if strict is null then
-    raise exception 'strict must not be null' using errcode = '22023';
-  end if;
-  priority := coalesce(priority, 0);
-  headers := jsonb_build_object('topic', topic) || coalesce(headers, '{}');
-
-  loop
-    select array_agg(r.queue_id), bool_or(r.shard is not null) into queue_ids, has_remote
-    from _subscribers(topic) r;
-    if has_remote then
-      perform _report_remote_topic(topic, publish.strict);
-    end if;
-    targets := array(
-      select q
-      from (select distinct unnest(queue_ids)) r (queue_id)
-      cross join lateral (
-        select v from queue v where v.id = r.queue_id and v.current offset 0
-      ) c (q)
-      order by r.queue_id);
-    if options <> '{}' then
-      perform _apply_job_options(null, options) where cardinality(targets) = 0;
-      targets := array(select _apply_job_options(t, options) from unnest(targets) t);
-      perform _check_alignment(options, dedup_mode, dedup_for);
-    end if;
-    -- Validate against the smallest max_payload, and even if no queue is subscribed.
-    select * into target from unnest(targets) t order by t.max_payload limit 1;
-    perform _check_job(target, payload, headers, priority, delay, run_at);
-    if strict and cardinality(targets) = 0 then
-      raise exception 'no queue has subscribed to the topic'
-        using errcode = 'JQ004',
-          detail = format('topic "%s"', topic),
-          hint = 'Subscribe a queue, or publish without strict.';
-    end if;
-    exit when dedup_key is null and coalesce(options - 'keep_done', '{}') = '{}'
-      and not exists (select from unnest(targets) t where t.policy <> 'standard');
-    begin
-      perform enqueue(t.name, payload, priority, delay, run_at, expires_in => expires_in,
-        group_key => case when t.policy = 'standard' then group_key end, dedup_key => dedup_key,
-        dedup_mode => case when t.policy <> 'singleton' then dedup_mode end,
-        dedup_for => case when t.policy <> 'singleton' then dedup_for end,
-        dedup_max_wait => case when t.policy <> 'singleton' then dedup_max_wait end,
-        headers => headers, options => case when t.policy <> 'singleton' then options
-          else options - '{dedup_aligned,dedup_offset}'::text[] end)
-      from unnest(targets) t;
-      return cardinality(targets)::bigint;
-    exception when sqlstate 'JQ001' then
-      -- A queue was dropped concurrently. Route again.
-    end;
-  end loop;
-
-  foreach target in array targets loop
-    lane := _lane_id(target.id, priority);
-    clock := _register_producer(lane);
-    if priority <> 0 or group_key is not null then
-      perform _add_lane(lane, ordered => group_key is not null);
-    end if;
-  end loop;
-  run_at := case when delay is null then greatest(clock, run_at)
-    else clock + _fixed_interval(delay) end;
-  insert into job (
-    lane_id, run_at, enqueued_at, settings, turn, expires_at, expires_in, keep_done, group_key,
-    headers, payload
-  )
-  select _lane_id(t.id, priority), run_at, clock, t.version,
-    case when group_key is not null then _turn_queued() end,
-    run_at + coalesce(_fixed_interval(expires_in), t.expires_in), _fixed_interval(expires_in),
-    t.keep_done, group_key, headers, payload
-  from unnest(targets) t;
-  if run_at < clock + interval '1 minute' then
-    perform _notify_if_idle(t.id) from unnest(targets) t;
-  end if;
-  return cardinality(targets)::bigint;
-end
-$$;
-
-comment on function publish is $comment$
-Adds one job to every queue that subscribes to a topic, in the caller's transaction.
-
-Returns the number of matching queues, including those that already hold `dedup_key`. Each queue
-uses its own attempt and retry settings. The arguments that `enqueue` also has keep their ranges and
-meanings.
-
-On a shard, a call that does not come from a router reaches only that shard's queues. It sends a
-warning if the topic has subscribers on another shard.
-
-Arguments:
-  topic: Up to 255 bytes of words separated by dots. A word consists of ASCII letters, digits and
-    `_ - : /`.
-  payload: Any JSON value that fits the `max_payload` of every matching queue.
-  priority: From -32768 to 32767. Higher runs first.
-  delay: How long from now the jobs are due. It takes precedence over `run_at`.
-  run_at: When the jobs are due. Null or a past time means now.
-  group_key: The group of the jobs. A queue with a policy ignores it.
-  headers: A JSON object. The topic is added under the key `topic`, unless that key is present.
-  dedup_key: Identifies duplicates, separately in each queue.
-  dedup_mode: `ignore`, `replace` or `debounce`. A `singleton` queue ignores this argument and the
-    next two.
-  dedup_for: How long the dedup key is held.
-  dedup_max_wait: With `debounce`, the longest wait after the first call.
-  expires_in: How long after their run time the jobs expire. Null selects each queue's setting.
-  strict: Whether to raise JQ004 if no queue matches, or if the call would miss a subscriber on
-    another shard. It must not be null.
-  options: The options of `enqueue`.
-
-Errors: as `enqueue`, JQ004, 22023.
-
-Example:
-  select pgq_sql.subscribe(pattern => 'orders.#', queue => 'emails');
-  select pgq_sql.publish(topic => 'orders.eu.paid', payload => '{"order": 7}');
-  -- 1
-$comment$;
-
 create or replace function schema_version()
 returns text
 language plpgsql
@@ -878,24 +701,6 @@ Returns the installed release of the schema.
 Example:
   select pgq_sql.schema_version();
   -- 0004
-$comment$;
-
-comment on function set_remote_subscriptions is $comment$
-Replaces the list of patterns to which the queues of another shard subscribe.
-
-A router calls this function. Afterwards, `publish` warns of a topic that matches one of the
-patterns, or raises JQ004 with `strict`, unless a router forwards the call.
-
-Arguments:
-  shard: The number of the other shard, from 0 to 127.
-  patterns: All patterns of that shard, in the syntax of `subscribe`. An empty array removes them.
-
-Errors: 22023.
-
-Example:
-  select pgq_sql.set_remote_subscriptions(shard => 1, patterns => array['orders.#']);
-  select shard, pattern from pgq_sql.remote_subscriptions;
-  -- 1 | orders.#
 $comment$;
 
 create or replace function sweep(n integer default 1000)
@@ -1027,7 +832,3 @@ Errors: 22023; 25001 above READ COMMITTED.
 Example:
   select * from pgq_sql.sweep(n => 1000);
 $comment$;
-
-comment on function _reject_remote_topic is null;
-
-drop function _reject_remote_topic;

@@ -2,7 +2,7 @@
 --
 -- Locks:  as enqueue, in queue id order.
 -- Raises: as enqueue, before any insert; 22023 for an invalid topic; JQ004 if strict is true and no
---         queue is subscribed; as _report_remote_topic.
+--         queue is subscribed; as _reject_remote_topic.
 -- Notes:  Normally one statement inserts all jobs. As with enqueue, a concurrently dropped queue
 --         still receives its job, which sweep later moves to dead_job.
 --         A dedup_key, a queue policy or an option other than keep_done requires one enqueue per
@@ -54,7 +54,7 @@ begin
     select array_agg(r.queue_id), bool_or(r.shard is not null) into queue_ids, has_remote
     from _subscribers(topic) r;
     if has_remote then
-      perform _report_remote_topic(topic, publish.strict);
+      perform _reject_remote_topic(topic);
     end if;
     targets := array(
       select q
@@ -126,8 +126,8 @@ Returns the number of matching queues, including those that already hold `dedup_
 uses its own attempt and retry settings. The arguments that `enqueue` also has keep their ranges and
 meanings.
 
-On a shard, a call that does not come from a router reaches only that shard's queues. It sends a
-warning if the topic has subscribers on another shard.
+On a shard, a call that does not come from a router raises JQ004 if the topic has subscribers on
+another shard.
 
 Arguments:
   topic: Up to 255 bytes of words separated by dots. A word consists of ASCII letters, digits and
@@ -144,8 +144,7 @@ Arguments:
   dedup_for: How long the dedup key is held.
   dedup_max_wait: With `debounce`, the longest wait after the first call.
   expires_in: How long after their run time the jobs expire. Null selects each queue's setting.
-  strict: Whether to raise JQ004 if no queue matches, or if the call would miss a subscriber on
-    another shard. It must not be null.
+  strict: If no queue matches, true raises JQ004 and false returns 0. It must not be null.
   options: The options of `enqueue`.
 
 Errors: as `enqueue`, JQ004, 22023.

@@ -31,8 +31,8 @@ $$;
 comment on function set_remote_subscriptions is $comment$
 Replaces the list of patterns to which the queues of another shard subscribe.
 
-A router calls this function. Afterwards, `publish` warns of a topic that matches one of the
-patterns, or raises JQ004 with `strict`, unless a router forwards the call.
+A router calls this function. Afterwards, `publish` raises JQ004 for a topic that matches one of the
+patterns, unless a router forwards the call.
 
 Arguments:
   shard: The number of the other shard, from 0 to 127.

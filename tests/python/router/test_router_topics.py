@@ -1,6 +1,5 @@
-"""A publish on a shard reaches every subscriber, or warns, or with `strict` raises an error."""
+"""A publish on a shard reaches every subscriber or raises an error."""
 
-import psycopg
 import pytest
 from psycopg.conninfo import make_conninfo
 
@@ -24,7 +23,7 @@ def publish_on(dsn):
     with Client(dsn) as shard:
         before = len(shard.list_jobs())
         try:
-            return shard.publish("t", strict=True)
+            return shard.publish("t")
         except InvalidState as error:
             assert "through the router" in error.hint  # noqa: PT017
             assert len(shard.list_jobs()) == before
@@ -43,17 +42,6 @@ def test_shards_follow_the_subscriptions(cluster, front):
         remove()
         assert publish_on(cluster.shards[0]) == 1
     assert outdated(front) == []
-
-
-def test_a_publish_on_each_shard_warns_and_reaches_its_subscribers(cluster, front):
-    front.subscribe(pattern="t", queue="b")
-    warnings = []
-    for dsn in cluster.shards[:2]:
-        with psycopg.connect(dsn) as conn:
-            conn.add_notice_handler(lambda one: warnings.append((one.sqlstate, one.message_detail)))
-            assert conn.execute("select pgq_sql.publish('t')").fetchone() == (1,)
-    assert warnings == [("JQ004", f'topic "t" matches "t" on shard {other}') for other in (1, 0)]
-    assert [job.queue for job in front.list_jobs()] == ["a", "b"]
 
 
 def test_shards_follow_a_move(cluster, front):

@@ -153,7 +153,7 @@ class Controlling(BaseClient):
     async def set_remote_subscriptions(
         self, shard: int, patterns: Sequence[str], *, conn: AsyncJoinable | None = None
     ) -> None:
-        """Replace the stored patterns of another shard, which a direct `publish` cannot reach.
+        """Replace the stored patterns of another shard, for which `publish` raises `InvalidState`.
 
         A router does this itself. Requires schema release 0003.
         """

@@ -143,7 +143,7 @@ class Controlling(BaseClient):
     def set_remote_subscriptions(
         self, shard: int, patterns: Sequence[str], *, conn: Joinable | None = None
     ) -> None:
-        """Replace the stored patterns of another shard, which a direct `publish` cannot reach.
+        """Replace the stored patterns of another shard, for which `publish` raises `InvalidState`.
 
         A router does this itself. Requires schema release 0003.
         """
