@@ -4,6 +4,8 @@ Each logger writes to a file with its name in the current directory.
 """
 
 import html
+import itertools
+import json
 import logging
 import os
 import signal
@@ -14,6 +16,7 @@ from pgq_sql import Client, Worker
 
 SECRET = "hunter" + "2"
 secrets = set()
+calls = itertools.count(1)
 request = ContextVar("request")
 
 
@@ -62,6 +65,12 @@ class MaskingFormatter(logging.Formatter):
         return without_secrets(super().format(record))
 
 
+class JsonFormatter(logging.Formatter):
+    def format(self, record):
+        error = self.formatException(record.exc_info) if record.exc_info else record.exc_text
+        return json.dumps([request.get(None), record.getMessage(), error])
+
+
 class EmitsInChild(logging.Handler):
     def emit(self, record):
         with Path(record.name).open("a") as file:
@@ -94,6 +103,10 @@ set_up("escapes", escape, mask)
 set_up("both register", mask)
 set_up("extra", mask, field="token")
 set_up("traceback", mask)
+set_up("json traceback", mask, formatter=JsonFormatter)
+set_up("json", formatter=JsonFormatter)
+set_up("unusual secrets", formatter=MaskingFormatter)
+set_up("samples", lambda _: next(calls) % 2 == 0)
 set_up("signal", interrupt)
 
 
@@ -110,13 +123,19 @@ def handle(job):
         raise ValueError(f"key={SECRET}")
     except ValueError:
         logging.getLogger("traceback").exception("failed")
+        logging.getLogger("json traceback").exception("failed")
+    logging.getLogger("json").warning("café\n\tcafé")
+    logging.getLogger("unusual secrets").warning("key=пароль")
+    logging.getLogger("unusual secrets").warning("open door with open-door")
+    for number in range(1, 7):
+        logging.getLogger("samples").warning("%d", number)
     log = logging.getLogger("signal")
     signal.signal(signal.SIGUSR1, lambda *_: log.warning("from the signal handler"))
     log.warning("first")
 
 
 if __name__ == "__main__":
-    secrets.add(SECRET)
+    secrets.update([SECRET, "пароль", "open-door"])
     logging.getLogger("added to the logger").addFilter(mask)
     logging.getLogger("added to the handler").handlers[0].addFilter(mask)
     with Client() as client:

@@ -103,6 +103,9 @@ def test_no_destination_has_a_secret_that_the_parent_registered(masked_logs):
         ("escapes", ["r1 a &amp; b"]),
         ("both register", ["r1 *** ***"]),
         ("extra", ["r1 ***"]),
+        ("json", [json.dumps(["r1", "café\n\tcafé", None])]),
+        ("unusual secrets", ["r1 key=***", "r1 open door with ***"]),
+        ("samples", ["r1 2", "r1 4", "r1 6"]),
         ("signal", ["r1 first", "r1 from the signal handler"]),
     ],
 )
@@ -112,3 +115,4 @@ def test_a_record_keeps_the_childs_context_and_is_changed_once(masked_logs, dest
 
 def test_a_secret_is_masked_in_the_traceback(masked_logs):
     assert masked_logs["traceback"][-1] == "ValueError: key=***"
+    assert json.loads(*masked_logs["json traceback"])[2].endswith("ValueError: key=***")

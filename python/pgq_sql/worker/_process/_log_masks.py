@@ -10,6 +10,7 @@ from __future__ import annotations
 import json
 import logging
 import re
+from collections import Counter
 from collections.abc import Callable, Iterable
 from typing import Any, TypeAlias
 
@@ -19,7 +20,8 @@ Values: TypeAlias = dict[str, Any]
 _SCALARS = (str, int, float, bool, type(None))
 _MESSAGE = ("msg", "args", "message")
 _TEXTS = ("msg", "exc_text", "stack_info")
-_WORD = re.compile(r"[A-Za-z0-9]+")
+_WORD = re.compile(r"[^\W_]+")
+_TRIALS = 10
 
 
 def values_of(record: logging.LogRecord) -> Values:
@@ -75,7 +77,7 @@ def apply_masks(filters: Iterable[Any], values: Values) -> Values | None:
     for one in filters:
         after = apply_filters([one], values)
         if after is None:
-            if apply_filters([one], _without(values, ["msg"])) is not None:
+            if _rejects_the_text(one, values):
                 return None
         elif hidden := _hidden(values, after):
             set_anyway = apply_filters([one], _without(values, hidden)) or {}
@@ -85,13 +87,27 @@ def apply_masks(filters: Iterable[Any], values: Values) -> Values | None:
     return values
 
 
+def _rejects_the_text(log_filter: object, values: Values) -> bool:
+    """One trial is not enough, because a filter that samples or limits records gives any answer."""
+    cases = [(_without(values, ["msg"]), False)] * _TRIALS + [(values, True)] * _TRIALS
+    return all((apply_filters([log_filter], one) is None) == rejected for one, rejected in cases)
+
+
 def masked_line(formatter: logging.Formatter, values: Values, child_line: str) -> str:
     """Return the child's line, or this formatter's if it hides a word of that or of the message."""
     for text in (values["message"], child_line):
         trial = formatter.format(record_of(values | {"msg": text, "args": None, "exc_text": None}))
-        if any(word not in trial for word in _WORD.findall(text)):
+        if text not in trial and _lacks_a_word(trial, text):
             return formatter.format(record_of(values))
     return child_line
+
+
+def _lacks_a_word(line: str, text: str) -> bool:
+    """Return whether a word occurs less often in the line, either as it is or escaped for JSON."""
+    return any(
+        max(line.count(word), line.count(json.dumps(word)[1:-1])) < count
+        for word, count in Counter(_WORD.findall(text)).items()
+    )
 
 
 # This runs in the child.
@@ -126,6 +142,8 @@ def filter_in_both(
         vars(accepted).update(_part(theirs, name))
     if "msg" in names:
         accepted.args = tuple(accepted.args or ())
+    if "exc_text" in names and accepted.exc_text:
+        accepted.exc_info = None  # a formatter or an integration would take the secret from it
     return accepted
 
 
