@@ -11,7 +11,7 @@ import pytest
 from django.db.utils import ConnectionHandler
 
 from pgq_sql import Consumer, Health, Report, Worker
-from pgq_sql.worker._database._exchange import RoundTrip
+from pgq_sql.worker._database._exchange import Exchange
 from pgq_sql.worker._host import _django
 from support.consumers import run_async
 from support.proxied_worker import Work, both, running_worker
@@ -115,7 +115,7 @@ def test_health_follows_the_life_cycle(client, monkeypatch):
         client.create_queue("missing")
         expect()
         with monkeypatch.context() as outage:
-            outage.setattr(RoundTrip, "run", unreachable)
+            outage.setattr(Exchange, "_send", unreachable)
             expect("the database is unavailable: OperationalError: simulated outage")
         client.enqueue("q")
         gate.wait(1)

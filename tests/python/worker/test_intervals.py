@@ -7,7 +7,8 @@ from datetime import timedelta
 
 import pytest
 
-from pgq_sql import Client, InvalidArgument, Worker
+from pgq_sql import InvalidArgument, Worker
+from pgq_sql.worker._database._leases import Leases
 from support.proxied_worker import Work, both, running_worker
 from support.servers import wait_until
 from support.workers import WAIT_TIMEOUT, Gate, kill, running, set_timings, steal, unreachable
@@ -41,14 +42,14 @@ def test_lease_is_renewed_before_it_ends(client, interval, seconds):
     with running(worker):
         gate.wait(1)
         leases = worker._dispatcher._leases
-        (lease,) = leases._leases.values()
-        renew_after = leases._wakes_at - lease.starts_at
+        claim = gate.jobs[0]._claim
+        renew_after = leases._wakes_at - (claim.expires_at - claim.length)
         gate.open.set()
     assert renew_after == pytest.approx(seconds, rel=0.05)
 
 
 def test_failed_renewal_does_not_outlast_its_job(client, monkeypatch):
-    monkeypatch.setattr(Client, "heartbeat_many", unreachable)
+    monkeypatch.setattr(Leases, "_renew", unreachable)
     client.enqueue("q", visibility_timeout=HOUR)
     gate = Gate()
     worker = Worker(client, {"q": gate}, renew_interval=OFTEN)

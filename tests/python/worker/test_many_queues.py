@@ -17,7 +17,7 @@ from pgq_sql import (
     Worker,
 )
 from pgq_sql.testing import drain
-from pgq_sql.worker._database._exchange import RoundTrip
+from pgq_sql.worker._database._exchange import Exchange
 from pgq_sql.worker._dispatch._prefetch import Prefetch
 from support.proxied_worker import Work, running_worker
 from support.servers import wait_until
@@ -78,14 +78,15 @@ def test_empty_queues_share_a_poll(client, monkeypatch):
     names = [f"t{number}" for number in range(20)]
     for name in names:
         client.create_queue(name)
-    claims, polls, run = Counter(), [], RoundTrip.run
+    claims, polls, run = Counter(), [], Exchange._send
 
-    def count(self, settlements, requests, timeout):
+    def count(self, settlements, lock_timeout, reply):
+        requests = [poll.request for poll in reply.polls]
         claims.update(one.queue for one in requests if one.n)
         polls.append(sum(not one.n for one in requests))
-        run(self, settlements, requests, timeout)
+        run(self, settlements, lock_timeout, reply)
 
-    monkeypatch.setattr(RoundTrip, "run", count)
+    monkeypatch.setattr(Exchange, "_send", count)
     record = Record()
     with running(Worker(client, dict.fromkeys(names, record), poll_interval=QUICKLY, listen=False)):
         wait_until(lambda: polls.count(20) >= 3, WAIT_TIMEOUT)

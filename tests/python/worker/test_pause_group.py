@@ -20,7 +20,7 @@ from pgq_sql import (
 )
 from pgq_sql._schema._install import migrate
 from pgq_sql.tasks import Tasks
-from pgq_sql.worker._database._exchange import RoundTrip
+from pgq_sql.worker._database._exchange import Exchange
 from support.proxied_worker import Work, both, running_worker
 from support.servers import ROOT, wait_until
 from support.workers import (
@@ -83,7 +83,7 @@ def test_group_waits_in_order_and_others_continue(client, database, kind, group_
 def test_claim_in_flight_does_not_start_jobs_of_the_group(client, monkeypatch):
     client.alter_queue("q", group_limit=2)
     enqueue(client, "a1")
-    claimed, record, send = threading.Event(), Record(), RoundTrip.run
+    claimed, record, send = threading.Event(), Record(), Exchange._send
 
     def handle(job):
         record(job)
@@ -91,13 +91,13 @@ def test_claim_in_flight_does_not_start_jobs_of_the_group(client, monkeypatch):
         assert claimed.wait(WAIT_TIMEOUT)
         raise PauseGroup(HOUR)
 
-    def slow_response(self, settlements, requests, timeout):
-        send(self, settlements, requests, timeout)
-        if any(job.payload == "a2" for request in requests for job in request.jobs):
+    def slow_response(self, settlements, lock_timeout, reply):
+        send(self, settlements, lock_timeout, reply)
+        if any(job.payload == "a2" for poll in reply.polls for job in poll.jobs):
             claimed.set()
             wait_until(lambda: worker._dispatcher._calls.settlements, WAIT_TIMEOUT)
 
-    monkeypatch.setattr(RoundTrip, "run", slow_response)
+    monkeypatch.setattr(Exchange, "_send", slow_response)
     with running(worker := Worker(client, {"q": handle}, concurrency=2)):
         wait_until(lambda: worker.report.released == 2, WAIT_TIMEOUT)
     assert record.payloads == ["a1"]
@@ -105,13 +105,13 @@ def test_claim_in_flight_does_not_start_jobs_of_the_group(client, monkeypatch):
 
 def test_job_is_not_released_before_the_pause_is_stored(client, conn, monkeypatch):
     enqueue(client, "a1 a2")
-    seen, pause = [], RoundTrip._pause_groups
+    seen, pause = [], Exchange._pause_groups
 
     def failing_once(self, *arguments):
         seen.append(states(conn)[0])
         (pause if len(seen) > 1 else unreachable)(self, *arguments)
 
-    monkeypatch.setattr(RoundTrip, "_pause_groups", failing_once)
+    monkeypatch.setattr(Exchange, "_pause_groups", failing_once)
     assert run(client, throttle) == Report(claimed=1, released=1)
     assert (seen, paused(client)) == ([("running", 1)] * 2, ["a"])
 
@@ -238,13 +238,13 @@ class TestIdleWorker:
     @pytest.fixture
     def trips(self, monkeypatch):
         """The round trips of the test's workers."""
-        found, send = [], RoundTrip.run
+        found, send = [], Exchange._send
 
         def counted(self, *arguments):
             send(self, *arguments)
             found.append(arguments)
 
-        monkeypatch.setattr(RoundTrip, "run", counted)
+        monkeypatch.setattr(Exchange, "_send", counted)
         return found
 
     @staticmethod

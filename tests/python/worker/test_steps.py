@@ -3,6 +3,7 @@
 import asyncio
 import enum
 import logging
+import math
 import threading
 from collections import OrderedDict
 from contextlib import suppress
@@ -35,7 +36,7 @@ from pgq_sql.metrics import timed
 from pgq_sql.tasks import Tasks, async_current_job, current_job
 from pgq_sql.testing import drain
 from pgq_sql.tracing import traced
-from pgq_sql.worker._database._exchange import RoundTrip
+from pgq_sql.worker._database._exchange import Exchange
 from pgq_sql.worker._database._leases import Leases
 from pgq_sql.worker._job._step_calls import StepCalls
 from support.consumers import run_async
@@ -399,7 +400,7 @@ class TestWaits:
 
     def test_a_wait_does_not_outlive_a_failed_handler(self, client, database, conn, monkeypatch):
         client.enqueue("q", retry_delay=600 * SECOND)
-        send, ended = RoundTrip.run, threading.Event()
+        send, ended = Exchange._send, threading.Event()
 
         def delayed(self, settlements, *rest):
             assert not settlements or ended.wait(WAIT_TIMEOUT)
@@ -414,7 +415,7 @@ class TestWaits:
 
             await asyncio.gather(job.step("ask", lambda: 1 / 0), wait())
 
-        monkeypatch.setattr(RoundTrip, "run", delayed)
+        monkeypatch.setattr(Exchange, "_send", delayed)
         report = run_async(database, {"q": handle})
         assert (report.retried, report.released) == (1, 0)
         assert scalar(conn, "select count(*) from pgq_sql.job_step") == 0
@@ -440,11 +441,11 @@ class TestWaits:
 
     def test_a_renewal_is_rejected_before_the_wait_returns(self, client, monkeypatch, caplog):
         client.enqueue("q")
-        call, apply, rejected = StepCalls.call, Leases._apply_extensions, threading.Event()
+        call, renew, rejected = StepCalls.call, Leases._renew, threading.Event()
 
-        def observed(self, jobs, extensions, sent_at):
-            apply(self, jobs, extensions, sent_at)
-            if extensions[0].lease_until is None:
+        def observed(self, jobs, lock_timeout):
+            renew(self, jobs, lock_timeout)
+            if jobs[0]._claim.renew_at == math.inf:
                 rejected.set()
 
         async def delayed(self, on, function, **arguments):
@@ -452,7 +453,7 @@ class TestWaits:
             assert function != "wait_for" or rejected.wait(WAIT_TIMEOUT)
             return rows
 
-        monkeypatch.setattr(Leases, "_apply_extensions", observed)
+        monkeypatch.setattr(Leases, "_renew", observed)
         monkeypatch.setattr(StepCalls, "call", delayed)
         worker = Worker(client, {"q": lambda job: job.wait_for("a")}, renew_interval=SECOND / 10)
         report = worker.run(until_idle=True)

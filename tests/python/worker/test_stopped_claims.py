@@ -8,7 +8,7 @@ import pytest
 
 from pgq_sql import Consumer, Worker
 from pgq_sql.testing import drain
-from pgq_sql.worker._database._protocols import CLAIM_AGAIN, UNKNOWN_DELAY
+from pgq_sql.worker._database._messages import CLAIM_AGAIN, UNKNOWN_DELAY, Poll
 from pgq_sql.worker._dispatch._polling import Queues
 from support.workers import Record
 
@@ -44,8 +44,7 @@ def after_empty_claims(client, *delays):
     queues = Queues({"q": Consumer(print)}, options)
     for delay in delays:
         request = queues["q"].begin_poll(1, with_due_time=True)
-        request.due_in, request.delay = -1, delay
-        queues.record(request)
+        queues.record(Poll(request, due_in=-1, delay=delay))
     return queues["q"]
 
 

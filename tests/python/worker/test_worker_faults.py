@@ -10,6 +10,7 @@ import pytest
 
 from pgq_sql import Client, Report, Worker
 from pgq_sql.client._sync.connector import Connector
+from pgq_sql.worker._database._leases import Leases
 from pgq_sql.worker._runners._call import UNSETTLED
 from pgq_sql.worker._runtime._call_timeout import CallTimeout
 from pgq_sql.worker._runtime._log import log
@@ -57,13 +58,13 @@ class TestLeases:
 
     def test_many_leases_are_renewed_together(self, client, monkeypatch):
         calls = []
-        heartbeat_many = client.heartbeat_many
+        renew = Leases._renew
 
-        def count(job_ids, tokens, **rest):
-            calls.append(len(job_ids))
-            return heartbeat_many(job_ids, tokens, **rest)
+        def count(self, jobs, lock_timeout):
+            calls.append(len(jobs))
+            renew(self, jobs, lock_timeout)
 
-        monkeypatch.setattr(client, "heartbeat_many", count)
+        monkeypatch.setattr(Leases, "_renew", count)
         gate = Gate()
         client.enqueue_many("q", list(range(8)))
         worker = Worker(client, {"q": gate})
@@ -224,7 +225,7 @@ class TestSessions:
         with Client(f"host={tmp_path}") as client:
             worker = Worker(client, {"q": Record()})
             with running(worker):
-                wait_until(lambda: worker._dispatcher and worker._dispatcher._db.resume_at)
+                wait_until(lambda: worker._dispatcher and worker._dispatcher._resume_at)
 
 
 def test_outage_is_logged_once(caplog):

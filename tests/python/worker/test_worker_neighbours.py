@@ -8,7 +8,7 @@ import psycopg_pool
 import pytest
 
 from pgq_sql import AsyncClient, AsyncWorker, Client, Consumer, Report, Worker
-from pgq_sql.worker._database._exchange import RoundTrip
+from pgq_sql.worker._database._exchange import Exchange
 from support.servers import wait_until
 from support.sql import scalar
 from support.workers import SECOND, WAIT_TIMEOUT, Gate, Record, messages, running
@@ -146,13 +146,13 @@ class TestConnections:
 class TestQueues:
     def test_missing_queue_does_not_split_ack_batches(self, client, monkeypatch):
         sizes = []
-        run = RoundTrip.run
+        run = Exchange._send
 
-        def watched(round_trip, settlements, *rest):
+        def watched(exchange, settlements, *rest):
             sizes.append(len(settlements))
-            run(round_trip, settlements, *rest)
+            run(exchange, settlements, *rest)
 
-        monkeypatch.setattr(RoundTrip, "run", watched)
+        monkeypatch.setattr(Exchange, "_send", watched)
         client.enqueue_many("q", list(range(400)))
         record = Record()
         worker = Worker(client, {"q": record, "no": record}, poll_interval=SECOND / 2)

@@ -7,7 +7,8 @@ from datetime import timedelta
 import psycopg
 
 from pgq_sql import Client, Report, Worker
-from pgq_sql.worker._database._exchange import RoundTrip
+from pgq_sql.worker._database._exchange import Exchange
+from pgq_sql.worker._database._leases import Leases
 from support.servers import wait_until
 from support.workers import (
     SECOND,
@@ -60,14 +61,14 @@ class TestRejections:
         assert states(conn) == [("running", 1)]
 
     def test_one_bad_settlement_does_not_stop_the_others(self, client, monkeypatch):
-        run = RoundTrip.run
+        run = Exchange._send
 
-        def reject_one(round_trip, settlements, requests, *rest):
+        def reject_one(exchange, settlements, *rest):
             if any(one.job.payload == 5 for one in settlements):
                 raise psycopg.ProgrammingError("not this one")
-            run(round_trip, settlements, requests, *rest)
+            run(exchange, settlements, *rest)
 
-        monkeypatch.setattr(RoundTrip, "run", reject_one)
+        monkeypatch.setattr(Exchange, "_send", reject_one)
         client.enqueue_many("q", list(range(10)), visibility_timeout=60 * SECOND)
         worker = Worker(client, {"q": Record()}, concurrency=10)
         with running(worker):
@@ -75,7 +76,7 @@ class TestRejections:
 
     def test_frozen_past_its_lease(self, client, monkeypatch):
         """Simulates a suspended process: renewals stop, and the handler later returns."""
-        monkeypatch.setattr(client, "heartbeat_many", unreachable)
+        monkeypatch.setattr(Leases, "_renew", unreachable)
         taken = threading.Event()
         jobs = []
 

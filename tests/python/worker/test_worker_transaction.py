@@ -19,7 +19,7 @@ from pgq_sql import (
     RunningJob,
     Worker,
 )
-from pgq_sql.worker._handlers._held_job import NO_ACK
+from pgq_sql.worker._claim import State
 from support.consumers import EFFECTS
 from support.sql import scalar
 from support.workers import messages
@@ -49,7 +49,7 @@ def test_commit_response_lost(client, conn):
         with job.transaction() as mine:
             mine.execute(WRITE)
         # Make the worker forget that the commit succeeded.
-        job._transaction.ack = NO_ACK
+        job._claim.state = State.HELD
         raise psycopg.OperationalError("the connection was lost")
 
     report = Worker(client, {"q": handle}).run(until_idle=True)

@@ -73,7 +73,9 @@ class Resender:
                     self._sending, self._running = [], False
                     return
                 self._sending = batch = self._batches.popleft()
-            lock_timeout = timings.lock_timeout if len(batch) > 1 else timings.single_lock_timeout
+            # A rejection may have come from a `statement_timeout` that is shorter than the wait.
+            waits_long = len(batch) == 1 and not batch[0].rejections
+            lock_timeout = timings.single_lock_timeout if waits_long else timings.lock_timeout
             reply = self._exchange.send(batch, [], lock_timeout)
             if not self._closed:
                 self._conclude(reply.responses)
@@ -96,11 +98,10 @@ class Resender:
             self._reject(settlements[0], one_line(failure.error))
 
     def _reject(self, settlement: Settlement, reason: str) -> None:
-        if settlement.result is not None:
+        settlement.rejections += 1
+        if settlement.rejections == MAX_REJECTIONS and settlement.result is not None:
             log_dropped_result(settlement.job, reason)  # it may be the cause
-            settlement.result = None
-        else:
-            settlement.rejections += 1
+            settlement.result, settlement.rejections = None, 0
         if settlement.rejections < MAX_REJECTIONS:
             self.add([settlement])
             return
