@@ -24,7 +24,10 @@ from support.proxy import Proxy
 from support.servers import Choice, install, wait_until
 
 pytest.register_assert_rewrite(
-    "harness.lifecycle", "harness.races.interleaving", "harness.oracles.state_machine"
+    "harness.lifecycle",
+    "harness.races.interleaving",
+    "harness.oracles.state_machine",
+    "support.handlers",
 )
 
 MAX_PROCESSES = 16  # each runs its own server
