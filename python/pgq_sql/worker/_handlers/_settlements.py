@@ -218,6 +218,8 @@ def _classify(consumer: AnyConsumer, job: HeldJob, error: BaseException) -> Sett
             return Settlement(job, "release", reason, checked_delay(chosen.delay))
         case AbandonLease():
             return Settlement(job, "abandon", "the handler abandoned its lease")
+    if isinstance(chosen, options.dead_letter_on) and len(members(error)) == 1:
+        return _failed(job, "dead_letter", chosen, describe(chosen, package))
     verb: Verb = "dead_letter" if dead_letters(chosen) else "retry"
     return _failed(job, verb, error, describe(error, package))
 
