@@ -14970,6 +14970,7 @@ comment on function _check_times is 'Private: validates the cron expression, int
 -- Notes:  The earlier version is the list with the most schedule names in common, and at least one.
 --         The service's schedules are those of that list, and the undeclared ones of the lists
 --         before it. A schedule that has moved to another list in force belongs to that list.
+--         Payloads that differ at each start leave many replaced lists, which DISTINCT merges.
 create or replace function _earlier_version(
   application text,
   queues text[],
@@ -14984,7 +14985,8 @@ as $$
 #variable_conflict use_variable
 begin
   with recursive lists as (
-    select d.digest, d.schedules, d.replaced_at is null as in_force
+    select distinct case when d.replaced_at is null then d.digest end as digest, d.schedules,
+      d.replaced_at is null as in_force
     from schedule_declaration d
     where d.application = application collate "C"
       and coalesce(d.queues && queues collate "C", true)
@@ -26988,10 +26990,11 @@ begin
     else target_id end;
 
   -- All queues share the index of expiry times, so each queue adds one batch of the oldest jobs.
+  renewed := 0::bigint;
   for queues_left in reverse greatest(cardinality(queue_ids) - 1, 0)..0 loop
     expired := expired + _expire_oldest_jobs(n);
-    exit when queues_left = 0 or expired > extra_rows or (_budget_left('expiry')).n > 0;
-    perform _renew_budget('expiry');
+    exit when queues_left = 0 or renewed >= extra_rows or (_budget_left('expiry')).n > 0;
+    renewed := renewed + _renew_budget('expiry');
     exit when (_budget_left('expiry')).n = 0;
   end loop;
   unfinished := true = any (array[
@@ -29047,14 +29050,16 @@ $$;
 
 comment on function _try_lock_ready is 'Private: locks the first n of the jobs that are claimable and returns their ctids.';
 
--- _unpark_for_claim: unparks a batch of a queue's deferred dependents, and returns whether it found
--- any.
+-- _unpark_for_claim: unparks a batch of a queue's deferred dependents, and returns whether it
+-- unparked any.
 --
 -- Locks:  as _unpark_deferred_dependents.
 -- Raises: nothing.
 -- Notes:  Maintenance does this only once a second, and a consumer may stop at its first empty
 --         claim. The work counts toward the budget of the claim's maintenance, and like that it is
 --         skipped above READ COMMITTED.
+--         If all the jobs are locked, the session waits for the next second. An attempt notifies
+--         idle consumers, whose claims would otherwise repeat it without a pause.
 create or replace function _unpark_for_claim(queue_id bigint)
 returns boolean
 language plpgsql
@@ -29065,18 +29070,33 @@ set enable_seqscan = off
 set enable_bitmapscan = off
 set jit = off
 as $$
+declare
+  tried_at text;
+  this_second text;
+  allowed integer;
 begin
   perform from passed_over p
   where p.queue_id = _unpark_for_claim.queue_id and p.job_id is not null limit 1;
   if not found or current_setting('transaction_isolation') <> 'read committed' then
     return false;
   end if;
+  tried_at := _setting_name('unpark_tried') || '_' || queue_id::text;
+  this_second := floor(date_part('epoch', _now()))::bigint::text;
   perform _open_claim_budget();
-  return _unpark_deferred_dependents(queue_id, _unpark_batch()) > 0;
+  allowed := (_budget_left('dependents')).n;
+  if allowed = 0 or current_setting(tried_at, true) = this_second then
+    return false;
+  end if;
+  if _unpark_deferred_dependents(queue_id, _unpark_batch()) > 0
+    and (_budget_left('dependents')).n = allowed
+  then
+    perform set_config(tried_at, this_second, false);
+  end if;
+  return (_budget_left('dependents')).n < allowed;
 end
 $$;
 
-comment on function _unpark_for_claim is 'Private: unparks a batch of a queue''s deferred dependents, and returns whether it found any.';
+comment on function _unpark_for_claim is 'Private: unparks a batch of a queue''s deferred dependents, and returns whether it unparked any.';
 
 -- _limited_until: returns when rate_limit and max_running next allow a start, if no lease is
 -- settled or renewed. The result is null or in the past if they allow one now.

@@ -58,7 +58,8 @@ as $$
 #variable_conflict use_variable
 begin
   with recursive lists as (
-    select d.digest, d.schedules, d.replaced_at is null as in_force
+    select distinct case when d.replaced_at is null then d.digest end as digest, d.schedules,
+      d.replaced_at is null as in_force
     from schedule_declaration d
     where d.application = application collate "C"
       and coalesce(d.queues && queues collate "C", true)
@@ -321,18 +322,33 @@ set enable_seqscan = off
 set enable_bitmapscan = off
 set jit = off
 as $$
+declare
+  tried_at text;
+  this_second text;
+  allowed integer;
 begin
   perform from passed_over p
   where p.queue_id = _unpark_for_claim.queue_id and p.job_id is not null limit 1;
   if not found or current_setting('transaction_isolation') <> 'read committed' then
     return false;
   end if;
+  tried_at := _setting_name('unpark_tried') || '_' || queue_id::text;
+  this_second := floor(date_part('epoch', _now()))::bigint::text;
   perform _open_claim_budget();
-  return _unpark_deferred_dependents(queue_id, _unpark_batch()) > 0;
+  allowed := (_budget_left('dependents')).n;
+  if allowed = 0 or current_setting(tried_at, true) = this_second then
+    return false;
+  end if;
+  if _unpark_deferred_dependents(queue_id, _unpark_batch()) > 0
+    and (_budget_left('dependents')).n = allowed
+  then
+    perform set_config(tried_at, this_second, false);
+  end if;
+  return (_budget_left('dependents')).n < allowed;
 end
 $$;
 
-comment on function _unpark_for_claim is 'Private: unparks a batch of a queue''s deferred dependents, and returns whether it found any.';
+comment on function _unpark_for_claim is 'Private: unparks a batch of a queue''s deferred dependents, and returns whether it unparked any.';
 
 create or replace function claim(
   queue text,
@@ -773,10 +789,11 @@ begin
     else target_id end;
 
   -- All queues share the index of expiry times, so each queue adds one batch of the oldest jobs.
+  renewed := 0::bigint;
   for queues_left in reverse greatest(cardinality(queue_ids) - 1, 0)..0 loop
     expired := expired + _expire_oldest_jobs(n);
-    exit when queues_left = 0 or expired > extra_rows or (_budget_left('expiry')).n > 0;
-    perform _renew_budget('expiry');
+    exit when queues_left = 0 or renewed >= extra_rows or (_budget_left('expiry')).n > 0;
+    renewed := renewed + _renew_budget('expiry');
     exit when (_budget_left('expiry')).n = 0;
   end loop;
   unfinished := true = any (array[

@@ -85,10 +85,11 @@ begin
     else target_id end;
 
   -- All queues share the index of expiry times, so each queue adds one batch of the oldest jobs.
+  renewed := 0::bigint;
   for queues_left in reverse greatest(cardinality(queue_ids) - 1, 0)..0 loop
     expired := expired + _expire_oldest_jobs(n);
-    exit when queues_left = 0 or expired > extra_rows or (_budget_left('expiry')).n > 0;
-    perform _renew_budget('expiry');
+    exit when queues_left = 0 or renewed >= extra_rows or (_budget_left('expiry')).n > 0;
+    renewed := renewed + _renew_budget('expiry');
     exit when (_budget_left('expiry')).n = 0;
   end loop;
   unfinished := true = any (array[

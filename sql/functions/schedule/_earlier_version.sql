@@ -7,6 +7,7 @@
 -- Notes:  The earlier version is the list with the most schedule names in common, and at least one.
 --         The service's schedules are those of that list, and the undeclared ones of the lists
 --         before it. A schedule that has moved to another list in force belongs to that list.
+--         Payloads that differ at each start leave many replaced lists, which DISTINCT merges.
 create or replace function _earlier_version(
   application text,
   queues text[],
@@ -21,7 +22,8 @@ as $$
 #variable_conflict use_variable
 begin
   with recursive lists as (
-    select d.digest, d.schedules, d.replaced_at is null as in_force
+    select distinct case when d.replaced_at is null then d.digest end as digest, d.schedules,
+      d.replaced_at is null as in_force
     from schedule_declaration d
     where d.application = application collate "C"
       and coalesce(d.queues && queues collate "C", true)

@@ -3,6 +3,7 @@
 test_growth.py lets the rest of the installation grow. Here the jobs that a call concerns grow.
 """
 
+import psycopg
 import pytest
 
 from support.injection import inject, redefine
@@ -75,6 +76,16 @@ def test_a_sweep_ends_one_large_tree_and_ends_it_whole(db):
     assert sweep_until_finished(db, "sweep(10)", "select count(*) from job") == [62, 31, 0, 0]
 
 
+def test_descendants_count_toward_the_limit_of_a_whole_sweep(db):
+    db.execute("select create_queue('children'), create_queue('r'), create_queue('s')")
+    definition = scalar(db, "select pg_get_functiondef('sweep'::regproc)")
+    db.execute(definition.replace("100000::bigint", "2000::bigint"))
+    for _ in range(3):
+        add_tree(db, 999)
+    set_clock(db, 10)
+    assert sweep_until_finished(db, "sweep()", "select count(*) from job") == [1000, 0]
+
+
 def fan_out(conn, dependents, queue="'q'"):
     """Run job 1 with this many dependents, of which a batch has 10."""
     inject(conn, redefine("_unpark_batch", "return 10;"))
@@ -117,6 +128,26 @@ def test_no_claim_is_empty_while_dependents_are_deferred(db, function):
     while jobs := db.execute(f"select ack(job_id, token) from {function}('q', 'w', 7)").rowcount:
         finished += jobs
     assert finished == 50
+
+
+def test_claims_do_not_keep_retrying_a_locked_dependent(db, database):
+    fan_out(db, 2)
+    db.execute(CLAIM)
+    with psycopg.connect(database) as holder:
+        holder.execute("select from pgq_sql.job where id = 2 for update")
+        db.execute("select ack(1, 1)")
+        channel = scalar(holder, "select pgq_sql.wait_begin('q')")
+        db.execute(f'listen "{channel}"')
+        notifications = []
+        db.add_notify_handler(notifications.append)
+        assert [scalar(db, CLAIM) for _ in range(2)] == [1, 0]
+        notifications.clear()
+        row = scalar(db, "select ctid from passed_over")
+        assert [scalar(db, CLAIM) for _ in range(5)] == [0] * 5
+        # Each notification would wake a worker, whose claim would send the next.
+        assert (notifications, scalar(db, "select ctid from passed_over")) == ([], row)
+    set_clock(db, 1)
+    assert scalar(db, CLAIM) == 1
 
 
 def test_no_deferred_dependent_of_a_dead_job_runs(db):

@@ -115,6 +115,19 @@ def test_an_undeclared_schedule_is_pruned_many_versions_later(deploy, conn):
     assert [deploy("x"), deploy("cd")] == ["abcdx", "cdx"]
 
 
+def test_many_replaced_lists_do_not_delay_a_declaration(conn, client):
+    declare = """select pgq_sql.declare_schedules('default:shop', array(
+        select jsonb_build_object('name', g::text, 'queue', 'q', 'cron', '@daily')
+        from generate_series(1, %s) g))"""
+    conn.execute(declare, [100])
+    conn.execute("""insert into pgq_sql.schedule_declaration
+        select application, sha256(g::text::bytea), outline, queues, schedules, now()
+        from pgq_sql.schedule_declaration, generate_series(1, 10000) g""")
+    conn.execute("set statement_timeout = '5 s'")
+    conn.execute(declare, [99])
+    assert findings(client) == ["undeclared schedule"]
+
+
 def test_an_old_worker_without_schedules_prunes_nothing(deploy):
     assert [deploy(""), deploy("a"), deploy("")] == ["", "a", "a"]
 
