@@ -34,6 +34,11 @@ def mask(record):
     return True
 
 
+def mask_msg(record):
+    record.msg = without_secrets(record.msg)
+    return True
+
+
 def add_request(record):
     record.request = request.get(None)
     return True
@@ -95,6 +100,9 @@ LOGGERS = [
     set_up("emits in the child", mask, handler=EmitsInChild()),
     set_up("formatter", formatter=MaskingFormatter),
     set_up("prefix", prefix, mask),
+    set_up("masks msg", mask_msg),
+    set_up("masks msg on the logger"),
+    set_up("masks msg in the parent"),
     set_up("rejects secrets", has_no_secret),
     set_up("requires a context", lambda _: request.get(), lambda _: request.get(None), mask),
 ]
@@ -138,6 +146,8 @@ if __name__ == "__main__":
     secrets.update([SECRET, "пароль", "open-door"])
     logging.getLogger("added to the logger").addFilter(mask)
     logging.getLogger("added to the handler").handlers[0].addFilter(mask)
+    logging.getLogger("masks msg on the logger").addFilter(mask_msg)
+    logging.getLogger("masks msg in the parent").handlers[0].addFilter(mask_msg)
     with Client() as client:
         client.create_queue("q")
         client.enqueue("q")

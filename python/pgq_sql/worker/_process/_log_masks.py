@@ -7,11 +7,14 @@ record, and the child takes over those of the parent's changes that hide text.
 
 from __future__ import annotations
 
+import dis
 import json
 import logging
 import re
 from collections import Counter
 from collections.abc import Callable, Iterable
+from functools import cache
+from types import CodeType
 from typing import Any, TypeAlias
 
 Values: TypeAlias = dict[str, Any]
@@ -54,6 +57,27 @@ def filtered(apply: Callable[[Any], object], record: logging.LogRecord) -> loggi
 
 
 # These run in the parent.
+
+
+def exposed_to(filters: Iterable[Any], values: Values) -> Values:
+    """Move the arguments into `msg` if a filter would mask one of them only there.
+
+    Filters written for package 0.2 may rely on that, because it sent whole messages.
+    """
+    whole = values | {"msg": values["message"], "args": None}
+    for one in filters if values["args"] else ():
+        code = getattr(getattr(one, "filter", one), "__code__", None)
+        # A trial would disturb other filters, such as one that counts records or drops repeats.
+        after = apply_filters([one], whole) if code and _rewrites_only_msg(code) else None
+        if after and _lacks_a_word(after["message"], values["message"]):
+            return whole
+    return values
+
+
+@cache
+def _rewrites_only_msg(code: CodeType) -> bool:
+    steps = ((one.opname, one.argval) for one in dis.get_instructions(code))
+    return ("STORE_ATTR", "msg") in steps and "args" not in code.co_names
 
 
 def apply_filters(filters: Iterable[Any], values: Values) -> Values | None:

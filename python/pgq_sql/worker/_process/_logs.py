@@ -26,6 +26,7 @@ from ._log_masks import (
     Values,
     apply_filters,
     apply_masks,
+    exposed_to,
     filter_in_both,
     filtered,
     masked_line,
@@ -92,12 +93,13 @@ def _filter_for_logger(name: str, child_filters: list[str], values: Values) -> V
             shared.append(one)
         else:
             added.append(one)
-    masked = apply_masks(shared, values)
+    masked = apply_masks(shared, exposed_to(shared + added, values))
     return None if masked is None else apply_filters(added, masked)
 
 
 def _filter_for_handler(key: HandlerKey, values: Values) -> Values | None:
-    return apply_masks([one for handler in _handlers_with(key) for one in handler.filters], values)
+    filters = [one for handler in _handlers_with(key) for one in handler.filters]
+    return apply_masks(filters, exposed_to(filters, values))
 
 
 def _format_for_handler(key: HandlerKey, values: Values, line: str) -> str:
@@ -114,8 +116,9 @@ def _handlers_with(key: HandlerKey) -> list[logging.Handler]:
 
 
 def _emit(values: Values, lines: Lines, has_integration: bool) -> None:
-    record = record_of(values)
-    handlers = [(one, it) for one in _chain(logging.getLogger(record.name)) for it in one.handlers]
+    loggers = _chain(logging.getLogger(values["name"]))
+    handlers = [(logger, handler) for logger in loggers for handler in logger.handlers]
+    record = record_of(exposed_to((one for _, it in handlers for one in it.filters), values))
     if not handlers and logging.lastResort:
         handlers = [(logging.root, logging.lastResort)]
     for logger, handler in handlers:
