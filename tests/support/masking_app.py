@@ -118,11 +118,25 @@ set_up("samples", lambda _: next(calls) % 2 == 0)
 set_up("signal", interrupt)
 
 
+set_up("record factory")
+
+
+def make_record(*arguments, **keywords):
+    record = logging.LogRecord(*arguments, **keywords)
+    if record.name == "record factory":
+        mask(record)
+    return record
+
+
+logging.setLogRecordFactory(make_record)
+
+
 def handle(job):
     request.set("r1")
     for logger in LOGGERS:
         logger.warning("key=%s", SECRET)
         logger.warning("plain")
+    logging.getLogger("record factory").warning("key=%s", SECRET)
     logging.getLogger("escapes").warning("a & b")
     secrets.add("swordfish")
     logging.getLogger("both register").warning("%s swordfish", SECRET)

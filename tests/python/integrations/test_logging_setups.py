@@ -103,6 +103,7 @@ def test_no_destination_has_a_secret_that_the_parent_registered(masked_logs):
         ("masks msg in the parent", ["None key=***", "None plain"]),
         ("rejects secrets", ["r1 plain"]),
         ("requires a context", ["r1 key=***", "r1 plain"]),
+        ("record factory", ["r1 key=***"]),
         ("escapes", ["r1 a &amp; b"]),
         ("both register", ["r1 *** ***"]),
         ("extra", ["r1 ***"]),

@@ -93,8 +93,17 @@ def _filter_for_logger(name: str, child_filters: list[str], values: Values) -> V
             shared.append(one)
         else:
             added.append(one)
+    if logging.getLogRecordFactory() is not logging.LogRecord:
+        shared.insert(0, _apply_record_factory)
     masked = apply_masks(shared, exposed_to(shared + added, values))
     return None if masked is None else apply_filters(added, masked)
+
+
+def _apply_record_factory(record: logging.LogRecord) -> bool:
+    place = record.name, record.levelno, record.pathname, record.lineno
+    made = logging.getLogRecordFactory()(*place, record.msg, record.args, None)
+    record.msg, record.args = made.msg, made.args
+    return True
 
 
 def _filter_for_handler(key: HandlerKey, values: Values) -> Values | None:
