@@ -121,6 +121,18 @@ def options_for_dsn(dsn: str, pool_dsn: str, options: dict[str, Any]) -> dict[st
     return {name: value for name, value in pooled.items() if name not in excluded}
 
 
+def is_null_pool(pool: Pool | AsyncPool) -> bool:
+    """Return whether a pool keeps no idle connections."""
+    from psycopg_pool import AsyncNullConnectionPool, NullConnectionPool
+
+    return isinstance(pool, NullConnectionPool | AsyncNullConnectionPool)
+
+
+def discard(conn: AnyConnection) -> None:
+    """End a session. `close` may instead return the connection to its pool, still open."""
+    conn.pgconn.finish()
+
+
 def check_pool(pool: object, kind: str) -> None:
     """Raise TypeError unless `pool` behaves like the psycopg_pool class named `kind`."""
     is_async = inspect.iscoroutinefunction(getattr(pool, "close", None))

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import sys
 from collections.abc import Callable, Iterable
-from typing import Any
+from typing import Any, Literal
 
 from ..errors import VersionMismatch
 from ._conninfo import AnyConnection, AsyncPool, Pool
@@ -15,9 +15,11 @@ def share_prepared_statements(origin: AnyConnection, conn: AnyConnection) -> Non
     conn._prepared = _attribute(origin, "_prepared", "psycopg")
 
 
-def configure_callback(pool: Pool | AsyncPool) -> Callable[[Any], Any] | None:
-    """Return the `configure` argument of a pool."""
-    callback: Callable[[Any], Any] | None = _attribute(pool, "_configure", "psycopg_pool")
+def pool_callback(
+    pool: Pool | AsyncPool, name: Literal["configure", "check", "reset"]
+) -> Callable[[Any], Any] | None:
+    """Return the callback that a pool received as the argument `name`."""
+    callback: Callable[[Any], Any] | None = _attribute(pool, f"_{name}", "psycopg_pool")
     return callback
 
 

@@ -10,7 +10,7 @@ from dataclasses import dataclass
 import psycopg
 
 from .._db._conninfo import AnyConnection, AsyncPool, options_for_dsn
-from .._db._psycopg_private import configure_callback
+from .._db._psycopg_private import pool_callback
 from ._async.connector import Connector as AsyncConnector
 from ._sync.connector import Connector
 from ._variants import evaluated
@@ -40,7 +40,7 @@ class LoopConnector(Connector):
     def needs_loop(self) -> bool:
         pool = self.async_pool
         return pool.connection_class is not psycopg.AsyncConnection or any(
-            map(callable, (pool.conninfo, pool.kwargs, configure_callback(pool)))
+            map(callable, (pool.conninfo, pool.kwargs, pool_callback(pool, "configure")))
         )
 
     def _open_session(self) -> AnyConnection:

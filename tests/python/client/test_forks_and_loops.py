@@ -3,8 +3,6 @@
 import asyncio
 import os
 import signal
-import traceback
-import warnings
 from contextlib import ExitStack
 
 import psycopg
@@ -13,30 +11,9 @@ from psycopg_pool import ConnectionPool
 
 from pgq_sql import AsyncClient, Client, Worker
 from support.clients import live_jobs
+from support.forks import exit_code, fork, needs_fork
 from support.servers import wait_until
 from support.workers import listening
-
-needs_fork = pytest.mark.skipif(not hasattr(os, "fork"), reason="needs fork")
-
-
-def fork(function):
-    """Call `function` in a child, and return the child's pid."""
-    # Python 3.12 and later warn about forking while other threads run.
-    with warnings.catch_warnings(action="ignore"):
-        if pid := os.fork():
-            return pid
-    try:
-        signal.signal(signal.SIGALRM, signal.SIG_DFL)
-        signal.alarm(60)
-        function()
-    except BaseException:
-        traceback.print_exc()
-        os._exit(1)
-    os._exit(0)
-
-
-def exit_code(function):
-    return os.waitstatus_to_exitcode(os.waitpid(fork(function), 0)[1])
 
 
 def backend(client):

@@ -2,20 +2,24 @@
 
 from __future__ import annotations
 
+import sys
+import time
 from asyncio import Condition
 from collections.abc import AsyncIterator
 from contextlib import AbstractAsyncContextManager, asynccontextmanager, suppress
-from typing import Any, Protocol
+from typing import Any, Literal, Protocol
+from weakref import WeakKeyDictionary
 
 from psycopg import AsyncConnection, OperationalError
 from psycopg.pq import TransactionStatus
 
 from ..._db import _fork
-from ..._db._conninfo import AsyncPool, check_pool
-from ..._db._psycopg_private import idle_connections
+from ..._db._conninfo import AsyncPool, check_pool, discard, is_null_pool
+from ..._db._psycopg_private import idle_connections, pool_callback
 from ..._db._sessions import REFUSALS, Sessions
 from ...errors import InvalidState
 from .._variants import async_shared
+from .connector import failing_as_outage
 from .isolation import is_behind_pooler
 
 
@@ -65,15 +69,13 @@ class Slots:
             self._changed.notify()
 
 
-async def _discard_if_stale(
-    sessions: Sessions, conn: AsyncConnection[Any], refusal: Exception
-) -> None:
+def _discard_if_stale(sessions: Sessions, conn: AsyncConnection[Any], refusal: Exception) -> None:
     if sessions.is_stale_after(conn, refusal):
         if is_behind_pooler(conn):
             # A pooler closes the server session of a client that leaves during a transaction.
             with suppress(OperationalError):
                 conn.pgconn.send_query(b"begin")
-        await conn.close()
+        discard(conn)
 
 
 class OwnConnections:
@@ -174,11 +176,66 @@ class _Loan:
         try:
             try:
                 if conn is not None and isinstance(error, REFUSALS):
-                    await _discard_if_stale(pool._sessions, conn, error)
+                    _discard_if_stale(pool._sessions, conn, error)
             finally:
                 await pool._put_back(conn)
         finally:
             await self._slots.release()
+
+
+class ChildConnections(OwnConnections):
+    """Takes the place of a caller's pool in a forked child, and follows its settings."""
+
+    def __init__(self, pool: AsyncPool, connect: Connect, sessions: Sessions) -> None:
+        limit = pool.max_size or sys.maxsize  # 0 means that a null pool has no limit
+        super().__init__(connect, sessions, limit, keep_idle=not is_null_pool(pool))
+        self._pool = pool
+        self._expiries: WeakKeyDictionary[AsyncConnection[Any], float] = WeakKeyDictionary()
+
+    @asynccontextmanager
+    async def connection(self) -> AsyncIterator[AsyncConnection[Any]]:
+        while True:
+            async with super().connection() as conn:
+                if not await self._can_lend(conn):
+                    discard(conn)
+                    continue
+                try:
+                    yield conn
+                finally:
+                    if conn.pgconn.transaction_status == TransactionStatus.IDLE:
+                        # The caller's work has ended, so a failure only costs the connection.
+                        with suppress(OperationalError):
+                            await self._run_callback("reset", conn)
+                return
+
+    async def _can_lend(self, conn: AsyncConnection[Any]) -> bool:
+        expiry = self._expiries.get(conn)
+        if expiry is None:
+            self._expiries[conn] = time.monotonic() + self._pool.max_lifetime
+            # If a new connection fails the check, another one would fail too.
+            await self._run_callback("check", conn)
+            return True
+        if time.monotonic() >= expiry:
+            return False
+        try:
+            await self._run_callback("check", conn)
+        except OperationalError:
+            return False
+        return True
+
+    async def _run_callback(
+        self, name: Literal["check", "reset"], conn: AsyncConnection[Any]
+    ) -> None:
+        callback = pool_callback(self._pool, name)
+        if callback is None:
+            return
+        try:
+            with failing_as_outage(f"the pool's {name} callback failed"):
+                await callback(conn)
+                await conn.set_autocommit(True)  # raises if the callback left a transaction open
+        except BaseException:
+            discard(conn)
+            raise
 
 
 class PoolConnections:
@@ -193,22 +250,20 @@ class PoolConnections:
         self._new_connection = connect
         self._sessions = sessions
         self._for_handlers = False
-        self._in_child: OwnConnections | None = None
+        self._in_child: ChildConnections | None = None
         _fork.resettable.add(self)
 
     def for_handlers(self, connect: Connect) -> Source:
         """Return a source for job transactions, which can be closed without affecting this one."""
         if self._in_child is not None:
-            return OwnConnections(connect, self._sessions, self._pool.max_size)
+            return ChildConnections(self._pool, connect, self._sessions)
         source = PoolConnections(self._pool, connect, self._sessions)
         source._for_handlers = True
         return source
 
     def reset_in_child(self) -> None:
         if self._in_child is None and not self._pool.closed:
-            self._in_child = OwnConnections(
-                self._new_connection, self._sessions, self._pool.max_size
-            )
+            self._in_child = ChildConnections(self._pool, self._new_connection, self._sessions)
             if self._for_handlers:
                 # Any idle connection of the pool may carry one of the parent's next transactions.
                 _fork.connections.update(idle_connections(self._pool))
@@ -225,13 +280,13 @@ class PoolConnections:
                     try:
                         yield conn
                     except REFUSALS as refusal:
-                        await _discard_if_stale(self._sessions, conn, refusal)
+                        _discard_if_stale(self._sessions, conn, refusal)
                         raise
                     finally:
                         _fork.connections.discard(conn)
                     return
                 # A restart or switchover affects all pooled connections. Skip them without failing.
-                await conn.close()
+                discard(conn)
 
     async def close(self) -> None:
         self._for_handlers = False

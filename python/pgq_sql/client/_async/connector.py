@@ -18,7 +18,7 @@ from psycopg.pq import TransactionStatus
 
 from ..._db import _fork
 from ..._db._conninfo import AnyConnection, AsyncPool, options_for_dsn, with_defaults
-from ..._db._psycopg_private import configure_callback, share_prepared_statements
+from ..._db._psycopg_private import pool_callback, share_prepared_statements
 from ...errors import VersionMismatch
 from .._variants import async_evaluated
 from .isolation import inspect_session, set_session_default
@@ -45,7 +45,7 @@ class OwnConnection(AsyncConnection[Any]):
 
 
 @contextmanager
-def _failing_as_outage(summary: str) -> Iterator[None]:
+def failing_as_outage(summary: str) -> Iterator[None]:
     """A token service can fail as a database can, so the worker must treat it as an outage."""
     try:
         yield
@@ -96,10 +96,10 @@ class Connector:
     async def open_configured(self) -> AsyncConnection[Any]:
         """Open a connection that has the class and the factories of the pool, if there is one."""
         if self.pool is None:
-            with _failing_as_outage("cannot get the password"):
+            with failing_as_outage("cannot get the password"):
                 login = {"password": self.password()} if self.password else {}
             return await self._connect(AsyncConnection, self.dsn, {"autocommit": True, **login})
-        with _failing_as_outage("cannot connect with the pool's settings"):
+        with failing_as_outage("cannot connect with the pool's settings"):
             return await self._open_like(self.pool)
 
     async def _open_session(self) -> AnyConnection:
@@ -114,7 +114,7 @@ class Connector:
                 return await self._connect(AsyncConnection, dsn, {"autocommit": True})
         conn = await self._connect(pool.connection_class, dsn, options)
         async with self._setting_up(conn):
-            if configure := configure_callback(pool):
+            if configure := pool_callback(pool, "configure"):
                 await configure(conn)
             if conn.pgconn.transaction_status != TransactionStatus.IDLE:
                 raise ProgrammingError("configure left a transaction open")

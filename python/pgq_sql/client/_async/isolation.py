@@ -18,6 +18,8 @@ from psycopg import AsyncConnection, AsyncCursor, Error, IsolationLevel
 from psycopg.pq import TransactionStatus
 from psycopg.rows import tuple_row
 
+from ..._db._conninfo import discard
+
 RECHECK_AFTER = 5.0
 """Seconds until the default is read again through a pooler, which replaces its server sessions."""
 
@@ -64,7 +66,7 @@ async def keeps_snapshot(conn: AsyncConnection[Any]) -> bool:
             await conn.set_autocommit(False)
         except Error:
             # The query was interrupted. A pool must not reuse the changed connection.
-            await conn.close()
+            discard(conn)
 
 
 def is_behind_pooler(conn: AsyncConnection[Any]) -> bool:
@@ -115,4 +117,4 @@ async def queue_transaction(conn: AsyncConnection[Any]) -> AsyncIterator[None]:
             await conn.set_isolation_level(previous)
         except Error:
             # BEGIN or COMMIT was interrupted. A pool must not reuse the changed connection.
-            await conn.close()
+            discard(conn)

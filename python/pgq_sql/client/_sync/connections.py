@@ -2,20 +2,24 @@
 
 from __future__ import annotations
 
+import sys
+import time
 from collections.abc import Iterator
 from contextlib import AbstractContextManager, contextmanager, suppress
 from threading import Condition
-from typing import Any, Protocol
+from typing import Any, Literal, Protocol
+from weakref import WeakKeyDictionary
 
 from psycopg import Connection, OperationalError
 from psycopg.pq import TransactionStatus
 
 from ..._db import _fork
-from ..._db._conninfo import Pool, check_pool
-from ..._db._psycopg_private import idle_connections
+from ..._db._conninfo import Pool, check_pool, discard, is_null_pool
+from ..._db._psycopg_private import idle_connections, pool_callback
 from ..._db._sessions import REFUSALS, Sessions
 from ...errors import InvalidState
 from .._variants import shared
+from .connector import failing_as_outage
 from .isolation import is_behind_pooler
 
 
@@ -71,7 +75,7 @@ def _discard_if_stale(sessions: Sessions, conn: Connection[Any], refusal: Except
             # A pooler closes the server session of a client that leaves during a transaction.
             with suppress(OperationalError):
                 conn.pgconn.send_query(b"begin")
-        conn.close()
+        discard(conn)
 
 
 class OwnConnections:
@@ -178,6 +182,59 @@ class _Loan:
             self._slots.release()
 
 
+class ChildConnections(OwnConnections):
+    """Takes the place of a caller's pool in a forked child, and follows its settings."""
+
+    def __init__(self, pool: Pool, connect: Connect, sessions: Sessions) -> None:
+        limit = pool.max_size or sys.maxsize  # 0 means that a null pool has no limit
+        super().__init__(connect, sessions, limit, keep_idle=not is_null_pool(pool))
+        self._pool = pool
+        self._expiries: WeakKeyDictionary[Connection[Any], float] = WeakKeyDictionary()
+
+    @contextmanager
+    def connection(self) -> Iterator[Connection[Any]]:
+        while True:
+            with super().connection() as conn:
+                if not self._can_lend(conn):
+                    discard(conn)
+                    continue
+                try:
+                    yield conn
+                finally:
+                    if conn.pgconn.transaction_status == TransactionStatus.IDLE:
+                        # The caller's work has ended, so a failure only costs the connection.
+                        with suppress(OperationalError):
+                            self._run_callback("reset", conn)
+                return
+
+    def _can_lend(self, conn: Connection[Any]) -> bool:
+        expiry = self._expiries.get(conn)
+        if expiry is None:
+            self._expiries[conn] = time.monotonic() + self._pool.max_lifetime
+            # If a new connection fails the check, another one would fail too.
+            self._run_callback("check", conn)
+            return True
+        if time.monotonic() >= expiry:
+            return False
+        try:
+            self._run_callback("check", conn)
+        except OperationalError:
+            return False
+        return True
+
+    def _run_callback(self, name: Literal["check", "reset"], conn: Connection[Any]) -> None:
+        callback = pool_callback(self._pool, name)
+        if callback is None:
+            return
+        try:
+            with failing_as_outage(f"the pool's {name} callback failed"):
+                callback(conn)
+                conn.set_autocommit(True)  # raises if the callback left a transaction open
+        except BaseException:
+            discard(conn)
+            raise
+
+
 class PoolConnections:
     """Borrows from a psycopg pool that the caller opens and closes.
 
@@ -190,22 +247,20 @@ class PoolConnections:
         self._new_connection = connect
         self._sessions = sessions
         self._for_handlers = False
-        self._in_child: OwnConnections | None = None
+        self._in_child: ChildConnections | None = None
         _fork.resettable.add(self)
 
     def for_handlers(self, connect: Connect) -> Source:
         """Return a source for job transactions, which can be closed without affecting this one."""
         if self._in_child is not None:
-            return OwnConnections(connect, self._sessions, self._pool.max_size)
+            return ChildConnections(self._pool, connect, self._sessions)
         source = PoolConnections(self._pool, connect, self._sessions)
         source._for_handlers = True
         return source
 
     def reset_in_child(self) -> None:
         if self._in_child is None and not self._pool.closed:
-            self._in_child = OwnConnections(
-                self._new_connection, self._sessions, self._pool.max_size
-            )
+            self._in_child = ChildConnections(self._pool, self._new_connection, self._sessions)
             if self._for_handlers:
                 # Any idle connection of the pool may carry one of the parent's next transactions.
                 _fork.connections.update(idle_connections(self._pool))
@@ -228,7 +283,7 @@ class PoolConnections:
                         _fork.connections.discard(conn)
                     return
                 # A restart or switchover affects all pooled connections. Skip them without failing.
-                conn.close()
+                discard(conn)
 
     def close(self) -> None:
         self._for_handlers = False
