@@ -25,7 +25,7 @@ from ._application import Application, HasApplication
 from ._database._access import DatabaseAccess
 from ._dispatch._dispatcher import Dispatcher
 from ._handlers._consumers import AsyncHandlers, Handlers, consumers, is_coroutine_function
-from ._host._exit import detach_executor, limit_exit
+from ._host._exit import detach_executor
 from ._host._orphans import collect_orphans
 from ._host._signals import handle_signals
 from ._options import Options, Schedule
@@ -189,10 +189,10 @@ class _Worker(HasApplication):
     def _connect_listener(self) -> Connection:
         return database_of(self._own_client).connect(self._options.listener_dsn)
 
-    def _on_signal(self) -> None:
+    def _on_signal(self) -> float:
         self._signalled = True
         self.stop(now=self._stopping)
-        limit_exit(self._drain_ends)
+        return self._drain_ends
 
 
 class Worker(_Worker):
@@ -269,8 +269,8 @@ class Worker(_Worker):
         """Process jobs until `stop` is called, and return the report.
 
         With `signals=True`, SIGTERM and SIGINT call `stop()`, and a second signal calls
-        `stop(now=True)`. This works only in the main thread. After such a signal, the program's
-        exit waits for threads only until `drain_timeout` has passed.
+        `stop(now=True)`. This works only in the main thread, and for any number of workers. After
+        such a signal, the program's exit waits for threads only until `drain_timeout` has passed.
 
         With `until_idle=True`, also return when no job is ready or running. The worker does not
         wait for jobs that are due later. If a sweep is due, it waits up to 15 seconds for that.
@@ -340,15 +340,14 @@ class AsyncWorker(_Worker):
         """
         tasks = self._runner = AsyncRunner(self._options.concurrency)
 
-        def on_signal() -> None:
-            self._on_signal()
+        def interrupt() -> None:
             if self._aborting:
                 tasks.interrupt()
 
         with (
             exit_as_error(signals),
             containing_exits(asyncio.get_running_loop()),
-            handle_signals(on_signal) if signals else nullcontext(),
+            handle_signals(self._on_signal, interrupt) if signals else nullcontext(),
         ):
             # A pool's callbacks must run in this loop. The constructor may have run outside it.
             self._client = blocking_client(self._async_client)

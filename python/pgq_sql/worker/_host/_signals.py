@@ -6,35 +6,64 @@ import os
 import signal
 import threading
 from collections.abc import Callable, Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
+from typing import Any
+
+from ._exit import limit_exit
 
 STOP_SIGNALS = (signal.SIGTERM, signal.SIGINT)
 
-_active: set[Callable[..., None]] = set()
-"""The handlers of the open `handle_signals` contexts."""
+_active: list[tuple[Callable[[], float | None], Callable[[], None] | None]] = []
+"""The arguments of the open `handle_signals` contexts."""
+_previous: dict[int, Any] = {}
+"""The handlers that the first of these contexts replaced."""
+_signalled = False
+"""Whether a signal has stopped a worker since the first of these contexts opened."""
 _forking = threading.local()
 """Holds the signal mask of a thread while it forks."""
 
 
 @contextmanager
-def handle_signals(callback: Callable[[], None]) -> Iterator[None]:
-    """Call `callback` on each stop signal, and restore the previous handlers on exit.
+def handle_signals(
+    stop: Callable[[], float | None], interrupt: Callable[[], None] | None = None
+) -> Iterator[None]:
+    """Call `stop` on each stop signal. The last context to exit restores the previous handlers.
 
-    The main thread must not wait for longer than `SIGNAL_CHECK_INTERVAL` at a time.
+    A worker's `stop` returns the monotonic time at which its drain ends. `interrupt` may raise, so
+    it is called after the `stop` of every context. The main thread must not wait for longer than
+    `SIGNAL_CHECK_INTERVAL` at a time.
     """
-
-    def handle(*_: object) -> None:
-        callback()
-
-    previous = {number: signal.signal(number, handle) for number in STOP_SIGNALS}
-    _active.add(handle)
+    global _signalled
+    if threading.current_thread() is not threading.main_thread():
+        raise ValueError("signals=True works only in the main thread")
+    _active.append((stop, interrupt))
     try:
+        for number in STOP_SIGNALS:
+            _previous.setdefault(number, signal.signal(number, _handle))
+        if _signalled:
+            stop()
         yield
     finally:
-        for number, handler in previous.items():
-            # None means that the previous handler was not installed from Python.
-            signal.signal(number, signal.SIG_DFL if handler is None else handler)
-        _active.discard(handle)
+        with suppress(ValueError):  # a forked child has cleared the list
+            _active.remove((stop, interrupt))
+        if not _active:
+            _signalled = False
+            while _previous:
+                replaced, handler = _previous.popitem()
+                # None means that the previous handler was not installed from Python.
+                signal.signal(replaced, signal.SIG_DFL if handler is None else handler)
+
+
+def _handle(*_: object) -> None:
+    global _signalled
+    answers = [stop() for stop, _ in _active]
+    deadlines = [answer for answer in answers if answer is not None]
+    if deadlines:
+        _signalled = True
+        limit_exit(max(deadlines))
+    for _stop, interrupt in _active:
+        if interrupt is not None:
+            interrupt()
 
 
 def _block() -> None:
@@ -49,10 +78,13 @@ def _unblock() -> None:
 
 
 def _reset_in_child() -> None:
+    global _signalled
     if not _active:
         _unblock()
         return
     _active.clear()
+    _previous.clear()
+    _signalled = False
     # The descriptor and the previous handlers may belong to the parent's event loop.
     signal.set_wakeup_fd(-1)
     for number in STOP_SIGNALS:
