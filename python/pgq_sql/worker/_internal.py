@@ -35,7 +35,7 @@ from ._host._django_setup import (
     import_application,
     set_up_django,
 )
-from ._host._exit import event_loop
+from ._host._exit import after_child_exit, event_loop
 from ._host._signals import handle_signals
 from ._job._framework_ack import FrameworkAck, result_encoder
 from ._job._held_job import BegunWait, HeldJob, StepState, WorkerContext, current_work

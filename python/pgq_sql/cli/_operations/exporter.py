@@ -8,7 +8,7 @@ import typer
 from ...client import AsyncClient, Client
 from ...client._internal import database_of, joining
 from ...worker import AsyncWorker, Worker
-from ...worker._internal import client_of, log
+from ...worker._internal import client_of, log, options_of
 from .._output.messages import FAILED, fail
 
 _MAX_PORT = 65535
@@ -31,6 +31,7 @@ def exporting_metrics(
     except ModuleNotFoundError:
         fail("--metrics-port needs prometheus-client: pip install 'pgq_sql[metrics]'", FAILED)
     from ...metrics import QueueMetrics, WorkerMetrics
+    from .child_metrics import registry_with_children
 
     with ExitStack() as stack:
         collectors: list[WorkerMetrics | QueueMetrics] = [WorkerMetrics(worker)]
@@ -42,8 +43,11 @@ def exporting_metrics(
             except ValueError:
                 fail(f"the application has already registered {type(collector).__name__}", FAILED)
             stack.callback(REGISTRY.unregister, collector)
+        registry = REGISTRY
+        if options_of(worker).processes:
+            registry = stack.enter_context(registry_with_children())
         try:
-            server, _ = start_http_server(port, host)
+            server, _ = start_http_server(port, host, registry)
         except OSError as error:
             fail(f"cannot serve metrics on {host} port {port}: {error.strerror}", FAILED)
         stack.callback(server.server_close)

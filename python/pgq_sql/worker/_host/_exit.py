@@ -22,6 +22,9 @@ MIN_WAIT = 1.0
 EXIT_HANDLER_TIMEOUT = 10.0
 """Seconds after the deadline between interruptions of `atexit` handlers."""
 
+after_child_exit: list[Callable[[int], None]] = []
+"""Called with the process id of each child of a worker that has ended."""
+
 
 def limit_exit(deadline: float) -> None:
     """When the interpreter exits, let it wait for threads only until this monotonic time.

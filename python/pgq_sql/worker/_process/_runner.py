@@ -16,6 +16,7 @@ from typing import Self
 from ...errors import InvalidArgument, InvalidState
 from .._application import Application
 from .._handlers._settlements import Settlement, from_exception, released
+from .._host._exit import after_child_exit
 from .._host._signals import STOP_SIGNALS
 from .._job._held_job import context_of
 from .._options import Options
@@ -129,6 +130,8 @@ class ProcessRunner:
                     self._ready.discard(child)
                     self._children.discard(child)
                     child.close()
+                    for callback in after_child_exit:
+                        callback(child.pid)
         except Exception as error:
             self._fail(error)
 

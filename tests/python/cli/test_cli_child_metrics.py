@@ -1,0 +1,121 @@
+"""`pgq worker --processes --metrics-port`."""
+
+import os
+import re
+import subprocess
+import sys
+import tempfile
+from contextlib import contextmanager
+
+import pytest
+from prometheus_client import REGISTRY
+from prometheus_client.parser import text_string_to_metric_families
+
+from pgq_sql.cli._operations.child_metrics import VARIABLE, registry_with_children
+from support.probes import probe
+from support.servers import wait_until
+from support.workers import WAIT_TIMEOUT
+
+APPLICATION = """\
+import os, sys
+from prometheus_client import REGISTRY, Counter, Enum, Gauge, Info, multiprocess
+from prometheus_client.core import GaugeMetricFamily
+from pgq_sql.metrics import timed
+
+class Custom:
+    def collect(self):
+        yield GaugeMetricFamily("custom", "", 5)
+
+if "OWN_COLLECTOR" in os.environ:
+    class Files:
+        describe = list
+        collect = multiprocess.MultiProcessCollector(None).collect
+    REGISTRY.register(Files())
+
+REGISTRY.register(Custom())
+Info("build", "").info({"version": "1"})
+Enum("phase", "", states=["up"])
+Gauge("computed", "").set_function(lambda: 7)
+Gauge("constant", "").set(8)
+MAILS = Counter("mails", "")
+LIVE = Gauge("live", "", multiprocess_mode="livesum")
+SIZE = Gauge("size", "")
+if "worker" in sys.orig_argv:  # only in the parent
+    MAILS.inc(10)
+
+@timed
+def send(job):
+    MAILS.inc()
+    LIVE.inc()
+    SIZE.set(job.payload)
+
+HANDLERS = {"q": send}
+"""
+
+
+@contextmanager
+def started(database, folder, env, *options):
+    """Yield the metrics port of a worker. A fork would already have imported prometheus_client."""
+    (folder / "jobs.py").write_text(APPLICATION)
+    command = [sys.executable, "-m", "pgq_sql", "worker", "jobs:HANDLERS", "--dsn", database]
+    command += ["--processes", "1", "--metrics-port", "0", *options]
+    log = folder / "stderr"
+    with (
+        log.open("w") as stderr,
+        subprocess.Popen(command, cwd=folder, env=os.environ | env, stderr=stderr) as process,
+    ):
+        try:
+            wait_until(lambda: "processes 1" in log.read_text(), WAIT_TIMEOUT)
+            yield int(re.search(r"port (\d+)", log.read_text())[1])
+        finally:
+            process.terminate()
+    assert process.returncode == 0
+    assert "WARNING" not in log.read_text()
+
+
+def scrape(port, query=""):
+    """Return the values of the series by their name."""
+    found = {}
+    for family in text_string_to_metric_families(probe(port, f"/metrics{query}")[1]):
+        for sample in family.samples:
+            found.setdefault(sample.name, []).append(sample.value)
+    return found
+
+
+@pytest.mark.parametrize("setup", ["none", "directory", "collector"])
+def test_each_metric_is_exported_once(client, database, tmp_path, setup):
+    (shared := tmp_path / "shared").mkdir()
+    env = {"TMPDIR": str(shared)} if setup == "none" else {VARIABLE: str(shared)}
+    if setup == "collector":
+        env["OWN_COLLECTOR"] = "1"
+    client.enqueue_many("q", [1, 2, 3])
+    options = ["--max-jobs-per-process", "2", "--queue-metrics"]
+    with started(database, tmp_path, env, *options) as port:
+        wait_until(lambda: 3 in scrape(port)["pgq_worker_jobs_total"], WAIT_TIMEOUT)
+        found = scrape(port)
+        assert found["mails_total"] == [13]
+        assert found["pgq_job_seconds_count"] == found["pgq_worker_claimed_total"] == [3]
+        assert found["live"] == found["build_info"] == found["phase"] == found["pgq_up"] == [1]
+        assert found["custom"] == [5]
+        assert len(found["python_info"]) == 1
+        assert 3 in found["size"]
+        if setup != "collector":
+            assert (found["computed"], found["constant"]) == ([7], [8])
+        assert scrape(port, "?name[]=mails_total") == {"mails_total": [13]}
+        if setup == "none":
+            assert 2 not in found["size"]
+            assert len(list(shared.glob("*/counter_*"))) == 1
+    assert not list(shared.glob("*" if setup == "none" else "gauge_live*"))
+
+
+def test_the_environment_is_restored():
+    with registry_with_children():
+        assert VARIABLE in os.environ
+    assert VARIABLE not in os.environ
+
+
+def test_a_warning_without_a_temporary_directory(monkeypatch, tmp_path, caplog):
+    monkeypatch.setattr(tempfile, "tempdir", str(tmp_path / "missing"))
+    with registry_with_children() as registry:
+        assert registry is REGISTRY
+    assert f"set {VARIABLE}" in caplog.text
