@@ -4,7 +4,6 @@ import os
 import re
 import subprocess
 import sys
-import tempfile
 from contextlib import contextmanager
 
 import pytest
@@ -82,10 +81,10 @@ def scrape(port, query=""):
     return found
 
 
-@pytest.mark.parametrize("setup", ["none", "directory", "collector"])
+@pytest.mark.parametrize("setup", ["directory", "collector"])
 def test_each_metric_is_exported_once(client, database, tmp_path, setup):
     (shared := tmp_path / "shared").mkdir()
-    env = {"TMPDIR": str(shared)} if setup == "none" else {VARIABLE: str(shared)}
+    env = {VARIABLE: str(shared)}
     if setup == "collector":
         env["OWN_COLLECTOR"] = "1"
     client.enqueue_many("q", [1, 2, 3])
@@ -102,20 +101,11 @@ def test_each_metric_is_exported_once(client, database, tmp_path, setup):
         if setup != "collector":
             assert (found["computed"], found["constant"]) == ([7], [8])
         assert scrape(port, "?name[]=mails_total") == {"mails_total": [13]}
-        if setup == "none":
-            assert 2 not in found["size"]
-            assert len(list(shared.glob("*/counter_*"))) == 1
-    assert not list(shared.glob("*" if setup == "none" else "gauge_live*"))
+    assert not list(shared.glob("gauge_live*"))
 
 
-def test_the_environment_is_restored():
-    with registry_with_children():
-        assert VARIABLE in os.environ
-    assert VARIABLE not in os.environ
-
-
-def test_a_warning_without_a_temporary_directory(monkeypatch, tmp_path, caplog):
-    monkeypatch.setattr(tempfile, "tempdir", str(tmp_path / "missing"))
+def test_a_warning_without_a_directory(monkeypatch, caplog):
+    monkeypatch.delenv(VARIABLE, raising=False)
     with registry_with_children() as registry:
         assert registry is REGISTRY
     assert f"set {VARIABLE}" in caplog.text
