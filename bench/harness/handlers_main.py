@@ -5,6 +5,7 @@ The program prints the time before it starts to work, and when it handles the la
 
 from __future__ import annotations
 
+import asyncio
 import itertools
 import os
 import sys
@@ -14,7 +15,16 @@ from typing import Any
 
 import psycopg
 
-from pgq_sql import Batch, BatchConsumer, Client, RunningJob, Worker
+from pgq_sql import (
+    AsyncClient,
+    AsyncRunningJob,
+    AsyncWorker,
+    Batch,
+    BatchConsumer,
+    Client,
+    RunningJob,
+    Worker,
+)
 
 THREADS = 8
 """The default concurrency of a worker."""
@@ -23,6 +33,8 @@ BATCH_SIZE, BATCH_THREADS = 1000, 2
 BATCH_WORKERS = {"BatchConsumer": 3, "BatchConsumer, 1 worker": 1}
 """A worker has one claim in progress at a time, like each `localConcurrency` of pg-boss."""
 INSERT = "insert into effect (job) values (%s)"
+CLAIM = "select * from pgq_sql.claim('bench', %s, %s)"
+ACK = "select pgq_sql.ack(%s, %s)"
 HANDLED = itertools.count(1)
 
 
@@ -52,16 +64,44 @@ def count_batch(batch: Batch) -> None:
 
 def loop(worker: str) -> None:
     """Do the work of `insert` with psycopg alone, until no job is ready."""
-    claim = "select * from pgq_sql.claim('bench', %s, %s)"
     with psycopg.connect(URI, autocommit=True) as conn:
-        while jobs := conn.execute(claim, (worker, LOOP_CLAIM)).fetchall():
+        while jobs := conn.execute(CLAIM, (worker, LOOP_CLAIM)).fetchall():
             for job_id, token, *_ in jobs:
                 count_job()
                 with conn.transaction():
                     conn.execute(INSERT, (job_id,))
-                    outcome = conn.execute("select pgq_sql.ack(%s, %s)", (job_id, token)).fetchone()
+                    outcome = conn.execute(ACK, (job_id, token)).fetchone()
                     if outcome != ("acked",):
                         raise psycopg.Rollback
+
+
+async def async_insert(job: AsyncRunningJob) -> None:
+    """Like `insert`, for a coroutine."""
+    count_job()
+    async with job.transaction() as conn:
+        await conn.execute(INSERT, (job.job_id,))
+
+
+async def async_loop(worker: str) -> None:
+    """Like `loop`, for a coroutine."""
+    async with await psycopg.AsyncConnection.connect(URI, autocommit=True) as conn:
+        while jobs := await (await conn.execute(CLAIM, (worker, LOOP_CLAIM))).fetchall():
+            for job_id, token, *_ in jobs:
+                count_job()
+                async with conn.transaction():
+                    await conn.execute(INSERT, (job_id,))
+                    acked = await conn.execute(ACK, (job_id, token))
+                    if await acked.fetchone() != ("acked",):
+                        raise psycopg.Rollback
+
+
+async def async_main() -> None:
+    """Run a contender that has as many tasks as the others have threads."""
+    if NAME == "asyncio psycopg loop":
+        await asyncio.gather(*(async_loop(f"loop {number}") for number in range(THREADS)))
+    else:
+        async with AsyncClient(URI) as client:
+            await AsyncWorker(client, {"bench": async_insert}, concurrency=THREADS).run()
 
 
 def work(handler: Any, concurrency: int) -> None:
@@ -73,6 +113,9 @@ def work(handler: Any, concurrency: int) -> None:
 def main() -> None:
     """Run the contender."""
     report()
+    if NAME.startswith("asyncio"):
+        asyncio.run(async_main())
+        return
     with ThreadPoolExecutor(THREADS) as threads:
         if NAME == "psycopg loop":
             running = [threads.submit(loop, f"loop {number}") for number in range(THREADS)]

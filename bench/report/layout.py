@@ -79,6 +79,7 @@ TABLES = {
             "handlers that insert a row in job.transaction()",
             "a psycopg loop",
         ),
+        Line("The same in asyncio", "transaction", "the same in asyncio", "a psycopg loop"),
     ],
     "claimers": [
         Line(f"{n} sessions", "claimers", f"claim and ack of 10, {n} claimers")

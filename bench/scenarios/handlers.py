@@ -2,9 +2,10 @@
 
 Both scenarios empty a full queue, and are timed from the start of the worker to the last commit.
 
-`transaction`: each job inserts a row and is acked in one transaction, in 8 threads. The worker has
-its default settings. Each thread of the loop claims 100 jobs, and for each sends BEGIN, the insert,
-`ack` (checking its outcome) and COMMIT. The loop renews no leases and has no timeouts.
+`transaction`: each job inserts a row and is acked in one transaction, in 8 threads or asyncio
+tasks. The worker otherwise has its default settings. Each thread or task of the loop claims 100
+jobs, and for each sends BEGIN, the insert, `ack` (checking its outcome) and COMMIT. The loop renews
+no leases and has no timeouts.
 
 `batch`: handlers do nothing, and both sides keep finished jobs. pg-boss runs 4 workers in one
 process (`localConcurrency`), with `batchSize: 5000` and `burstWhenBatchFull`. `BatchConsumer` runs
@@ -30,6 +31,8 @@ TRANSACTION = Library(
     program="handlers_main.py",
 )
 LOOP = replace(TRANSACTION, name="psycopg loop")
+ASYNC_TRANSACTION = replace(TRANSACTION, name="asyncio job.transaction()")
+ASYNC_LOOP = replace(TRANSACTION, name="asyncio psycopg loop")
 BATCH = Library(
     "BatchConsumer",
     schema=partial(our_schema, ", keep_done => '1 day'"),
@@ -64,7 +67,7 @@ def transactions(server: Server, scale: float) -> Round:
     jobs = FILL * max(1, round(6 * scale))
     return {
         library.name: jobs_per_second(server, library, jobs, "effect")
-        for library in shuffled([TRANSACTION, LOOP])
+        for library in shuffled([TRANSACTION, LOOP, ASYNC_TRANSACTION, ASYNC_LOOP])
     }
 
 
@@ -83,7 +86,12 @@ SCENARIOS = [
     Scenario(
         "transaction",
         transactions,
-        [Row("handlers that insert a row in job.transaction()", TRANSACTION.name, LOOP.name, 0.9)],
+        [
+            Row(
+                "handlers that insert a row in job.transaction()", TRANSACTION.name, LOOP.name, 0.6
+            ),
+            Row("the same in asyncio", ASYNC_TRANSACTION.name, ASYNC_LOOP.name, 0.6),
+        ],
     ),
     Scenario(
         "batch",

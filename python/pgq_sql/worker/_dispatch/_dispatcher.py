@@ -151,7 +151,8 @@ class Dispatcher:
         if swept or (until_idle and settlements):
             self._poll_all()
         free = self._calls.wanted
-        if free <= 0 or self._draining:
+        is_sending = any(one.job._claim.needs_settlement for one in settlements)
+        if free <= 0 or self._draining or not (is_sending or self._calls.needs_refill):
             return []
         is_combined = Feature.COMBINED_CALL in self._access.features
         if not is_combined:
@@ -283,7 +284,7 @@ class Dispatcher:
         times = [self._calls.prefetch.deadline]
         if self._awaits_sweep:
             times.append(self._sweeper.awaited_until)
-        if not self._draining and self._calls.wanted > 0:
+        if not self._draining and self._calls.needs_refill:
             times += (poller.poll_at() for poller in self._pollers.values() if poller.capacity > 0)
         return min(times)
 

@@ -91,6 +91,11 @@ class HandlerCalls:
         slots = self.runner.slots
         return self.prefetch.wanted(slots - self.active) if slots else 0
 
+    @property
+    def needs_refill(self) -> bool:
+        """Whether a claim is worth a call of its own, because half of the prefetch has started."""
+        return self.wanted >= max(len(self.prefetch), 1)
+
     def submit(
         self, poller: QueuePoller, calls: list[HandlerCall], size: int, unsent: list[Settlement]
     ) -> None:
@@ -244,6 +249,15 @@ class HandlerCalls:
                 self.prefetch.finished += 1
                 self._free_slot(call)
                 self._settle(call, settlements)
+        if not self._can_wait(settlements):
+            self._bell.ring()
+
+    def _can_wait(self, settlements: Sequence[Settlement]) -> bool:
+        """Return whether nothing must be sent, and a waiting call limits the dispatcher's sleep."""
+        for one in settlements:
+            if not one.job._claim.is_acked or one.pause is not None:
+                return False
+        return len(self.prefetch) > max(self.wanted, 0)
 
     # LeaseEvents
 
@@ -313,6 +327,7 @@ class HandlerCalls:
         if allowed and self.runner.replace(call):
             call.state, call.deadline = ABANDONED, math.inf
             self._free_slot(call)
+            self._bell.ring()
             log_job(logging.WARNING, call.jobs[0], f"{message} and was abandoned")
         elif call.state is not STUCK:
             call.state = STUCK
@@ -329,7 +344,6 @@ class HandlerCalls:
     def _free_slot(self, call: HandlerCall) -> None:
         self._pollers[call.jobs[0].queue].running -= 1
         self.active -= 1
-        self._bell.ring()
 
     def _settle(self, call: HandlerCall, settlements: Sequence[Settlement]) -> None:
         """Record the run time and queue the settlements, unless the call already has some."""
@@ -343,9 +357,9 @@ class HandlerCalls:
         if call.state is UNSETTLED:
             call.state = SETTLED
             self.settlements += settlements
-            self._bell.ring()
 
     def _cancel(self, call: HandlerCall) -> None:
         for job in call.jobs:
             job.lost.set()
         self.runner.cancel(call)
+        self._bell.ring()

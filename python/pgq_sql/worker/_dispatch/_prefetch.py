@@ -31,6 +31,9 @@ class Prefetch:
         # worker whose event loop is blocked takes no calls, and therefore stops claiming.
         self._window = math.inf
 
+    def __len__(self) -> int:
+        return len(self._waiting)
+
     def add(self, calls: Iterable[HandlerCall], call_bytes: float, max_wait: float) -> None:
         """Append calls of `call_bytes` on average, which may wait for `max_wait` seconds."""
         deadline = time.monotonic() + max_wait
