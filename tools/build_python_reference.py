@@ -173,7 +173,7 @@ def _typed(one: Any) -> str:
 
 
 def _text(annotation: object) -> str:
-    return re.sub(r"\b_\w+\.", "", str(annotation))
+    return re.sub(r"\b(_\w+|pgq_sql)\.", "", str(annotation))
 
 
 def _doc(one: Any) -> str:

@@ -16,6 +16,8 @@ _MOVED = {
     "pgq_sql.worker._consumers": ("BatchConsumer", "Consumer"),
     "pgq_sql.worker._schedules": ("Schedule",),
     "pgq_sql.worker._settlements": ("AbandonLease", "DeadLetter"),
+    # Package 0.3. Its _settlements module still has the names of the other exceptions.
+    "pgq_sql.worker._handlers._held_job": ("JobWaiting", "Lost"),
 }
 """The former modules, and their public classes whose instances could be pickled and loaded."""
 

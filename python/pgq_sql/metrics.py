@@ -15,10 +15,13 @@ from prometheus_client import Histogram
 from prometheus_client.core import CounterMetricFamily, GaugeMetricFamily, Metric
 from prometheus_client.registry import Collector
 
-from . import AsyncWorker, Client, LetterCount, PgqError, QueueState, Shard, Worker
+import pgq_sql  # its attributes import the worker on first use
+
+from . import Client, LetterCount, PgqError, QueueState, Shard
+from ._integration._decorators import HandlerT, Work, jobs_of, wrap_handler
 from .client._views import all_stats
 from .errors import NotAllowed, VersionMismatch
-from .worker._internal import HandlerT, Outage, Work, jobs_of, wrap_handler
+from .worker._runtime._outage import Outage
 
 STATES = ("ready", "scheduled", "waiting", "suspended", "running", "dead")
 OUTCOMES = ("acked", "retried", "dead", "released", "lost")
@@ -69,7 +72,7 @@ class QueueMetrics(Collector):
 class WorkerMetrics(Collector):
     """Collects the combined counts of the given workers."""
 
-    def __init__(self, *workers: Worker | AsyncWorker) -> None:
+    def __init__(self, *workers: pgq_sql.Worker | pgq_sql.AsyncWorker) -> None:
         self._workers = workers
 
     def collect(self) -> list[Metric]:

@@ -41,9 +41,10 @@ from . import (
     Snooze,
 )
 from ._db._caller_transaction import AsyncJoinable, Joinable
+from ._integration._decorators import HandlerT, Work, jobs_of, wrap_handler
 from ._task_names import shown_task
 from .client._internal import Row
-from .worker._internal import HandlerT, Work, consists_of, deciding_member, jobs_of, wrap_handler
+from .worker._job._outcomes import consists_of, deciding_member
 
 # The traced SQL functions, and the argument (or key of a tree's root) with the destination.
 SENDS = {

@@ -13,8 +13,7 @@ from django.db import connections, transaction
 
 from .._task_names import task_name
 from ..errors import InvalidState
-from ..worker import AsyncRunningJob, RunningJob
-from ..worker._internal import FrameworkAck, current_work, is_coroutine_function
+from ..worker._handlers._consumers import is_coroutine_function
 from . import _settings
 from ._registry import tasks
 from ._test_isolation import is_test_block
@@ -64,15 +63,22 @@ class _Block(ExitStack):
     """The value of `atomic_ack()`, which is also a decorator, as that of `atomic()` is."""
 
     def __enter__(self) -> None:  # type: ignore[override]
-        self.enter_context(_transaction(current_work.get(None)))
+        self.enter_context(_transaction(_running_work()))
 
     def __call__(self, function: Callable[P, R]) -> Callable[P, R]:
         return atomic_ack(function)
 
 
+def _running_work() -> object:
+    """Return the job or batch of the running handler, or None."""
+    from ..worker._job._held_job import current_work
+
+    return current_work.get(None)
+
+
 def _job_of(function: Callable[..., object]) -> object:
     """Return the running job, unless the function is a task and the job is for another one."""
-    job, original = current_work.get(None), inspect.unwrap(function)
+    job, original = _running_work(), inspect.unwrap(function)
     names = [name for name, task in tasks._tasks.copy().items() if task._original is original]
     return None if names and task_name(getattr(job, "headers", None)) not in names else job
 
@@ -87,6 +93,10 @@ def _transaction(job: object) -> Iterator[list[object]]:
         with atomic():
             yield returned
         return
+    # A project that only enqueues does not get here.
+    from ..worker import AsyncRunningJob, RunningJob
+    from ..worker._internal import FrameworkAck
+
     if not isinstance(job, RunningJob | AsyncRunningJob):
         raise InvalidState("atomic_ack cannot ack a batch", hint="Use Batch.transaction().")
     if job._claim.is_acked:

@@ -16,9 +16,9 @@ from django.db.backends.base.base import BaseDatabaseWrapper
 from .._db._job_options import check_type
 from .._schema import _install
 from .._schema._releases import BASE
+from ..client._new_queues import creation_order
 from ..errors import NotAllowed, PgqError, QueueNotFound, VersionMismatch
 from ..tasks._registry import QUEUE_KEYWORDS
-from ..worker._internal import creation_order
 from . import _migrating, _queues, _settings
 from ._connections import client
 from ._discovery import discover

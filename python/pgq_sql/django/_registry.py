@@ -5,17 +5,18 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Mapping
 from contextlib import AbstractContextManager, contextmanager
 from datetime import timedelta
-from typing import Any, Protocol
+from typing import TYPE_CHECKING, Any, Protocol
 
 from django.apps import apps
 
 from ..errors import InvalidArgument
 from ..tasks import Tasks
-from ..worker import Worker
-from ..worker._internal import set_up_django
 from . import _hints, _settings
 from ._connections import async_client, client
 from ._discovery import discover, import_views
+
+if TYPE_CHECKING:
+    from ..worker import Worker
 
 
 class Backends(Protocol):
@@ -53,6 +54,8 @@ class DjangoTasks(Tasks):
         return sorted({*super().queues, *(self._backends.queues() if self._backends else ())})
 
     def _handlers(self, is_async: bool, queues: Iterable[str] | None = None) -> dict[str, Any]:
+        from ..worker._internal import set_up_django
+
         set_up_django()
         if apps.ready:
             discover()

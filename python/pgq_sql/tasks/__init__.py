@@ -11,7 +11,7 @@ A task's job has the task's name in the header `task`, and its arguments by name
 This module requires the `tasks` extra.
 """
 
-from ._handlers import async_current_job, current_job
+from ._current import async_current_job, current_job
 from ._options import JobOptions
 from ._registry import Tasks
 from ._task import Call, Task, TaskJob

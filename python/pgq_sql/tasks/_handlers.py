@@ -1,72 +1,33 @@
-"""The handlers that run the task named in a job."""
+"""The handlers that run the task named in a job. A producer does not import this module."""
 
 from __future__ import annotations
 
 import inspect
 import logging
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
-from contextvars import ContextVar
-from dataclasses import dataclass, fields
+from dataclasses import dataclass
 from datetime import timedelta
 from functools import partial
-from typing import Any, TypeAlias
+from typing import Any
 
 from .._db._json import NULL, Unstorable
 from .._task_names import task_name
-from ..errors import InvalidArgument, InvalidState
+from ..errors import InvalidArgument
+from ..models import Job
 from ..worker import AsyncRunningJob, Consumer, DeadLetter, Retry, RunningJob, Snooze
-from ..worker._internal import (
-    HeldJob,
-    Rebuildable,
-    UnknownTask,
-    _Options,
-    decoded,
-    is_coroutine_function,
-    log_job,
-    result_encoder,
-)
+from ..worker._handlers._consumers import ConsumerOptions, is_coroutine_function
+from ..worker._internal import Rebuildable, decoded, log, log_job, result_encoder
+from ..worker._job._held_job import HeldJob
+from ..worker._job._outcomes import UnknownTask
 from ._bridge import run_in_loop, run_in_thread
-from ._clients import Clients
+from ._current import require_running, running_job
 from ._options import HEADER
 from ._rebuild import recipe
-from ._task import Task
-
-AnyTask: TypeAlias = Task[..., Any, Any]
+from ._task import AnyTask
 
 UNKNOWN_GRACE = timedelta(days=1)
 """The time after the enqueue during which a job with an unknown task uses no attempts."""
-
-_running: ContextVar[tuple[HeldJob, Clients]] = ContextVar("pgq_sql.tasks")
-
-
-def current_job() -> RunningJob:
-    """Return the job of the running task. Raises InvalidState if no worker called the task."""
-    job, clients = _require_running()
-    if isinstance(job, RunningJob):
-        return job
-    return RunningJob(**_with_client(job, clients.for_transactions(clients.sync)))
-
-
-def async_current_job() -> AsyncRunningJob:
-    """Like `current_job`, but the job's methods that call the database are async."""
-    job, clients = _require_running()
-    if isinstance(job, AsyncRunningJob):
-        return job
-    return AsyncRunningJob(**_with_client(job, clients.for_transactions(clients.async_)))
-
-
-def _require_running() -> tuple[HeldJob, Clients]:
-    if (running := _running.get(None)) is None:
-        raise InvalidState("no task is running", hint="Run the task with a worker or drain().")
-    job, clients = running
-    context = getattr(job, "_context", None)
-    return job, clients.at_server_of(context.client) if context else clients
-
-
-def _with_client(job: HeldJob, client: object) -> dict[str, Any]:
-    values = {one.name: getattr(job, one.name) for one in fields(job)}
-    return values | {"_context": values["_context"]._replace(client=client)}
 
 
 @dataclass(frozen=True, slots=True)
@@ -75,17 +36,33 @@ class TaskConsumer(Consumer[Any], Rebuildable):
 
     tasks: Mapping[str, AnyTask]
 
-    def _for_job(self, job: HeldJob) -> _Options:
+    def _for_job(self, job: Job) -> ConsumerOptions:
         task = self.tasks.get(task_name(decoded(job.headers)))
         return self if task is None else task._consumer
 
     def _recipe(self, is_async: bool) -> Callable[[], object]:
         return recipe(self.tasks, is_async)
 
-    def _result_for_none(self, job: HeldJob) -> object:
+    def _result_for_none(self, job: Job) -> object:
         # JSON null distinguishes None from a result that was not stored.
         task = self.tasks.get(task_name(job.headers))
         return NULL if task and task._codec().returns_value else None
+
+
+def task_consumer(
+    tasks: Mapping[str, AnyTask], middleware: Sequence[Callable[[Any], Any]], is_async: bool
+) -> TaskConsumer:
+    """Return the consumer that runs these tasks. The first middleware is the outermost."""
+    handler = partial(async_handle if is_async else handle, tasks)
+    for decorate in reversed(middleware):
+        handler = decorate(handler)
+        if is_async and not is_coroutine_function(handler):
+            log.warning(
+                "middleware %s returned a synchronous function, which ends before the task"
+                " starts; an AsyncWorker needs a wrapper that awaits the handler",
+                getattr(decorate, "__qualname__", type(decorate).__qualname__),
+            )
+    return TaskConsumer(handler, tasks)
 
 
 def handle(tasks: Mapping[str, AnyTask], job: RunningJob) -> object:
@@ -128,11 +105,11 @@ def _calling(
     except InvalidArgument as error:
         raise DeadLetter(str(error)) from None
     result_encoder.set(partial(_result_of, task))
-    token = _running.set((job, task._registry._clients))
+    token = running_job.set((job, task._registry._clients))
     try:
         yield task, partial(task._consumer.handler, **arguments)
     finally:
-        _running.reset(token)
+        running_job.reset(token)
 
 
 def _result_of(task: AnyTask, value: object) -> object:
@@ -147,5 +124,5 @@ def _encode(task: AnyTask, result: object) -> object:
         # A retry would repeat work that has been done.
         raise DeadLetter(str(error)) from None
     if isinstance(encoded, Unstorable):
-        log_job(logging.WARNING, _require_running()[0], "%s", encoded.reason)
+        log_job(logging.WARNING, require_running()[0], "%s", encoded.reason)
     return encoded

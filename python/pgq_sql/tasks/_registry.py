@@ -8,32 +8,25 @@ from collections.abc import Callable, Coroutine, Iterable, Iterator, Mapping
 from contextlib import AbstractContextManager, contextmanager
 from dataclasses import fields, replace
 from datetime import timedelta
-from functools import partial
 from typing import Any, Protocol, TypeVar, Unpack, overload
 from uuid import UUID
 
+import pgq_sql  # its attributes import the worker on first use
+
 from .._db._caller_transaction import AsyncJoinable, Current, Joinable
+from .._integration._task_registry import TaskRegistry
 from ..client import AsyncClient, Client
 from ..client._internal import database_of
+from ..client._new_queues import creation_order, may_not_create, with_create_hint
 from ..errors import InvalidArgument, NotAllowed
 from ..models import SentSignal
 from ..words import Misfire, Overlap, Signalled
-from ..worker import AsyncWorker, Consumer, Schedule, Worker
-from ..worker._internal import (
-    TaskDeclarations,
-    TaskRegistry,
-    creation_order,
-    is_coroutine_function,
-    log,
-    may_not_create,
-    with_create_hint,
-)
+from ..worker import Consumer, Schedule
 from ._clients import Clients
-from ._handlers import AnyTask, TaskConsumer, async_handle, handle
 from ._options import JobOptions
-from ._task import Call, P, T, Task
+from ._task import AnyTask, Call, P, T, Task
 
-W = TypeVar("W", Worker, AsyncWorker)
+W = TypeVar("W", "pgq_sql.Worker", "pgq_sql.AsyncWorker")
 
 QUEUE_KEYWORDS = {*inspect.signature(Client.create_queue).parameters} - {"self", "queue", "conn"}
 
@@ -239,13 +232,19 @@ class Tasks(TaskRegistry):
         client = self._clients.joined(self._clients.async_)
         return await client.signal_by_external_id(queue, external_id, name, value, conn=conn)
 
-    def worker(self, queues: Iterable[str] | None = None, **options: Any) -> Worker:
+    def worker(self, queues: Iterable[str] | None = None, **options: Any) -> pgq_sql.Worker:
         """Return a `Worker` with these options for `queues`, by default those of all tasks."""
+        from ..worker._internal import Worker
+
         handlers = self._handlers(False, queues)
         return self._declaring(Worker(self._clients.sync, handlers, **options))
 
-    def async_worker(self, queues: Iterable[str] | None = None, **options: Any) -> AsyncWorker:
+    def async_worker(
+        self, queues: Iterable[str] | None = None, **options: Any
+    ) -> pgq_sql.AsyncWorker:
         """Like `worker`, but return an `AsyncWorker`."""
+        from ..worker._internal import AsyncWorker
+
         handlers = self._handlers(True, queues)
         return self._declaring(AsyncWorker(self._clients.async_, handlers, **options))
 
@@ -283,11 +282,13 @@ class Tasks(TaskRegistry):
     def _uses(self, client: Client | AsyncClient) -> bool:
         return client in self._clients._given
 
-    def _default_worker(self, queues: Iterable[str] | None) -> Worker | AsyncWorker:
+    def _default_worker(self, queues: Iterable[str] | None) -> pgq_sql.Worker | pgq_sql.AsyncWorker:
         return self.async_worker(queues) if self._clients.has_async else self.worker(queues)
 
     def _declaring(self, worker: W) -> W:
         """Make the worker declare the schedules and the queues of the tasks."""
+        from ..worker._internal import TaskDeclarations
+
         named = self._application is not None
         tasks = TaskDeclarations(
             self._module if self._application is None else self._application,
@@ -301,6 +302,8 @@ class Tasks(TaskRegistry):
         return worker
 
     def _handlers(self, is_async: bool, queues: Iterable[str] | None = None) -> dict[str, Any]:
+        from ._handlers import task_consumer
+
         if isinstance(queues, str):
             raise TypeError("queues must be a list of names, not str")
         if not self._tasks:
@@ -309,14 +312,5 @@ class Tasks(TaskRegistry):
             )
         for task in self._tasks.values():
             task._codec()  # an unsupported annotation must fail before a job is claimed
-        handler = partial(async_handle if is_async else handle, self._tasks)
-        for decorate in reversed(self._middleware):
-            handler = decorate(handler)
-            if is_async and not is_coroutine_function(handler):
-                log.warning(
-                    "middleware %s returned a synchronous function, which ends before the task"
-                    " starts; an AsyncWorker needs a wrapper that awaits the handler",
-                    getattr(decorate, "__qualname__", type(decorate).__qualname__),
-                )
-        consumer = TaskConsumer(handler, self._tasks)
+        consumer = task_consumer(self._tasks, self._middleware, is_async)
         return dict.fromkeys(self.queues if queues is None else queues, consumer)

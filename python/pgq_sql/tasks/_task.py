@@ -9,7 +9,18 @@ from datetime import timedelta
 from functools import cache, partial, update_wrapper
 from inspect import unwrap
 from types import MethodType
-from typing import TYPE_CHECKING, Any, Generic, ParamSpec, Protocol, Self, TypeVar, Unpack, cast
+from typing import (
+    TYPE_CHECKING,
+    Any,
+    Generic,
+    ParamSpec,
+    Protocol,
+    Self,
+    TypeAlias,
+    TypeVar,
+    Unpack,
+    cast,
+)
 from weakref import WeakKeyDictionary
 
 from .._db._caller_transaction import AsyncJoinable, Joinable
@@ -298,6 +309,9 @@ class Task(Generic[P, R, T]):
             if any(job.get(key) is not None for job in jobs):
                 shared[plural] = [job.get(key) for job in jobs]
         return {**with_items(shared, jobs), "payloads": payloads}
+
+
+AnyTask: TypeAlias = Task[..., Any, Any]
 
 
 def codecs_of(name: str) -> list[Codec]:

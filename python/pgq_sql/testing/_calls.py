@@ -15,14 +15,11 @@ from contextvars import Context, copy_context
 from functools import partial
 
 from ..client._internal import running_loop, wait_hook
-from ..worker._internal import (
-    HeldJob,
-    StartContext,
-    _django,
-    async_execute,
-    current_call,
-    execute,
-)
+from ..worker._handlers._context import StartContext
+from ..worker._handlers._execute import async_execute, execute
+from ..worker._host import _django
+from ..worker._job._held_job import HeldJob
+from ..worker._runners._waits import current_call
 from ._inline import InlineWorker, Stalled
 from ._transactions import Transaction, run_in
 

@@ -13,31 +13,23 @@ from ..client._internal import joining
 from ..errors import QueueNotFound
 from ..models import Job
 from ..worker import AbandonLease, AsyncWorker, DeadLetter, JobWaiting, Retry, Snooze, Worker
-from ..worker._internal import (
-    SETTLE,
-    AnyConsumer,
-    BegunWait,
-    CallTimeout,
-    Claimer,
-    ClaimRequest,
-    DatabaseAccess,
-    Exchange,
-    HeldJob,
-    Leases,
-    ProgressWriter,
-    Reply,
-    Settlement,
-    StepState,
-    TaskExit,
-    Watchdog,
-    WorkerContext,
-    check_schema,
-    conclude,
-    consists_of,
-    is_pattern,
-    job_factory,
-    log_outcome,
-)
+from ..worker._claim import SETTLE
+from ..worker._database._access import DatabaseAccess
+from ..worker._database._exchange import Exchange
+from ..worker._database._leases import Leases
+from ..worker._database._messages import ClaimRequest, Reply
+from ..worker._database._progress import ProgressWriter
+from ..worker._database._protocols import Claimer
+from ..worker._handlers._consumers import AnyConsumer, is_pattern
+from ..worker._handlers._outcome_log import log_outcome
+from ..worker._handlers._settlements import Settlement, conclude
+from ..worker._job._held_job import BegunWait, HeldJob, StepState, WorkerContext
+from ..worker._job._jobs import job_factory
+from ..worker._job._outcomes import consists_of
+from ..worker._runners._loops import TaskExit
+from ..worker._runtime._call_timeout import CallTimeout
+from ..worker._runtime._watchdog import Watchdog
+from ..worker._services._startup import check_schema
 from ._joined import LEASE, JoinedAccess, JoinedProgress, repeat_own_calls
 from ._skipping import Skipping
 from ._transactions import Transaction, for_jobs

@@ -9,7 +9,8 @@ from typing import Any
 
 from ..client import Client
 from ..client._internal import Database, Row
-from ..worker._internal import DatabaseAccess, HeldJob
+from ..worker._database._access import DatabaseAccess
+from ..worker._job._held_job import HeldJob
 
 LEASE = timedelta(days=1)
 """No other thread can renew a lease in the transaction while the handler is using it."""

@@ -1,19 +1,54 @@
 """Workers, which run a handler for each job of their queues in threads or in an event loop."""
 
+from importlib import import_module
+from typing import TYPE_CHECKING
+
 from .. import _old_pickles
 from ..client import AsyncClient, Client
 from ..errors import Closed, InvalidArgument
-from ._handlers._consumers import AsyncHandlers, BatchConsumer, Consumer, Handlers
-from ._job._held_job import Lost
-from ._job._jobs import AsyncBatch, AsyncRunningJob, Batch, RunningJob
+from ._handlers._consumers import BatchConsumer, Consumer
 from ._job._outcomes import AbandonLease, DeadLetter, JobWaiting, PauseGroup, Retry, Snooze
 from ._options import Schedule
-from ._runners._loops import TaskExit
-from ._runtime._call_timeout import NoResponse
 from ._status import Health, Report
-from ._worker import CONNECTIONS, DRAIN_TIMEOUT, POLL_INTERVAL, AsyncWorker, Worker
 
 _old_pickles.register(__name__)
+
+# Producers need only the names above. The others are imported on first use.
+if TYPE_CHECKING:
+    from ._job._held_job import Lost
+    from ._job._jobs import AsyncBatch, AsyncRunningJob, Batch, RunningJob
+    from ._runners._loops import TaskExit
+    from ._runtime._call_timeout import NoResponse
+    from ._worker import (
+        CONNECTIONS,
+        DRAIN_TIMEOUT,
+        POLL_INTERVAL,
+        AsyncHandlers,
+        AsyncWorker,
+        Handlers,
+        Worker,
+    )
+else:
+    # The remaining names are in _worker.
+    _MODULES = {
+        "Lost": "._job._held_job",
+        "AsyncBatch": "._job._jobs",
+        "AsyncRunningJob": "._job._jobs",
+        "Batch": "._job._jobs",
+        "RunningJob": "._job._jobs",
+        "TaskExit": "._runners._loops",
+        "NoResponse": "._runtime._call_timeout",
+    }
+
+    def __getattr__(name: str) -> object:
+        if name not in __all__:
+            raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
+        module = import_module(_MODULES.get(name, "._worker"), __name__)
+        return globals().setdefault(name, getattr(module, name))
+
+    def __dir__() -> list[str]:
+        return sorted({*globals(), *__all__})
+
 
 __all__ = [
     "CONNECTIONS",

@@ -5,9 +5,10 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from dataclasses import KW_ONLY, dataclass, field, fields
 from datetime import timedelta
-from typing import Any, Self, TypeAlias
+from typing import Any, Self
 
 from .._db._conninfo import with_defaults
+from ..client._new_queues import QueueSettings
 from ..errors import InvalidArgument
 from ..words import Backoff, Misfire, Overlap
 from ._runtime._timings import Timings
@@ -49,10 +50,6 @@ class Schedule:
     max_run_time: timedelta | None = None
     options: Mapping[str, object] | None = None
     keep_dead: timedelta | None = None
-
-
-QueueSettings: TypeAlias = Mapping[str, Mapping[str, Any]]
-"""The keyword arguments of `Client.create_queue`, by queue."""
 
 
 @dataclass(frozen=True, slots=True)

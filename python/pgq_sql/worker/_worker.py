@@ -10,12 +10,12 @@ import socket
 import threading
 import time
 from collections import Counter
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Awaitable, Callable, Iterable, Mapping
 from contextlib import closing, nullcontext
 from dataclasses import fields, replace
 from datetime import timedelta
 from functools import partial
-from typing import TypeVar
+from typing import TypeAlias, TypeVar
 
 from .._db._conninfo import Connection
 from ..client import AsyncClient, Client
@@ -24,10 +24,11 @@ from ..errors import Closed, InvalidArgument
 from ._application import Application, HasApplication
 from ._database._access import DatabaseAccess
 from ._dispatch._dispatcher import Dispatcher
-from ._handlers._consumers import AsyncHandlers, Handlers, consumers, is_coroutine_function
+from ._handlers._consumers import BatchConsumer, Consumer, consumers, is_coroutine_function
 from ._host._exit import detach_executor, limit_exit
 from ._host._orphans import collect_orphans
 from ._host._signals import handle_signals
+from ._job._jobs import AsyncBatch, AsyncRunningJob, Batch, RunningJob
 from ._options import Options, Schedule
 from ._runners._call import Runner, RunnerEvents
 from ._runners._coroutines import AsyncRunner, in_thread
@@ -41,6 +42,17 @@ from ._runtime._timings import TIMINGS
 from ._runtime._watchdog import SIGNAL_CHECK_INTERVAL, Watchdog
 from ._services._shard import find_placement
 from ._status import Health, Report
+
+Handler: TypeAlias = Callable[[RunningJob], object]
+BatchHandler: TypeAlias = Callable[[Batch], object]
+Handlers: TypeAlias = Mapping[str, Handler | Consumer[Handler] | BatchConsumer[BatchHandler]]
+"""The handlers of a `Worker`, by queue name or pattern."""
+AsyncHandler: TypeAlias = Callable[[AsyncRunningJob], Awaitable[object]]
+AsyncBatchHandler: TypeAlias = Callable[[AsyncBatch], Awaitable[object]]
+AsyncHandlers: TypeAlias = Mapping[
+    str, AsyncHandler | Consumer[AsyncHandler] | BatchConsumer[AsyncBatchHandler]
+]
+"""The handlers of an `AsyncWorker`, by queue name or pattern."""
 
 C = TypeVar("C", Client, AsyncClient)
 

@@ -6,12 +6,13 @@ from typing import Annotated, Any, Literal
 
 import typer
 
+from ..._integration._task_registry import TaskRegistry, default_worker
 from ..._schema._install import SCHEMA
 from ...client import AsyncClient, Client
 from ...errors import InvalidArgument
 from ...outbox import Forwarder
 from ...worker import AsyncWorker, Schedule, Worker
-from ...worker._internal import TaskRegistry, configure, default_worker, options_of, set_up_django
+from ...worker._internal import configure, options_of, set_up_django
 from .._command import Invocation, Result, command
 from .._connection import check_dsn
 from .._host import current_host

@@ -15,7 +15,6 @@ from .._registry import tasks
 from ._api import InvalidTask, base, task_backends
 from ._jobs import Codec, alias_in
 from ._options import ConfiguredBackend, configured
-from ._running import run
 
 
 class Registered(Task[..., Any, Any]):
@@ -23,6 +22,8 @@ class Registered(Task[..., Any, Any]):
 
     def __init__(self, task: base.Task[..., Any], backend: ConfiguredBackend) -> None:
         def handler(args: object, kwargs: object) -> object:  # noqa: ARG001
+            from ._running import run  # it imports the worker
+
             # The task gets its arguments from the result, which a signal's receiver may change.
             job = current_job()
             return run(task, self.backend_of(job.headers), job, tasks._clients.sync)

@@ -14,7 +14,8 @@ from django.utils import timezone
 from ...client import Client
 from ...errors import NotAllowed
 from ...worker import AbandonLease, DeadLetter, Retry, RunningJob, Snooze
-from ...worker._internal import deciding_member, is_fatal, result_encoder
+from ...worker._internal import is_fatal, result_encoder
+from ...worker._job._outcomes import deciding_member
 from ._api import base, signals
 from ._jobs import as_json
 from ._options import ConfiguredBackend

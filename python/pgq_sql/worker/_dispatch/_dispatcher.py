@@ -9,6 +9,7 @@ from collections.abc import Callable, Collection, Mapping, Sequence
 
 from ..._db._conninfo import Connection
 from ...client import AsyncClient, Client
+from ...client._new_queues import CREATE_HINT
 from ...errors import QueueNotFound
 from .._claim import SETTLE
 from .._database._access import DatabaseAccess
@@ -29,7 +30,6 @@ from .._runners._call import ABANDONED, STUCK, UNSETTLED, HandlerCall, Runner, R
 from .._runtime._log import log
 from .._runtime._outage import one_line
 from .._runtime._watchdog import Bell
-from .._services._new_queues import CREATE_HINT
 from .._services._reporter import Reporter
 from .._services._startup import check_schema, declare
 from .._services._sweeper import Sweeper

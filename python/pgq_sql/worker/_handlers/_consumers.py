@@ -1,21 +1,17 @@
-"""Handler types and per-queue options."""
+"""A handler with its per-queue options. Producers import this module to define tasks."""
 
 from __future__ import annotations
 
 import inspect
 import re
-from collections.abc import Awaitable, Callable, Mapping
+from collections.abc import Mapping
 from dataclasses import KW_ONLY, dataclass
 from datetime import timedelta
 from fnmatch import fnmatchcase
 from typing import Any, ClassVar, Generic, TypeAlias, TypeVar
 
 from ...errors import InvalidArgument
-from .._job._held_job import HeldJob
-from .._job._jobs import AsyncBatch, AsyncRunningJob, Batch, RunningJob
-
-Handler: TypeAlias = Callable[[RunningJob], object]
-BatchHandler: TypeAlias = Callable[[Batch], object]
+from ...models import Job
 
 MAX_WEIGHT = 1_000_000
 
@@ -23,7 +19,9 @@ H = TypeVar("H", covariant=True)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class _Options:
+class ConsumerOptions:
+    """The options that `Consumer` and `BatchConsumer` share."""
+
     weight: float = 1
     """The queue's relative share of the worker while several queues have ready jobs."""
     limit: int | None = None
@@ -59,17 +57,17 @@ class _Options:
             if not (isinstance(kind, type) and issubclass(kind, BaseException)):
                 raise TypeError(f"dead_letter_on must contain exception types, not {kind!r}")
 
-    def _for_job(self, job: HeldJob) -> _Options:  # noqa: ARG002
+    def _for_job(self, job: Job) -> ConsumerOptions:  # noqa: ARG002
         """Return the options whose `timeout` and `dead_letter_on` apply to the job."""
         return self
 
-    def _result_for_none(self, job: HeldJob) -> object:  # noqa: ARG002
+    def _result_for_none(self, job: Job) -> object:  # noqa: ARG002
         """Return the result to store if the handler returns None."""
         return None
 
 
 @dataclass(frozen=True, slots=True)
-class Consumer(_Options, Generic[H]):
+class Consumer(ConsumerOptions, Generic[H]):
     """A handler that receives one job per call, and its options."""
 
     handler: H
@@ -78,7 +76,7 @@ class Consumer(_Options, Generic[H]):
 
 
 @dataclass(frozen=True, slots=True)
-class BatchConsumer(_Options, Generic[H]):
+class BatchConsumer(ConsumerOptions, Generic[H]):
     """A handler that receives a `Batch` of 1 to `size` ready jobs per call, and its options.
 
     The handler returns None to ack every job, or a list with one element per job. An element is the
@@ -95,19 +93,11 @@ class BatchConsumer(_Options, Generic[H]):
     """If true, each batch holds consecutive jobs of one group, as returned by `claim_group`."""
 
     def __post_init__(self) -> None:
-        _Options.__post_init__(self)
+        ConsumerOptions.__post_init__(self)
         if self.size < 1:
             raise InvalidArgument(f"size must be at least 1, not {self.size}")
 
 
-Handlers: TypeAlias = Mapping[str, Handler | Consumer[Handler] | BatchConsumer[BatchHandler]]
-"""The handlers of a `Worker`, by queue name or pattern."""
-AsyncHandler: TypeAlias = Callable[[AsyncRunningJob], Awaitable[object]]
-AsyncBatchHandler: TypeAlias = Callable[[AsyncBatch], Awaitable[object]]
-AsyncHandlers: TypeAlias = Mapping[
-    str, AsyncHandler | Consumer[AsyncHandler] | BatchConsumer[AsyncBatchHandler]
-]
-"""The handlers of an `AsyncWorker`, by queue name or pattern."""
 AnyConsumer: TypeAlias = Consumer[Any] | BatchConsumer[Any]
 
 

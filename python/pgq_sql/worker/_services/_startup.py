@@ -6,12 +6,13 @@ from collections.abc import Collection, Iterable
 
 from ..._db._capabilities import requires
 from ..._db._router_guard import IS_ROUTER
+from ...client._new_queues import with_create_hint
 from ...errors import InvalidState, VersionMismatch
 from .._database._access import DatabaseAccess
 from .._database._features import Feature
 from .._handlers._consumers import is_pattern
 from .._options import Options
-from ._new_queues import create_queues, with_create_hint
+from ._new_queues import create_queues
 from ._schedules import declare_schedules
 
 

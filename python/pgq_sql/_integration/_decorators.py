@@ -7,8 +7,8 @@ from contextlib import AbstractContextManager
 from functools import wraps
 from typing import Any, TypeAlias, TypeVar, cast
 
-from ...models import Job
-from ._consumers import is_coroutine_function
+from ..models import Job
+from ..worker._handlers._consumers import is_coroutine_function
 
 Work: TypeAlias = Job | Sequence[Job]
 """A handler's argument: one job, or a batch of jobs from one queue."""

@@ -1,0 +1,51 @@
+"""The order in which declared queues are created, and the hints for queues that are missing."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Mapping
+from contextlib import contextmanager
+from graphlib import CycleError, TopologicalSorter
+from typing import Any, TypeAlias
+
+from ..errors import InvalidArgument, NotAllowed, QueueNotFound
+
+QueueSettings: TypeAlias = Mapping[str, Mapping[str, Any]]
+"""The keyword arguments of `Client.create_queue`, by queue."""
+
+CREATE_HINT = (
+    "Create the queues with Tasks.create_queues() or `pgq create`, or start the worker with"
+    " --create-queues (create_queues=True in Python)."
+)
+
+
+@contextmanager
+def with_create_hint() -> Iterator[None]:
+    """Replace the server's hint for a missing queue with `CREATE_HINT`."""
+    try:
+        yield
+    except QueueNotFound as error:
+        raise QueueNotFound(str(error), detail=error.detail, hint=CREATE_HINT) from error.__cause__
+
+
+def creation_order(
+    queues: Iterable[str], settings: QueueSettings, defaults: Mapping[str, Any]
+) -> dict[str, dict[str, Any]]:
+    """Return the arguments of `create_queue` for the queues, each after its dead-letter queue."""
+    order: TopologicalSorter[str] = TopologicalSorter()
+    for name in sorted({*queues, *settings}):
+        order.add(name)
+        if dead_letter_queue := settings.get(name, {}).get("dead_letter_queue"):
+            order.add(name, dead_letter_queue)
+    try:
+        return {name: {**defaults, **settings.get(name, {})} for name in order.static_order()}
+    except CycleError as error:
+        cycle = ", ".join(error.args[1][1:])
+        raise InvalidArgument(f"dead-letter queues form a cycle: {cycle}") from None
+
+
+def may_not_create(queue: str) -> NotAllowed:
+    """Return the error for a role that may not call `create_queue`."""
+    return NotAllowed(
+        f"the role may not create queue {queue}",
+        hint="Create the queues as a role with the admin capability, or grant it to this role.",
+    )

@@ -1,0 +1,48 @@
+"""Gives a running task its job."""
+
+from __future__ import annotations
+
+from contextvars import ContextVar
+from dataclasses import fields
+from typing import TYPE_CHECKING, Any
+
+import pgq_sql  # its attributes import the worker on first use
+
+from ..errors import InvalidState
+from ._clients import Clients
+
+if TYPE_CHECKING:
+    from ..worker._job._held_job import HeldJob
+
+running_job: ContextVar[tuple[HeldJob, Clients]] = ContextVar("pgq_sql.tasks")
+
+
+def current_job() -> pgq_sql.RunningJob:
+    """Return the job of the running task. Raises InvalidState if no worker called the task."""
+    job, clients = require_running()
+    if isinstance(job, pgq_sql.RunningJob):
+        return job
+    return pgq_sql.RunningJob(**_with_client(job, clients.for_transactions(clients.sync)))
+
+
+def async_current_job() -> pgq_sql.AsyncRunningJob:
+    """Like `current_job`, but the job's methods that call the database are async."""
+    job, clients = require_running()
+    if isinstance(job, pgq_sql.AsyncRunningJob):
+        return job
+    return pgq_sql.AsyncRunningJob(**_with_client(job, clients.for_transactions(clients.async_)))
+
+
+def require_running() -> tuple[HeldJob, Clients]:
+    """Return the job of the running task, and the clients for that job's server."""
+    running = running_job.get(None)
+    if running is None:
+        raise InvalidState("no task is running", hint="Run the task with a worker or drain().")
+    job, clients = running
+    context = getattr(job, "_context", None)
+    return job, clients.at_server_of(context.client) if context else clients
+
+
+def _with_client(job: HeldJob, client: object) -> dict[str, Any]:
+    values = {one.name: getattr(job, one.name) for one in fields(job)}
+    return values | {"_context": values["_context"]._replace(client=client)}

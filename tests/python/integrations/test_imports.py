@@ -1,0 +1,142 @@
+"""A program loads only the parts of the worker that it needs."""
+
+import subprocess
+import sys
+import typing
+
+import pytest
+
+from pgq_sql import metrics, tasks, worker
+
+PRELUDE = """
+import atexit, sys
+atexit.register(lambda: print(*sys.modules))
+dsn = sys.argv[1]
+"""
+DEFINITIONS = {
+    "_handlers",
+    "_handlers._consumers",
+    "_job",
+    "_job._outcomes",
+    "_options",
+    "_runtime",
+    "_runtime._timings",
+    "_status",
+}
+"""The modules that define consumers, outcomes and schedules."""
+LOOP = ("_worker", "_dispatch", "_database", "_runners", "_services", "_host", "_process")
+
+TASKS = """
+from datetime import timedelta
+from pgq_sql import Client, DeadLetter, Retry
+from pgq_sql.tasks import Tasks, current_job
+from pgq_sql.tracing import traced
+
+with Client(dsn) as client:
+    tasks = Tasks(client, middleware=[traced])
+
+    @tasks.task(timeout=timedelta(seconds=5), dead_letter_on=(KeyError,))
+    def add(n: int) -> int: ...
+
+    tasks.schedule(add.prepare(1), cron="@daily")
+    tasks.create_queues()
+    add.enqueue(2)
+"""
+DJANGO = """
+import django
+from django.conf import settings
+from psycopg.conninfo import conninfo_to_dict
+
+options = conninfo_to_dict(dsn)
+database = {"ENGINE": "django.db.backends.postgresql", "NAME": options.pop("dbname")}
+settings.configure(
+    DATABASES={"default": {**database, "OPTIONS": options}}, INSTALLED_APPS=["pgq_sql.django"]
+)
+django.setup()
+import pgq_sql.django.backend
+from pgq_sql.django import atomic_ack, tasks
+
+@tasks.task()
+@atomic_ack
+def add(n: int) -> int: ...
+
+tasks.create_queues()
+add.enqueue(2)
+"""
+HANDLERS = """
+from pgq_sql import Batch, RunningJob
+from pgq_sql.metrics import timed
+
+@timed
+def handle(job: RunningJob): ...
+"""
+WORKERS = """
+import asyncio
+from pgq_sql import AsyncClient, AsyncWorker, Client, Worker
+
+async def main():
+    async with AsyncClient(dsn) as client:
+        await AsyncWorker(client, {"q": lambda job: asyncio.sleep(0)}).run(until_idle=True)
+
+with Client(dsn) as client:
+    Worker(client, {"q": id}).run(until_idle=True)
+asyncio.run(main())
+"""
+COMMAND = """
+from pgq_sql.cli import main
+
+handlers = {"q": id}
+sys.argv[1:] = ["worker", "__main__:handlers", "--until-idle", "--dsn", dsn]
+main()
+"""
+
+
+def worker_modules(program, database):
+    command = [sys.executable, "-c", PRELUDE + program, database]
+    result = subprocess.run(command, capture_output=True, text=True, check=False)
+    assert result.returncode == 0, result.stderr
+    prefix = "pgq_sql.worker."
+    names = {name.removeprefix(prefix) for name in result.stdout.split() if name.startswith(prefix)}
+    # These are empty modules, through which earlier pickles load.
+    return names - {"_consumers", "_schedules", "_settlements", "_handlers._held_job"}
+
+
+@pytest.mark.parametrize("program", [TASKS, DJANGO], ids=["tasks", "django"])
+def test_a_producer_loads_only_definitions(database, program):
+    assert worker_modules(program, database) == DEFINITIONS
+
+
+def test_a_module_of_handlers_does_not_load_the_loop(database):
+    assert [name for name in worker_modules(HANDLERS, database) if name.startswith(LOOP)] == []
+
+
+@pytest.mark.parametrize("program", [WORKERS, COMMAND], ids=["python", "command"])
+def test_a_worker_without_processes_does_not_load_their_support(database, client, program):
+    client.create_queue("q")
+    client.enqueue("q")
+    modules = worker_modules(program, database)
+    assert "_dispatch" in modules
+    assert "_process" not in modules
+
+
+def test_every_name_of_the_worker_can_be_listed_imported_and_patched(database):
+    program = """
+from unittest import mock
+import pgq_sql.worker as package
+
+assert set(package.__all__) <= set(dir(package))
+with mock.patch("pgq_sql.worker.Worker") as patched:
+    assert package.Worker is patched
+from pgq_sql.worker import *
+assert Worker.__name__ == "Worker"
+"""
+    assert "_worker" in worker_modules(program, database)
+
+
+def test_annotations_that_name_the_worker_can_be_evaluated():
+    hints = typing.get_type_hints
+    assert hints(tasks.Tasks.worker)["return"] is worker.Worker
+    assert hints(tasks.Tasks.async_worker)["return"] is worker.AsyncWorker
+    assert hints(tasks.current_job)["return"] is worker.RunningJob
+    assert hints(tasks.async_current_job)["return"] is worker.AsyncRunningJob
+    assert hints(metrics.WorkerMetrics.__init__)["workers"] == worker.Worker | worker.AsyncWorker
