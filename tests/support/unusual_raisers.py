@@ -8,7 +8,7 @@ import traceback
 from datetime import timedelta
 
 from pgq_sql import DeadLetter, Retry, Snooze
-from pgq_sql.worker._job._held_job import MAX_DELAY
+from pgq_sql.worker._job._outcomes import MAX_DELAY
 from support.unusual_exceptions import (
     CASES,
     HOUR,

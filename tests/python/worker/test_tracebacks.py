@@ -11,8 +11,12 @@ import pytest
 
 from pgq_sql import BatchConsumer, Client, Retry, Worker, testing
 from pgq_sql._controls import CONTROLS
-from pgq_sql.worker._handlers._error_text import ERROR_LIMIT, describe, error_text
+from pgq_sql.worker._handlers._error_text import ERROR_LIMIT, describe
 from support import unusual_raisers
+
+
+def error_text(error):
+    return describe(error).text
 
 
 def caught(function, *arguments):
@@ -90,6 +94,15 @@ def test_recursion_keeps_both_ends():
     text = error_text(caught(handle))
     assert len(text) <= ERROR_LIMIT
     assert all(part in text for part in ("in handle", "in ping", "frames omitted]"))
+
+
+def test_messages_are_cut_before_the_applications_frames():
+    def fail(n):
+        raise ValueError(f"member {n} " + "x" * 900)
+
+    text = error_text(ExceptionGroup("several", [caught(fail, n) for n in range(5)]))
+    assert len(text) <= ERROR_LIMIT
+    assert text.count("in caught") == text.count("in fail") == text.count("x...") == 5
 
 
 def test_a_huge_group_is_not_read_whole():

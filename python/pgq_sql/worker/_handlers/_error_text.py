@@ -6,7 +6,7 @@ from contextlib import suppress
 from typing import NamedTuple
 
 from ..._controls import escaped
-from ._traceback import NAME_LIMIT, Traceback, class_path, headline, message
+from ._traceback import NAME_LIMIT, class_path, format_traceback, headline, message
 
 ERROR_LIMIT = 4000
 """The maximum length of the error text stored with a job, in characters."""
@@ -23,7 +23,7 @@ class Description(NamedTuple):
 
 
 def describe(error: BaseException, package: str | None = None) -> Description:
-    """Describe an exception. Never raises. See `Traceback` for `package`."""
+    """Describe an exception. Never raises. See `format_traceback` for `package`."""
     return _describe(headline(error), error, error, package)
 
 
@@ -34,24 +34,18 @@ def describe_reason(error: BaseException, package: str | None = None) -> Descrip
     return _describe(message(error), error, None, package)
 
 
-def error_text(error: BaseException) -> str:
-    """Return the exception's type and message, and then its traceback. Never raises."""
-    return describe(error).text
-
-
 def _describe(
     first: str, error: BaseException, cause: BaseException | None, package: str | None
 ) -> Description:
-    first, path, log_text = _storable(first)[: ERROR_LIMIT // 2], None, None
+    first = _storable(first)[: ERROR_LIMIT // 2]
     try:
-        traceback = Traceback(error, package)
-        rest = traceback.format(ERROR_LIMIT - len(first) - 1)
-        if not traceback.is_plain:
-            log_text = rest or escaped(first)
+        rest, is_safe = format_traceback(error, package, ERROR_LIMIT - len(first) - 1)
+        log_text = None if is_safe else rest or escaped(first)
     except BaseException:
         rest = log_text = "(traceback unavailable)"
     if cause is None:
         return Description(first, None, log_text)
+    path = None
     with suppress(BaseException):
         path = _storable(class_path(cause)[:NAME_LIMIT])
     return Description(_storable(f"{first}\n{rest}" if rest else first), path, log_text)

@@ -6,12 +6,11 @@ import re
 import sys
 import sysconfig
 from collections.abc import Iterator
-from dataclasses import dataclass
-from functools import cached_property, lru_cache
+from functools import cache, lru_cache
 from itertools import groupby, islice
 from traceback import StackSummary, TracebackException, extract_tb, format_exception
 from types import TracebackType
-from typing import Any, NamedTuple
+from typing import Any
 
 from ..._controls import CONTROLS, escaped
 
@@ -21,6 +20,8 @@ FRAME_LIMIT = 600
 """The maximum length of one frame's text, in characters."""
 MAX_FRAMES = 10_000
 """The number of frames that are read from one exception."""
+MAX_SHOWN = 64
+"""The number of library frames, and of the application's, that are shown of one exception."""
 MAX_EXCEPTIONS = 32
 """The number of exceptions that are read from a chain and its groups."""
 MAX_NOTES = 10
@@ -30,83 +31,124 @@ PACKAGE = __name__.partition(".")[0]
 INSTALLED = re.compile(r"[/\\](site|dist)-packages[/\\]")
 MARKERS = re.compile(r"^ +[~^]+\n", re.MULTILINE)
 STANDARD = (sysconfig.get_path("stdlib"), "<frozen ")
+OMITTED = TracebackException(Exception, Exception("(omitted)"), None)
 
 
-class Detail(NamedTuple):
-    """How much to show of each exception."""
+def format_traceback(error: BaseException, package: str | None, limit: int) -> tuple[str, bool]:
+    """Return the traceback without this package's frames, and whether Python's own is safe to log.
 
-    library_frames: int
-    application_frames: int
-    characters: int
-    markers: bool = False
-    """Whether to show the lines that mark a part of the source line."""
-
-
-DETAILS = (
-    Detail(100, 100, MESSAGE_LIMIT, markers=True),
-    Detail(12, 100, MESSAGE_LIMIT),
-    Detail(6, 100, MESSAGE_LIMIT),
-    Detail(3, 100, MESSAGE_LIMIT),
-    Detail(1, 100, MESSAGE_LIMIT),
-    Detail(1, 100, 300),
-    Detail(0, 100, 300),
-    Detail(0, 24, 300),
-    Detail(0, 12, 300),
-    Detail(0, 4, 200),
-    Detail(0, 2, 120),
-    Detail(0, 1, 80),
-)
-
-
-class Traceback:
-    """An exception with its causes, contexts and group members, without this package's frames.
-
-    `package` is the application's top-level package, which may be installed like a library.
+    The text is empty if it would only repeat the headline. `package` is the application's
+    top-level package, which may be installed like a library.
     """
+    nodes: list[_Node] = []
+    root = _read(error, package, nodes)
+    is_small = len(nodes) < MAX_EXCEPTIONS and all(node.is_plain() for node in nodes)
+    is_safe = is_small and _is_printable(error)
+    if len(nodes) == 1 and len(root.texts) == 1 and not root.stack:
+        return "", is_safe
+    library, application, characters = MAX_SHOWN, MAX_SHOWN, MESSAGE_LIMIT
+    while len(text := "".join(root.format()).rstrip()) > limit:
+        if library:
+            library //= 2
+        elif characters > 300:
+            characters = 300
+        elif application > 1:
+            application //= 2
+        elif characters > 80:
+            characters = 80
+        else:
+            # The exception that the handler raised comes last.
+            return "...\n" + text[4 - limit :].partition("\n")[2], is_safe
+        for node in nodes:
+            node.stack.trim(library, application)
+            node.cut_texts(characters)
+    return text, is_safe
 
-    def __init__(self, error: BaseException, package: str | None = None) -> None:
-        self._package = package
-        self._nodes: list[_Node] = []
-        self._seen: set[int] = set()
-        self.is_plain = True
-        """Whether Python can print the exception, at bounded length, without control characters."""
-        self._root = self._read(error)
-        self.is_plain = self.is_plain and _is_printable(error)
 
-    def format(self, limit: int) -> str:
-        """Return the most detailed text that fits, or "" if it would only repeat the headline."""
-        if len(self._nodes) == 1 and not (self._root.frames or self._root.notes):
-            return ""
-        for detail in DETAILS:
-            for node in self._nodes:
-                node.show(detail)
-            if len(text := "".join(self._root.format()).rstrip()) <= limit:
-                return text
-        # The exception that the handler raised comes last.
-        return "...\n" + text[4 - limit :].partition("\n")[2]
+def _read(error: BaseException, package: str | None, nodes: list[_Node]) -> Any:
+    """Add an exception, its group members and its cause to `nodes`, and return its own node."""
+    if len(nodes) == MAX_EXCEPTIONS:
+        return OMITTED
+    node = _Node(error, package)
+    nodes.append(node)
+    if issubclass(type(error), BaseExceptionGroup):
+        members = vars(BaseExceptionGroup)["exceptions"].__get__(error)
+        node.exceptions = [_read(one, package, nodes) for one in members[:GROUP_WIDTH]]
+        # The base class only counts the other members.
+        node.exceptions += [OMITTED] * (len(members) - GROUP_WIDTH)
+    link = "__cause__"
+    if _builtin(error, link) is None and not _builtin(error, "__suppress_context__"):
+        link = "__context__"
+    earlier = _builtin(error, link)
+    if earlier is not None and all(earlier is not one.error for one in nodes):
+        setattr(node, link, _read(earlier, package, nodes))
+    return node
 
-    def _read(self, error: BaseException) -> _Node:
-        if len(self._nodes) == MAX_EXCEPTIONS:
-            self.is_plain = False
-            return _OMITTED
-        self._seen.add(id(error))
-        self._nodes.append(node := _Node(error, self._package))
-        if any(len(text) >= MESSAGE_LIMIT or CONTROLS.search(text) for text in node.texts):
-            self.is_plain = False
-        if issubclass(type(error), BaseExceptionGroup):
-            members = vars(BaseExceptionGroup)["exceptions"].__get__(error)
-            shown = [self._read(one) for one in members[:GROUP_WIDTH]]
-            # The base class only counts the other members.
-            node.exceptions = shown + [_OMITTED] * (len(members) - len(shown))
-            self.is_plain &= len(members) == len(shown)
-        if (cause := _builtin(error, "__cause__")) is not None:
-            node.__cause__ = self._follow(cause)
-        elif not _builtin(error, "__suppress_context__"):
-            node.__context__ = self._follow(_builtin(error, "__context__"))
-        return node
 
-    def _follow(self, error: BaseException | None) -> _Node | None:
-        return None if error is None or id(error) in self._seen else self._read(error)
+class _Node(TracebackException):
+    """One exception. The base class formats the links, but would read without bounds and raise."""
+
+    exceptions: Any
+    stack: _Stack
+
+    def __init__(self, error: BaseException, package: str | None) -> None:
+        super().__init__(Exception, Exception(), None)
+        self.error = error
+        self.texts = [headline(error), *_notes(error)]
+        self.stack = _Stack(error, package)
+        self.cut_texts(MESSAGE_LIMIT)
+
+    def is_plain(self) -> bool:
+        """Return whether the exception was read whole, and has no control characters."""
+        if len(self.exceptions or ()) > GROUP_WIDTH:
+            return False
+        return all(len(one) < MESSAGE_LIMIT and not CONTROLS.search(one) for one in self.texts)
+
+    def cut_texts(self, limit: int) -> None:
+        """Shorten the message and the notes."""
+        self.texts = [one if len(one) <= limit else f"{one[:limit]}..." for one in self.texts]
+
+    def format_exception_only(self, **_: object) -> Any:
+        lines = "\n".join(self.texts).split("\n")
+        # Indent further lines, so that a message cannot pass for a log record.
+        yield "\n    ".join(map(escaped, lines)) + "\n"
+
+
+class _Stack(StackSummary):
+    """The frames of one exception. Each element lists the consecutive entries for one line."""
+
+    def __init__(self, error: BaseException, package: str | None) -> None:
+        entries = (one for one in _entries(from_handler(error)) if _package_of(one) != PACKAGE)
+        # The positions of the frames that are shown.
+        self._application: list[int] = []
+        self._library: list[int] = []
+        for _, group in groupby(entries, lambda one: (one.tb_frame.f_code, one.tb_lineno)):
+            run: Any = list(group)
+            if _package_of(run[0]) == package or not is_library(_file_of(run[0])):
+                self._application.append(len(self))
+            else:
+                self._library.append(len(self))
+            self.append(run)
+        self._frame_text = cache(_frame_text)
+        self.trim(MAX_SHOWN, MAX_SHOWN)
+
+    def trim(self, library: int, application: int) -> None:
+        """Keep the innermost library frames, and both ends of the application's frames."""
+        self._shows_markers = library == MAX_SHOWN
+        if len(self._application) > application:
+            del self._application[application // 2 : -((application + 1) // 2)]
+        kept = library if self._application else max(library, 1)
+        self._library = self._library[-kept:] if kept else []
+
+    def format(self, **_: object) -> list[str]:
+        shown, lines = {*self._application, *self._library}, []
+        for is_shown, positions in groupby(range(len(self)), shown.__contains__):
+            runs: list[Any] = [self[position] for position in positions]
+            if is_shown:
+                lines += [self._frame_text(run[0], len(run) - 1) for run in runs]
+            else:
+                lines.append(f"  [{_count(sum(map(len, runs)), 'frame')} omitted]\n")
+        return lines if self._shows_markers else [MARKERS.sub("", one) for one in lines]
 
 
 def class_path(error: BaseException) -> str:
@@ -149,92 +191,17 @@ def is_library(file: str) -> bool:
     return file.startswith(STANDARD) or INSTALLED.search(file) is not None
 
 
-@dataclass
-class _Frame:
-    entry: TracebackType
-    repeats: int
-    in_application: bool
-
-    @cached_property
-    def text(self) -> str:
-        entry = self.entry
-        text = f'  File "{_file_of(entry)}", in {entry.tb_frame.f_code.co_name}'
-        try:
-            alone = TracebackType(None, entry.tb_frame, entry.tb_lasti, entry.tb_lineno)
-            text = extract_tb(alone, limit=1).format()[0]
-        except BaseException:  # a module's loader supplies the source
-            text += " (source unavailable)"
-        text = "".join(f"{escaped(line)}\n" for line in text[:FRAME_LIMIT].rstrip().split("\n"))
-        if self.repeats:
-            text += f"  [Previous line repeated {_count(self.repeats, 'more time')}]\n"
-        return text
-
-
-class _Stack(StackSummary):
-    """Lines that are already formatted."""
-
-    def format(self, **_: object) -> list[str]:
-        return list(map(str, self))
-
-
-class _Node(TracebackException):
-    """One exception. The base class formats the links, but would read without bounds and raise."""
-
-    exceptions: Any
-
-    def __init__(self, error: BaseException | None, package: str | None = None) -> None:
-        super().__init__(Exception, Exception(), None)
-        self.headline = "(exception omitted)" if error is None else headline(error)
-        self.notes = [] if error is None else _notes(error)
-        self.frames = [] if error is None else _frames(error, package)
-        self.texts = [self.headline, *self.notes]
-        self._characters = MESSAGE_LIMIT
-
-    def show(self, detail: Detail) -> None:
-        """Choose the frames and the length of the message for `format`."""
-        self._characters = detail.characters
-        lines: list[Any] = []
-        shown = _choose(self.frames, detail)
-        for is_shown, run in groupby(enumerate(self.frames), lambda pair: pair[0] in shown):
-            frames = [frame for _, frame in run]
-            if is_shown:
-                lines += [frame.text for frame in frames]
-            else:
-                omitted = sum(frame.repeats + 1 for frame in frames)
-                lines.append(f"  [{_count(omitted, 'frame')} omitted]\n")
-        if not detail.markers:
-            lines = [MARKERS.sub("", one) for one in lines]
-        self.stack = _Stack(lines)
-
-    def format_exception_only(self, **_: object) -> Any:
-        limit = self._characters
-        text = "\n".join(one if len(one) <= limit else f"{one[:limit]}..." for one in self.texts)
-        # Indent further lines, so that a message cannot pass for a log record.
-        yield "\n    ".join(map(escaped, text.split("\n"))) + "\n"
-
-
-_OMITTED = _Node(None)
-
-
-def _choose(frames: list[_Frame], detail: Detail) -> set[int]:
-    """Return the positions of the innermost library frames, and of the application's frames."""
-    own = [i for i, frame in enumerate(frames) if frame.in_application]
-    others = [i for i, frame in enumerate(frames) if not frame.in_application]
-    # Of too many frames, keep the handler's end and the end at which the exception was raised.
-    inner = (detail.application_frames + 1) // 2
-    outer = detail.application_frames - inner
-    libraries = detail.library_frames if own else max(detail.library_frames, 1)
-    return {*own[:outer], *own[-inner:], *others[::-1][:libraries]}
-
-
-def _frames(error: BaseException, package: str | None) -> list[_Frame]:
-    frames = []
-    entries = (one for one in _entries(from_handler(error)) if _package_of(one) != PACKAGE)
-    for _, run in groupby(entries, lambda one: (one.tb_frame.f_code, one.tb_lineno)):
-        entry, *repeats = run
-        in_application = _package_of(entry) == package or not is_library(_file_of(entry))
-        frames.append(_Frame(entry, len(repeats), in_application))
-    return frames
+def _frame_text(entry: TracebackType, repeats: int) -> str:
+    try:
+        alone = TracebackType(None, entry.tb_frame, entry.tb_lasti, entry.tb_lineno)
+        text = extract_tb(alone, limit=1).format()[0]
+    except BaseException:  # a module's loader supplies the source
+        code = entry.tb_frame.f_code
+        text = f'  File "{code.co_filename}", in {code.co_name} (source unavailable)'
+    text = "".join(f"{escaped(line)}\n" for line in text[:FRAME_LIMIT].rstrip().split("\n"))
+    if repeats:
+        text += f"  [Previous line repeated {_count(repeats, 'more time')}]\n"
+    return text
 
 
 def _entries(entry: TracebackType | None) -> Iterator[TracebackType]:

@@ -35,7 +35,7 @@ from .._application import Application
 from .._claim import Claim, Event
 from .._handlers._consumers import Consumers
 from .._handlers._context import adopt
-from .._handlers._error_text import error_text
+from .._handlers._error_text import describe
 from .._handlers._execute import execute
 from .._host import _django
 from .._host._exit import event_loop, limit_exit
@@ -84,7 +84,7 @@ def main(calls: int, notices: int, logs: int, started: int) -> None:
             forward_logs(log_settings, log_channel)
             executor = Executor(application, label, parent, stack)
         except BaseException as error:
-            parent.send("failed", error_text(error))
+            parent.send("failed", describe(error).text)
             return
         new_thread(parent.listen, "pgq-parent", log_failure).start()
         parent.send("ready")
