@@ -14,7 +14,6 @@ from typing import Any
 
 from ._application import Rebuildable
 from ._database._listener import PROBE_CHANNEL
-from ._handlers._context import adopt
 from ._handlers._settlements import is_fatal
 from ._handlers._traceback import is_library
 from ._host import _django
@@ -28,6 +27,7 @@ from ._host._exit import event_loop
 from ._host._signals import handle_signals
 from ._job._framework_ack import FrameworkAck, result_encoder
 from ._options import Options, TaskDeclarations
+from ._runners._context import adopt
 from ._runners._coroutines import in_thread
 from ._runners._loops import run_resuming, run_until_done
 from ._runtime._encoded import Encoded, decoded, passing_json_through

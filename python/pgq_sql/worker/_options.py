@@ -109,8 +109,9 @@ class Options:
                 raise InvalidArgument(f"{name} must be at least 1, not {value}")
             if value and not self.processes:
                 raise InvalidArgument(f"{name} requires processes")
-        optional = ("renew_interval", "report_interval", "sweep_interval")
-        for name in ("poll_interval", *(one for one in optional if getattr(self, one) is not None)):
+        for name in ("poll_interval", "renew_interval", "report_interval", "sweep_interval"):
+            if name != "poll_interval" and getattr(self, name) is None:
+                continue
             if (seconds := self._seconds(name)) <= 0:
                 raise InvalidArgument(f"{name} must be positive, not {seconds:g} s")
         if self.report_interval and (seconds := self._seconds("report_interval")) > 3600:

@@ -149,7 +149,7 @@ class _Worker(HasApplication):
             if self._dispatcher is not None:
                 raise Closed("the worker is already running", hint="Create another worker.")
             collect_orphans()
-            if self._options.processes:
+            if options.processes:
                 from ._process._runner import ProcessRunner
 
                 application = replace(self._application, client=client)
@@ -162,7 +162,7 @@ class _Worker(HasApplication):
             self._own_client = for_worker(
                 blocking, CONNECTIONS, self.worker, call_timeout.guard, lambda: watchdog.aborting
             )
-            if self._options.processes:
+            if options.processes:
                 self._own_client = passing_json_through(self._own_client)
             self._dispatcher = Dispatcher(
                 DatabaseAccess(self._own_client, call_timeout, options.timings),
@@ -172,7 +172,7 @@ class _Worker(HasApplication):
                 self._counts,
                 worker=self.worker,
                 options=options,
-                connect_listener=self._connect_listener if self._options.listen else None,
+                connect_listener=self._connect_listener if options.listen else None,
             )
             if self._stopping:
                 self._dispatcher.stop(self._aborting)

@@ -123,11 +123,9 @@ def consumers(handlers: Mapping[str, object]) -> Consumers:
             f"handlers must map queue names to handlers, not be {type(handlers).__name__};"
             " for typed tasks, call tasks.worker()"
         )
-    found: dict[str, AnyConsumer] = {
-        queue: one if isinstance(one, Consumer | BatchConsumer) else Consumer(one)
-        for queue, one in handlers.items()
-    }
-    for queue, consumer in found.items():
+    found = Consumers()
+    for queue, one in handlers.items():
+        consumer = one if isinstance(one, Consumer | BatchConsumer) else Consumer(one)
         if not isinstance(queue, str):
             raise TypeError(f"a queue name must be str, not {type(queue).__name__}")
         if is_pattern(queue) and not re.fullmatch(r"[A-Za-z0-9_.:/*-]+", queue):
@@ -139,7 +137,8 @@ def consumers(handlers: Mapping[str, object]) -> Consumers:
                 f"the handler for queue {queue} must be callable,"
                 f" not {type(consumer.handler).__name__}"
             )
-    return Consumers(found)
+        found[queue] = consumer
+    return found
 
 
 def is_coroutine_function(handler: object) -> bool:

@@ -72,7 +72,8 @@ class Collector:
         """Collect the orphans that had already ended at the previous check."""
         previous = self._ended
         self._ended = {one for one in _children() if one.ended} if _any_ended() else set()
-        pids = {one.pid for one in (self._ended & previous) - self._earlier} - _of_other_threads()
+        candidates = (self._ended & previous) - self._earlier
+        pids = {one.pid for one in candidates} - _of_other_threads()
         if not all(map(self._is_owned, pids)):
             self._owners = WeakValueDictionary(_process_objects())  # this reads the whole heap
         for pid in pids:

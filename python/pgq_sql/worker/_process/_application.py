@@ -47,17 +47,17 @@ class _Loaders:
         self._known: dict[int, tuple[object, Loader]] = {}
 
     def require(self, value: object, name: str) -> Loader:
-        if not (loader := self._loader(value)).alternatives:
+        if id(value) not in self._known:
+            # Register the loader first, because the object may refer to itself.
+            loader = Loader()
+            self._known[id(value)] = value, loader
+            loader.alternatives += filter(None, self._alternatives(value))
+        _, loader = self._known[id(value)]
+        if not loader.alternatives:
             raise InvalidArgument(
                 f"{name} cannot be pickled or imported by a child process", hint=HINT
             )
         return loader
-
-    def _loader(self, value: object) -> Loader:
-        if id(value) not in self._known:
-            self._known[id(value)] = value, (loader := Loader())
-            loader.alternatives += filter(None, self._alternatives(value))
-        return self._known[id(value)][1]
 
     def _alternatives(self, value: Any) -> Iterator[Callable[[], object] | None]:
         if plain := plain_copy(value):
@@ -76,7 +76,7 @@ class _Loaders:
 
     def _result_of(self, recipe: Callable[[], object]) -> Callable[[], object] | None:
         copy = copy_with_closures(recipe, self._part)
-        return copy and partial(_call_result, copy)
+        return None if copy is None else partial(_call_result, copy)
 
     def _part(self, value: object) -> Loader | None:
         """Return a loader for a part of a copied object, or None to copy the part as well."""
@@ -87,9 +87,8 @@ class _Loaders:
         return None
 
     def _imports(self, value: object) -> Iterator[Callable[[], object]]:
-        handler = _handler_of(value)
         for path, key, _ in self._places.get(id(value), ()):
-            origin = getattr(handler, "__module__", None)
+            origin = getattr(_handler_of(value), "__module__", None)
             yield partial(_import, origin, path, self._queues, key, _kind(value))
 
     @cached_property

@@ -40,23 +40,29 @@ class Channel:
 
         Raise EOFError if the other end is closed.
         """
-        unread, start = self._unread, _LENGTH.size
-        while len(unread) < start or len(unread) < (end := start + _LENGTH.unpack_from(unread)[0]):
-            if timeout is not None and not self._poll.poll(timeout * 1000):
-                return None
-            self._read()
-        message = unread[start:end]
-        del unread[:end]
+        if not self._fill(_LENGTH.size, timeout):
+            return None
+        end = _LENGTH.size + _LENGTH.unpack_from(self._unread)[0]
+        if not self._fill(end, timeout):
+            return None
+        message = self._unread[_LENGTH.size : end]
+        del self._unread[:end]
         return pickle.loads(message)  # noqa: S301
 
     def close(self) -> None:
         """Close this end."""
         self._socket.close()
 
-    def _read(self) -> None:
-        if not (data := self._socket.recv(_READ_SIZE)):
-            raise EOFError
-        self._unread += data
+    def _fill(self, size: int, timeout: float | None) -> bool:
+        """Read until `size` bytes are unread. Return False after `timeout` seconds without data."""
+        while len(self._unread) < size:
+            if timeout is not None and not self._poll.poll(timeout * 1000):
+                return False
+            data = self._socket.recv(_READ_SIZE)
+            if not data:
+                raise EOFError
+            self._unread += data
+        return True
 
 
 class SharedFlag:

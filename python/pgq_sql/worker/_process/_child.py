@@ -12,7 +12,6 @@ sends `lost`, and confirms `claim` and `progress` with `recorded`. Log records u
 from __future__ import annotations
 
 import asyncio
-import inspect
 import json
 import operator
 import os
@@ -34,7 +33,6 @@ from ...models import Unreadable
 from .._application import Application
 from .._claim import Claim, Event
 from .._handlers._consumers import Consumers
-from .._handlers._context import adopt
 from .._handlers._error_text import describe
 from .._handlers._execute import execute
 from .._host import _django
@@ -42,8 +40,9 @@ from .._host._exit import event_loop, limit_exit
 from .._host._signals import STOP_SIGNALS, handle_signals
 from .._job._held_job import HeldJob, Lost, WorkerContext
 from .._job._jobs import job_factory
+from .._job._sync_and_async import resolved
+from .._runners._context import adopt, current_call, reporting_waits
 from .._runners._loops import run_resuming
-from .._runners._waits import current_call, reporting_waits
 from .._runtime._call_timeout import CallTimeout
 from .._runtime._failures import ended_by, log_failure, new_thread
 from .._runtime._timings import TIMINGS
@@ -189,10 +188,10 @@ class Executor:
             WorkerContext(client, timeout, parent, setup=TRANSACTION_SETUP)
         )
         run: Callable[..., object] = operator.call
-        self._call: Callable[..., object] = _django.call
+        self._invoke: Callable[..., object] = _django.call
         if isinstance(client, AsyncClient):
             run = partial(_run_in_loop, stack.enter_context(event_loop(time.monotonic)))
-            self._call = partial(_django.call, run, _django.call_async)
+            self._invoke = partial(_django.call, run, _django.call_async)
         stack.callback(run, client.close)
         stack.callback(_django.close_connections)
         pool: Any = database_of(client).conninfo
@@ -203,7 +202,8 @@ class Executor:
 
     def call(self, rows: Sequence[Row], has_timeout: bool) -> None:
         """Call the handler for these jobs and send their settlements."""
-        parent, jobs = self._parent, []
+        parent = self._parent
+        jobs = []
         for row in rows:
             key, values = key_of(row), from_row(row, self._decode)
             claim = ReportedClaim(partial(parent.record, "claim", key))
@@ -212,14 +212,13 @@ class Executor:
         context = self._context.copy()
         context.run(current_call.set, jobs[0].key)
         consumer = self._consumers[jobs[0].queue]
-        settlements = context.run(execute, consumer, jobs, returned, self._call)
+        settlements = context.run(execute, consumer, jobs, returned, self._invoke)
         parent.finish([settlement_row(one) for one in settlements])
 
 
 def _run_in_loop(loop: asyncio.Runner, function: Callable[..., Any], *arguments: object) -> object:
     async def call() -> object:
-        result = function(*arguments)
-        return await result if inspect.isawaitable(result) else result
+        return await resolved(function(*arguments))
 
     context = copy_context()
     try:

@@ -61,7 +61,8 @@ def copy_with_closures(
 ) -> Callable[[], object] | None:
     """Like `plain_copy`, but use the loader that `part` returns for an object within the value."""
     with suppress(Exception):
-        pickler = _Pickler(file := io.BytesIO(), value, part)
+        file = io.BytesIO()
+        pickler = _Pickler(file, value, part)
         pickler.dump(value)
         return partial(_unpickle, file.getvalue(), pickler.loaders)
     return None

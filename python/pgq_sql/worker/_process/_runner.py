@@ -19,10 +19,7 @@ from .._handlers._settlements import Settlement, from_exception, released
 from .._host._signals import STOP_SIGNALS
 from .._job._held_job import context_of
 from .._options import Options
-from .._runners._call import (
-    HandlerCall,
-    RunnerEvents,
-)
+from .._runners._call import HandlerCall, RunnerEvents
 from .._runtime._failures import new_thread
 from .._runtime._log import log
 from ._application import HINT, loader_for
@@ -117,13 +114,15 @@ class ProcessRunner:
         failed_starts = 0
         try:
             while not self._closed.is_set():
-                self._children.add(child := ProcessGroup(self._fail))
+                child = ProcessGroup(self._fail)
+                self._children.add(child)
                 try:
                     self._initialize(child)
                     failed_starts = 0
                     self._serve(child)
                 except EOFError:
-                    if (failed_starts := failed_starts + 1) == MAX_FAILED_STARTS:
+                    failed_starts += 1
+                    if failed_starts == MAX_FAILED_STARTS:
                         raise _cannot_start(f"it {child.close(EXIT_TIMEOUT)}") from None
                 finally:
                     self._ready.discard(child)
@@ -145,7 +144,8 @@ class ProcessRunner:
 
     def _serve(self, child: ProcessGroup) -> None:
         """Pass calls to the child until it ends or must be replaced."""
-        jobs_left, restart_at = self._max_jobs, time.monotonic() + self._restart_pause
+        jobs_left = self._max_jobs
+        restart_at = time.monotonic() + self._restart_pause
         self._memory.check_start(child.pid)
         self._ready.add(child)
         self._events.slot_added()

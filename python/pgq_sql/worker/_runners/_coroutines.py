@@ -15,7 +15,7 @@ from ...errors import InvalidState
 from .._handlers._execute import async_execute
 from .._runtime._failures import ended_by, log_error
 from ._call import HandlerCall, RunnerEvents
-from ._waits import current_call, reporting_waits
+from ._context import current_call, reporting_waits
 
 LOOP_CHECK_INTERVAL = 1.0
 MAX_LOOP_PAUSE = 5.0
@@ -86,12 +86,14 @@ class AsyncRunner:
         stopped = closed or now - self._stopped_at >= MAX_LOOP_PAUSE
         error = InvalidState(f"the worker's event loop has {'closed' if closed else 'stopped'}")
         if stopped != self.loop_stopped:
-            self.loop_stopped, self.slots = stopped, 0 if stopped else self._concurrency
-            if not stopped:
-                self._events.slot_added()
-            else:
+            self.loop_stopped = stopped
+            if stopped:
+                self.slots = 0
                 log_error("%s, so its running jobs fail and the worker is unhealthy", error)
                 self._events.fail_running(error)
+            else:
+                self.slots = self._concurrency
+                self._events.slot_added()
         if closed and not self._events.watchdog.aborting:
             self._events.watchdog.fail(error)
         return math.inf if closed else now + LOOP_CHECK_INTERVAL

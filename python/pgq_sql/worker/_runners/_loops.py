@@ -18,7 +18,7 @@ from contextvars import Context
 from typing import Any, TypeVar
 
 from .._runtime._failures import log_error
-from ._waits import current_call
+from ._context import current_call
 
 T = TypeVar("T")
 
@@ -46,7 +46,7 @@ def run_until_done(loop: asyncio.AbstractEventLoop, future: asyncio.Future[T]) -
             try:
                 loop.run_forever()
             except (SystemExit, KeyboardInterrupt) as error:
-                if isinstance(error, KeyboardInterrupt) and _ctrl_c_raises():
+                if _may_be_ctrl_c(error):
                     raise
                 if not (future.done() and not future.cancelled() and future.exception() is error):
                     _log_exit(error)
@@ -67,7 +67,9 @@ def run_resuming(
     return run_until_done(loop, loop.create_task(coroutine, context=context))
 
 
-def _ctrl_c_raises() -> bool:
+def _may_be_ctrl_c(error: BaseException) -> bool:
+    if not isinstance(error, KeyboardInterrupt):
+        return False
     is_main = threading.current_thread() is threading.main_thread()
     return is_main and signal.getsignal(signal.SIGINT) is signal.default_int_handler
 
@@ -112,7 +114,7 @@ class _Contained(Coroutine[Any, Any, Any]):
         try:
             return method(*arguments)
         except (SystemExit, KeyboardInterrupt) as error:
-            if isinstance(error, KeyboardInterrupt) and _ctrl_c_raises():
+            if _may_be_ctrl_c(error):
                 raise
             _log_exit(error)
             raise TaskExit(traceback.format_exception_only(error)[0].strip()) from error

@@ -12,7 +12,7 @@ from .._handlers._execute import execute
 from .._host import _django
 from .._runtime._failures import new_thread
 from ._call import ABANDONED, HandlerCall, RunnerEvents
-from ._waits import current_call, reporting_waits
+from ._context import current_call, reporting_waits
 
 
 class ThreadRunner:

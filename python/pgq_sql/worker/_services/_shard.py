@@ -21,10 +21,7 @@ Placement: TypeAlias = tuple[ShardAddress, tuple[Schedule, ...]]
 
 
 def find_placement(
-    router: Client,
-    queues: Collection[str],
-    options: Options,
-    stopping: Callable[[], bool],
+    router: Client, queues: Collection[str], options: Options, stopping: Callable[[], bool]
 ) -> Placement | None:
     """Wait for the router's answer. Return None if it is not a router or the worker stops first."""
     outage, retry_at = Outage(log), 0.0
@@ -45,11 +42,10 @@ def find_placement(
 def _look_up(router: Client, queues: Collection[str], options: Options) -> Placement | None:
     if not router.is_router():
         return None
-    found = {
-        shard: queue
-        for queue in queues
-        if not is_pattern(queue) and (shard := router.queue_shard(queue))
-    }
+    found = {}
+    for queue in queues:
+        if not is_pattern(queue) and (shard := router.queue_shard(queue)):
+            found[shard] = queue
     if not found:
         raise InvalidArgument(
             "a queue pattern does not identify a shard",
