@@ -5,7 +5,7 @@ from typing import TYPE_CHECKING
 
 from . import _old_pickles
 from ._db._caller_transaction import AsyncJoinable, Joinable
-from ._options import UNLIMITED
+from ._interface._options import UNLIMITED
 from .batches import BatchItem
 from .client import AsyncClient, Client
 from .errors import (

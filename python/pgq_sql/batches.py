@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from ._options import ItemOptions
+from ._interface._options import ItemOptions
 
 
 class BatchItem(ItemOptions, total=False):

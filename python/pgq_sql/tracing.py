@@ -42,7 +42,7 @@ from . import (
 )
 from ._db._caller_transaction import AsyncJoinable, Joinable
 from ._integration._decorators import HandlerT, Work, jobs_of, wrap_handler
-from ._task_names import shown_task
+from ._text._task_names import shown_task
 from .client._internal import Row
 from .worker._job._outcomes import consists_of, deciding_member
 

@@ -10,7 +10,7 @@ from uuid import UUID
 
 from psycopg import sql
 
-from .._sql_interface import FUNCTIONS
+from .._interface._catalog import FUNCTIONS
 from ..errors import InvalidArgument
 from ._json import dumps_each
 

@@ -6,7 +6,7 @@ from threading import Thread
 
 import psycopg
 
-from .._suggestions import suggest_queue
+from .._text._suggestions import suggest_queue
 from ..client import Client
 from ..client._internal import database_of
 from ..errors import PgqError, QueueNotFound

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from datetime import UTC, datetime, timedelta
 
-from .._sql_interface import FUNCTIONS
+from .._interface._catalog import FUNCTIONS
 from ..models import QueueState, RetryWindow
 from . import Client
 

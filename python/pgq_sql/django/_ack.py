@@ -11,7 +11,7 @@ from typing import ParamSpec, TypeVar, overload
 
 from django.db import connections, transaction
 
-from .._task_names import task_name
+from .._text._task_names import task_name
 from ..errors import InvalidState
 from ..worker._handlers._consumers import is_coroutine_function
 from . import _settings

@@ -13,7 +13,7 @@ from typing import Any, ParamSpec, TypeVar
 
 from django.utils import timezone
 
-from .._task_names import task_name
+from .._text._task_names import task_name
 from ..errors import InvalidArgument
 from ..tasks import Call
 from ._backend import _results

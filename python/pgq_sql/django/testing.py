@@ -17,7 +17,7 @@ from typing import Any, Concatenate, ParamSpec, TypeVar
 from asgiref.sync import sync_to_async
 
 from .. import testing
-from .._warnings import remembering_caller
+from .._text._warnings import remembering_caller
 from ..client import Client
 from ..tasks import Tasks
 from . import async_client, client, tasks

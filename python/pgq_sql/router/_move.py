@@ -16,9 +16,9 @@ from datetime import timedelta
 
 import psycopg
 
-from .._controls import escape_message
 from .._db._conninfo import Connection
 from .._schema._install import SCHEMA
+from .._text._controls import escape_message
 from ..client import Client
 from ..errors import InvalidArgument, InvalidState, PgqError
 from . import _journal

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
-from .. import _sql_interface
+from .._interface import _catalog
 
 
 @dataclass(frozen=True)
@@ -115,10 +115,10 @@ _CUSTOM_VIEWS = dict.fromkeys(
 
 FUNCTIONS = {
     name: _CUSTOM[name] if function.route == "custom" else _STANDARD[function.route]
-    for name, function in _sql_interface.FUNCTIONS.items()
+    for name, function in _catalog.FUNCTIONS.items()
 }
 
 VIEWS = {
     name: _CUSTOM_VIEWS[name] if route == "custom" else Merge()
-    for name, route in _sql_interface.VIEWS.items()
+    for name, route in _catalog.VIEWS.items()
 }

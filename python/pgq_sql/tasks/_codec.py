@@ -11,8 +11,8 @@ from types import NoneType
 from typing import Any
 
 from .._db._json import Unstorable
+from .._text._warnings import Location, warn
 from .._values._field import Field
-from .._warnings import Location, warn
 from ..errors import InvalidArgument, InvalidJson, ValueChangedWarning
 from ._clients import Clients
 from ._definition import annotations_of, location_of, signature

@@ -8,7 +8,7 @@ from collections.abc import Callable
 from functools import partial
 from typing import Any, get_type_hints
 
-from .._warnings import Location, warn
+from .._text._warnings import Location, warn
 from ..errors import MethodTaskWarning
 
 _RECEIVERS = ("self", "cls")

@@ -12,7 +12,7 @@ from functools import partial
 from typing import Any
 
 from .._db._json import NULL, Unstorable
-from .._task_names import task_name
+from .._text._task_names import task_name
 from ..errors import InvalidArgument
 from ..models import Job
 from ..worker import AsyncRunningJob, Consumer, DeadLetter, Retry, RunningJob, Snooze

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import Any
 
-from .._options import EnqueueOptions
+from .._interface._options import EnqueueOptions
 from ..batches import BatchItem
 from ..errors import InvalidArgument
 

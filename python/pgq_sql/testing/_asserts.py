@@ -8,7 +8,7 @@ from itertools import islice
 from typing import TYPE_CHECKING, Any, Protocol, runtime_checkable
 
 from .._db._caller_transaction import Current, Joinable
-from .._task_names import task_name
+from .._text._task_names import task_name
 from ..client import AsyncClient, Client
 from ..client._internal import database_of, joining
 from ..models import JobState, Unreadable

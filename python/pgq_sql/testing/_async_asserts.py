@@ -9,7 +9,7 @@ from functools import partial
 from typing import TYPE_CHECKING, Any, TypedDict, TypeVar, Unpack
 
 from .._db._caller_transaction import AsyncJoinable, Joinable
-from .._warnings import remembering_caller
+from .._text._warnings import remembering_caller
 from ..client import AsyncClient, Client
 from ..client._internal import blocking_client
 from ..models import JobState

@@ -11,7 +11,7 @@ from typing import Any
 
 from .._db._caller_transaction import AsyncJoinable, Current, Joinable
 from .._integration._task_registry import TaskRegistry
-from .._warnings import remembering_caller
+from .._text._warnings import remembering_caller
 from ..client import AsyncClient, Client
 from ..client._internal import database_of, default_wait_hooks, running_on
 from ..worker import AsyncHandlers, AsyncWorker, Handlers, Worker

@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
-from .._task_names import task_name
+from .._text._task_names import task_name
 from ..models import JobState
 
 

@@ -6,7 +6,7 @@ import time
 from collections.abc import Collection
 from fnmatch import fnmatchcase
 
-from .._warnings import warn
+from .._text._warnings import warn
 from ..client import Client
 from ..client._internal import database_of
 from ..errors import UncommittedJobsWarning

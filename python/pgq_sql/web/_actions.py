@@ -11,7 +11,7 @@ from starlette.exceptions import HTTPException
 from starlette.requests import Request
 
 from .._db._conninfo import Connection
-from .._sql_interface import FUNCTIONS
+from .._interface._catalog import FUNCTIONS
 from ._database import OLDEST_RELEASE
 from ._outcomes import Outcome, unchanged_in
 from ._queries import Row, client_of, select

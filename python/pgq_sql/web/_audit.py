@@ -9,7 +9,7 @@ from contextlib import suppress
 
 from starlette.requests import Request
 
-from .._controls import escape_message
+from .._text._controls import escape_message
 from ._outcomes import Result, summaries
 from ._security import basic_credentials
 

@@ -6,7 +6,7 @@ import json
 
 from starlette.requests import Request
 
-from .._sql_interface import FUNCTIONS
+from .._interface._catalog import FUNCTIONS
 from ..models import QueueState
 from ._format import Count, state_counts
 from ._queries import BOUND, PAGE, select

@@ -16,7 +16,7 @@ import psycopg
 
 from .. import errors
 from .._db._conninfo import Connection, Pool
-from .._suggestions import suggest_queue
+from .._text._suggestions import suggest_queue
 from ..client import Client
 from ..client._internal import Source, database_of, queue_transaction
 

@@ -10,7 +10,7 @@ from starlette.requests import Request
 from starlette.responses import Response
 from starlette.routing import Route
 
-from .._sql_interface import FUNCTIONS
+from .._interface._catalog import FUNCTIONS
 from . import _audit
 from ._database import OLDEST_RELEASE, Access
 from ._outcomes import Result

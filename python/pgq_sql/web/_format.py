@@ -9,7 +9,7 @@ from datetime import UTC, datetime, timedelta
 
 from markupsafe import Markup
 
-from .._options import UNLIMITED
+from .._interface._options import UNLIMITED
 from ..models import QueueState
 from ._queries import BOUND
 

@@ -11,8 +11,8 @@ from starlette.exceptions import HTTPException
 from starlette.requests import Request
 from starlette.responses import Response
 
-from .._sql_interface import FUNCTIONS
-from .._task_names import MAX_SHOWN
+from .._interface._catalog import FUNCTIONS
+from .._text._task_names import MAX_SHOWN
 from ..client._views import waits_without_deadline
 from ..errors import InvalidArgument, QueueNotFound, UnknownOption, VersionMismatch
 from ..words import State

@@ -10,7 +10,7 @@ from starlette.exceptions import HTTPException
 from starlette.requests import Request
 from starlette.responses import Response
 
-from .._options import UNLIMITED
+from .._interface._options import UNLIMITED
 from ._format import editable, limit
 from ._outcomes import Outcome
 from ._queries import Row, integer

@@ -9,8 +9,8 @@ from typing import get_args
 from starlette.requests import Request
 from starlette.responses import Response
 
-from .._retry_window import format_window
-from .._sql_interface import FUNCTIONS
+from .._interface._catalog import FUNCTIONS
+from .._text._retry_window import format_window
 from ..errors import NotAllowed, VersionMismatch
 from ..models import LetterCount, QueueState
 from ..words import Severity

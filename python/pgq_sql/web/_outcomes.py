@@ -8,7 +8,7 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import get_args
 
-from .._action_outcomes import ACTION_OUTCOMES
+from .._interface._action_outcomes import ACTION_OUTCOMES
 from ..words import State
 from ._format import jobs
 

@@ -11,7 +11,7 @@ from jinja2 import Environment, PackageLoader, StrictUndefined
 from starlette.requests import Request
 from starlette.responses import HTMLResponse, RedirectResponse, Response
 
-from .._controls import CONTROLS, escaped
+from .._text._controls import CONTROLS, escaped
 from . import _format
 from ._outcomes import messages
 

@@ -10,7 +10,7 @@ from datetime import timedelta
 import pytest
 
 from pgq_sql import BatchConsumer, Client, Retry, Worker, testing
-from pgq_sql._controls import CONTROLS
+from pgq_sql._text._controls import CONTROLS
 from pgq_sql.worker._handlers._error_text import ERROR_LIMIT, describe
 from support import unusual_raisers
 

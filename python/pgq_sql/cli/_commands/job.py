@@ -6,7 +6,7 @@ from datetime import timedelta
 from itertools import chain
 from typing import Annotated
 
-from ..._task_names import shown_task
+from ..._text._task_names import shown_task
 from ...errors import JobNotFound, WaitTimeout
 from ...models import FailedAttempt, Step, WaitReason
 from .._command import Invocation, Result, command

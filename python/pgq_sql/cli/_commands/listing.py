@@ -9,7 +9,7 @@ from typing import Annotated
 
 import typer
 
-from ..._task_names import shown_task
+from ..._text._task_names import shown_task
 from ...filters import JobFilter
 from ...models import JobState
 from .._command import Invocation, Result, command

@@ -7,7 +7,7 @@ from typing import Annotated, Any
 import typer
 
 from ..._db._statements import LONGEST_MS
-from ..._retry_window import describe_window, format_window
+from ..._text._retry_window import describe_window, format_window
 from ...client._internal import database_of
 from ...models import RetryWindow
 from ...words import DeadGroup, GroupOrder, Policy

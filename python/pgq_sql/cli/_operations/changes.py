@@ -5,7 +5,7 @@ from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any, TypeVar
 
-from ..._action_outcomes import ACTION_OUTCOMES
+from ..._interface._action_outcomes import ACTION_OUTCOMES
 from ...client import Client
 from ...client._internal import database_of
 from ...filters import JobFilter

@@ -10,7 +10,7 @@ from typing import NoReturn
 import psycopg
 
 from ..._schema import _install
-from ..._suggestions import SUGGESTION
+from ..._text._suggestions import SUGGESTION
 from ...errors import QueueNotFound, VersionMismatch
 from ...models import LetterCount
 from .._host import current_host, with_host_name

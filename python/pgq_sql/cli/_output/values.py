@@ -12,8 +12,8 @@ from decimal import Decimal
 from itertools import repeat
 from typing import Any
 
-from ..._controls import CONTROLS
-from ..._options import UNLIMITED
+from ..._interface._options import UNLIMITED
+from ..._text._controls import CONTROLS
 from ...models import ErrorCount, LetterCount, Unreadable
 
 UNITS = {"d": 86_400_000, "h": 3_600_000, "m": 60_000, "s": 1000, "ms": 1}

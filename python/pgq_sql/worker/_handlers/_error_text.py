@@ -5,7 +5,7 @@ from __future__ import annotations
 from contextlib import suppress
 from typing import NamedTuple
 
-from ..._controls import escaped
+from ..._text._controls import escaped
 from ._traceback import NAME_LIMIT, class_path, format_traceback, headline, message
 
 ERROR_LIMIT = 4000

@@ -12,7 +12,7 @@ from traceback import StackSummary, TracebackException, extract_tb, format_excep
 from types import TracebackType
 from typing import Any
 
-from ..._controls import CONTROLS, escaped
+from ..._text._controls import CONTROLS, escaped
 
 NAME_LIMIT = 300
 MESSAGE_LIMIT = 1000

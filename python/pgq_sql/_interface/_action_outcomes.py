@@ -1,6 +1,6 @@
 """The outcome with which each bulk action reports that it changed a job."""
 
-from .words import JobAction
+from ..words import JobAction
 
 ACTION_OUTCOMES: dict[JobAction, str] = {
     "cancel": "cancelled",

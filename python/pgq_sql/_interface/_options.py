@@ -11,7 +11,7 @@ from datetime import datetime, timedelta
 from typing import Final, NamedTuple, TypedDict
 from uuid import UUID
 
-from .words import Backoff, DedupMode, OnDead
+from ..words import Backoff, DedupMode, OnDead
 
 UNLIMITED: Final = 1_000_000_000
 """Stands for no limit in `group_limit`, and in the `rate_limit` of `set_group_limits`."""

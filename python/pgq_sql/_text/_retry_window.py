@@ -2,7 +2,7 @@
 
 from datetime import timedelta
 
-from .models import RetryWindow
+from ..models import RetryWindow
 
 _UNITS = {"y": 31_557_600, "d": 86_400, "h": 3600, "m": 60, "s": 1}
 _CENTURY = timedelta(seconds=100 * _UNITS["y"])

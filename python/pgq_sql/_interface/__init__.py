@@ -1,0 +1,1 @@
+"""Facts about the SQL interface: its functions, job options and bulk actions."""
