@@ -7,6 +7,7 @@ import sys
 import pytest
 
 from pgq_sql import Consumer, Report, Worker
+from pgq_sql.worker._process._application import loader_for
 from support import middleware_app as app
 from support import process_app
 from support.install_methods import pgq
@@ -35,7 +36,7 @@ def test_the_child_applies_the_middleware_of_tasks(client, conn):
 
 
 def loader(client, handler):
-    return pickle.dumps(Worker(client, {"q": handler})._application.loader())
+    return pickle.dumps(loader_for(Worker(client, {"q": handler})._application))
 
 
 def test_a_module_level_handler_that_was_decorated_later_is_copied(client, monkeypatch):

@@ -174,7 +174,7 @@ def test_an_exit_handler_that_does_not_return_is_interrupted(client, conn, start
 ORPHANS = """
 import ctypes, multiprocessing, os, subprocess, time
 from pgq_sql import Client, Worker
-from pgq_sql.worker._runtime import _orphans
+from pgq_sql.worker._host import _orphans
 
 def exists(pid):
     return os.path.exists(f"/proc/{pid}")
