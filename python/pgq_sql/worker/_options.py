@@ -5,9 +5,10 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from dataclasses import KW_ONLY, dataclass, field, fields
 from datetime import timedelta
-from typing import Any, Self, TypeAlias
+from typing import Any, Self
 
 from .._db._conninfo import with_defaults
+from ..client._new_queues import QueueSettings
 from ..errors import InvalidArgument
 from ..words import Backoff, Misfire, Overlap
 from ._runtime._timings import Timings
@@ -49,10 +50,6 @@ class Schedule:
     max_run_time: timedelta | None = None
     options: Mapping[str, object] | None = None
     keep_dead: timedelta | None = None
-
-
-QueueSettings: TypeAlias = Mapping[str, Mapping[str, Any]]
-"""The keyword arguments of `Client.create_queue`, by queue."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -112,8 +109,9 @@ class Options:
                 raise InvalidArgument(f"{name} must be at least 1, not {value}")
             if value and not self.processes:
                 raise InvalidArgument(f"{name} requires processes")
-        optional = ("renew_interval", "report_interval", "sweep_interval")
-        for name in ("poll_interval", *(one for one in optional if getattr(self, one) is not None)):
+        for name in ("poll_interval", "renew_interval", "report_interval", "sweep_interval"):
+            if name != "poll_interval" and getattr(self, name) is None:
+                continue
             if (seconds := self._seconds(name)) <= 0:
                 raise InvalidArgument(f"{name} must be positive, not {seconds:g} s")
         if self.report_interval and (seconds := self._seconds("report_interval")) > 3600:

@@ -15,7 +15,7 @@ from psycopg_pool import AsyncConnectionPool
 from pgq_sql import AsyncClient, AsyncWorker, Client, Consumer, InvalidState, Worker
 from pgq_sql.worker._database._leases import Leases
 from pgq_sql.worker._database._listener import Listener
-from pgq_sql.worker._runners import _coroutines
+from pgq_sql.worker._runners import _coroutines, _threads
 from pgq_sql.worker._services._reporter import Reporter
 from support.cli import pgq
 from support.servers import wait_until
@@ -62,10 +62,17 @@ def test_a_dead_thread_stops_the_worker(part, client, monkeypatch, caplog):
     assert f"worker stopped by an error: {text}" in messages(caplog.records, logging.ERROR)
 
 
-def test_log_filter_in_a_handler_thread(client, capsys):
-    """The worker logs that it drops the result. It must not wait for the job of the dead thread."""
+def test_a_log_filter_does_not_fail_a_job_whose_result_is_dropped(client):
+    client.enqueue("q", {})
+    with exiting_filter("pgq-handler"):
+        assert Worker(client, {"q": lambda _: object()}).run(until_idle=True).acked == 1
+
+
+def test_a_dead_handler_thread_stops_the_worker(client, monkeypatch, capsys):
+    """The worker must not wait for the job of the dead thread."""
     job = client.enqueue("q", {})
-    worker = Worker(client, {"q": lambda _: object()}, drain_timeout=timedelta(hours=1))
+    monkeypatch.setattr(_threads, "execute", lambda *_: leave())
+    worker = Worker(client, {"q": print}, drain_timeout=timedelta(hours=1))
     with exiting_filter("pgq-handler"):
         assert_stops(worker, "thread pgq-handler-. was ended by SystemExit")
     assert client.get_job(job.job_id).state == "dead"

@@ -47,7 +47,7 @@ def test_transaction_at_a_strict_level_still_acks(client, database):
         job.set_progress("before")
         with job.transaction():
             job.set_progress("inside")
-            assert job.job_id not in [one.job.job_id for one in job._progress._due()]
+            assert job.job_id not in [one.job.job_id for one in job._context.progress._due()]
 
     dsn = make_conninfo(database, options="-c default_transaction_isolation=serializable")
     with Client(dsn) as strict:
@@ -61,7 +61,7 @@ def test_a_pool_without_autocommit_has_the_default_level(client, database, level
     def handler(job):
         with job.transaction() as conn:
             assert not conn.autocommit
-            assert (job.key in job._progress._deferred) == (level == "serializable")
+            assert (job.key in job._context.progress._deferred) == (level == "serializable")
 
     options = {"options": "-c default_transaction_isolation=" + level.replace(" ", r"\ ")}
     with ConnectionPool(database, min_size=1, kwargs=options) as pool:

@@ -10,7 +10,7 @@ import psycopg
 import pytest
 
 from pgq_sql import AsyncClient, AsyncWorker, Client, Worker
-from pgq_sql.client._internal import Database
+from pgq_sql.worker._database._session import OwnSession
 from support.cli import pgq, pgq_json
 from support.servers import wait_until
 from support.workers import WAIT_TIMEOUT, Gate, running, set_timings
@@ -72,17 +72,17 @@ def test_child_processes_are_reported_by_the_parent(client):
 
 @pytest.mark.parametrize("committed", [False, True])
 def test_failed_report_is_counted_once(client, monkeypatch, committed):
-    execute, failed = Database.execute, []
+    call, failed = OwnSession.call, []
 
-    def fail_once(self, conn, function, **arguments):
-        if failed or not arguments.get("counts", {}).get("q", {}).get("completed"):
-            return execute(self, conn, function, **arguments)
+    def fail_once(self, function, *rest, **arguments):
+        if failed or not json.loads(arguments.get("counts", "{}")).get("q", {}).get("completed"):
+            return call(self, function, *rest, **arguments)
         if committed:
-            execute(self, conn, function, **arguments)
+            call(self, function, *rest, **arguments)
         failed.append(function)
         raise psycopg.OperationalError("simulated outage")
 
-    monkeypatch.setattr(Database, "execute", fail_once)
+    monkeypatch.setattr(OwnSession, "call", fail_once)
     client.enqueue("q")
     gate = Gate()
     with running(Worker(client, {"q": gate}, report_interval=timedelta(milliseconds=20))):

@@ -9,7 +9,7 @@ from contextlib import asynccontextmanager
 from dataclasses import replace
 from typing import Any, Self, TypeAlias
 
-from psycopg import AsyncConnection, AsyncCursor
+from psycopg import AsyncConnection, AsyncCursor, Error
 from psycopg.rows import tuple_row
 
 from ..._db import _json, _router_guard
@@ -297,12 +297,31 @@ class Database:
             return await self._fetch(own, text, values)
 
     async def _fetch(self, own: AsyncConnection[Any], text: bytes, values: Values) -> list[Row]:
+        return await (await self.send_own(own, text, values)).fetchall()
+
+    async def send_own(
+        self, own: AsyncConnection[Any], text: bytes, values: Values
+    ) -> AsyncCursor[Row]:
+        """Run a statement on a connection that the caller has borrowed, in its open transaction.
+
+        The next such call reuses the cursor, so only the borrower may call this.
+        """
         if not isinstance(own, OwnConnection) or not is_utf8(own):
-            return await (await self._send(own, text, values)).fetchall()
+            return await self._send(own, text, values)
         if own.cached_cursor is None:
             own.cached_cursor = self._cursor(own)
-        await own.cached_cursor.execute(*with_literals(text, values), binary=True)
-        return await own.cached_cursor.fetchall()
+        return await own.cached_cursor.execute(*with_literals(text, values), binary=True)
+
+    async def call_own(
+        self, own: AsyncConnection[Any], function: str, arguments: Mapping[str, object]
+    ) -> list[Row]:
+        """Like `call`, with `send_own`."""
+        try:
+            return await self._fetch(own, *self.statements.call(function, arguments))
+        except Error as error:
+            if (converted := from_database(error)) is None:
+                raise
+            raise converted from error
 
     async def _send(
         self, conn: AsyncConnection[Any], text: bytes, values: Values

@@ -9,7 +9,7 @@ from contextlib import contextmanager
 from dataclasses import replace
 from typing import Any, Self, TypeAlias
 
-from psycopg import Connection, Cursor
+from psycopg import Connection, Cursor, Error
 from psycopg.rows import tuple_row
 
 from ..._db import _json, _router_guard
@@ -291,12 +291,29 @@ class Database:
             return self._fetch(own, text, values)
 
     def _fetch(self, own: Connection[Any], text: bytes, values: Values) -> list[Row]:
+        return (self.send_own(own, text, values)).fetchall()
+
+    def send_own(self, own: Connection[Any], text: bytes, values: Values) -> Cursor[Row]:
+        """Run a statement on a connection that the caller has borrowed, in its open transaction.
+
+        The next such call reuses the cursor, so only the borrower may call this.
+        """
         if not isinstance(own, OwnConnection) or not is_utf8(own):
-            return (self._send(own, text, values)).fetchall()
+            return self._send(own, text, values)
         if own.cached_cursor is None:
             own.cached_cursor = self._cursor(own)
-        own.cached_cursor.execute(*with_literals(text, values), binary=True)
-        return own.cached_cursor.fetchall()
+        return own.cached_cursor.execute(*with_literals(text, values), binary=True)
+
+    def call_own(
+        self, own: Connection[Any], function: str, arguments: Mapping[str, object]
+    ) -> list[Row]:
+        """Like `call`, with `send_own`."""
+        try:
+            return self._fetch(own, *self.statements.call(function, arguments))
+        except Error as error:
+            if (converted := from_database(error)) is None:
+                raise
+            raise converted from error
 
     def _send(self, conn: Connection[Any], text: bytes, values: Values) -> Cursor[Row]:
         if is_utf8(conn):

@@ -9,7 +9,7 @@ from psycopg import Cursor
 
 from ..._db._conninfo import Connection
 from ..._db._records import server_encoding
-from ...client._internal import Database, Row
+from ...client._internal import Database, Row, read_committed
 from .._runtime._call_timeout import TimedCall
 
 # The server evaluates this condition before the call. A setting of the session would reach the
@@ -81,5 +81,6 @@ class OwnSession:
 
     def _run(self, text: bytes, values: dict[str, object]) -> list[Row]:
         self._timed.restart()
-        self._cursor = self._database.run(self._conn, text, values)
+        with read_committed(self._conn):
+            self._cursor = self._database.send_own(self._conn, text, values)
         return self._cursor.fetchall()

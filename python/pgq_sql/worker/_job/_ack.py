@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence
-from typing import Any
+from collections.abc import Callable, Iterable, Mapping, Sequence
+from functools import partial
+from typing import Any, TypeAlias
 
 from ..._db._statements import JsonText
 from ...client._internal import database_of
@@ -13,33 +14,38 @@ from ._held_job import HeldJob, context_of, ids_and_tokens, lease_lost
 from ._outcomes import JobWaiting
 from ._sync_and_async import resolved
 
+FunctionCall: TypeAlias = Callable[[str, Mapping[str, object]], Any]
+"""Calls a function with these arguments, and returns its rows or an awaitable for them."""
+
+
+def calls_on(job: HeldJob, conn: object) -> FunctionCall:
+    """Return the `FunctionCall` for a connection of the application."""
+    return partial(database_of(context_of(job).client).call, conn)
+
 
 async def ack_in(
-    jobs: Sequence[HeldJob], conn: object, result: JsonText | None = None, client: Any = None
+    jobs: Sequence[HeldJob], call: FunctionCall, result: JsonText | None = None
 ) -> None:
-    """Ack the jobs on `conn`, or raise LeaseLost, after which the transaction must roll back.
-
-    `client` replaces that of the jobs, for a connection of the other kind.
-    """
-    database = database_of(client or context_of(jobs[0]).client)
-
-    async def call(function: str, **arguments: object) -> Any:
-        return await resolved(database.call(conn, function, arguments))
-
+    """Ack the jobs in the transaction of `call`, or raise LeaseLost so that it rolls back."""
     progresses = [job._state.progress for job in jobs]
     if any(progresses):
         # History keeps the last progress only if it is written before the ack.
-        await call("heartbeat_many", **ids_and_tokens(jobs), progresses=progresses)
+        await resolved(call("heartbeat_many", ids_and_tokens(jobs) | {"progresses": progresses}))
     if len(jobs) > 1 and all(job._state.keep_done is None for job in jobs):
-        for job, row in zip(jobs, await call("ack_many", **ids_and_tokens(jobs)), strict=True):
+        rows = await resolved(call("ack_many", ids_and_tokens(jobs)))
+        for job, row in zip(jobs, rows, strict=True):
             _require_acked(job, row[2])
     else:
         for job in sorted(jobs, key=lambda job: job.key):  # rows must be locked in id order
-            keep_done = job._state.keep_done
-            function = "ack" if keep_done is None else "ack_and_keep"
-            ((outcome,),) = await call(
-                function, job_id=job.job_id, token=job.token, keep_done=keep_done, result=result
-            )
+            function = "ack"
+            arguments: dict[str, object] = {
+                "job_id": job.job_id,
+                "token": job.token,
+                "result": result,
+            }
+            if job._state.keep_done is not None:
+                function, arguments["keep_done"] = "ack_and_keep", job._state.keep_done
+            ((outcome,),) = await resolved(call(function, arguments))
             _require_acked(job, outcome)
     for job in jobs:
         job._claim.apply(Event.SEND_ACK)

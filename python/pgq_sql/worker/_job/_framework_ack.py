@@ -5,10 +5,11 @@ from __future__ import annotations
 from collections.abc import Callable
 from contextlib import AbstractContextManager
 from contextvars import ContextVar
+from functools import partial
 
 from ..._db._caller_transaction import Joinable
 from ...client import Client
-from ...client._internal import blocking_client
+from ...client._internal import blocking_client, database_of
 from ...errors import PayloadTooLarge
 from .._claim import Event
 from ._ack import ack_in
@@ -28,8 +29,9 @@ class FrameworkAck:
         self, job: HeldJob, conn: Joinable, savepoint: Callable[[], AbstractContextManager[object]]
     ) -> None:
         client = context_of(job).client
-        self._client = client if isinstance(client, Client) else blocking_client(client)
-        self._job, self._conn, self._savepoint = job, conn, savepoint
+        blocking = client if isinstance(client, Client) else blocking_client(client)
+        self._call = partial(database_of(blocking).call, conn)
+        self._job, self._savepoint = job, savepoint
 
     def one_snapshot(self) -> AbstractContextManager[None]:
         """Keep the worker from writing progress, after which such a transaction could not ack."""
@@ -47,10 +49,10 @@ class FrameworkAck:
         if result is not None:
             try:
                 with self._savepoint():
-                    return run_blocking(ack_in([job], self._conn, result, self._client))
+                    return run_blocking(ack_in([job], self._call, result))
             except PayloadTooLarge:
                 log_dropped_result(job, "too large")
-        return run_blocking(ack_in([job], self._conn, None, self._client))
+        return run_blocking(ack_in([job], self._call))
 
     def committed(self) -> None:
         """Record the commit, after which the worker has nothing to send."""

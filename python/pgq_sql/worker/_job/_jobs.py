@@ -17,7 +17,7 @@ from ..._db._caller_transaction import AsyncJoinable, Joinable
 from ..._db._conninfo import Connection
 from ...client import AsyncClient, Client
 from ...models import Child
-from ._ack import ack_in, require_may_ack
+from ._ack import ack_in, calls_on, require_may_ack
 from ._frozen import constructor
 from ._held_job import HeldJob, WorkerContext, context_of
 from ._progress import read_progress, send_progress
@@ -50,7 +50,7 @@ class RunningJob(HeldJob):
         Make it the last statement. Then either commit and return, or roll back and raise.
         """
         require_may_ack([self])
-        run_blocking(ack_in([self], conn))
+        run_blocking(ack_in([self], calls_on(self, conn)))
 
     def set_progress(self, value: object) -> bool:
         """Report any JSON value as the job's progress, without waiting for the database.
@@ -170,7 +170,7 @@ class AsyncRunningJob(HeldJob):
     async def ack(self, *, conn: AsyncJoinable) -> None:
         """Ack the job in the caller's transaction. See `RunningJob.ack`."""
         require_may_ack([self])
-        await ack_in([self], conn)
+        await ack_in([self], calls_on(self, conn))
 
     def set_progress(self, value: object) -> bool:
         """Report the job's progress. This is not a coroutine. See `RunningJob.set_progress`."""

@@ -7,6 +7,7 @@ done and a retry would repeat it.
 from __future__ import annotations
 
 import logging
+from contextlib import suppress
 
 from ..._db._statements import JsonText
 from ...client._internal import database_of
@@ -21,7 +22,8 @@ def encode_result(job: HeldJob, result: object) -> JsonText | None:
     try:
         return JsonText(database_of(context_of(job).client).encode(result))
     except BaseException:  # the application's `dumps` may raise anything
-        log_dropped_result(job, "not JSON serializable")
+        with suppress(BaseException):  # and so may its log filters
+            log_dropped_result(job, "not JSON serializable")
         return None
 
 

@@ -19,13 +19,14 @@ class Stopped(Exception):
 
 def run_blocking(coroutine: Coroutine[Any, Any, T]) -> T:
     """Return the result of a coroutine that does not suspend."""
-    error: BaseException = AssertionError("a synchronous job's coroutine was suspended")
     try:
         coroutine.send(None)
     except StopIteration as stop:
         return stop.value  # type: ignore[no-any-return]
     except Stopped as stopped:
         (error,) = stopped.args
+    else:
+        error = AssertionError("a synchronous job's coroutine was suspended")
     raise error
 
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import AsyncIterator, Iterator, Sequence
 from contextlib import asynccontextmanager, contextmanager, nullcontext
+from functools import partial
 from typing import Any
 
 import psycopg
@@ -29,7 +30,7 @@ def transaction(jobs: Sequence[HeldJob], *, checks_lease: bool) -> Iterator[Conn
 
     Without `checks_lease`, only the row locks of the ack exclude other attempts.
     """
-    context, first = context_of(jobs[0]), jobs[0]
+    context, lease = context_of(jobs[0]), {"job_id": jobs[0].job_id, "token": jobs[0].token}
     database = database_of(context.client)
     require_may_ack(jobs)  # before borrowing, because a step may have the last connection
     for this_try in database.sessions.tries():
@@ -39,17 +40,17 @@ def transaction(jobs: Sequence[HeldJob], *, checks_lease: bool) -> Iterator[Conn
                 if context.setup:
                     conn.execute(context.setup)
                 if checks_lease:
-                    context.client.require_lease(first.job_id, first.token, conn=conn)
+                    database.call_own(conn, "require_lease", lease)
                 this_try.hand_over(conn)
                 with application_code:
                     yield conn
-                run_blocking(ack_in(jobs, conn))
+                run_blocking(ack_in(jobs, partial(database.call_own, conn)))
 
 
 @asynccontextmanager
 async def async_transaction(jobs: Sequence[HeldJob], *, checks_lease: bool) -> AsyncIterator[Any]:
     """Like `transaction`, for a coroutine."""
-    context, first = context_of(jobs[0]), jobs[0]
+    context, lease = context_of(jobs[0]), {"job_id": jobs[0].job_id, "token": jobs[0].token}
     database: Any = database_of(context.client)
     require_may_ack(jobs)
     for this_try in database.sessions.tries():
@@ -60,11 +61,11 @@ async def async_transaction(jobs: Sequence[HeldJob], *, checks_lease: bool) -> A
                     if context.setup:
                         await conn.execute(context.setup)
                     if checks_lease:
-                        await context.client.require_lease(first.job_id, first.token, conn=conn)
+                        await database.call_own(conn, "require_lease", lease)
                     this_try.hand_over(conn)
                     with application_code:
                         yield conn
-                    await ack_in(jobs, conn)
+                    await ack_in(jobs, partial(database.call_own, conn))
 
 
 @contextmanager
