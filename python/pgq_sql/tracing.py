@@ -44,7 +44,7 @@ from ._db._caller_transaction import AsyncJoinable, Joinable
 from ._integration._decorators import HandlerT, Work, jobs_of, wrap_handler
 from ._text._task_names import shown_task
 from .client._internal import Row
-from .worker._job._outcomes import consists_of, deciding_member
+from .worker._job._outcomes import consists_of, deciding_member, members
 
 # The traced SQL functions, and the argument (or key of a tree's root) with the destination.
 SENDS = {
@@ -260,6 +260,8 @@ def _disposition(error: BaseException) -> str | None:
 def _record_unless_deferred(
     span: Span, error: BaseException, attributes: Mapping[str, AttributeValue] | None = None
 ) -> None:
+    if len(inner := members(error)) == 1 and isinstance(inner[0], DeadLetter | AbandonLease):
+        error = inner[0]
     if not consists_of(error, Retry, Snooze, JobWaiting):
         _record_error(span, error, attributes)
 

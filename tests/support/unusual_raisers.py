@@ -42,7 +42,7 @@ CASES["group of hostile ones"] = Case(
     ("BaseExceptionGroup", "odd"),
 )
 CASES["group of control exceptions"] = Case(
-    raising(ExceptionGroup("odd", [DeadLetter(), Snooze(HOUR)])), ("ExceptionGroup",)
+    raising(ExceptionGroup("odd", [DeadLetter(), Snooze(HOUR)])), ("ExceptionGroup",), "dead_letter"
 )
 
 
