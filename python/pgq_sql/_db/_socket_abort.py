@@ -24,7 +24,7 @@ class AbortableConnection:
     An aborted connection is closed when the context exits.
     """
 
-    __slots__ = ("__weakref__", "_conn", "_exited", "_lock", "_socket", "aborted")
+    __slots__ = ("__weakref__", "_conn", "_descriptor", "_exited", "_lock", "aborted")
 
     def __init__(self, conn: AnyConnection) -> None:
         self._conn = conn
@@ -32,13 +32,13 @@ class AbortableConnection:
         self._exited = self.aborted = False
         with _fork.lock:
             # A duplicate descriptor is not reused for another socket if the connection is closed.
-            self._socket = socket.socket(fileno=socket.dup(conn.fileno()))
+            self._descriptor = socket.dup(conn.fileno())
             _fork.resettable.add(self)
 
     def reset_in_child(self) -> None:
         """Give up the duplicate socket and the ability to abort the parent's connection."""
-        self._lock, self._exited = threading.Lock(), True
-        self._socket.close()
+        self._lock = threading.Lock()
+        self._close()
 
     def __enter__(self) -> Self:
         return self
@@ -49,14 +49,17 @@ class AbortableConnection:
         error: BaseException | None,
         traceback: TracebackType | None,
     ) -> None:
-        with self._lock:
-            self._exited = True
-        with _fork.lock:
-            self._socket.close()
+        self._close()
         if self.aborted:
             # A late cancel request could otherwise affect the connection's next user. Unlike
             # close(), finish() is synchronous for an AsyncConnection too.
             self._conn.pgconn.finish()
+
+    def _close(self) -> None:
+        with _fork.lock, self._lock:
+            if not self._exited:
+                self._exited = True
+                socket.close(self._descriptor)
 
     def abort(self, *, immediately: bool = False) -> None:
         """Abort the connection if it is still in use. Does not block.
@@ -78,8 +81,13 @@ class AbortableConnection:
         self._shut_down()
 
     def _shut_down(self) -> None:
-        with suppress(OSError):
-            self._socket.shutdown(socket.SHUT_RDWR)
+        with self._lock, suppress(OSError):
+            if not self._exited:
+                borrowed = socket.socket(fileno=self._descriptor)
+                try:
+                    borrowed.shutdown(socket.SHUT_RDWR)
+                finally:
+                    borrowed.detach()
 
     def _cancel(self) -> None:
         if not psycopg.capabilities.has_cancel_safe():

@@ -232,7 +232,7 @@ class InlineWorker:
         job._claim.apply(SETTLE)
         if not job._claim.has_ended:
             response = self._send([settlement], []).responses[settlement]
-        outcome = conclude(settlement, response)
+        outcome = conclude(settlement, response) or "lost"
         self._leases.drop([job])
         log_outcome(settlement, outcome, response)
         return outcome

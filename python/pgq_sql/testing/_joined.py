@@ -37,7 +37,7 @@ class _JoinedSession:
     def select(self, query: str, /, **values: object) -> list[Row]:
         return self._database.select(None, query, values)
 
-    def payload_bytes(self) -> int:
+    def payload_bytes(self, first_row: int = 0) -> int:  # noqa: ARG002
         return 0  # a drain claims one job at a time
 
     def encoding(self) -> str:

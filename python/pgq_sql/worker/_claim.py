@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import math
 from datetime import datetime
 from enum import StrEnum, auto
 
@@ -103,8 +102,9 @@ _OUTCOMES = {ACKED: "acked", RELEASED: "released"}
 class Claim:
     """A worker's hold on one job. Any thread may call `apply`. Times are on the monotonic clock."""
 
-    __slots__ = ("expires_at", "is_final", "length", "renew_at", "state", "until")
+    __slots__ = ("is_final", "length", "no_renewal_before", "starts_at", "state", "until")
 
+    starts_at: float
     length: float
     """The duration of the lease in seconds."""
     until: datetime
@@ -112,7 +112,8 @@ class Claim:
 
     def __init__(self) -> None:
         self.state = HELD
-        self.expires_at = self.renew_at = math.inf
+        self.no_renewal_before = 0.0
+        """Set after a renewal that was rejected, or that found the job locked."""
         self.is_final = False
         """Whether the lease cannot be extended, because `max_run_time` ends with it."""
 
@@ -131,8 +132,12 @@ class Claim:
         The database granted it after `sent_at`, so it never ends later here than it does there.
         """
         self.length = (until - observed_at).total_seconds()
-        self.expires_at = sent_at + self.length
-        self.until = until
+        self.starts_at, self.until = sent_at, until
+
+    @property
+    def expires_at(self) -> float:
+        """The end of the lease."""
+        return self.starts_at + self.length
 
     @property
     def needs_settlement(self) -> bool:
@@ -141,7 +146,7 @@ class Claim:
 
     @property
     def should_renew(self) -> bool:
-        """Whether to renew the lease at `renew_at`."""
+        """Whether to renew the lease before it expires."""
         return self.state in _OPEN and not self.is_final
 
     @property

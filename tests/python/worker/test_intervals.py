@@ -43,7 +43,7 @@ def test_lease_is_renewed_before_it_ends(client, interval, seconds):
         gate.wait(1)
         leases = worker._dispatcher._leases
         claim = gate.jobs[0]._claim
-        renew_after = leases._wakes_at - (claim.expires_at - claim.length)
+        renew_after = leases._wakes_at - claim.starts_at
         gate.open.set()
     assert renew_after == pytest.approx(seconds, rel=0.05)
 

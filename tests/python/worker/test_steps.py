@@ -445,7 +445,7 @@ class TestWaits:
 
         def observed(self, jobs, lock_timeout):
             renew(self, jobs, lock_timeout)
-            if jobs[0]._claim.renew_at == math.inf:
+            if jobs[0]._claim.no_renewal_before == math.inf:
                 rejected.set()
 
         async def delayed(self, on, function, **arguments):

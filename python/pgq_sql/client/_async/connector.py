@@ -33,7 +33,21 @@ class OwnConnection(AsyncConnection[Any]):
     """A connection that belongs to one client, which can therefore reuse a cursor across calls."""
 
     cached_cursor: AsyncCursor[Any] | None = None
+    in_block = False
+    """Whether `Database.begin` has opened a transaction that only it may end."""
     _origin: AnyConnection
+
+    async def commit(self) -> None:
+        self._reject_in_block("commit")
+        await super().commit()
+
+    async def rollback(self) -> None:
+        self._reject_in_block("rollback")
+        await super().rollback()
+
+    def _reject_in_block(self, method: str) -> None:
+        if self.in_block:
+            raise ProgrammingError(f"Explicit {method}() forbidden within a Transaction context.")
 
     @classmethod
     def adopt(cls, origin: AnyConnection) -> Self:

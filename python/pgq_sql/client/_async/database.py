@@ -5,7 +5,7 @@ from __future__ import annotations
 import copy
 import weakref
 from collections.abc import AsyncIterator, Callable, Mapping
-from contextlib import asynccontextmanager
+from contextlib import AbstractAsyncContextManager, asynccontextmanager, suppress
 from dataclasses import replace
 from typing import Any, Self, TypeAlias
 
@@ -193,12 +193,39 @@ class Database:
         first = await self._joined_rows(conn, TRANSACTION_START, {})
         return conn if first == await self._joined_rows(conn, TRANSACTION_START, {}) else None
 
-    @asynccontextmanager
-    async def borrow(self) -> AsyncIterator[AsyncConnection[Any]]:
+    def borrow(self) -> AbstractAsyncContextManager[AsyncConnection[Any]]:
         """Borrow a connection. Its work is committed by the time the context exits."""
         self._require_open()
-        async with self.source.connection() as own:
-            yield own
+        return self.source.connection()
+
+    @asynccontextmanager
+    async def begin(self, own: AsyncConnection[Any], first: str) -> AsyncIterator[None]:
+        """Like `own.transaction()`, but first run these statements, which have no parameters.
+
+        On the client's own connection they are sent together with BEGIN, which saves a round trip.
+        """
+        text = self.statements.fill(first).replace(b"%%", b"%")
+        if not isinstance(own, OwnConnection) or not is_utf8(own):
+            async with own.transaction():
+                if first:
+                    with translated():
+                        await AsyncCursor(own).execute(
+                            text.decode().encode(_codec(own)), prepare=False
+                        )
+                yield
+            return
+        try:
+            with translated():
+                await self._own_cursor(own).execute(b"begin; " + text, prepare=False)
+            own.in_block = True
+            yield
+        except BaseException:
+            own.in_block = False
+            with suppress(Error):  # the connection is broken, and will be closed
+                await own.rollback()
+            raise
+        own.in_block = False
+        await own.commit()
 
     @asynccontextmanager
     async def transaction(self) -> AsyncIterator[AsyncConnection[Any]]:
@@ -308,9 +335,12 @@ class Database:
         """
         if not isinstance(own, OwnConnection) or not is_utf8(own):
             return await self._send(own, text, values)
+        return await self._own_cursor(own).execute(*with_literals(text, values), binary=True)
+
+    def _own_cursor(self, own: OwnConnection) -> AsyncCursor[Row]:
         if own.cached_cursor is None:
             own.cached_cursor = self._cursor(own)
-        return await own.cached_cursor.execute(*with_literals(text, values), binary=True)
+        return own.cached_cursor
 
     async def call_own(
         self, own: AsyncConnection[Any], function: str, arguments: Mapping[str, object]
@@ -329,10 +359,8 @@ class Database:
         if is_utf8(conn):
             return await self._cursor(conn).execute(*with_literals(text, values), binary=True)
         statement, arguments = as_records(text, escaped(values, server_encoding(conn)))
-        # The schema's name may not be ASCII, which is psycopg's codec for SQL_ASCII.
-        codec = "utf-8" if conn.info.encoding == "ascii" else conn.info.encoding
         cursor = AsyncCursor(conn, row_factory=self.reader.row_maker)
-        return await cursor.execute(statement.encode(codec), arguments, binary=True)
+        return await cursor.execute(statement.encode(_codec(conn)), arguments, binary=True)
 
     def _cursor(self, conn: AsyncConnection[Any]) -> AsyncCursor[Row]:
         # conn.cursor() would use the caller's cursor and row factories.
@@ -340,3 +368,8 @@ class Database:
         for oid, loader in self._loaders:
             cursor.adapters.register_loader(oid, loader)
         return cursor
+
+
+def _codec(conn: AsyncConnection[Any]) -> str:
+    # The schema's name may not be ASCII, which is psycopg's codec for SQL_ASCII.
+    return "utf-8" if conn.info.encoding == "ascii" else conn.info.encoding

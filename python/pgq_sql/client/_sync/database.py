@@ -5,7 +5,7 @@ from __future__ import annotations
 import copy
 import weakref
 from collections.abc import Callable, Iterator, Mapping
-from contextlib import contextmanager
+from contextlib import AbstractContextManager, contextmanager, suppress
 from dataclasses import replace
 from typing import Any, Self, TypeAlias
 
@@ -193,12 +193,37 @@ class Database:
         first = self._joined_rows(conn, TRANSACTION_START, {})
         return conn if first == self._joined_rows(conn, TRANSACTION_START, {}) else None
 
-    @contextmanager
-    def borrow(self) -> Iterator[Connection[Any]]:
+    def borrow(self) -> AbstractContextManager[Connection[Any]]:
         """Borrow a connection. Its work is committed by the time the context exits."""
         self._require_open()
-        with self.source.connection() as own:
-            yield own
+        return self.source.connection()
+
+    @contextmanager
+    def begin(self, own: Connection[Any], first: str) -> Iterator[None]:
+        """Like `own.transaction()`, but first run these statements, which have no parameters.
+
+        On the client's own connection they are sent together with BEGIN, which saves a round trip.
+        """
+        text = self.statements.fill(first).replace(b"%%", b"%")
+        if not isinstance(own, OwnConnection) or not is_utf8(own):
+            with own.transaction():
+                if first:
+                    with translated():
+                        Cursor(own).execute(text.decode().encode(_codec(own)), prepare=False)
+                yield
+            return
+        try:
+            with translated():
+                self._own_cursor(own).execute(b"begin; " + text, prepare=False)
+            own.in_block = True
+            yield
+        except BaseException:
+            own.in_block = False
+            with suppress(Error):  # the connection is broken, and will be closed
+                own.rollback()
+            raise
+        own.in_block = False
+        own.commit()
 
     @contextmanager
     def transaction(self) -> Iterator[Connection[Any]]:
@@ -300,9 +325,12 @@ class Database:
         """
         if not isinstance(own, OwnConnection) or not is_utf8(own):
             return self._send(own, text, values)
+        return self._own_cursor(own).execute(*with_literals(text, values), binary=True)
+
+    def _own_cursor(self, own: OwnConnection) -> Cursor[Row]:
         if own.cached_cursor is None:
             own.cached_cursor = self._cursor(own)
-        return own.cached_cursor.execute(*with_literals(text, values), binary=True)
+        return own.cached_cursor
 
     def call_own(
         self, own: Connection[Any], function: str, arguments: Mapping[str, object]
@@ -319,10 +347,8 @@ class Database:
         if is_utf8(conn):
             return self._cursor(conn).execute(*with_literals(text, values), binary=True)
         statement, arguments = as_records(text, escaped(values, server_encoding(conn)))
-        # The schema's name may not be ASCII, which is psycopg's codec for SQL_ASCII.
-        codec = "utf-8" if conn.info.encoding == "ascii" else conn.info.encoding
         cursor = Cursor(conn, row_factory=self.reader.row_maker)
-        return cursor.execute(statement.encode(codec), arguments, binary=True)
+        return cursor.execute(statement.encode(_codec(conn)), arguments, binary=True)
 
     def _cursor(self, conn: Connection[Any]) -> Cursor[Row]:
         # conn.cursor() would use the caller's cursor and row factories.
@@ -330,3 +356,8 @@ class Database:
         for oid, loader in self._loaders:
             cursor.adapters.register_loader(oid, loader)
         return cursor
+
+
+def _codec(conn: Connection[Any]) -> str:
+    # The schema's name may not be ASCII, which is psycopg's codec for SQL_ASCII.
+    return "utf-8" if conn.info.encoding == "ascii" else conn.info.encoding

@@ -53,9 +53,7 @@ class Leases:
     def add(self, jobs: Sequence[HeldJob], sent_at: float) -> None:
         """Start renewing and timing the leases of jobs whose claim was sent at `sent_at`."""
         for job in jobs:
-            claim = job._claim
-            claim.set_lease(sent_at, job.observed_at, job.lease_until)
-            claim.renew_at = sent_at + self._renew_after(claim.length)
+            job._claim.set_lease(sent_at, job.observed_at, job.lease_until)
         shortest = min([job._claim.length for job in jobs])
         renew_at = sent_at + self._renew_after(shortest)
         with self._changed:
@@ -92,7 +90,8 @@ class Leases:
             pause = 0.0
             self._access.outage.recovered("leases")
             for job in locked:
-                job._claim.renew_at = time.monotonic() + job._claim.length * RETRY_LOCKED_AFTER
+                wait = job._claim.length * RETRY_LOCKED_AFTER
+                job._claim.no_renewal_before = time.monotonic() + wait
 
     def _wait_for_due(self, pause: float) -> list[HeldJob]:
         """Wait for renewals to become due and return their jobs, or an empty list once closed."""
@@ -104,8 +103,7 @@ class Leases:
                     # No renewal is left whose success could end this thread's part of the outage.
                     self._access.outage.recovered("leases")
                     pause = 0.0
-                claims = (job._claim for job in self._jobs.values() if job._claim.should_renew)
-                first = min((claim.renew_at for claim in claims), default=math.inf)
+                first = min(map(self._renew_at, self._jobs.values()), default=math.inf)
                 self._wakes_at = max(first, not_before)
                 if self._wakes_at <= now:
                     if due := [job for job in self._jobs.values() if self._is_due(job, now)]:
@@ -117,8 +115,13 @@ class Leases:
 
     def _is_due(self, job: HeldJob, now: float) -> bool:
         """Include the leases that are nearly due, to save round trips."""
+        return self._renew_at(job) <= now + self._renew_after(job._claim.length) / 2
+
+    def _renew_at(self, job: HeldJob) -> float:
         claim = job._claim
-        return claim.should_renew and claim.renew_at <= now + self._renew_after(claim.length) / 2
+        if not claim.should_renew:
+            return math.inf
+        return max(claim.starts_at + self._renew_after(claim.length), claim.no_renewal_before)
 
     def _renew_after(self, length: float) -> float:
         if self._interval is None:
@@ -134,7 +137,7 @@ class Leases:
         for job, (_, _, outcome, until, observed_at) in zip(jobs, rows, strict=True):
             claim = job._claim
             if until is None:
-                claim.renew_at = math.inf
+                claim.no_renewal_before = math.inf
                 event = Event.RENEWAL_GONE if outcome == "gone" else Event.RENEWAL_LOST
                 if claim.apply(event) and claim.has_ended:
                     lost.append(job)
@@ -142,7 +145,6 @@ class Leases:
                 old_until, old_length = claim.until, claim.length
                 claim.set_lease(sent_at, observed_at, until)
                 claim.is_final = until == old_until and claim.length < old_length
-                claim.renew_at = sent_at + self._renew_after(claim.length)
         if lost:
             self.drop(lost)
             self._events.lost(lost)

@@ -79,7 +79,7 @@ def combined_call(
     batches: list[list[Row]] = [[] for _ in entries]
     for row in claimed:
         batches[row[1] - 1].append(row[2:])
-    job_bytes = session.payload_bytes() / len(claimed) if claimed else 0
+    job_bytes = session.payload_bytes(len(settlements)) / len(claimed) if claimed else 0
     for poll, batch in zip(entries, batches, strict=True):
         poll.batches.append(list(starmap(claimer.make_job, batch)))
         poll.size += int(job_bytes * len(batch))

@@ -39,7 +39,7 @@ class Session(Protocol):
         """Run a query that ends with its FROM clause. `{schema}` stands for the schema's name."""
         ...
 
-    def payload_bytes(self) -> int:
+    def payload_bytes(self, first_row: int = 0) -> int:
         """Return the size of the payloads and headers that the last call returned."""
         ...
 
@@ -67,13 +67,13 @@ class OwnSession:
     def select(self, query: str, /, **values: object) -> list[Row]:
         return self._run(self._database.statements.fill(query), values)
 
-    def payload_bytes(self) -> int:
+    def payload_bytes(self, first_row: int = 0) -> int:
         result = self._cursor.pgresult
         assert result is not None
         names = (b"payload", b"headers")
         columns = [i for i in range(result.nfields) if result.fname(i) in names]
         # A connection that does not use UTF-8 receives each row as a single value.
-        value, rows = result.get_value, range(result.ntuples)
+        value, rows = result.get_value, range(first_row, result.ntuples)
         return sum([len(value(row, i) or b"") for i in columns or [0] for row in rows])
 
     def encoding(self) -> str:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import math
 import time
-from collections import Counter
+from collections import Counter, defaultdict
 from collections.abc import Callable, Collection, Mapping, Sequence
 
 from ..._db._conninfo import Connection
@@ -199,18 +199,19 @@ class Dispatcher:
 
     def _conclude(self, responses: Mapping[Settlement, str]) -> None:
         """End the claims whose settlements have a response, and count and log their outcomes."""
-        outcomes = []
+        outcomes: defaultdict[str, list[str]] = defaultdict(list)
         for settlement, response in responses.items():
-            if not settlement.job._claim.has_ended:
-                outcome = conclude(settlement, response)
-                outcomes.append((settlement.job.queue, outcome))
+            outcome = conclude(settlement, response)
+            if outcome is not None:
+                outcomes[settlement.job.queue].append(outcome)
                 if settlement.error or outcome != "acked":
                     log_outcome(settlement, outcome, response)
         self._leases.drop([settlement.job for settlement in responses])
         with self._lock:
-            for (queue, outcome), count in Counter(outcomes).items():
-                self._counts[outcome] += count
-                self._calls.activity[queue].add_outcome(outcome, count)
+            for queue, found in outcomes.items():
+                for outcome, count in Counter(found).items():
+                    self._counts[outcome] += count
+                    self._calls.activity[queue].add_outcome(outcome, count)
 
     def _recover(self, failure: Failure) -> None:
         """Back off during an outage. Otherwise, find the part that has caused the failure."""

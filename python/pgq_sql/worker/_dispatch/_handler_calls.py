@@ -249,7 +249,7 @@ class HandlerCalls:
                 self.prefetch.finished += 1
                 self._free_slot(call)
                 self._settle(call, settlements)
-        if not self._can_wait(settlements):
+        if not call.jobs[0]._claim.is_acked or not self._can_wait(settlements):
             self._bell.ring()
 
     def _can_wait(self, settlements: Sequence[Settlement]) -> bool:

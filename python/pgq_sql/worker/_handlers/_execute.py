@@ -9,6 +9,7 @@ import asyncio
 import inspect
 from collections.abc import Awaitable, Callable, Sequence
 
+from ...models import Unreadable
 from .._host import _django
 from .._job._held_job import HeldJob, current_work
 from .._job._jobs import batch_of
@@ -74,16 +75,16 @@ async def async_execute(
     return settlements
 
 
-def _without_unreadable(jobs: Sequence[HeldJob]) -> tuple[list[HeldJob], list[Settlement]]:
+def _without_unreadable(jobs: Sequence[HeldJob]) -> tuple[Sequence[HeldJob], list[Settlement]]:
     """Return the jobs that could be decoded, and the settlements of the others."""
-    readable, failures = [], []
+    failures = []
     for job in jobs:
-        failure = from_unreadable(job)
-        if failure is None:
-            readable.append(job)
-        else:
-            failures.append(failure)
-    return readable, failures
+        if Unreadable in (type(job.payload), type(job.headers)):
+            failures.append(from_unreadable(job))  # noqa: PERF401
+    if failures:
+        keys = {one.job.key for one in failures}
+        jobs = [job for job in jobs if job.key not in keys]
+    return jobs, failures
 
 
 def _begin_work(consumer: AnyConsumer, jobs: Sequence[HeldJob]) -> object:

@@ -12,7 +12,7 @@ from typing import Literal, TypeAlias
 from ..._db._json import dumps
 from ..._db._statements import JsonText
 from ...models import Unreadable
-from .._claim import END, Event
+from .._claim import END, HELD, Event
 from .._job._held_job import HeldJob
 from .._job._outcomes import (
     AbandonLease,
@@ -104,10 +104,8 @@ def from_exception(
     return settlements
 
 
-def from_unreadable(job: HeldJob) -> Settlement | None:
-    """Return a retry if the job's payload or headers could not be decoded, otherwise None."""
-    if Unreadable not in (type(job.payload), type(job.headers)):
-        return None
+def from_unreadable(job: HeldJob) -> Settlement:
+    """Return the retry of a job whose payload or headers could not be decoded."""
     name = "payload" if type(job.payload) is Unreadable else "headers"
     error = getattr(job, name).error
     settlement = _failed(job, "retry", error, describe(error))
@@ -128,10 +126,14 @@ def released(jobs: Iterable[HeldJob]) -> list[Settlement]:
     return [Settlement(job, "release") for job in jobs]
 
 
-def conclude(settlement: Settlement, response: str) -> str:
-    """End the claim, and return its outcome: acked, retried, dead, released or lost."""
+def conclude(settlement: Settlement, response: str) -> str | None:
+    """End the claim, and return its outcome: acked, retried, dead, released or lost.
+
+    Return None if a rejected renewal has already ended it.
+    """
     job = settlement.job
-    job._claim.apply(_REJECTIONS.get(response, END))
+    if not job._claim.apply(_REJECTIONS.get(response, END)):
+        return job._claim.outcome
     if response == "acked":
         return response
     if job._claim.outcome:
@@ -166,10 +168,11 @@ def _from_value(consumer: AnyConsumer, job: HeldJob, result: object) -> Settleme
 
 def _succeeded(job: HeldJob, result: object) -> Settlement:
     claim = job._claim
+    if claim.state is HELD or not (claim.is_released or claim.may_be_acked):
+        text = None if result is None else encode_result(job, result)
+        return Settlement(job, "ack", None, None, text, job._state.keep_done)
     if claim.is_released:
         return Settlement(job, "release", "the handler caught JobWaiting and returned")
-    if not claim.may_be_acked:
-        return Settlement(job, "ack", None, None, encode_result(job, result), job._state.keep_done)
     if claim.is_acked:
         return Settlement(job, "ack")
     # If the handler did commit its ack, this retry returns `gone`, which counts as acked.

@@ -136,8 +136,8 @@ class WorkerContext(NamedTuple):
     call_timeout: CallTimeout
     progress: ProgressSink
     log: logging.Logger = log
-    setup: bytes = b""
-    """A statement to run at the start of each transaction of a handler."""
+    setup: str = ""
+    """A statement, with its semicolon, to run at the start of each transaction of a handler."""
 
 
 @dataclass(frozen=True, slots=True)

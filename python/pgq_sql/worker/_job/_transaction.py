@@ -30,42 +30,41 @@ def transaction(jobs: Sequence[HeldJob], *, checks_lease: bool) -> Iterator[Conn
 
     Without `checks_lease`, only the row locks of the ack exclude other attempts.
     """
-    context, lease = context_of(jobs[0]), {"job_id": jobs[0].job_id, "token": jobs[0].token}
-    database = database_of(context.client)
+    database = database_of(context_of(jobs[0]).client)
     require_may_ack(jobs)  # before borrowing, because a step may have the last connection
     for this_try in database.sessions.tries():
-        with this_try, database.borrow() as conn:
-            snapshot = keeps_snapshot(conn)
-            with _tracked(jobs, conn, snapshot) as application_code, conn.transaction():
-                if context.setup:
-                    conn.execute(context.setup)
-                if checks_lease:
-                    database.call_own(conn, "require_lease", lease)
-                this_try.hand_over(conn)
-                with application_code:
-                    yield conn
-                run_blocking(ack_in(jobs, partial(database.call_own, conn)))
+        with (
+            this_try,
+            database.borrow() as conn,
+            _tracked(jobs, conn, keeps_snapshot(conn)) as application_code,
+            database.begin(conn, _first_statements(jobs[0], checks_lease)),
+        ):
+            this_try.hand_over(conn)
+            with application_code:
+                yield conn
+            run_blocking(ack_in(jobs, partial(database.call_own, conn)))
 
 
 @asynccontextmanager
 async def async_transaction(jobs: Sequence[HeldJob], *, checks_lease: bool) -> AsyncIterator[Any]:
     """Like `transaction`, for a coroutine."""
-    context, lease = context_of(jobs[0]), {"job_id": jobs[0].job_id, "token": jobs[0].token}
-    database: Any = database_of(context.client)
+    database: Any = database_of(context_of(jobs[0]).client)
     require_may_ack(jobs)
     for this_try in database.sessions.tries():
         async with this_try, database.borrow() as conn:
-            snapshot = await async_keeps_snapshot(conn)
-            with _tracked(jobs, conn, snapshot) as application_code:
-                async with conn.transaction():
-                    if context.setup:
-                        await conn.execute(context.setup)
-                    if checks_lease:
-                        await database.call_own(conn, "require_lease", lease)
+            with _tracked(jobs, conn, await async_keeps_snapshot(conn)) as application_code:
+                async with database.begin(conn, _first_statements(jobs[0], checks_lease)):
                     this_try.hand_over(conn)
                     with application_code:
                         yield conn
                     await ack_in(jobs, partial(database.call_own, conn))
+
+
+def _first_statements(job: HeldJob, checks_lease: bool) -> str:
+    setup = context_of(job).setup
+    if not checks_lease:
+        return setup
+    return f"{setup} select {{schema}}.require_lease({job.job_id:d}, {job.token:d})"
 
 
 @contextmanager
