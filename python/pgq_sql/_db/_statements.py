@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from datetime import datetime, timedelta
 from functools import cache, partial
+from math import ceil
 from typing import TypeAlias
 from uuid import UUID
 
@@ -120,6 +121,15 @@ class Statements:
             return [item and str(item) for item in items]
         texts = iter(dumps_each(self._dumps, [item for item in items if item is not None]))
         return [None if item is None else next(texts) for item in items]
+
+
+def with_lock_timeout(text: bytes, values: Values, seconds: float) -> tuple[bytes, Values]:
+    """Limit a call's waits for locks. A setting of the session would reach a pooler's clients."""
+    # The server evaluates the condition before the call.
+    condition = (
+        b"(select pg_catalog.set_config('lock_timeout', %(lock_timeout)s::text, true)) <> ''"
+    )
+    return text + b" where " + condition, values | {"lock_timeout": f"{ceil(seconds * 1000)}ms"}
 
 
 @cache

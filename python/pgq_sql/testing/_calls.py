@@ -174,8 +174,8 @@ class RunOnWait:
             reason = reason or "its own handler is waiting; use child jobs instead of waits"
         elif job is None or job.state in ("running", "done", "dead", "cancelled"):
             return False  # another worker has it
-        elif not reason and (wait := worker.waits.get(job_id)):
-            reason = f"it waits for {wait.name!r}; send the signal first, or pass time_out="
+        elif not reason and (waits := worker.waits.get(job_id)):
+            reason = f"it waits for {waits[0].name!r}; send the signal first, or pass time_out="
         elif not reason:
             reason = f"it is {job.state} in queue {job.queue}; " + (
                 "pass with_scheduled=True to run it early"

@@ -99,8 +99,8 @@ class InlineWorker:
         self._lock = threading.RLock()
         self._limit = limit
         self.skipping = skipping
-        self.waits: dict[int, BegunWait] = {}
-        """The wait of each job whose last run ended in one."""
+        self.waits: dict[int, tuple[BegunWait, ...]] = {}
+        """The waits of each job whose last run ended in one."""
         self._reraise = reraise
         self.transaction = transaction
         """The test's transaction, if the jobs run in it."""
@@ -166,8 +166,8 @@ class InlineWorker:
             error = None if outcome in {"acked", "lost"} else settlement.error
             job, name = settlement.job, None
             self.waits.pop(job.job_id, None)
-            if outcome == "released" and (wait := job._state.begun_wait):
-                outcome, name, self.waits[job.job_id] = "waiting", wait.name, wait
+            if outcome == "released" and (waits := job._state.begun_waits):
+                outcome, name, self.waits[job.job_id] = "waiting", waits[0].name, waits
             self.runs.append(Run(job, outcome, error, raised, name))
         if raised is None or consists_of(raised, *OUTCOMES):
             return

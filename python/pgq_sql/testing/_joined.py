@@ -8,7 +8,7 @@ from datetime import timedelta
 from typing import Any
 
 from ..client import Client
-from ..client._internal import Database, Row
+from ..client._internal import Database, Row, database_of
 from ..worker._database._access import DatabaseAccess
 from ..worker._job._held_job import HeldJob
 
@@ -66,7 +66,8 @@ def repeat_own_calls(client: Client, job: HeldJob) -> None:
         client.ack_and_keep(*job.key, state.keep_done)
     elif job._claim.is_acked:
         client.ack(*job.key)
-    elif wait := state.begun_wait:
-        found = client.wait_for(*job.key, wait.name, wait.timeout, signal=wait.signal)
-        if found.outcome not in ("waiting", "lost", "gone"):
+    elif state.begun_waits:
+        for wait in state.begun_waits:
+            ((outcome, *_),) = database_of(client).call(None, wait.function, wait.arguments)
+        if outcome not in ("waiting", "lost", "gone"):
             client.release(*job.key)  # the wait has ended since, so the handler must run again

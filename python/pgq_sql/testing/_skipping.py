@@ -42,7 +42,7 @@ class Skipping:
         transaction: Transaction | None,
         queues: Sequence[str],
         promoted: set[int],
-        waits: Mapping[int, BegunWait],
+        waits: Mapping[int, Sequence[BegunWait]],
     ) -> bool:
         """Promote a job or resume a group, whichever is due next. Return whether there was one.
 
@@ -75,20 +75,21 @@ class Skipping:
                 return True
         return False
 
-    def _waits_to_end(self, client: Client, job_id: int, last: BegunWait | None) -> list[str]:
-        """Return the names of the job's open waits whose deadlines are to pass."""
-        if last is not None and last.is_sleep and self.with_scheduled:
-            names = {last.name}
-        elif last is not None:
+    def _waits_to_end(
+        self, client: Client, job_id: int, last: Sequence[BegunWait] | None
+    ) -> list[str]:
+        """Return the name of the job's open wait whose deadline is to pass first, if any."""
+        names = set(self.time_out)
+        if last is not None:
             # Other open waits are left from code that the handler no longer runs.
-            names = {last.name} & self.time_out
-        else:
-            names = set(self.time_out)
-        return [
-            one.name
+            names &= {one.name for one in last}
+            names |= {one.name for one in last if one.is_sleep and self.with_scheduled}
+        deadlines = [
+            (one.deadline, one.name)
             for one in (client.get_steps(job_id) if names else ())
             if one.name in names and one.outcome == "waiting" and one.deadline is not None
         ]
+        return [name for _, name in sorted(deadlines)[: None if last is None else 1]]
 
 
 def _pass_deadline(client: Client, transaction: Transaction | None, job_id: int, name: str) -> None:

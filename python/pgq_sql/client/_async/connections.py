@@ -90,7 +90,10 @@ class OwnConnections:
         blocking: bool = True,
         eager: bool = False,
         keep_idle: bool = True,
+        for_brief_calls: OwnConnections | None = None,
     ) -> None:
+        self.for_brief_calls = for_brief_calls
+        """A second pool, which the holders of this one's connections cannot use up."""
         self._new_connection = connect
         self._sessions = sessions
         self._limit = limit
@@ -113,12 +116,16 @@ class OwnConnections:
         self._closed = True
         while (conn := self._pop_idle()) is not None:
             await conn.close()
+        if self.for_brief_calls:
+            await self.for_brief_calls.close()
 
     def close_now(self) -> None:
         """Close the connections without an event loop."""
         self._closed = True
         while (conn := self._pop_idle()) is not None:
             conn.pgconn.finish()
+        if self.for_brief_calls:
+            self.for_brief_calls.close_now()
 
     def _pop_idle(self) -> AsyncConnection[Any] | None:
         try:

@@ -34,6 +34,8 @@ TRANSACTION_START = b"select pg_catalog.transaction_timestamp()"
 
 MAX_CONNECTIONS = 8
 """The connection limit of a client. Pass a pool to use more connections."""
+STEP_CONNECTIONS = 4
+"""The connections on which all handlers of a worker save plain steps and send waits."""
 EAGER_CONNECTIONS = 2
 """The connections that are opened together if a handler could block the loop that opens them."""
 
@@ -107,11 +109,13 @@ class Database:
         """Return a copy with up to `limit` connections for handlers. A caller's pool is shared."""
         clone = self.joining(None)
         connector = replace(self.connector, label=label)
-        clone.source = (
-            self.source.for_handlers(connector.open_configured)
-            if isinstance(self.source, PoolConnections)
-            else OwnConnections(connector.open, self.sessions, limit, blocking=False)
-        )
+        if isinstance(self.source, PoolConnections):
+            clone.source = self.source.for_handlers(connector.open_configured)
+        else:
+            brief = OwnConnections(connector.open, self.sessions, STEP_CONNECTIONS)
+            clone.source = OwnConnections(
+                connector.open, self.sessions, limit, blocking=False, for_brief_calls=brief
+            )
         return clone
 
     def for_worker(self, limit: int, label: str, guard: Guard, aborted: Callable[[], bool]) -> Self:
@@ -197,6 +201,12 @@ class Database:
         """Borrow a connection. Its work is committed by the time the context exits."""
         self._require_open()
         return self.source.connection()
+
+    def borrow_briefly(self) -> AbstractContextManager[Connection[Any]]:
+        """Like `borrow`, for one statement of a handler, which waits until a connection is free."""
+        self._require_open()
+        source: Source = getattr(self.source, "for_brief_calls", None) or self.source
+        return source.connection()
 
     @contextmanager
     def begin(self, own: Connection[Any], first: str) -> Iterator[None]:

@@ -15,6 +15,7 @@ from ...client import Client
 from ...errors import NotAllowed
 from ...worker import AbandonLease, DeadLetter, Retry, RunningJob, Snooze
 from ...worker._internal import is_fatal, result_encoder
+from ...worker._job._held_job import is_last_attempt, is_suspended
 from ...worker._job._outcomes import deciding_member
 from ._api import base, signals
 from ._jobs import as_json
@@ -83,13 +84,13 @@ def _is_final(error: BaseException, job: RunningJob) -> bool:
     retried = isinstance(error, Retry) or not (
         is_fatal(job, error) or isinstance(error, DeadLetter)
     )
-    return not retried or job.attempt >= job.max_attempts
+    return not retried or is_last_attempt(job)
 
 
 def _finish(
     result: base.TaskResult[..., Any], backend: ConfiguredBackend, job: RunningJob, **values: object
 ) -> None:
-    if job._claim.is_released:
+    if is_suspended(job):
         return  # the job waits, and will run again
     # Another attempt decides the outcome of a job whose lease is lost.
     if not job.lost or job._claim.is_acked:

@@ -23,7 +23,7 @@ from .._database._protocols import Claimer
 from .._handlers._consumers import AnyConsumer, BatchConsumer
 from .._handlers._outcome_log import log_outcome
 from .._handlers._settlements import Settlement, conclude
-from .._job._held_job import WorkerContext
+from .._job._held_job import Shutdown, WorkerContext
 from .._job._jobs import job_factory
 from .._options import Options
 from .._runners._call import ABANDONED, STUCK, UNSETTLED, HandlerCall, Runner, RunnerEvents
@@ -71,7 +71,9 @@ class Dispatcher:
         )
         self._lock = self._calls.lock
         progress = ProgressWriter(access)
-        make_job = job_factory(WorkerContext(handler_client, access.call_timeout, progress))
+        self._shutdown = Shutdown()
+        context = WorkerContext(handler_client, access.call_timeout, progress, log, self._shutdown)
+        make_job = job_factory(context)
         self._exchange = Exchange(access, Claimer(worker, make_job), progress.flush)
         self._resender = Resender(access, self._exchange, self._resent, self._calls.add_settlements)
         self._leases = Leases(access, self._calls, options.renew_interval)
@@ -318,6 +320,7 @@ class Dispatcher:
         self._calls.release_waiting()
         seconds = self._options.drain_timeout.total_seconds()
         deadline = time.monotonic() + seconds
+        self._shutdown.starts_at, self._shutdown.ends_at = deadline - seconds, deadline
         running = len(self._calls.in_state(UNSETTLED))
         if running and not self._aborting:
             log.info("stopping: waiting up to %g s for running handlers (%d)", seconds, running)

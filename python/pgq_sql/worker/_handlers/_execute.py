@@ -8,11 +8,15 @@ from __future__ import annotations
 import asyncio
 import inspect
 from collections.abc import Awaitable, Callable, Sequence
+from functools import partial
+from typing import Any
 
 from ...models import Unreadable
 from .._host import _django
 from .._job._held_job import HeldJob, current_work
-from .._job._jobs import batch_of
+from .._job._jobs import RunningJob, batch_of
+from .._job._steps import Steps
+from .._job._sync_and_async import run_blocking
 from ._consumers import AnyConsumer, BatchConsumer
 from ._outcome_log import log_failures
 from ._settlements import Settlement, from_exception, from_result, from_unreadable, released
@@ -34,7 +38,7 @@ def execute(
     if jobs:
         try:
             try:
-                result = call(consumer.handler, _begin_work(consumer, jobs))
+                result = call(*_handler_call(consumer, jobs))
             finally:
                 returned()
             if result is not None and inspect.iscoroutine(result):
@@ -55,16 +59,10 @@ async def async_execute(
     call: Callable[..., Awaitable[object]] = _django.call_async,
 ) -> list[Settlement]:
     """Like `execute`. The jobs are released if the worker has `cancelled` the coroutine."""
-
-    def ended() -> None:
-        if jobs[0]._state.steps is not None:
-            jobs[0]._state.steps.ended = True
-        returned()
-
     jobs, settlements = _without_unreadable(jobs)
     if jobs:
         try:
-            result = await call(consumer.handler, _begin_work(consumer, jobs), returned=ended)
+            result = await call(*_handler_call(consumer, jobs), returned=returned)
             settlements += from_result(consumer, jobs, result)
         except BaseException as error:
             if cancelled() and issubclass(type(error), asyncio.CancelledError):
@@ -87,8 +85,44 @@ def _without_unreadable(jobs: Sequence[HeldJob]) -> tuple[Sequence[HeldJob], lis
     return jobs, failures
 
 
-def _begin_work(consumer: AnyConsumer, jobs: Sequence[HeldJob]) -> object:
-    """Return the handler's argument, and make it the `current_work`."""
+def _handler_call(
+    consumer: AnyConsumer, jobs: Sequence[HeldJob]
+) -> tuple[Callable[[object], object], object]:
+    """Return the function to call, and its argument, which becomes the `current_work`.
+
+    The function ends only after the steps that the handler has left running. A retry would
+    otherwise run them again.
+    """
     work = batch_of(jobs) if isinstance(consumer, BatchConsumer) else jobs[0]
     current_work.set(work)
-    return work
+    run = _run_blocking_handler if isinstance(jobs[0], RunningJob) else _run_async_handler
+    return partial(run, consumer.handler, jobs), work
+
+
+def _run_blocking_handler(handler: Any, jobs: Sequence[HeldJob], work: object) -> object:
+    error = None
+    try:
+        return handler(work)
+    except BaseException as raised:
+        error = raised
+        raise
+    finally:
+        for job in jobs:
+            if job._state.steps is not None:
+                run_blocking(Steps(job).finish(error))
+        del error  # its traceback refers to this frame
+
+
+async def _run_async_handler(handler: Any, jobs: Sequence[HeldJob], work: object) -> object:
+    error = None
+    try:
+        result = handler(work)
+        return await result if inspect.isawaitable(result) else result
+    except BaseException as raised:
+        error = raised
+        raise
+    finally:
+        for job in jobs:
+            if job._state.steps is not None and not isinstance(error, GeneratorExit):
+                await Steps(job).finish(error)
+        del error

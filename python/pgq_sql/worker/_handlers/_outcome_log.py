@@ -6,6 +6,7 @@ import logging
 from collections.abc import Iterable
 from contextlib import suppress
 
+from .._job._held_job import is_last_attempt
 from .._runtime._log import log_job
 from ._settlements import NOT_COMMITTED, Settlement
 from ._traceback import from_handler
@@ -56,7 +57,7 @@ def _expected_outcome(settlement: Settlement) -> str:
         return "acked"
     if settlement.verb == "release":
         return "released"
-    is_last = settlement.job.attempt >= settlement.job.max_attempts
+    is_last = is_last_attempt(settlement.job)
     return "dead" if is_last or settlement.verb == "dead_letter" else "retried"
 
 

@@ -13,7 +13,7 @@ from ..._db._json import dumps
 from ..._db._statements import JsonText
 from ...models import Unreadable
 from .._claim import END, HELD, Event
-from .._job._held_job import HeldJob
+from .._job._held_job import HeldJob, is_last_attempt, is_suspended
 from .._job._outcomes import (
     AbandonLease,
     DeadLetter,
@@ -141,7 +141,7 @@ def conclude(settlement: Settlement, response: str) -> str | None:
     if response == ACKED_WITHOUT_RESULT:
         log_dropped_result(job, "too large")
         return "acked"
-    if response == "retried" and job.attempt >= job.max_attempts:
+    if response == "retried" and settlement.in_doubt and is_last_attempt(job):
         return "dead"  # the response to a resent retry
     return "lost" if response == "gone" else response
 
@@ -168,6 +168,8 @@ def _from_value(consumer: AnyConsumer, job: HeldJob, result: object) -> Settleme
 
 def _succeeded(job: HeldJob, result: object) -> Settlement:
     claim = job._claim
+    if job._state.stopped_between_steps:
+        return Settlement(job, "release")
     if claim.state is HELD or not (claim.is_released or claim.may_be_acked):
         text = None if result is None else encode_result(job, result)
         return Settlement(job, "ack", None, None, text, job._state.keep_done)
@@ -191,7 +193,7 @@ def _classify_safely(consumer: AnyConsumer, job: HeldJob, error: BaseException) 
 def _classify(consumer: AnyConsumer, job: HeldJob, error: BaseException) -> Settlement:
     options = consumer._for_job(job)
     package = _package_of(getattr(options, "handler", None))
-    if job._claim.is_released:
+    if is_suspended(job):
         if consists_of(error, JobWaiting):
             return Settlement(job, "release")
         return _failed(job, "release", error, describe(error, package))

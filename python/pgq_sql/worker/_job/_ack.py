@@ -10,7 +10,7 @@ from ..._db._statements import JsonText
 from ...client._internal import database_of
 from ...errors import InvalidState
 from .._claim import Event
-from ._held_job import HeldJob, context_of, ids_and_tokens, lease_lost
+from ._held_job import HeldJob, context_of, ids_and_tokens, is_suspended, lease_lost
 from ._outcomes import JobWaiting
 from ._sync_and_async import resolved
 
@@ -65,7 +65,7 @@ def require_may_ack(jobs: Iterable[HeldJob]) -> None:
 
 def require_not_waiting(job: HeldJob) -> None:
     """Raise JobWaiting again if the handler has caught it and continued."""
-    if job._claim.is_released:
+    if is_suspended(job):
         raise JobWaiting(f"job {job.job_id} was released to wait")
 
 

@@ -3,7 +3,9 @@
 from __future__ import annotations
 
 import logging
+import math
 import threading
+import time
 from collections.abc import Sequence
 from contextvars import ContextVar
 from dataclasses import dataclass, field
@@ -59,12 +61,46 @@ class Lost:
 
 
 class BegunWait(NamedTuple):
-    """A call of `wait_for` or `sleep` that released its job."""
+    """A wait that has not ended, and the call that began it."""
 
     name: str
-    timeout: timedelta | None
-    signal: str | None
     is_sleep: bool
+    function: str
+    arguments: dict[str, object]
+
+
+class Stored(NamedTuple):
+    """A step or a wait of an earlier run."""
+
+    kind: str
+    outcome: str
+    text: str
+    signal: str
+
+
+@dataclass(slots=True, eq=False)
+class Failure:
+    """An exception that a step has raised in this run."""
+
+    step: str
+    number: int
+    error: Exception
+    is_needed: bool = True
+    """Whether the next saved step or wait must record it."""
+    is_stored: bool = False
+
+
+@dataclass(slots=True)
+class Shutdown:
+    """The monotonic times at which a stopping worker has begun and will end its drain."""
+
+    starts_at: float = math.inf
+    ends_at: float = math.inf
+
+    def has_time_for(self, seconds: float) -> bool:
+        """Return whether a step that may take this long should still begin."""
+        now = time.monotonic()
+        return now < (self.starts_at + self.ends_at) / 2 and now + 2 * seconds < self.ends_at
 
 
 class Savepoints(Protocol):
@@ -81,22 +117,29 @@ class Savepoints(Protocol):
 class StepState:
     """What one run of a handler knows about its job's steps and waits."""
 
-    stored: dict[str, tuple[str, str]] | None = None
-    """The outcome and JSON text of each step and wait of earlier runs, once they have been read."""
+    stored: dict[str, Stored] | None = None
+    """The steps and waits of earlier runs, once they have been read."""
+    reading: threading.Lock = field(default_factory=threading.Lock)
     used: dict[str, str | None] = field(default_factory=dict)
     """The names of this run. A step on the caller's connection has the id of its transaction."""
     running: set[str] = field(default_factory=set)
     """The steps that have begun and not ended."""
+    longest: float = 0.0
+    """The seconds that the slowest step of this run has taken."""
+    failures: list[Failure] = field(default_factory=list)
+    open_waits: dict[str, BegunWait | None] = field(default_factory=dict)
+    """The waits in progress. None means that the database has not seen one in this run."""
     waiting: bool = False
-    """Whether a call of `wait_for` is in progress."""
+    """Whether a wait is being sent."""
+    has_wait_for_any: bool | None = None
     ended: bool = False
-    """Whether a coroutine handler has ended, although tasks that it started may still run."""
+    """Whether the handler has ended, although tasks or threads that it started may still run."""
     permanent: list[BaseException] = field(default_factory=list)
     """The errors that a retry would repeat, and which therefore dead-letter the job."""
     databases: dict[object, Any] = field(default_factory=dict)
     """For each client, the copy of its database that returns JSON as text."""
     savepoints: Savepoints | None = None
-    lock: threading.Lock = field(default_factory=threading.Lock)
+    lock: threading.RLock = field(default_factory=threading.RLock)
 
 
 @dataclass(slots=True, eq=False)
@@ -113,7 +156,11 @@ class HandlerState:
     """The value of the last call of `set_progress`."""
     retries: bool = True
     """False if the exception that the handler is about to raise must dead-letter the job."""
-    begun_wait: BegunWait | None = None
+    begun_waits: tuple[BegunWait, ...] = ()
+    """The waits for which the job was released. The last one has released it."""
+    stopped_between_steps: bool = False
+    """Whether a step has raised JobWaiting because the worker is shutting down."""
+    restarted_attempts: bool = False
     steps: StepState | None = None
     """Created by the first step or wait."""
 
@@ -136,6 +183,7 @@ class WorkerContext(NamedTuple):
     call_timeout: CallTimeout
     progress: ProgressSink
     log: logging.Logger = log
+    shutdown: Shutdown = Shutdown()
     setup: str = ""
     """A statement, with its semicolon, to run at the start of each transaction of a handler."""
 
@@ -168,6 +216,16 @@ def context_of(job: HeldJob) -> WorkerContext:
     if job._context is None:
         raise Closed("the job was not claimed by a worker", hint="Call this method from a handler.")
     return job._context
+
+
+def is_suspended(job: HeldJob) -> bool:
+    """Return whether JobWaiting has ended this run, so that the job will run again."""
+    return job._claim.is_released or job._state.stopped_between_steps
+
+
+def is_last_attempt(job: HeldJob) -> bool:
+    """Return whether a failure of this run uses up the job's attempts."""
+    return (1 if job._state.restarted_attempts else job.attempt) >= job.max_attempts
 
 
 def ids_and_tokens(jobs: Sequence[HeldJob]) -> dict[str, Any]:

@@ -7,7 +7,7 @@ from __future__ import annotations
 from collections.abc import Awaitable, Callable, Sequence
 from contextlib import AbstractAsyncContextManager, AbstractContextManager
 from dataclasses import dataclass
-from datetime import timedelta
+from datetime import datetime, timedelta
 from functools import partial
 from typing import Any, TypeVar, overload
 
@@ -25,6 +25,7 @@ from ._step_calls import open_connection
 from ._steps import Steps
 from ._sync_and_async import run_blocking
 from ._transaction import async_transaction, transaction
+from ._waits import Waits
 
 T = TypeVar("T")
 
@@ -80,7 +81,13 @@ class RunningJob(HeldJob):
         return client.child_results(self.job_id, conn=open_connection(self))
 
     def step(
-        self, name: str, fn: Callable[[], T], *, type: object = None, conn: Joinable | None = None
+        self,
+        name: str,
+        fn: Callable[[], T],
+        *,
+        type: object = None,
+        conn: Joinable | None = None,
+        restart_attempts: bool = False,
     ) -> T:
         """Call `fn` and store its result, or return the result that an earlier run has stored.
 
@@ -91,26 +98,43 @@ class RunningJob(HeldJob):
         With `conn`, the result is stored in that connection's open transaction, which may belong
         to SQLAlchemy or Django, so the writes of `fn` on it happen exactly once. Commit it before
         the next wait, and roll it back if this method raises.
+
+        If the handler catches an exception of `fn` and then saves a step or waits, a replay raises
+        it again without calling `fn`. It has the same class, or the nearest base class that is
+        loaded, and those arguments and attributes that are short strings, numbers or None. Each
+        such failure counts as a step. If the failure ends the handler, the step is retried.
+
+        With `restart_attempts`, saving the step makes this attempt count as the job's first. That
+        requires schema release 0004.
         """
-        result: T = run_blocking(Steps(self).step(name, fn, type, conn))
+        result: T = run_blocking(
+            Steps(self, restart_attempts=restart_attempts).step(name, fn, type, conn)
+        )
         return result
 
     def transactional_step(
-        self, name: str, fn: Callable[[Connection], T], *, type: object = None
+        self,
+        name: str,
+        fn: Callable[[Connection], T],
+        *,
+        type: object = None,
+        restart_attempts: bool = False,
     ) -> T:
         """Like `step`, but pass `fn` a connection whose writes commit with the result.
 
         The writes happen exactly once, and the job is not acked. If the connection fails before
         the commit, `fn` is called again in a new transaction.
         """
-        result: T = run_blocking(Steps(self).transactional_step(name, fn, type))
+        result: T = run_blocking(
+            Steps(self, restart_attempts=restart_attempts).transactional_step(name, fn, type)
+        )
         return result
 
     @overload
     def wait_for(
         self,
         name: str,
-        timeout: timedelta | None = None,
+        timeout: timedelta | datetime | None = None,
         *,
         signal: str | None = None,
         type: type[T],
@@ -119,7 +143,7 @@ class RunningJob(HeldJob):
     def wait_for(
         self,
         name: str,
-        timeout: timedelta | None = None,
+        timeout: timedelta | datetime | None = None,
         *,
         signal: str | None = None,
         type: object = None,
@@ -127,7 +151,7 @@ class RunningJob(HeldJob):
     def wait_for(
         self,
         name: str,
-        timeout: timedelta | None = None,
+        timeout: timedelta | datetime | None = None,
         *,
         signal: str | None = None,
         type: object = None,
@@ -135,14 +159,29 @@ class RunningJob(HeldJob):
         """Return the value of the signal named `signal`, by default `name`, converted to `type`.
 
         If the signal has not arrived, this releases the job without using an attempt and ends the
-        handler with JobWaiting. The handler runs again from its start at the signal, or `timeout`
-        after the first call, when this raises SignalTimeout. A batch handler cannot wait.
+        handler with JobWaiting. The handler runs again from its start at the signal, or at the
+        deadline, when this raises SignalTimeout. `timeout` is the deadline or the time until then,
+        and only the first call sets it. A batch handler cannot wait.
         """
-        return run_blocking(Steps(self).wait_for(name, timeout, signal, type))
+        return run_blocking(Waits(self).wait_for(name, timeout, signal, type))
 
-    def sleep(self, name: str, duration: timedelta) -> None:
-        """Release the job for `duration`, as `wait_for` does. A signal `name` ends the sleep."""
-        run_blocking(Steps(self).sleep(name, duration))
+    def wait_for_any(
+        self,
+        name: str,
+        signals: Sequence[str],
+        timeout: timedelta | datetime | None = None,
+        *,
+        type: object = None,
+    ) -> tuple[str, Any]:
+        """Like `wait_for`, but return the name and the value of the first of several signals.
+
+        The other signals stay available to later waits. Requires schema release 0004.
+        """
+        return run_blocking(Waits(self).wait_for_any(name, signals, timeout, type))
+
+    def sleep(self, name: str, duration: timedelta | datetime) -> None:
+        """Release the job for a duration or until a time. A signal `name` ends the sleep."""
+        run_blocking(Waits(self).sleep(name, duration))
 
 
 class Batch(tuple[RunningJob, ...]):
@@ -193,6 +232,7 @@ class AsyncRunningJob(HeldJob):
         *,
         type: object = None,
         conn: AsyncJoinable | None = None,
+        restart_attempts: bool = False,
     ) -> T: ...
     @overload
     async def step(
@@ -202,6 +242,7 @@ class AsyncRunningJob(HeldJob):
         *,
         type: object = None,
         conn: AsyncJoinable | None = None,
+        restart_attempts: bool = False,
     ) -> T: ...
     async def step(
         self,
@@ -210,23 +251,33 @@ class AsyncRunningJob(HeldJob):
         *,
         type: object = None,
         conn: AsyncJoinable | None = None,
+        restart_attempts: bool = False,
     ) -> Any:
         """Run a step, and await the result of `fn` if it is awaitable. See `RunningJob.step`."""
-        result: Any = await Steps(self).step(name, fn, type, conn)
+        result: Any = await Steps(self, restart_attempts=restart_attempts).step(
+            name, fn, type, conn
+        )
         return result
 
     async def transactional_step(
-        self, name: str, fn: Callable[[AsyncConnection[Any]], Awaitable[T]], *, type: object = None
+        self,
+        name: str,
+        fn: Callable[[AsyncConnection[Any]], Awaitable[T]],
+        *,
+        type: object = None,
+        restart_attempts: bool = False,
     ) -> T:
         """Run a step in a transaction. See `RunningJob.transactional_step`."""
-        result: T = await Steps(self).transactional_step(name, fn, type)
+        result: T = await Steps(self, restart_attempts=restart_attempts).transactional_step(
+            name, fn, type
+        )
         return result
 
     @overload
     async def wait_for(
         self,
         name: str,
-        timeout: timedelta | None = None,
+        timeout: timedelta | datetime | None = None,
         *,
         signal: str | None = None,
         type: type[T],
@@ -235,7 +286,7 @@ class AsyncRunningJob(HeldJob):
     async def wait_for(
         self,
         name: str,
-        timeout: timedelta | None = None,
+        timeout: timedelta | datetime | None = None,
         *,
         signal: str | None = None,
         type: object = None,
@@ -243,17 +294,28 @@ class AsyncRunningJob(HeldJob):
     async def wait_for(
         self,
         name: str,
-        timeout: timedelta | None = None,
+        timeout: timedelta | datetime | None = None,
         *,
         signal: str | None = None,
         type: object = None,
     ) -> Any:
         """Return the value of a signal, once other steps have ended. See `RunningJob.wait_for`."""
-        return await Steps(self).wait_for(name, timeout, signal, type)
+        return await Waits(self).wait_for(name, timeout, signal, type)
 
-    async def sleep(self, name: str, duration: timedelta) -> None:
+    async def wait_for_any(
+        self,
+        name: str,
+        signals: Sequence[str],
+        timeout: timedelta | datetime | None = None,
+        *,
+        type: object = None,
+    ) -> tuple[str, Any]:
+        """Wait for the first of several signals. See `RunningJob.wait_for_any`."""
+        return await Waits(self).wait_for_any(name, signals, timeout, type)
+
+    async def sleep(self, name: str, duration: timedelta | datetime) -> None:
         """Release the job for `duration`. See `RunningJob.sleep`."""
-        await Steps(self).sleep(name, duration)
+        await Waits(self).sleep(name, duration)
 
 
 class AsyncBatch(tuple[AsyncRunningJob, ...]):

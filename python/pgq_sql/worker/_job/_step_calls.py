@@ -13,8 +13,11 @@ from typing import Any, NamedTuple, TypeVar
 import psycopg
 
 from ..._db._sessions import REFUSALS
+from ..._db._statements import with_lock_timeout
+from ..._interface._catalog import FUNCTIONS
 from ...client import Client
-from ...client._internal import Row, async_read_committed, database_of, read_committed
+from ...client._internal import Row, database_of
+from ...errors import InvalidState, translated
 from .._runtime._outage import UNREACHABLE, jittered
 from .._runtime._timings import TIMINGS
 from ._held_job import HeldJob, StepState, context_of, lease_lost
@@ -24,7 +27,9 @@ from ._transaction import ApplicationCode, abortable_by_timeout
 T = TypeVar("T")
 
 GIVE_UP_AFTER = 60.0
-"""Seconds for which a call is repeated while its connection fails and the lease lasts."""
+"""Seconds for which a call is repeated while it keeps losing its connection."""
+LOCK_TIMEOUT = 0.5
+"""Seconds for which a locked job may occupy one of the connections that all steps share."""
 LOOP_ITERATIONS = 10
 """Enough for several levels of `gather` or `TaskGroup`, each of which takes two."""
 
@@ -85,7 +90,15 @@ class StepCalls:
 
     async def call(self, conn: object, function: str, **arguments: object) -> list[Row]:
         """Call a function once, in the transaction of `conn` or else in its own."""
-        return await self._run(conn, lambda on: self._database.call(on, function, arguments))
+        if conn is not None or self._database.current is not None:
+            return list(await resolved(self._database.call(conn, function, arguments)))
+        text, values = self._database.statements.call(function, arguments)
+        return await self._run_alone(*with_lock_timeout(text, values, LOCK_TIMEOUT))
+
+    async def has_function(self, function: str) -> bool:
+        """Return whether the schema's release has this function."""
+        ((release,),) = await self.retrying(lambda _: self.call(None, "schema_version"))
+        return bool(release >= FUNCTIONS[function].release)
 
     async def transaction_id(self, conn: object) -> str:
         """Return the id of the transaction in which `conn` runs a statement."""
@@ -94,23 +107,26 @@ class StepCalls:
 
     async def any_in_progress(self, transaction_ids: set[str]) -> bool:
         """Return whether another session still has one of these transactions open."""
-        ids = " ".join(transaction_ids)
-        rows = await self._run(
-            None, lambda on: self._database.select(on, _IN_PROGRESS, {"ids": ids})
-        )
+        values: dict[str, object] = {"ids": " ".join(transaction_ids)}
+        if self._database.current is None:
+            rows = await self._run_alone(_IN_PROGRESS.encode(), values)
+        else:
+            rows = await resolved(self._database.select(None, _IN_PROGRESS, values))
         return (True,) in rows
 
     async def retrying(self, attempt: Callable[[bool], Awaitable[T]]) -> T:
-        """Repeat `attempt` after a connection failure. Its argument is true for a repetition."""
+        """Repeat `attempt` while the lease lasts. Its argument is true if it may have committed."""
         backoff, give_up_at = TIMINGS.first_backoff, math.inf
         while True:
             try:
                 return await attempt(give_up_at != math.inf)
+            except (Locked, _NoConnection) as failure:
+                error = failure.error
             except _Disconnected as failure:
                 error = failure.error
-            give_up_at = min(give_up_at, time.monotonic() + GIVE_UP_AFTER)
-            if time.monotonic() >= give_up_at:
-                raise error
+                give_up_at = min(give_up_at, time.monotonic() + GIVE_UP_AFTER)
+                if time.monotonic() >= give_up_at:
+                    raise error from None
             await self.pause(jittered(backoff))
             backoff = min(2 * backoff, TIMINGS.max_backoff)
             if self._job.lost:
@@ -119,34 +135,36 @@ class StepCalls:
     @asynccontextmanager
     async def transaction(self) -> AsyncIterator[tuple[Any, Any]]:
         """Open a transaction. Yield its connection and a context for the application's code."""
-        async with self._borrow() as (conn, call), AsyncExitStack() as stack:
+        async with self._borrow(self._database.borrow) as (conn, call), AsyncExitStack() as stack:
             stack.enter_context(abortable_by_timeout([self._job], call.abortable))
             await self._enter(stack, conn.transaction())
             if self._context.setup:
                 await resolved(conn.execute(self._context.setup))
             yield conn, ApplicationCode(call, conn)
 
-    async def _run(self, conn: object, send: Callable[[object], Any]) -> list[Row]:
-        if conn is not None or self._database.current is not None:
-            return list(await resolved(send(conn)))
-        async with self._borrow() as (own, _), AsyncExitStack() as stack:
-            isolation = read_committed if self.blocking else async_read_committed
-            await self._enter(stack, isolation(own))
-            rows = await resolved(send(own))
-        return list(rows)
+    async def _run_alone(self, text: bytes, values: dict[str, object]) -> list[Row]:
+        try:
+            async with self._borrow(self._database.borrow_briefly) as (own, _):
+                with translated():
+                    cursor = await resolved(self._database.run(own, text, values))
+                    return list(await resolved(cursor.fetchall()))
+        except psycopg.errors.LockNotAvailable as error:
+            raise Locked(error) from None
 
     @asynccontextmanager
-    async def _borrow(self) -> AsyncIterator[tuple[Any, Any]]:
+    async def _borrow(self, borrow: Callable[[], Any]) -> AsyncIterator[tuple[Any, Any]]:
         """Borrow a connection under the call timeout, and report its failure to `retrying`."""
         conn = None
         try:
             async with AsyncExitStack() as stack:
-                conn = await self._enter(stack, self._database.borrow())
+                conn = await self._enter(stack, borrow())
                 with self._context.call_timeout.guard(conn) as call:
                     yield conn, call
-        except (*UNREACHABLE, *REFUSALS) as error:
+        except (*UNREACHABLE, *REFUSALS, InvalidState) as error:
+            if conn is None:
+                raise _NoConnection(error) from None
             # The application's code may also raise these errors, for another connection.
-            if conn is not None and not conn.closed:
+            if not conn.closed or isinstance(error, InvalidState):
                 raise
             raise _Disconnected(error) from None
 
@@ -156,8 +174,18 @@ class StepCalls:
         return await stack.enter_async_context(context)
 
 
-class _Disconnected(Exception):
-    """A call failed with its connection, and may have been committed."""
-
-    def __init__(self, error: psycopg.Error) -> None:
+class _Repeatable(Exception):
+    def __init__(self, error: Exception) -> None:
         self.error = error
+
+
+class Locked(_Repeatable):
+    """A call has changed nothing, because another transaction has locked the job."""
+
+
+class _NoConnection(_Repeatable):
+    """All connections are in use, or the server accepts no further one."""
+
+
+class _Disconnected(_Repeatable):
+    """A call failed with its connection, and may have been committed."""

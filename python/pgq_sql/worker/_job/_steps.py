@@ -1,38 +1,22 @@
-"""The steps and waits of a running job. Sync jobs use these coroutines too."""
+"""The steps of a running job. Sync jobs use these coroutines too."""
 
 from __future__ import annotations
 
+import asyncio
 import inspect
-from collections.abc import AsyncIterator, Callable, Iterator
-from contextlib import asynccontextmanager, contextmanager
-from datetime import timedelta
+import time
+from collections.abc import AsyncIterator, Callable, Iterator, Sequence
+from contextlib import asynccontextmanager, contextmanager, suppress
 from functools import partial
 from typing import Any
 
 from ..._db import _fork
-from ...client._internal import database_of
-from ...errors import (
-    InvalidArgument,
-    InvalidState,
-    LimitExceeded,
-    PayloadTooLarge,
-    PgqError,
-    SignalTimeout,
-)
-from .._claim import Event
+from ...errors import InvalidArgument, InvalidState, LeaseLost, LimitExceeded, PayloadTooLarge
+from . import _step_failures
 from ._ack import require_not_waiting
-from ._held_job import (
-    BegunWait,
-    HeldJob,
-    StepState,
-    context_of,
-    current_work,
-    ids_and_tokens,
-    lease_lost,
-)
-from ._outcomes import JobWaiting, checked_delay
-from ._progress import progress_deferred
+from ._held_job import Failure, HeldJob, StepState, Stored, context_of, current_work, lease_lost
 from ._step_calls import Enclosing, StepCalls, enclosing_step
+from ._step_failures import record_name
 from ._step_values import StepValue
 from ._sync_and_async import Stopped, resolved
 
@@ -46,15 +30,17 @@ class _AlreadySaved(Exception):
 
 
 class Steps:
-    """Runs one step or wait. The state that outlasts it is the job's `StepState`."""
+    """Runs one step. The state that outlasts it is the job's `StepState`."""
 
-    def __init__(self, job: HeldJob) -> None:
-        self._loads = database_of(context_of(job).client).loads
+    def __init__(self, job: HeldJob, *, restart_attempts: bool = False) -> None:
         with _fork.lock:
             self._state = job._state.steps = job._state.steps or StepState()
         self._job, self._calls = job, StepCalls(job, self._state)
         enclosing = enclosing_step.get()
         self._enclosing = enclosing if enclosing and enclosing.state is self._state else None
+        self._restart_attempts = restart_attempts
+        self._caught: list[Failure] = []
+        """The failures of other steps after which the handler has gone on to this one."""
 
     async def step(self, name: str, fn: Callable[[], Any], annotation: object, conn: object) -> Any:
         value = StepValue(f"step {name!r}", annotation)
@@ -63,7 +49,7 @@ class Steps:
                 text = await self._run_joined(name, fn, value, conn)
             elif text is None:
                 sent = await self._result(name, fn, value, in_transaction=False)
-                text, _ = await self._calls.retrying(lambda _: self._save(None, name, sent))
+                text = await self._save_despite_cancellation(name, sent)
                 await self._keep_in_test()
         with self._permanent(InvalidArgument):
             return value.decode(text)
@@ -81,27 +67,20 @@ class Steps:
         with self._permanent(InvalidArgument):
             return value.decode(text)
 
-    async def wait_for(
-        self, name: str, timeout: timedelta | None, signal: str | None, annotation: object
-    ) -> Any:
-        if timeout is not None:
-            checked_delay(timeout, "timeout")
-        if signal is not None:
-            with self._permanent(InvalidArgument):
-                _check_name("signal", signal)
-        value = StepValue(f"wait {name!r}", annotation, self._loads)
-        outcome, text = await self._wait(BegunWait(name, timeout, signal, is_sleep=False))
-        with self._permanent(InvalidArgument, SignalTimeout):
-            if outcome == "timed out":
-                raise SignalTimeout(
-                    f"wait {name!r} timed out without the signal {signal or name!r}"
-                )
-            return value.decode(text)
-
-    async def sleep(self, name: str, duration: timedelta) -> None:
-        await self._wait(BegunWait(name, checked_delay(duration, "duration"), None, is_sleep=True))
-
-    # Steps
+    async def finish(self, error: BaseException | None) -> None:
+        """Wait for the running steps of a handler that has ended, with `error` if it has failed."""
+        state, job = self._state, self._job
+        state.ended = True
+        while state.running and not job.lost:
+            await self._calls.pause(TURN_INTERVAL)
+        if error is None or not state.failures or job.lost or job._claim.outcome:
+            return
+        # If this fails, the next run raises the recorded failure and withdraws it.
+        with suppress(Exception):
+            for failure in _step_failures.uncaught(state, error):
+                name = record_name(failure.step, failure.number, withdrawn=True)
+                await self._save_record(None, name, "null")
+                await self._keep_in_test()
 
     @asynccontextmanager
     async def _step(self, name: str, fn: object, conn: object) -> AsyncIterator[str | None]:
@@ -116,17 +95,69 @@ class Steps:
             )
         if (earlier := state.used.get(name)) and await self._rolled_back(name, earlier, conn):
             state.used.pop(name, None)
-        while not self._begin(name, is_wait=False):
+        while not self._begin(name):
             await self._calls.pause(TURN_INTERVAL)
         try:
             self._require_usable("step", name)
-            outcome, text = await self._stored(name, is_wait=False)
-            yield None if outcome is None else text
+            stored = await self._stored(name, "step")
+            self._replay_failure(name)
+            if stored is not None:
+                yield stored.text
+            else:
+                self._stop_for_shutdown(conn)
+                with self._observed(name):
+                    yield None
         except BaseException:
             del state.used[name]
             raise
         finally:
             state.running.discard(name)
+
+    def _begin(self, name: str) -> bool:
+        """Mark the step as running, unless a wait is being sent."""
+        self._require_held(f"step {name!r}")
+        with self._state.lock:
+            if self._state.waiting:
+                return False
+            self._reserve(name)
+            self._state.running.add(name)
+        return True
+
+    def _replay_failure(self, name: str) -> None:
+        """Raise the failure that an earlier run has caught from this call of the step, if any."""
+        state = self._state
+        assert state.stored is not None
+        number = _step_failures.next_number(state, name)
+        if record := state.stored.get(record_name(name, number)):
+            error = _step_failures.decode(record.text)
+            state.failures.append(Failure(name, number, error, is_needed=False, is_stored=True))
+            raise Stopped(error) if type(error) is StopIteration and self._calls.blocking else error
+
+    def _stop_for_shutdown(self, conn: object) -> None:
+        """End the handler before a step that the worker's shutdown might cut short."""
+        if context_of(self._job).shutdown.has_time_for(self._state.longest):
+            return
+        # JobWaiting would roll back an open transaction, or end the other jobs of a batch.
+        if conn is None and self._enclosing is None and not self._in_batch():
+            self._job._state.stopped_between_steps = True
+            require_not_waiting(self._job)
+
+    @contextmanager
+    def _observed(self, name: str) -> Iterator[None]:
+        """Time a step that runs, and remember its failure in case the handler catches it."""
+        state, started_at = self._state, time.monotonic()
+        # A replay that finds this step saved need not repeat its own earlier failures.
+        self._caught = [one for one in state.failures if one.step != name]
+        try:
+            yield
+        except Exception as raised:
+            error = raised.args[0] if isinstance(raised, Stopped) else raised
+            if not isinstance(error, LeaseLost):
+                state.failures.append(Failure(name, _step_failures.next_number(state, name), error))
+            raise
+        for failure in state.failures:
+            failure.is_needed &= failure.step != name
+        state.longest = max(state.longest, time.monotonic() - started_at)
 
     async def _rolled_back(self, name: str, transaction_id: str, conn: object) -> bool:
         """Return whether the caller has rolled back a step of this run, and may so repeat it."""
@@ -169,7 +200,7 @@ class Steps:
         self, name: str, fn: Callable[[Any], Any], value: StepValue, repeated: bool
     ) -> str:
         if repeated and (found := (await self._read(None)).get(name)):
-            return found[1]
+            return found.text
         try:
             async with self._calls.transaction() as (conn, application_code):
                 with application_code:
@@ -207,10 +238,32 @@ class Steps:
         self._state.used[name] = transaction_id
         return text
 
+    async def _save_despite_cancellation(self, name: str, text: str) -> str:
+        """Save a step whose function has returned, even if a task group cancels it meanwhile."""
+        save = partial(self._calls.retrying, lambda _: self._save(None, name, text))
+        if self._calls.blocking:
+            return (await save())[0]
+        task, cancelled = asyncio.create_task(save()), None
+        while not task.done() or task.cancelled():
+            if task.cancelled():
+                task = asyncio.create_task(save())  # `asyncio.run` cancels every task at its end
+            try:
+                await asyncio.wait([task])
+            except asyncio.CancelledError as error:
+                if self._job.lost:
+                    task.cancel()
+                    raise
+                cancelled = error
+        stored, _ = task.result()
+        if cancelled is not None:
+            raise cancelled
+        return stored
+
     async def _save(self, conn: object, name: str, text: str) -> tuple[str, bool]:
         """Return the stored result, and whether this call has stored it."""
         job_id, token = self._job.key
         with self._permanent(InvalidArgument, LimitExceeded, PayloadTooLarge, name=name):
+            await self._record_failures(conn, self._caught)
             ((stored, outcome),) = await self._calls.call(
                 conn, "save_step", job_id=job_id, token=token, name=name, value=text
             )
@@ -218,7 +271,23 @@ class Steps:
             self._require_held(f"step {name!r}")
             self._job.lost.set()
             raise lease_lost(self._job, f"Step {name!r} was not saved.")
+        if self._restart_attempts:
+            await self._calls.call(conn, "restart_attempts", job_id=job_id, token=token)
+            self._job._state.restarted_attempts = True
         return stored, outcome == "saved"
+
+    async def _record_failures(self, conn: object, failures: Sequence[Failure]) -> None:
+        for one in failures:
+            if one.is_needed:
+                text = _step_failures.encode(one.error)
+                await self._save_record(conn, record_name(one.step, one.number), text)
+                # The transaction of `conn` may roll back, so the next step records it again.
+                one.is_stored, one.is_needed = True, conn is not None
+
+    async def _save_record(self, conn: object, name: str, text: str) -> None:
+        job_id, token = self._job.key
+        arguments = {"job_id": job_id, "token": token, "name": name, "value": text}
+        await self._calls.retrying(lambda _: self._calls.call(conn, "save_step", **arguments))
 
     async def _keep_in_test(self) -> None:
         if (savepoints := self._state.savepoints) is None:
@@ -228,105 +297,15 @@ class Steps:
         else:
             await savepoints.async_keep_writes()
 
-    # Waits
-
-    async def _wait(self, wait: BegunWait) -> tuple[str, str]:
-        """Return the outcome and JSON text of a wait that has ended, or raise JobWaiting."""
-        state, name = self._state, wait.name
-        self._require_usable("wait", name)
-        self._require_may_wait(name)
-        # Let steps that were started together with the wait begin first. One of them may be what
-        # causes the signal.
-        await self._calls.let_tasks_run()
-        while not self._begin(name, is_wait=True):
-            await self._calls.pause(TURN_INTERVAL)
-        try:
-            self._require_usable("wait", name)
-            outcome, text = await self._stored(name, is_wait=True)
-            if outcome is None or outcome == "waiting":
-                await self._require_committed(name)
-                await self._calls.let_tasks_run()
-                if state.ended:
-                    # The handler has failed, so releasing the job would cancel its retry.
-                    raise InvalidState(f"wait {name!r} cannot run after its handler has ended")
-                return await self._send_wait(wait)
-        except BaseException:
-            del state.used[name]
-            raise
-        finally:
-            state.waiting = False
-        return outcome, text
-
-    def _require_may_wait(self, name: str) -> None:
-        work = current_work.get(None)
-        if isinstance(work, tuple) and any(one is self._job for one in work):
-            raise InvalidState(
-                f"wait {name!r} cannot run in a batch handler",
-                hint="A wait ends the handler for all of its jobs. Use a handler for single jobs.",
-            )
-        # A thread that a step has started does not inherit the step's context.
-        running = sorted(self._state.running.copy()) if self._calls.blocking else []
-        if step := self._enclosing.name if self._enclosing else next(iter(running), None):
-            with self._permanent(InvalidState):
-                raise InvalidState(
-                    f"wait {name!r} cannot run inside step {step!r}", hint="Wait between steps."
-                )
-
-    async def _require_committed(self, name: str) -> None:
-        """Reject a wait that would block on the lock of a step in the handler's own transaction."""
-        ids = set(filter(None, self._state.used.copy().values()))
-        if ids and await self._in_progress(ids):
-            raise InvalidState(
-                f"wait {name!r} cannot run while the transaction of a step is open",
-                hint="Commit the transaction that was passed as conn= before the wait.",
-            )
-
-    async def _send_wait(self, wait: BegunWait) -> tuple[str, str]:
-        name, timeout, signal, _ = wait
-        job, progress = self._job, self._job._state.progress
-
-        async def send(_: bool) -> tuple[str, str]:
-            if progress is not None:
-                arguments = ids_and_tokens([job])
-                await self._calls.call(None, "heartbeat_many", **arguments, progresses=[progress])
-            is_first_call = job._claim.apply(Event.SEND_WAIT)
-            ((outcome, text, _deadline),) = await self._calls.call(
-                None,
-                "wait_for",
-                job_id=job.job_id,
-                token=job.token,
-                name=name,
-                timeout=timeout,
-                signal=signal,
-            )
-            if outcome in ("lost", "gone") and not is_first_call and not job.lost:
-                # The lease has not expired, so the call without a response has released the job.
-                return "waiting", text
-            return outcome, text
-
-        # An older value that the worker is writing must not overtake the last progress.
-        with progress_deferred([] if progress is None else [job]):
-            try:
-                with self._permanent(InvalidArgument, LimitExceeded, name=name):
-                    outcome, text = await self._calls.retrying(send)
-            except PgqError:
-                job._claim.apply(Event.SKIP_WAIT)
-                raise
-            job._claim.apply(Event.BEGIN_WAIT if outcome == "waiting" else Event.SKIP_WAIT)
-        if outcome == "waiting":
-            job._state.begun_wait = wait
-            raise JobWaiting(f"job {job.job_id} waits for {name!r}")
-        if outcome in ("lost", "gone"):
-            job.lost.set()
-            raise lease_lost(job, f"Wait {name!r} did not begin.")
-        return outcome, text
-
     # Steps and waits
 
     def _require_usable(self, kind: str, name: str) -> None:
         with self._permanent(InvalidArgument):
-            _check_name("name", name)
+            check_name("name", name)
         self._require_held(label := f"{kind} {name!r}")
+        # A nested step belongs to one that is still running.
+        if self._state.ended and self._enclosing is None:
+            raise InvalidState(f"{label} cannot run after its handler has ended")
         if self._job._state.conn is not None:
             with self._permanent(InvalidState):
                 raise InvalidState(
@@ -341,48 +320,49 @@ class Steps:
         if self._job.lost:
             raise lease_lost(self._job, f"The handler stopped at {label}.")
 
-    def _begin(self, name: str, *, is_wait: bool) -> bool:
-        """Reserve the name, unless it is another call's turn.
+    def _in_batch(self) -> bool:
+        work = current_work.get(None)
+        return isinstance(work, tuple) and any(one is self._job for one in work)
 
-        A wait does not overlap a step, which could not be saved after the job's release.
-        """
-        state = self._state
-        self._require_held(f"{'wait' if is_wait else 'step'} {name!r}")
-        with state.lock, self._permanent(InvalidState):
-            if state.waiting or (is_wait and state.running):
-                return False
-            if name in state.used:
+    def _reserve(self, name: str) -> None:
+        with self._state.lock, self._permanent(InvalidState):
+            if name in self._state.used:
                 raise InvalidState(
                     f"the name {name!r} was already used in this run",
                     hint="Give each step and wait its own name. In a loop, include the index.",
                 )
-            state.used[name] = None
-            if is_wait:
-                state.waiting = True
-            else:
-                state.running.add(name)
-        return True
+            self._state.used[name] = None
 
-    async def _stored(self, name: str, *, is_wait: bool) -> tuple[str | None, str]:
-        """Return the outcome, if any, and the JSON text that an earlier run has stored."""
-        if self._state.stored is None:
-            self._state.stored = await self._calls.retrying(lambda _: self._read(None))
-        outcome, text = self._state.stored.get(name, (None, ""))
-        kind = "wait" if is_wait else "step"
-        stored_kind = "step" if outcome == "saved" else "wait"
-        if outcome is not None and stored_kind != kind:
+    async def _stored(self, name: str, kind: str) -> Stored | None:
+        """Return the step or the wait that an earlier run has stored under this name."""
+        state = self._state
+        while state.stored is None:
+            # Steps that begin together share one read.
+            if not state.reading.acquire(blocking=False):
+                await self._calls.pause(TURN_INTERVAL)
+                continue
+            try:
+                state.stored = await self._calls.retrying(lambda _: self._read(None))
+            finally:
+                state.reading.release()
+        stored = state.stored.get(name)
+        if stored is not None and stored.kind != kind:
             with self._permanent(InvalidState):
                 raise InvalidState(
-                    f"the name {name!r} belongs to a {stored_kind} of an earlier run"
+                    f"the name {name!r} belongs to a {stored.kind} of an earlier run"
                 )
-        return outcome, text
+        return stored
 
     async def _in_progress(self, transaction_ids: set[str]) -> bool:
         return await self._calls.retrying(lambda _: self._calls.any_in_progress(transaction_ids))
 
-    async def _read(self, conn: object) -> dict[str, tuple[str, str]]:
+    async def _read(self, conn: object) -> dict[str, Stored]:
         rows = await self._calls.call(conn, "get_steps", job_id=self._job.job_id)
-        return {name: (outcome, text) for kind, name, outcome, text, *_ in rows if kind != "signal"}
+        return {
+            name: Stored(kind, outcome, text, signal)
+            for kind, name, outcome, text, signal, *_ in rows
+            if kind != "signal"
+        }
 
     @contextmanager
     def _permanent(self, *kinds: type[Exception], name: str | None = None) -> Iterator[None]:
@@ -396,7 +376,7 @@ class Steps:
             raise
 
 
-def _check_name(argument: str, name: object) -> None:
+def check_name(argument: str, name: object) -> None:
     """Reject a name before the step's function runs, as the database would afterwards."""
     if not isinstance(name, str):
         raise TypeError(f"{argument} must be str, not {type(name).__name__}")

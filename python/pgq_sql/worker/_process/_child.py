@@ -6,7 +6,8 @@ send `claim` and `progress`, and it sends `waiting` while the handler waits for 
 ends on `exit`.
 
 The main thread reads the calls itself. Another thread reads a second channel, on which the parent
-sends `lost`, and confirms `claim` and `progress` with `recorded`. Log records use a third.
+sends `lost` and `shutdown`, and confirms `claim` and `progress` with `recorded`.
+Log records use a third.
 """
 
 from __future__ import annotations
@@ -38,7 +39,7 @@ from .._handlers._execute import execute
 from .._host import _django
 from .._host._exit import event_loop, limit_exit
 from .._host._signals import STOP_SIGNALS, handle_signals
-from .._job._held_job import HeldJob, Lost, WorkerContext
+from .._job._held_job import HeldJob, Lost, Shutdown, WorkerContext
 from .._job._jobs import job_factory
 from .._job._sync_and_async import resolved
 from .._runners._context import adopt, current_call, reporting_waits
@@ -104,6 +105,7 @@ class Parent:
         self._channel, self._notices, self._started = channel, notices, started
         self._sending = threading.RLock()
         self._recording = threading.Lock()
+        self.shutdown = Shutdown()
         self._recorded = threading.Semaphore(0)
         self.lost: dict[tuple[int, int], Lost] = {}
         """The flags of the current call's jobs."""
@@ -156,6 +158,9 @@ class Parent:
                     case "lost", keys:
                         for key in keys:
                             self.lost.get(key, Lost()).set()
+                    case "shutdown", starts_in, ends_in:
+                        self.shutdown.starts_at = time.monotonic() + starts_in
+                        self.shutdown.ends_at = time.monotonic() + ends_in
                     case ("recorded",):
                         self._recorded.release()
 
@@ -185,7 +190,9 @@ class Executor:
         self._decode = partial(_decode, database_of(client).loads or json.loads)
         timeout = CallTimeout(Watchdog(), TIMINGS.call_timeout)
         self._make_job = job_factory(
-            WorkerContext(client, timeout, parent, setup=TRANSACTION_SETUP)
+            WorkerContext(
+                client, timeout, parent, shutdown=parent.shutdown, setup=TRANSACTION_SETUP
+            )
         )
         run: Callable[..., object] = operator.call
         self._invoke: Callable[..., object] = _django.call

@@ -177,7 +177,7 @@ class ProcessRunner:
 
     def _call(self, child: ProcessGroup, call: HandlerCall) -> list[Settlement]:
         jobs = {job.key: job for job in call.jobs}
-        held = set(jobs)
+        held, shutdown, knows_shutdown = set(jobs), context_of(call.jobs[0]).shutdown, False
         child.started.set(False)
         call.executor = child
         self._busy.add(child)
@@ -205,6 +205,9 @@ class ProcessRunner:
                     if child.started:
                         held -= lost
                         child.notify("lost", lost)
+                if shutdown.ends_at != math.inf and not knows_shutdown:
+                    knows_shutdown, now = True, time.monotonic()
+                    child.notify("shutdown", shutdown.starts_at - now, shutdown.ends_at - now)
                 if child.killed:
                     return released(call.jobs)
         except EOFError:

@@ -1,0 +1,123 @@
+"""Records the failures of steps that a handler has caught, so that a replay raises them again.
+
+A record is an ordinary step with a derived name, so every schema release stores, exports and
+deletes it with the job. Steps cannot be deleted, so a second record withdraws the first.
+"""
+
+from __future__ import annotations
+
+import hashlib
+import itertools
+from collections.abc import Iterator
+from contextlib import suppress
+from typing import Any
+
+from ..._db import _json
+from ._held_job import Failure, StepState
+from ._outcomes import DeadLetter, Retry, Snooze, members
+
+MAX_PREFIX_BYTES = 150
+MAX_TEXT = 1000
+MAX_ITEMS = 20
+"""The number of arguments, attributes or members of an exception that are stored."""
+
+
+def record_name(step: str, number: int, *, withdrawn: bool = False) -> str:
+    """Return the name of the record for a step's failure. The first has the number 1."""
+    encoded = step.encode()
+    if len(encoded) > MAX_PREFIX_BYTES:
+        digest = hashlib.sha256(encoded).hexdigest()[:16]
+        step = f"{encoded[:MAX_PREFIX_BYTES].decode(errors='ignore')} {digest}"
+    return f"{step} (failure {number}{', retried' if withdrawn else ''})"
+
+
+def next_number(state: StepState, step: str) -> int:
+    """Return the number of the step's next failure, after those of this run and withdrawn ones."""
+    assert state.stored is not None
+    numbers = [one.number for one in state.failures if one.step == step]
+    later = itertools.count(max(numbers, default=0) + 1)
+    return next(n for n in later if record_name(step, n, withdrawn=True) not in state.stored)
+
+
+def uncaught(state: StepState, error: BaseException) -> list[Failure]:
+    """Return the recorded failures that have ended the handler, whose steps must be retried.
+
+    An unrelated error in an `except` block does not count, because its branch may have had effects.
+    """
+    found: dict[int, BaseException] = {}
+    unread = [error]
+    while unread:
+        one = unread.pop()
+        if id(one) not in found:
+            found[id(one)] = one
+            unread += members(one)
+            if one.__cause__ is not None:
+                unread.append(one.__cause__)
+            # The handler asks for another run, or needs an attribute that a record does not keep.
+            lacks_attribute = isinstance(one, AttributeError) and one.obj is one.__context__
+            if one.__context__ and (
+                lacks_attribute or isinstance(one, Retry | Snooze | DeadLetter)
+            ):
+                unread.append(one.__context__)
+    return [one for one in state.failures if one.is_stored and id(one.error) in found]
+
+
+def encode(error: Exception) -> str:
+    """Return the record of an exception as JSON text."""
+    try:
+        return _json.dumps(_describe(error, depth=3))
+    except Exception:  # the exception's methods may raise, and its text may not be storable
+        return _json.dumps({"classes": _classes_of(error), "args": []})
+
+
+def decode(text: str) -> Exception:
+    """Return an exception of the recorded class, or of its nearest base class that is loaded."""
+    error = _restore(_json.loads(text), {_path(kind): kind for kind in _loaded(Exception)})
+    error.add_note("The step failed in an earlier run. This replay has not called its function.")
+    return error
+
+
+def _describe(error: BaseException, depth: int) -> dict[str, Any]:
+    record: dict[str, Any] = {"classes": _classes_of(error), "args": [str(error)[:MAX_TEXT]]}
+    if isinstance(error, ExceptionGroup) and depth:
+        record["args"] = [error.message[:MAX_TEXT]]
+        record["members"] = [_describe(one, depth - 1) for one in error.exceptions[:MAX_ITEMS]]
+    elif len(error.args) <= MAX_ITEMS and all(map(_is_plain, error.args)):
+        record["args"] = list(error.args)
+    plain = [(name, value) for name, value in vars(error).items() if _is_plain(value)]
+    return record | {"attributes": dict(plain[:MAX_ITEMS])}
+
+
+def _restore(record: Any, loaded: dict[str, type[Exception]]) -> Exception:
+    arguments = list(record["args"])
+    if "members" in record:
+        arguments.append([_restore(one, loaded) for one in record["members"]])
+    for path in record["classes"]:
+        with suppress(Exception):
+            # `__init__` may need other arguments than those that it has stored.
+            error = loaded[path].__new__(loaded[path], *arguments)
+            error.args = tuple(arguments)
+            vars(error).update(record.get("attributes", {}))
+            return error
+    return Exception(*arguments)
+
+
+def _classes_of(error: BaseException) -> list[str]:
+    return [_path(kind) for kind in type(error).__mro__ if issubclass(kind, Exception)]
+
+
+def _path(kind: type) -> str:
+    # A child process imports the main module under another name.
+    return f"{kind.__module__.replace('__mp_main__', '__main__')}.{kind.__qualname__}"
+
+
+def _loaded(kind: type[Exception]) -> Iterator[type[Exception]]:
+    yield kind
+    for subclass in type.__subclasses__(kind):
+        yield from _loaded(subclass)
+
+
+def _is_plain(value: object) -> bool:
+    if type(value) is str:
+        return len(value) <= MAX_TEXT
+    return value is None or type(value) in (int, float, bool)
