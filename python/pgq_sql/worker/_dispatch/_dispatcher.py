@@ -73,7 +73,7 @@ class Dispatcher:
         progress = ProgressWriter(access)
         make_job = job_factory(WorkerContext(handler_client, access.call_timeout, progress))
         self._exchange = Exchange(access, Claimer(worker, make_job), progress.flush)
-        self._resender = Resender(access, self._exchange, self._resent, self._calls.add_settlements)
+        self._resender = Resender(access, self._exchange, self._bell)
         self._leases = Leases(access, self._calls, options.renew_interval)
         self._reporter = Reporter(access, self._calls, worker, consumers, options)
         self._sweeper = Sweeper(access, options.sweep_interval, self._bell.ring)
@@ -103,6 +103,7 @@ class Dispatcher:
         A job is claimed and submitted in one turn. A runner then passes it to `execute`, which
         calls the handler and returns a settlement. A later turn sends that and counts the outcome.
         """
+        self._collect_resent()
         settlements = self._take_settlements()
         # A poll proves that the queues are idle only if no handler is running.
         may_finish = until_idle and not self._calls.active
@@ -128,6 +129,13 @@ class Dispatcher:
         return self._awaits_sweep
 
     # The stages of a turn
+
+    def _collect_resent(self) -> None:
+        """Conclude what the resender has settled, and take back what it could not send."""
+        if finished := self._resender.take_finished():
+            self._conclude({one: response for one, response in finished.items() if response})
+            self._calls.add_settlements([one for one in finished if finished[one] is None])
+            self._poll_all()
 
     def _take_settlements(self) -> list[Settlement]:
         """Return the settlements of the handlers that have finished, or that cannot start."""
@@ -195,7 +203,7 @@ class Dispatcher:
         else:
             calls = [HandlerCall(consumer, (job,)) for job in jobs]
         self._leases.add(jobs, sent_at)
-        self._calls.submit(poller, calls, poll.size, self._resender.pending())
+        self._calls.submit(poller, calls, poll.size, self._resender.pending)
 
     def _conclude(self, responses: Mapping[Settlement, str]) -> None:
         """End the claims whose settlements have a response, and count and log their outcomes."""
@@ -260,9 +268,8 @@ class Dispatcher:
                 poller.poll_now()
 
     def _unsent(self) -> list[Settlement]:
-        """Return the settlements that have no response yet."""
-        # In this order, a settlement that the resender gives back meanwhile is not missed.
-        return self._resender.pending() + self._calls.settlements
+        """Return the settlements that have not been concluded."""
+        return [*self._resender.pending, *self._calls.settlements]
 
     # Sleeping
 
@@ -274,13 +281,11 @@ class Dispatcher:
             if pause <= 0:
                 return
             self._bell.wait(pause)
-            if self._draining and not self._has_claims:
-                return
 
     def _next_action_at(self) -> float:
         if self._resume_at > time.monotonic():
             return self._resume_at
-        if self._calls.settlements:
+        if self._calls.settlements or self._resender.finished:
             return -math.inf
         times = [self._calls.prefetch.deadline]
         if self._awaits_sweep:
@@ -342,10 +347,12 @@ class Dispatcher:
         if not self._aborting:
             self._turn(until_idle=False)
         deadline = time.monotonic() + self._access.timings.call_timeout
-        while self._resender.pending() and not self._aborting and time.monotonic() < deadline:
+        self._collect_resent()
+        while self._resender.pending and not self._aborting and time.monotonic() < deadline:
             self._bell.wait(self._access.timings.lock_timeout)
+            self._collect_resent()
         self._resender.close()
-        left = len({one for one in self._unsent() if not one.job._claim.has_ended})
+        left = sum(not one.job._claim.has_ended for one in self._unsent())
         if left and not self._aborting:
             log.warning("unsettled claims left until their leases expire: %d", left)
         return left
@@ -391,10 +398,3 @@ class Dispatcher:
                 if poller := self._pollers.get(name):
                     poller.wake()
         self._bell.ring()
-
-    def _resent(self, responses: Mapping[Settlement, str]) -> None:
-        if responses:
-            # Another turn follows, in which the worker may find that it is idle.
-            self._conclude(responses)
-            self._poll_all()
-            self._bell.ring()

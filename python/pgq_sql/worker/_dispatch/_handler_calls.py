@@ -97,7 +97,7 @@ class HandlerCalls:
         return self.wanted >= max(len(self.prefetch), 1)
 
     def submit(
-        self, poller: QueuePoller, calls: list[HandlerCall], size: int, unsent: list[Settlement]
+        self, poller: QueuePoller, calls: list[HandlerCall], size: int, unsent: set[Settlement]
     ) -> None:
         """Queue the calls of one claim, whose jobs have `size` bytes together."""
         call_bytes = size / len(calls)
@@ -105,7 +105,7 @@ class HandlerCalls:
         with self.lock:
             self._calls.update(dict.fromkeys(calls))
             # The pauses that have not been sent yet did not apply to this claim.
-            _mark_paused(calls, unsent + self.settlements)
+            _mark_paused(calls, [*unsent, *self.settlements])
             poller.running += len(calls)
             self.active += len(calls)
         self.prefetch.add(calls, call_bytes, self._timings.max_prefetch_wait)
