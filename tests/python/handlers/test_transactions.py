@@ -6,7 +6,7 @@ import logging
 import psycopg
 import pytest
 
-from pgq_sql import Client, LeaseLost
+from pgq_sql import BatchConsumer, Client, LeaseLost
 from support.handlers import (
     SECOND,
     connect,
@@ -151,3 +151,14 @@ def test_a_shutdown_rolls_the_transaction_back(mode, client, conn):
     assert (worker.report.claimed, worker.report.acked) == (1, 0)
     assert "written" not in notes(conn, job_id)
     assert client.get_job(job_id).state in ("ready", "running")
+
+
+async def ack_serializably(batch):
+    async with transaction(batch) as conn:
+        await resolved(conn.execute("set transaction isolation level serializable"))
+
+
+@every_runner
+def test_a_batch_can_choose_its_isolation_level(mode, client):
+    client.enqueue("q", max_attempts=1)
+    assert outcomes(mode.run(client, {"q": BatchConsumer(ack_serializably)})) == {"acked": 1}

@@ -137,7 +137,7 @@ class WorkerContext(NamedTuple):
     progress: ProgressSink
     log: logging.Logger = log
     setup: str = ""
-    """A statement, with its semicolon, to run at the start of each transaction of a handler."""
+    """A statement, with its semicolon, to run first in the transactions of a job or a step."""
 
 
 @dataclass(frozen=True, slots=True)

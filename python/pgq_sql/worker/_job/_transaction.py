@@ -61,9 +61,9 @@ async def async_transaction(jobs: Sequence[HeldJob], *, checks_lease: bool) -> A
 
 
 def _first_statements(job: HeldJob, checks_lease: bool) -> str:
-    setup = context_of(job).setup
     if not checks_lease:
-        return setup
+        return ""  # the handler may begin with SET TRANSACTION, which must precede any query
+    setup = context_of(job).setup
     return f"{setup} select {{schema}}.require_lease({job.job_id:d}, {job.token:d})"
 
 
