@@ -149,14 +149,9 @@ class Claim:
         """Whether to renew the lease before it expires."""
         return self.state in _OPEN and not self.is_final
 
-    @property
-    def can_expire(self) -> bool:
-        """Whether another worker may get the job after `expires_at`."""
-        return self.state in _EXPIRING
-
     def should_cancel(self, now: float) -> bool:
         """Return whether the handler must stop, because the lease has expired."""
-        return self.can_expire and self.expires_at <= now
+        return self.state in _EXPIRING and self.expires_at <= now
 
     def is_overdue(self, now: float) -> bool:
         """Return whether the handler must stop, because the job has reached its `max_run_time`."""
