@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
 from contextlib import nullcontext
 from datetime import timedelta
 from typing import Any
@@ -53,7 +52,7 @@ class JoinedProgress:
     def defer(self, job: HeldJob, deferred: bool) -> None:
         """Do nothing."""
 
-    def flush(self, jobs: Iterable[HeldJob]) -> None:
+    def flush(self, *_: object) -> None:
         """Do nothing."""
 
 

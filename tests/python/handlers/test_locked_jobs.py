@@ -240,3 +240,32 @@ def test_a_transaction_that_ends_late(mode, scene, lease, seconds):
     assert outcomes(worker.report) == {"acked": 5}
     assert (client.get_job(locked).state, client.get_job(locked).attempt) == ("done", 1)
     assert notes(conn, locked) == ["started", "go", "continued"]
+
+
+@in_runners("threads", "loop")
+def test_a_cancel_that_rolls_back_after_the_lease(mode, scene):
+    """Its lock also blocks the renewals, so the ack must have begun to wait in time."""
+    client, conn = scene.client, scene.conn
+    locked = scene.enqueue("q", "ack", visibility_timeout=4 * SECOND)
+    with mode.running(client, {"q": handle}) as worker:
+        wait_for_note(conn, locked, "started")
+        with connect() as holder, holder.transaction(force_rollback=True):
+            client.cancel(locked, conn=holder)
+            note(locked, "go")
+            expired = "select lease_until < now() from pgq_sql.job where id = %s"
+            wait_until(lambda: conn.execute(expired, [locked]).fetchone()[0], WAIT_TIMEOUT)
+        wait_until(lambda: settled(worker.report), WAIT_TIMEOUT)
+    assert outcomes(worker.report) == {"acked": 1}
+
+
+@in_runners("threads", "loop")
+def test_a_change_of_limits_stops_only_its_own_queue(mode, scene):
+    client = scene.client
+    client.create_queue("limited", rate_limit=1000, keep_done=HOUR)
+    with connect() as holder, holder.transaction():
+        client.alter_queue("limited", rate_limit=500, conn=holder)
+        delayed = scene.enqueue("limited", "quick")
+        with mode.running(client, dict.fromkeys(["q", "r", "limited"], handle)):
+            scene.run_new_jobs()
+    mode.run(client, {"limited": handle})
+    assert client.get_job(delayed).state == "done"

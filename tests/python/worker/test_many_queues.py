@@ -80,11 +80,11 @@ def test_empty_queues_share_a_poll(client, monkeypatch):
         client.create_queue(name)
     claims, polls, run = Counter(), [], Exchange._send
 
-    def count(self, settlements, lock_timeout, reply):
+    def count(self, settlements, lock_timeout, reply, session):
         requests = [poll.request for poll in reply.polls]
         claims.update(one.queue for one in requests if one.n)
         polls.append(sum(not one.n for one in requests))
-        run(self, settlements, lock_timeout, reply)
+        run(self, settlements, lock_timeout, reply, session)
 
     monkeypatch.setattr(Exchange, "_send", count)
     record = Record()

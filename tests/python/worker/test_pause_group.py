@@ -91,8 +91,8 @@ def test_claim_in_flight_does_not_start_jobs_of_the_group(client, monkeypatch):
         assert claimed.wait(WAIT_TIMEOUT)
         raise PauseGroup(HOUR)
 
-    def slow_response(self, settlements, lock_timeout, reply):
-        send(self, settlements, lock_timeout, reply)
+    def slow_response(self, settlements, lock_timeout, reply, session):
+        send(self, settlements, lock_timeout, reply, session)
         if any(job.payload == "a2" for poll in reply.polls for job in poll.jobs):
             claimed.set()
             wait_until(lambda: worker._dispatcher._calls.settlements, WAIT_TIMEOUT)

@@ -128,7 +128,7 @@ def test_blocked_sweep_delays_neither_jobs_nor_exit(client, conn, caplog):
 
 
 def test_wait_of_a_short_lived_worker_is_limited(client, conn, monkeypatch):
-    set_timings(monkeypatch, final_sweep_timeout=0.05, sweep_timeout=NEVER)
+    set_timings(monkeypatch, final_sweep_timeout=0.05, long_call_timeout=NEVER)
     replace_history_sweep(conn, "perform pg_advisory_xact_lock(7)")
     client.enqueue("q")
     with conn.transaction():

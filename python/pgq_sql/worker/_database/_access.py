@@ -23,7 +23,8 @@ from ._session import OwnSession, Session
 
 T = TypeVar("T")
 
-MIN_LOCK_TIMEOUT = 0.001
+MIN_LOCK_TIMEOUT = 0.002
+"""Seconds to wait for a lock while halving a batch to find its locked jobs."""
 
 
 class DatabaseAccess:
@@ -36,6 +37,7 @@ class DatabaseAccess:
         self.call_timeout, self.watchdog = call_timeout, call_timeout.watchdog
         self.timings, self.log = timings, log
         self.outage = Outage(log, self.watchdog, timings)
+        self._long_timeout = CallTimeout(self.watchdog, timings.long_call_timeout)
         self.features = Features(client.schema)
 
     @contextmanager
@@ -49,6 +51,12 @@ class DatabaseAccess:
             yield OwnSession(self.database, conn, call)
 
     @contextmanager
+    def long_session(self) -> Iterator[Session]:
+        """Open a further connection, for calls that may take minutes."""
+        with translated(), self.database.connect() as conn, self._long_timeout.guard(conn) as call:
+            yield OwnSession(self.database, conn, call)
+
+    @contextmanager
     def connection(self) -> Iterator[Connection]:
         """Borrow a connection for the methods of `client`."""
         with self.session() as session:
@@ -57,19 +65,17 @@ class DatabaseAccess:
                 yield session.conn
 
 
-def around_locks(
-    send: Callable[[Sequence[T], float], None], items: Sequence[T], lock_timeout: float
-) -> list[T]:
+def around_locks(send: Callable[[Sequence[T], float], None], items: Sequence[T]) -> list[T]:
     """Send the items that no other transaction has locked, and return the others.
 
     `send` receives some of the items and a lock timeout.
     """
     try:
-        send(items, lock_timeout)
+        send(items, MIN_LOCK_TIMEOUT)
     except LockNotAvailable:
         if len(items) == 1:
             return list(items)
         middle = len(items) // 2
-        locked = around_locks(send, items[:middle], MIN_LOCK_TIMEOUT)
-        return locked + around_locks(send, items[middle:], MIN_LOCK_TIMEOUT)
+        locked = around_locks(send, items[:middle])
+        return locked + around_locks(send, items[middle:])
     return []

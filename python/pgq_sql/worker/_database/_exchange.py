@@ -22,7 +22,7 @@ from ._access import DatabaseAccess
 from ._features import Feature
 from ._messages import Cause, ClaimRequest, Failure, Poll, Reply
 from ._protocols import Claimer, combined_call, separate_calls
-from ._session import Session
+from ._session import OpenSession, Session
 
 # A new session may accept a refused call, and a standby may be promoted.
 UNAVAILABLE = (*UNREACHABLE, *REFUSALS)
@@ -43,7 +43,7 @@ class Exchange:
         self,
         access: DatabaseAccess,
         claimer: Claimer,
-        flush_progress: Callable[[Sequence[HeldJob]], None],
+        flush_progress: Callable[[Sequence[HeldJob], OpenSession, float], None],
     ) -> None:
         self._access, self._features = access, access.features
         self._claimer, self._flush_progress = claimer, flush_progress
@@ -53,11 +53,12 @@ class Exchange:
         settlements: Sequence[Settlement],
         requests: Sequence[ClaimRequest],
         lock_timeout: float = 0,
+        open_session: OpenSession | None = None,
     ) -> Reply:
-        """Settle and then claim. The settlements wait up to `lock_timeout` for each lock."""
+        """Settle and then claim. Wait up to `lock_timeout` for each lock, unless it is 0."""
         reply = Reply(time.monotonic(), [Poll(request) for request in requests])
         try:
-            self._send(settlements, lock_timeout, reply)
+            self._send(settlements, lock_timeout, reply, open_session or self._access.session)
         except Exception as error:
             unsettled = [one for one in settlements if one not in reply.responses]
             unanswered = [poll.request for poll in reply.polls if not poll.jobs]
@@ -65,10 +66,17 @@ class Exchange:
             reply.failure = Failure(error, self._cause(error, unsettled), unsettled, unanswered)
         return reply
 
-    def _send(self, settlements: Sequence[Settlement], lock_timeout: float, reply: Reply) -> None:
+    def _send(
+        self,
+        settlements: Sequence[Settlement],
+        lock_timeout: float,
+        reply: Reply,
+        open_session: OpenSession,
+    ) -> None:
         if pausing := [one for one in settlements if one.pause is not None]:
-            self._pause_groups(pausing, lock_timeout)
-        self._flush_progress([one.job for one in settlements])
+            with open_session() as session:
+                self._pause_groups(session, pausing, lock_timeout)
+        self._flush_progress([one.job for one in settlements], open_session, lock_timeout)
         pending = []
         for one in settlements:
             if one.job._claim.needs_settlement and one.verb != "abandon":
@@ -78,7 +86,7 @@ class Exchange:
         if not pending and not reply.polls:
             return
         claims = [poll for poll in reply.polls if poll.request.n]
-        with self._access.session() as session:
+        with open_session() as session:
             if pending or claims:
                 _drop_unstorable_results(session, pending)
                 is_combined = Feature.COMBINED_CALL in self._features
@@ -109,31 +117,32 @@ class Exchange:
                 return Cause.UNAVAILABLE
         return Cause.REJECTED
 
-    def _pause_groups(self, pausing: Sequence[Settlement], lock_timeout: float) -> None:
+    def _pause_groups(
+        self, session: Session, pausing: Sequence[Settlement], lock_timeout: float
+    ) -> None:
         """Send each pause, and remove it from its settlement, because a repeat would extend it.
 
         Each call has its own transaction, so that it never holds a group's lock with others.
         """
-        with self._access.session() as session:
-            can_pause = Feature.PAUSES in self._features.refresh(session)
-            sent = set()
-            for one in pausing:
-                job, pause = one.job, one.pause
-                assert pause is not None
-                if not can_pause:
-                    one.delay = pause_as_delay(pause) if one.verb == "release" else None
-                    reason = "PauseGroup requires schema release 0003 and the worker capability"
-                    log_job(logging.ERROR, job, f"group not paused: {reason}")
-                elif (job.queue, job.group_key, pause) not in sent:
-                    is_duration = isinstance(pause, timedelta)
-                    end = {"duration" if is_duration else "until": pause}
-                    session.call(
-                        "pause_group", lock_timeout, queue=job.queue, group_key=job.group_key, **end
-                    )
-                    sent.add((job.queue, job.group_key, pause))
-                    word = "for" if is_duration else "until"
-                    log_job(logging.INFO, job, "group %r paused %s %s", job.group_key, word, pause)
-                one.pause = None
+        can_pause = Feature.PAUSES in self._features.refresh(session)
+        sent = set()
+        for one in pausing:
+            job, pause = one.job, one.pause
+            assert pause is not None
+            if not can_pause:
+                one.delay = pause_as_delay(pause) if one.verb == "release" else None
+                reason = "PauseGroup requires schema release 0003 and the worker capability"
+                log_job(logging.ERROR, job, f"group not paused: {reason}")
+            elif (job.queue, job.group_key, pause) not in sent:
+                is_duration = isinstance(pause, timedelta)
+                end = {"duration" if is_duration else "until": pause}
+                session.call(
+                    "pause_group", lock_timeout, queue=job.queue, group_key=job.group_key, **end
+                )
+                sent.add((job.queue, job.group_key, pause))
+                word = "for" if is_duration else "until"
+                log_job(logging.INFO, job, "group %r paused %s %s", job.group_key, word, pause)
+            one.pause = None
 
     def _read_due_times(self, session: Session, polls: Sequence[Poll]) -> None:
         delay = _DELAY if Feature.CLAIM_DELAY in self._features else "null::float8"

@@ -5,9 +5,13 @@ from __future__ import annotations
 import math
 import threading
 import time
+from collections import defaultdict
 from collections.abc import Iterable, Sequence
+from contextlib import suppress
 from datetime import timedelta
 from typing import Protocol
+
+from psycopg.errors import LockNotAvailable
 
 from .._claim import Event
 from .._job._held_job import HeldJob, ids_and_tokens
@@ -80,18 +84,30 @@ class Leases:
     def _run(self) -> None:
         pause = 0.0
         while jobs := self._wait_for_due(pause):
-            shortest = min(job._claim.length for job in jobs)
-            lock_timeout = min(self._access.timings.lock_timeout, shortest * RETRY_LOCKED_AFTER / 2)
             try:
-                locked = around_locks(self._renew, jobs, lock_timeout)
+                self._renew_around_locks(jobs)
             except Exception as error:
                 pause = self._access.outage.failed("leases", error)
-                continue
-            pause = 0.0
-            self._access.outage.recovered("leases")
-            for job in locked:
-                wait = job._claim.length * RETRY_LOCKED_AFTER
-                job._claim.no_renewal_before = time.monotonic() + wait
+            else:
+                pause = 0.0
+                self._access.outage.recovered("leases")
+
+    def _renew_around_locks(self, jobs: Sequence[HeldJob]) -> None:
+        shortest = min(job._claim.length for job in jobs)
+        lock_timeout = min(self._access.timings.lock_timeout, shortest * RETRY_LOCKED_AFTER / 2)
+        with suppress(LockNotAvailable):
+            self._renew(jobs, lock_timeout)
+            return
+        # Finding many locked jobs takes long, so first renew those that are least likely to be.
+        parts = defaultdict(list)
+        for job in jobs:
+            was_locked = job._claim.no_renewal_before > job._claim.starts_at
+            parts[was_locked, job.queue].append(job)
+        locked = []
+        for key in sorted(parts, key=lambda key: (key[0], len(parts[key]))):
+            locked += around_locks(self._renew, parts[key])
+        for job in locked:
+            job._claim.no_renewal_before = time.monotonic() + job._claim.length * RETRY_LOCKED_AFTER
 
     def _wait_for_due(self, pause: float) -> list[HeldJob]:
         """Wait for renewals to become due and return their jobs, or an empty list once closed."""

@@ -7,6 +7,7 @@ import threading
 import time
 from collections.abc import Iterable, Sequence
 from contextlib import suppress
+from functools import partial
 from typing import NamedTuple
 
 import psycopg
@@ -17,13 +18,12 @@ from .._runtime._failures import log_failure, new_thread
 from .._runtime._log import log_job
 from .._runtime._outage import one_line
 from ._access import DatabaseAccess, around_locks
+from ._session import OpenSession
 
 WRITE_INTERVAL = 0.5
 """Seconds between writes. Only the latest value of each job is written."""
 WRITE_TIMEOUT = 5.0
-"""Seconds that a write may wait for the database."""
-LOCK_TIMEOUT = 0.01
-"""Seconds that a write may wait for a locked job. Settlements may be waiting for the write."""
+"""Seconds that a write in the background may wait for the database."""
 GIVE_UP_AFTER = 60.0
 """Seconds for which a value is sent again while the database is unavailable."""
 
@@ -68,17 +68,21 @@ class ProgressWriter:
             with self._writing:
                 pass
 
-    def flush(self, jobs: Iterable[HeldJob]) -> None:
+    def flush(
+        self, jobs: Iterable[HeldJob], open_session: OpenSession, lock_timeout: float
+    ) -> None:
         """Write the progress of jobs that are about to be settled."""
         if self._unwritten and (keys := [job.key for job in jobs if job.key in self._unwritten]):
             with self._writing:
                 entries = [self._unwritten[key] for key in keys if key in self._unwritten]
-                self._write(entries, LOCK_TIMEOUT)
+            # These handlers have ended, so no newer value can follow.
+            self._write(open_session, entries, lock_timeout)
 
     def _run(self) -> None:
+        write = partial(self._write, partial(self._access.session, WRITE_TIMEOUT))
         while True:
             with self._writing, suppress(*TEMPORARY):
-                around_locks(self._write, self._due(), LOCK_TIMEOUT)
+                around_locks(write, self._due())
             time.sleep(WRITE_INTERVAL)
             with self._lock:
                 if not self._unwritten or self._access.watchdog.aborting:
@@ -97,12 +101,14 @@ class ProgressWriter:
         entries = [one for one in entries if not (one.job.lost or one.job._claim.may_be_acked)]
         return [one for one in entries if one.job.key not in self._deferred]
 
-    def _write(self, entries: Sequence[Unwritten], lock_timeout: float) -> None:
+    def _write(
+        self, open_session: OpenSession, entries: Sequence[Unwritten], lock_timeout: float
+    ) -> None:
         if not entries:
             return
         jobs, texts = [one.job for one in entries], [one.text for one in entries]
         try:
-            with self._access.session(WRITE_TIMEOUT) as session:
+            with open_session() as session:
                 rows = session.call(
                     "heartbeat_many", lock_timeout, **ids_and_tokens(jobs), progresses=texts
                 )
@@ -117,7 +123,7 @@ class ProgressWriter:
                 self._drop(entries, one_line(error))
             else:
                 for one in entries:
-                    self._write([one], lock_timeout)
+                    self._write(open_session, [one], lock_timeout)
         else:
             for one, (_, _, outcome, *_) in zip(entries, rows, strict=True):
                 if outcome == "progress too large":

@@ -63,7 +63,7 @@ def combined_call(
         arguments["error_details"] = _unless_all_none([one.error_details for one in settlements])
     rows = session.call(
         "settle_and_claim",
-        lock_timeout if settlements else 0,
+        lock_timeout,
         queues=[poll.request.queue for poll in entries],
         worker=claimer.worker,
         n=sum(limits),
@@ -129,6 +129,7 @@ def separate_calls(
         for _ in range(request.batches):
             rows = session.call(
                 "claim_group" if request.consumer.by_group else "claim",
+                lock_timeout,
                 queue=request.queue,
                 worker=claimer.worker,
                 n=request.limit,

@@ -3,12 +3,15 @@
 from __future__ import annotations
 
 import math
-from typing import Protocol
+from collections.abc import Callable
+from contextlib import AbstractContextManager
+from typing import Protocol, TypeAlias
 
 from psycopg import Cursor
 
 from ..._db._conninfo import Connection
 from ..._db._records import server_encoding
+from ..._interface._catalog import FUNCTIONS
 from ...client._internal import Database, Row, read_committed
 from .._runtime._call_timeout import TimedCall
 
@@ -48,6 +51,9 @@ class Session(Protocol):
         ...
 
 
+OpenSession: TypeAlias = Callable[[], AbstractContextManager[Session]]
+
+
 class OwnSession:
     """A `Session` on one of the worker's connections."""
 
@@ -61,7 +67,9 @@ class OwnSession:
         text, values = self._database.statements.call(function, arguments)
         if lock_timeout:
             values["lock_timeout"] = f"{math.ceil(lock_timeout * 1000)}ms"
-            text += _SET_LOCK_TIMEOUT + (_RESET_LOCK_TIMEOUT if "job_ids" in values else b"")
+            text += _SET_LOCK_TIMEOUT + (
+                _RESET_LOCK_TIMEOUT if "ordinal" in FUNCTIONS[function].columns else b""
+            )
         return self._run(text, values)
 
     def select(self, query: str, /, **values: object) -> list[Row]:

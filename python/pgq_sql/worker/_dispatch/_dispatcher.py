@@ -232,6 +232,9 @@ class Dispatcher:
             return
         if settlements:
             self._resender.add(settlements)
+        elif len(requests) == 1 and failure.cause is Cause.LOCKED:
+            self._claim_locked(requests[0])
+            return
         elif len(requests) == 1:
             self._claim_rejected(requests[0], failure.error)
             return
@@ -241,6 +244,14 @@ class Dispatcher:
                 self._submit(poll, reply.sent_at)
             if reply.failure:
                 self._recover(reply.failure)
+
+    def _claim_locked(self, request: ClaimRequest) -> None:
+        with self._lock:
+            has_lasted = self._pollers[request.queue].locked()
+        if has_lasted:
+            log.warning(
+                "queue %s: cannot claim while another transaction has a lock", request.queue
+            )
 
     def _claim_rejected(self, request: ClaimRequest, error: Exception) -> None:
         """Postpone the queue's next poll, and log its first failure."""

@@ -19,7 +19,7 @@ MIN_PAUSE = 0.001
 MAX_CLAIM_SIZE = 1000
 """The most jobs that one poll claims, which limits its transaction to tens of milliseconds."""
 MAX_MUTE = 1.0
-"""The longest time, in seconds, that notifications are deferred after repeated empty polls."""
+"""The longest time, in seconds, for which repeated empty or locked polls defer the next."""
 BUSY_AFTER = 3
 """The number of successful polls after which the listener stops watching a queue."""
 IDLE_AFTER = 2
@@ -28,6 +28,8 @@ IDLE_AFTER = 2
 One is too few. A worker with idle slots polls with each settlement, often before the next job of a
 busy queue arrives. The producers would then notify, and so commit one at a time.
 """
+WARN_AFTER_LOCKED = 10
+"""The number of consecutive claims that find a lock before the worker logs it."""
 MAX_WATCHED_MATCHES = 200
 """The number of queues found by patterns that the listener watches. Each needs a server lock."""
 
@@ -55,6 +57,7 @@ class QueuePoller:
     """The time from which the worker may poll this queue early, together with a due queue."""
     _empty_polls: int = 0
     _successful_polls: int = 0
+    _locked_polls: int = 0
     _notified: bool = True
     _poll_was_notified: bool = False
     _false_wakeups: int = 0
@@ -112,6 +115,7 @@ class QueuePoller:
         """Schedule the next poll from the result of this one; see `Poll`."""
         now = time.monotonic()
         self.failure_logged = self.needs_claim = False
+        self._locked_polls = 0
         self.empty = not jobs
         self.idle = not jobs and with_due_time and (due_in is None or due_in > 0)
         if jobs:
@@ -144,6 +148,16 @@ class QueuePoller:
             self.claim_now()
         elif poll.delay is not None and poll.delay != UNKNOWN_DELAY:
             self.next_poll = min(self.next_poll, time.monotonic() + poll.delay)
+
+    def locked(self) -> bool:
+        """Postpone a claim that found a lock. Return whether it is time for a warning."""
+        # Like an `empty` queue, it is not claimed along with settlements, which it would delay.
+        self.empty = self.needs_claim = True
+        self.idle = False
+        self._locked_polls += 1
+        pause = min(self.first_pause * 2 ** min(self._locked_polls, 30), MAX_MUTE)
+        self.next_poll = self._muted_until = time.monotonic() + jittered(pause)
+        return self._locked_polls == WARN_AFTER_LOCKED
 
     def failed(self) -> None:
         """Record a rejected claim, and postpone the next poll by the full poll interval."""

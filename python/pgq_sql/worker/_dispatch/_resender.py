@@ -6,10 +6,12 @@ import logging
 import threading
 import time
 from collections import deque
+from functools import partial
 
-from .._database._access import DatabaseAccess
+from .._database._access import MIN_LOCK_TIMEOUT, DatabaseAccess
 from .._database._exchange import Exchange
 from .._database._messages import Cause, Failure
+from .._database._session import OpenSession
 from .._handlers._settlements import Settlement
 from .._job._results import log_dropped_result
 from .._runtime._failures import new_thread
@@ -19,15 +21,20 @@ from .._runtime._watchdog import Bell
 
 MAX_REJECTIONS = 3
 """The number of times a settlement may fail before its lease is left to expire."""
-LOCKED_PAUSE = 0.05
-"""Seconds between two waits for a lock, in which other threads can borrow the connection."""
+MAX_WAITERS = 4
+"""The number of connections on which locked settlements may wait."""
+WAIT_PAUSE = 0.5
+"""Seconds after a failed wait, such as for lack of a connection, until the next."""
 
 
 class Resender:
     """Resends the halves of a failed batch in its own thread, until a single settlement fails.
 
-    One that is locked is sent again until the other transaction ends. Only the dispatcher calls
-    the public methods, and it concludes the claims, so it cannot end before it has counted them.
+    Locked settlements then wait in one statement, on a connection of their own. A new statement
+    might come too late, because the lock can also block their renewals.
+
+    Only the dispatcher calls the public methods, and it concludes the claims, so it cannot end
+    before it has counted them.
     """
 
     def __init__(self, access: DatabaseAccess, exchange: Exchange, bell: Bell) -> None:
@@ -37,18 +44,15 @@ class Resender:
         self.finished: deque[tuple[Settlement, str | None]] = deque()
         """Settlements with their responses, or with None if the database was unavailable."""
         self._lock = threading.Lock()
-        # New batches go first, and locked settlements take turns behind them.
         self._batches: deque[list[Settlement]] = deque()
+        self._locked: list[Settlement] = []
+        self._waiters = 0
         self._running = self._closed = False
 
     def add(self, settlements: list[Settlement]) -> None:
         """Take over the settlements of a failed exchange."""
         self.pending.update(settlements)
-        with self._lock:
-            self._batches.appendleft(settlements)
-            if not self._running:
-                new_thread(self._run, "pgq-resender", self._access.watchdog.fail).start()
-                self._running = True
+        self._continue([settlements])
 
     def take_finished(self) -> dict[Settlement, str | None]:
         """Remove and return the entries of `finished`."""
@@ -60,35 +64,58 @@ class Resender:
         """Send nothing further. Closing the watchdog aborts a call that is in progress."""
         self._closed = True
 
+    def _continue(self, batches: list[list[Settlement]]) -> None:
+        with self._lock:
+            self._batches += batches
+            if not self._running:
+                self._running = True
+                new_thread(self._run, "pgq-resender", self._access.watchdog.fail).start()
+
     def _run(self) -> None:
-        timings = self._access.timings
-        while True:
-            with self._lock:
-                if self._closed or not self._batches:
-                    self._running = False
-                    return
-                batch = self._batches.popleft()
-            # A rejection may have come from a `statement_timeout` that is shorter than the wait.
-            waits_long = len(batch) == 1 and not batch[0].rejections
-            lock_timeout = timings.single_lock_timeout if waits_long else timings.lock_timeout
-            reply = self._exchange.send(batch, [], lock_timeout)
-            self.finished += reply.responses.items()
-            if reply.failure and reply.failure.settlements and not self._closed:
-                self._recover(reply.failure, is_isolated=len(batch) == 1)
+        while batch := self._next_batch():
+            failure = self._send(batch, MIN_LOCK_TIMEOUT, self._access.session)
+            if failure is None or self._closed:
+                continue
+            settlements = failure.settlements
+            if failure.cause is Cause.UNAVAILABLE:
+                self.finished += [(one, None) for one in settlements]
+            elif len(batch) > 1:
+                middle = len(settlements) // 2
+                self._batches.extendleft(filter(None, [settlements[middle:], settlements[:middle]]))
+            elif failure.cause is Cause.LOCKED:
+                self._locked += settlements
+            else:
+                self._reject(settlements[0], one_line(failure.error))
             self._bell.ring()
 
-    def _recover(self, failure: Failure, is_isolated: bool) -> None:
-        settlements = failure.settlements
-        if failure.cause is Cause.UNAVAILABLE:
-            self.finished += [(one, None) for one in settlements]
-        elif not is_isolated:
-            middle = len(settlements) // 2
-            self._batches.extendleft(filter(None, [settlements[middle:], settlements[:middle]]))
-        elif failure.cause is Cause.LOCKED:
-            self._batches.append(settlements)
-            time.sleep(LOCKED_PAUSE)
-        else:
-            self._reject(settlements[0], one_line(failure.error))
+    def _next_batch(self) -> list[Settlement] | None:
+        """Return a batch to resend. If none is left, let the locked settlements wait."""
+        with self._lock:
+            if self._batches and not self._closed:
+                return self._batches.popleft()
+            if self._locked and self._waiters < MAX_WAITERS and not self._closed:
+                wait = partial(self._wait_for_lock, self._locked)
+                self._locked, self._waiters = [], self._waiters + 1
+                new_thread(wait, "pgq-locked", self._access.watchdog.fail).start()
+            self._running = False
+            return None
+
+    def _wait_for_lock(self, batch: list[Settlement]) -> None:
+        failure = self._send(batch, 0, self._access.long_session)
+        if failure and not self._closed:
+            time.sleep(WAIT_PAUSE)
+        with self._lock:
+            self._waiters -= 1
+        self._continue([failure.settlements] if failure else [])
+
+    def _send(
+        self, batch: list[Settlement], lock_timeout: float, open_session: OpenSession
+    ) -> Failure | None:
+        reply = self._exchange.send(batch, [], lock_timeout, open_session)
+        if reply.responses:
+            self.finished += reply.responses.items()
+            self._bell.ring()
+        return reply.failure if reply.failure and reply.failure.settlements else None
 
     def _reject(self, settlement: Settlement, reason: str) -> None:
         settlement.rejections += 1

@@ -4,8 +4,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Awaitable, Callable, Sequence
-from contextlib import AbstractAsyncContextManager, AbstractContextManager
+from collections.abc import AsyncIterator, Awaitable, Callable, Sequence
+from contextlib import AbstractContextManager, asynccontextmanager
 from dataclasses import dataclass
 from datetime import timedelta
 from functools import partial
@@ -163,9 +163,11 @@ class Batch(tuple[RunningJob, ...]):
 class AsyncRunningJob(HeldJob):
     """A claimed job, as passed to a coroutine handler."""
 
-    def transaction(self) -> AbstractAsyncContextManager[AsyncConnection[Any]]:
+    @asynccontextmanager
+    async def transaction(self) -> AsyncIterator[AsyncConnection[Any]]:
         """Open a transaction that also acks the job. See `RunningJob.transaction`."""
-        return async_transaction([self], checks_lease=True)
+        async with async_transaction([self], checks_lease=True) as conn:
+            yield conn
 
     async def ack(self, *, conn: AsyncJoinable) -> None:
         """Ack the job in the caller's transaction. See `RunningJob.ack`."""
@@ -261,9 +263,11 @@ class AsyncBatch(tuple[AsyncRunningJob, ...]):
 
     __slots__ = ()
 
-    def transaction(self) -> AbstractAsyncContextManager[AsyncConnection[Any]]:
+    @asynccontextmanager
+    async def transaction(self) -> AsyncIterator[AsyncConnection[Any]]:
         """Open a transaction that also acks every job. See `Batch.transaction`."""
-        return async_transaction(self, checks_lease=False)
+        async with async_transaction(self, checks_lease=False) as conn:
+            yield conn
 
 
 def job_factory(context: WorkerContext) -> Callable[..., HeldJob]:

@@ -11,8 +11,6 @@ class Timings:
     """The wait for a response from the database, which normally takes milliseconds."""
     lock_timeout: float = 0.1
     """The wait for a lock in a call that concerns several jobs."""
-    single_lock_timeout: float = 1.0
-    """The wait for a lock when one settlement is resent."""
     first_backoff: float = 0.1
     """The pause after a connection error. It doubles with each failure, up to `max_backoff`."""
     max_backoff: float = 5.0
@@ -40,8 +38,8 @@ class Timings:
     """The wait of a stopping worker for its final report."""
     first_sweep: float = 5.0
     """The delay before a worker first asks whether a sweep is due."""
-    sweep_timeout: float = 300.0
-    """The wait for the response to a sweep."""
+    long_call_timeout: float = 300.0
+    """The wait for the response to a sweep, or to the settlement of a locked job."""
     final_sweep_timeout: float = 15.0
     """The wait of `run(until_idle=True)` for a sweep that is due."""
     restart_pause: float = 1.0

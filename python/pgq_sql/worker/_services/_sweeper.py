@@ -9,11 +9,9 @@ from collections.abc import Callable
 from datetime import timedelta
 from functools import partial
 
-from ..._db._conninfo import Connection
 from .._database._access import DatabaseAccess
 from .._database._features import Feature
-from .._database._session import OwnSession, Session
-from .._runtime._call_timeout import CallTimeout
+from .._database._session import Session
 from .._runtime._failures import new_thread
 from .._runtime._log import log
 from .._runtime._outage import UNREACHABLE, one_line
@@ -32,8 +30,6 @@ class Sweeper:
         self._access, self._timings = access, access.timings
         self._interval = interval
         self._on_swept = on_swept
-        # A sweep visits every queue, so it can take longer than the worker's other calls.
-        self._timeout = CallTimeout(access.watchdog, access.timings.sweep_timeout)
         self._bell = Bell()
         self._closed = self._requested = self._failure_logged = False
         self.running = False
@@ -78,8 +74,8 @@ class Sweeper:
         try:
             if due_in := self._ask(interval):
                 return due_in
-            with self._access.database.connect() as conn:
-                self._sweep(conn, interval)
+            with self._access.long_session() as session:
+                self._sweep(session, interval)
         except Exception as error:
             if self._failure_logged or self._closed or self._access.watchdog.aborting:
                 log.debug("cannot sweep: %s", one_line(error))
@@ -100,14 +96,12 @@ class Sweeper:
                 log.debug("cannot reserve a sweep: %s", one_line(error))
         return interval.total_seconds()
 
-    def _sweep(self, conn: Connection, interval: timedelta) -> None:
+    def _sweep(self, session: Session, interval: timedelta) -> None:
         """Sweep until no work is left or another worker has taken over."""
         while not self._closed:
             started_at = time.monotonic()
-            with self._timeout.guard(conn) as call:
-                session = OwnSession(self._access.database, conn, call)
-                counts = {row[0]: row[1] for row in session.call("sweep")}
-                finished = "unfinished" not in counts or _reserve(session, interval) > 0
+            counts = {row[0]: row[1] for row in session.call("sweep")}
+            finished = "unfinished" not in counts or _reserve(session, interval) > 0
             log.debug("swept: %s", {task: count for task, count in counts.items() if count})
             if self._failure_logged:
                 self._failure_logged = False
