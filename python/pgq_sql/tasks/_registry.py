@@ -175,6 +175,11 @@ class Tasks(TaskRegistry):
             raise InvalidArgument("a schedule requires exactly one of cron and every")
         if (name := name or call.task.name) in self._schedules:
             raise InvalidArgument(f"schedule {name} is already registered", hint="Pass name=.")
+        if call.task._children:
+            raise InvalidArgument(
+                "a schedule does not support children",
+                hint="Schedule a task that enqueues the tree.",
+            )
         options = {key: one for key, one in call.task._options().items() if one is not None}
         if unsupported := options.keys() - {one.name for one in fields(Schedule)}:
             raise InvalidArgument(

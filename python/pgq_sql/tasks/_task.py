@@ -29,6 +29,7 @@ from ..client import AsyncClient, Client
 from ..client._internal import autocommitting
 from ..errors import InvalidArgument, ResultNotKept
 from ..models import JobResult
+from ..trees import Tree
 from ..words import Signalled
 from ..worker import Consumer
 from . import _definition
@@ -39,6 +40,9 @@ from ._options import HEADER, PER_ITEM, PER_JOB, JobOptions, checked, merged, wi
 P = ParamSpec("P")
 R = TypeVar("R")
 T = TypeVar("T")
+
+MAX_DEPTH = 50
+"""The levels below the root that `enqueue_tree` accepts by default."""
 
 _defined: WeakKeyDictionary[Task[..., Any, Any], None] = WeakKeyDictionary()
 """The tasks of all registries, for the test helpers."""
@@ -175,6 +179,7 @@ class Task(Generic[P, R, T]):
         self._overrides: dict[str, Any] = {}
         self._merged = self._defaults
         self._commits_alone = False
+        self._children: tuple[Call, ...] = ()
         # Annotations may refer to classes that are defined after the function.
         self._codec = cache(partial(Codec, name, function, registry._argument_hint))
         _defined[self] = None
@@ -214,24 +219,31 @@ class Task(Generic[P, R, T]):
         *,
         conn: Joinable | AsyncJoinable | None = None,
         autocommit: bool = False,
+        children: Iterable[Call] | None = None,
         **options: Unpack[JobOptions],
     ) -> Self:
         """Return a copy that enqueues with these options, and in the transaction of `conn`.
 
         With `autocommit=True`, each enqueue commits at once on one of the client's own connections.
         Either argument replaces the default connection of the tasks.
+
+        `children` are calls of any tasks, which may have children of their own. An enqueue adds the
+        whole tree atomically through this task's client, and the job runs after its children have
+        finished. If there are none, it is an ordinary job.
         """
         if autocommit and conn is not None:
             raise InvalidArgument("conn and autocommit cannot be combined")
         clone, joined = self.__copy__(), {}
         if autocommit or conn is not None:
             clone._commits_alone, joined = autocommit, {"conn": conn}
+        if children is not None:
+            clone._children = _checked_children(children)
         clone._overrides = merged(self._overrides, checked(options), joined)
         clone._merged = merged(self._defaults, clone._overrides)
         return clone
 
     def prepare(self, /, *args: P.args, **kwargs: P.kwargs) -> Call:
-        """Check and convert arguments for `enqueue_many` or `Tasks.schedule`."""
+        """Check and convert arguments for `enqueue_many`, `children` or `Tasks.schedule`."""
         return Call(self, self._codec().encode(args, kwargs, self._registry._clients))
 
     def enqueue(self, /, *args: P.args, **kwargs: P.kwargs) -> TaskJob[T]:
@@ -243,6 +255,9 @@ class Task(Generic[P, R, T]):
         payload = self._codec().encode(args, kwargs, self._registry._clients)
         try:
             client = self._producer(self._registry._clients.sync)
+            if self._children:
+                root = client.enqueue_tree(self._tree(payload), conn=self._merged.get("conn"))[0]
+                return TaskJob(self, root.job_id, root.outcome)
             row = client.enqueue(payload=payload, **self._options())
         except Exception:
             with self._registry._enqueue_hints():  # too slow to enter for every job
@@ -254,6 +269,9 @@ class Task(Generic[P, R, T]):
         payload = self._codec().encode(args, kwargs, self._registry._clients)
         try:
             client = self._producer(self._registry._clients.async_)
+            if self._children:
+                rows = await client.enqueue_tree(self._tree(payload), conn=self._merged.get("conn"))
+                return TaskJob(self, rows[0].job_id, rows[0].outcome)
             row = await client.enqueue(payload=payload, **self._options())
         except Exception:
             with self._registry._enqueue_hints():
@@ -264,7 +282,7 @@ class Task(Generic[P, R, T]):
         """Add a job for each call of this task, in one statement.
 
         A call may have its own priority, delay, run_at, group_key, dedup_key and headers, and any
-        option of `BatchItem`.
+        option of `BatchItem`. It cannot have children.
         """
         with self._registry._enqueue_hints():
             rows = self._producer(self._registry._clients.sync).enqueue_many(**self._batch(calls))
@@ -292,11 +310,36 @@ class Task(Generic[P, R, T]):
         """Return a copy of the options, whose headers a subclass of the client may change."""
         return {**self._merged, "headers": self._merged["headers"].copy()}
 
+    def _tree(self, payload: dict[str, object]) -> Tree:
+        """Return the argument of `enqueue_tree` for a call of this task and its descendants."""
+        return self._node(Call(self, payload), depth=0)
+
+    def _node(self, call: Call, depth: int) -> Tree:
+        """Return a node of the tree whose root is a call of this task."""
+        if depth > MAX_DEPTH:
+            raise InvalidArgument(f"the tree has more than {MAX_DEPTH} levels below its root")
+        node = call.task._options()
+        conn = node.pop("conn", None)
+        if conn is not None and conn is not self._merged.get("conn"):
+            raise _whole_tree("conn", call)
+        if call.task._commits_alone and not self._commits_alone:
+            raise _whole_tree("autocommit", call)
+        if depth > 0 and node.get("parent_id") is not None:
+            raise _whole_tree("parent_id", call)
+        node["payload"] = call.payload
+        node["children"] = [self._node(child, depth + 1) for child in call.task._children]
+        return cast("Tree", node)
+
     def _batch(self, calls: Iterable[Call]) -> dict[str, Any]:
         shared, payloads, jobs = self._options(), [], []
         for call in calls:
             if not isinstance(call, Call) or call.task._consumer is not self._consumer:
                 raise TypeError(f"each call must come from prepare() of task {self.name}")
+            if self._children or call.task._children:
+                raise InvalidArgument(
+                    "enqueue_many does not support children",
+                    hint="Enqueue each tree in one transaction, or give the trees a common parent.",
+                )
             if call.task._commits_alone and not self._commits_alone:
                 raise _whole_batch("autocommit")
             for key, value in call.task._overrides.items():
@@ -322,6 +365,26 @@ def codecs_of(name: str) -> list[Codec]:
             with suppress(TypeError):  # an annotation cannot be resolved
                 codecs.append(task._codec())
     return [one for one in codecs if isinstance(one, Codec)]
+
+
+def _checked_children(children: Iterable[Call]) -> tuple[Call, ...]:
+    if not isinstance(children, Iterable):
+        raise TypeError(f"children must be a list of calls, not {type(children).__name__}")
+    calls = tuple(children)
+    for index, call in enumerate(calls):
+        if not isinstance(call, Call):
+            raise TypeError(
+                f"children[{index}] must come from prepare() of a task,"
+                f" but is a {type(call).__name__}"
+            )
+    return calls
+
+
+def _whole_tree(option: str, child: Call) -> InvalidArgument:
+    return InvalidArgument(
+        f"{option} applies to the whole tree, but the child {child.task.name} has its own",
+        hint=f"Pass {option} only to using() of the root.",
+    )
 
 
 def _whole_batch(option: str) -> InvalidArgument:
