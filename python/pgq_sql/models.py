@@ -172,8 +172,21 @@ class TreeJob:
     outcome: Made
 
 
+class _ResultMark:
+    """Holds a mark outside a row's fields, so that equality, `asdict` and pickles ignore it."""
+
+    __slots__ = ("_no_result",)
+
+    def _mark_no_result(self) -> None:
+        """Record that the result is SQL NULL. JSON null also arrives as None."""
+        object.__setattr__(self, "_no_result", True)
+
+    def _has_no_result(self) -> bool:
+        return hasattr(self, "_no_result")
+
+
 @dataclass(frozen=True, slots=True)
-class Child:
+class Child(_ResultMark):
     """The outcome of a child job, with its result or its last error."""
 
     child_id: int

@@ -49,6 +49,16 @@ def loads(text: str) -> object:
     return _decode(text)[0]
 
 
+def keeping_null(custom_loads: Loads | None) -> Loads:
+    """Return a decoder that returns `NULL` for JSON null, which tells it from SQL NULL."""
+
+    def decode(text: str) -> object:
+        value = (custom_loads or loads)(text)
+        return NULL if value is None else value
+
+    return decode
+
+
 def dumps(value: object) -> str:
     """Encode a value, or raise InvalidJson with the path of the invalid part."""
     if value is NULL:

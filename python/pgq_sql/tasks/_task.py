@@ -27,8 +27,8 @@ from .._db._caller_transaction import AsyncJoinable, Joinable
 from .._db._capabilities import requires
 from ..client import AsyncClient, Client
 from ..client._internal import autocommitting
-from ..errors import InvalidArgument, ResultNotKept
-from ..models import JobResult
+from ..errors import InvalidArgument, InvalidState, JobCancelled, JobFailed, ResultNotKept
+from ..models import Child, JobResult
 from ..trees import Tree
 from ..words import Signalled
 from ..worker import Consumer
@@ -143,15 +143,10 @@ class TaskJob(Generic[T]):
 
     def _require_kept(self, found: JobResult | None) -> None:
         if not (found and found.kept):
-            raise ResultNotKept(
-                f"job {self.job_id} is done, but stored no result",
-                hint="The task acked the job in a transaction, or its result was too large or"
-                " would change in JSON. Annotate a task that has no result with -> None.",
-            )
+            raise _no_result(self.job_id)
 
     def _decode(self, value: object) -> T:
-        result = self.task._codec().result
-        return cast("T", value if result is None else result.decode(value))
+        return self.task._decode_result(value)
 
 
 class Task(Generic[P, R, T]):
@@ -299,6 +294,34 @@ class Task(Generic[P, R, T]):
         """Return a handle for an existing job of this task. This makes no database call."""
         return TaskJob(self, job_id, "existing")
 
+    def result_of(self, child: Child) -> T:
+        """Return the result of a child that ran this task, converted by the return annotation.
+
+        `child` is an element of `child_results()`. This makes no database call.
+
+        Raises JobFailed if the child is dead, JobCancelled if it was cancelled, and InvalidState if
+        it has not finished. Raises ResultNotKept if it stored no result, unless the task is
+        `-> None`, and InvalidArgument if the result does not match the annotation.
+        """
+        if not isinstance(child, Child):
+            raise TypeError(
+                f"child must be an element of child_results(), not {type(child).__name__}"
+            )
+        _require_acked(child)
+        if child._has_no_result() and self._codec().returns_value:
+            raise _no_result(child.child_id)
+        try:
+            return self._decode_result(child.result)
+        except InvalidArgument as error:
+            raise InvalidArgument(
+                f"job {child.child_id}: {error}",
+                hint="Check that the child ran this task. Children are listed in enqueue order.",
+            ) from None
+
+    def _decode_result(self, value: object) -> T:
+        result = self._codec().result
+        return cast("T", value if result is None else result.decode(value))
+
     def _producer(self, client: C) -> C:
         return (
             autocommitting(client)
@@ -365,6 +388,29 @@ def codecs_of(name: str) -> list[Codec]:
             with suppress(TypeError):  # an annotation cannot be resolved
                 codecs.append(task._codec())
     return [one for one in codecs if isinstance(one, Codec)]
+
+
+def _require_acked(child: Child) -> None:
+    job_id = child.child_id
+    if child.outcome is None:
+        raise InvalidState(
+            f"job {job_id} has not finished", hint="Read its result in the parent's next run."
+        )
+    if child.outcome == "cancelled":
+        raise JobCancelled(f"job {job_id} was cancelled", job_id=job_id, reason="cancelled")
+    if child.outcome == "dead":
+        message = f"job {job_id} is dead"
+        if first_line := (child.error or "").partition("\n")[0]:
+            message += f": {first_line}"
+        raise JobFailed(message, job_id=job_id, error=child.error)
+
+
+def _no_result(job_id: int) -> ResultNotKept:
+    return ResultNotKept(
+        f"job {job_id} is done, but stored no result",
+        hint="The task acked the job in a transaction, or its result was too large or"
+        " would change in JSON. Annotate a task that has no result with -> None.",
+    )
 
 
 def _checked_children(children: Iterable[Call]) -> tuple[Call, ...]:

@@ -155,3 +155,31 @@ def test_each_connection_gets_the_current_password(project):
         token.clear()  # a worker treats this error as an outage
         pytest.raises(psycopg.OperationalError, database_of(client).connect)
     """)
+
+
+def test_a_tree_joins_atomic(project):
+    project.python("-c", """if True:
+        import os
+
+        import django
+        from asgiref.sync import async_to_sync
+        from django.db import transaction
+        from pgq_sql.django import client
+
+        os.environ["DJANGO_SETTINGS_MODULE"] = "settings"
+        django.setup()
+        from shop.tasks import add
+
+        parent = add.using(children=[add.prepare(1)])
+        for rolled_back, count in (True, 0), (False, 4):
+            with transaction.atomic():
+                job = parent.enqueue(2)
+                async_to_sync(parent.async_enqueue)(3)
+                transaction.set_rollback(rolled_back)
+            assert len(client.list_jobs()) == count
+
+        (child,) = client.claim("default", "me")
+        client.ack(child.job_id, child.token, result=2)
+        with transaction.atomic():
+            assert [add.result_of(one) for one in client.child_results(job.job_id)] == [2]
+    """)  # fmt: skip

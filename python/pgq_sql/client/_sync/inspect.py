@@ -8,6 +8,7 @@ from datetime import datetime, timedelta
 from typing import Any
 from uuid import UUID
 
+from ..._db import _json
 from ..._db._caller_transaction import Joinable
 from ..._db._statements import LONGEST_MS
 from ..._schema import _releases
@@ -32,6 +33,14 @@ from .database import Row
 
 OLDEST_RELEASE = "0001"
 """The oldest release of the schema that this client supports."""
+
+
+def _child(row: Row) -> Child:
+    child_id, outcome, result, error = row
+    child = Child(child_id, outcome, None if result is _json.NULL else result, error)
+    if result is None:
+        child._mark_no_result()
+    return child
 
 
 def _job_state(row: Row) -> JobState:
@@ -97,7 +106,9 @@ class Inspecting(BaseClient):
 
     def child_results(self, job_id: int, *, conn: Joinable | None = None) -> list[Child]:
         """Return the outcomes of a job's children, ordered by id."""
-        return [Child(*row) for row in self._rows(conn, "child_results", job_id=job_id)]
+        database = self._database
+        reader = database.with_codec(database.encode, _json.keeping_null(database.loads))
+        return [_child(row) for row in reader.call(conn, "child_results", {"job_id": job_id})]
 
     def child_counts(
         self, job_ids: Sequence[int], *, conn: Joinable | None = None

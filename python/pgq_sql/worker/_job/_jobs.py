@@ -74,7 +74,7 @@ class RunningJob(HeldJob):
 
         The list is complete if `children` is a number. If `children` is None, the job has no
         children or has yet to wait for them. Inside a `transaction` block or a transactional step,
-        the query runs in that transaction.
+        the query runs in that transaction. `Task.result_of` gives a child's result its type.
         """
         client: Client = context_of(self).client
         return client.child_results(self.job_id, conn=open_connection(self))
