@@ -95,12 +95,22 @@ def test_transactions(conn, database, app):
 )
 def test_tasks_print_what_the_guide_says(app, capsys, page, output):
     run_python(page, app)
-    if page == "trees.md":
-        app["make_sizes"].enqueue("cat.png")
 
     drain(app["client"], app["tasks"], with_scheduled=True, reraise=True)
 
     assert capsys.readouterr().out == output
+
+
+@pytest.mark.parametrize(("widths", "made"), [([1, 2], "['1-a', '2-a']"), ([], "[]")])
+def test_a_handler_with_children_runs_its_last_part_once(app, capsys, widths, made):
+    run_python("trees.md", app)
+    drain(app["client"], app["tasks"], reraise=True)
+    capsys.readouterr()
+
+    app["make_sizes"].enqueue("a", widths)
+    drain(app["client"], app["tasks"], reraise=True)
+
+    assert capsys.readouterr().out == f"made {made}\n"
 
 
 def test_results(app):
