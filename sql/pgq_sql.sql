@@ -636,6 +636,9 @@ comment on column job_error.sweep_at is
 -- A wait is a step that names a signal, so steps and waits share their names. A wait and its signal
 -- are updated once, with their outcome. Neither claims nor acks read this table: _sweep_steps
 -- deletes the rows of a job after the job.
+--
+-- A wait for several signals lists them in job_wait. Its `signal` is the first of them until one
+-- ends the wait.
 create table job_step (
   job_id bigint not null,
   created_at timestamptz not null,
@@ -671,6 +674,30 @@ comment on column job_step.signal is 'Name of the signal that ends the wait. Nul
 comment on column job_step.outcome is
   'signalled or timed out once a wait has ended; delivered once a wait has taken the signal.';
 comment on column job_step.value is 'Result of the step or value of the signal. Null for a wait.';
+
+-- job_wait: what job_step does not store about a wait. A plain wait for one signal has no row.
+--
+-- These are not columns of job_step, because adding one would wait for every open transaction that
+-- has read that table. While the job is stored, only the holder of its row lock writes its rows.
+create table job_wait (
+  job_id bigint not null,
+  depth integer not null default 0,
+  name text collate "C" not null,
+  signals text[] collate "C",
+  sleep boolean not null default false,
+  abandoned boolean not null default false,
+  primary key (job_id, depth, name)
+);
+
+comment on table job_wait is 'Further properties of the waits in job_step.';
+comment on column job_wait.job_id is 'Id of the job.';
+comment on column job_wait.depth is 'As in job_step.';
+comment on column job_wait.name is 'Name of the wait.';
+comment on column job_wait.signals is
+  'The signals that can end the wait, or null if that is only job_step.signal.';
+comment on column job_wait.sleep is 'Whether the wait is a sleep.';
+comment on column job_wait.abandoned is
+  'Whether the job was acked with the wait open, and has not returned to it.';
 
 -- link: one row for each child or dependency (on_id) that a job (job_id) waits for.
 --
@@ -2336,6 +2363,36 @@ return 'lease expired';
 
 comment on function _expiry_error is 'Private: returns the error text of an attempt whose lease expired.';
 
+-- _first_signal: returns the earliest of these signals that a job has and no wait has taken.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _first_signal(job_id bigint, signals text[])
+returns text
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  return (
+    select s.name
+    from unnest(signals) with ordinality u (name, position)
+    cross join lateral (
+      select x.name, x.created_at from job_step x
+      where x.job_id = _first_signal.job_id and x.depth = 0 and x.is_signal
+        and x.name = u.name collate "C" and x.outcome is null
+      offset 0) s
+    order by s.created_at, u.position
+    limit 1);
+end
+$$;
+
+comment on function _first_signal is 'Private: returns the earliest of these signals that a job has and no wait has taken.';
+
 -- _flag_side_rows: makes _has_side_rows true for jobs.
 --
 -- Locks:  the jobs' rows.
@@ -2520,6 +2577,37 @@ immutable
 return 0;
 
 comment on function _no_job is 'Private: returns the job_id of a dedup key or an external id that no job holds.';
+
+-- _open_waits: returns the waits of a job that have no outcome.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  Reads the job's steps, of which there are at most 1,000. Call it in FROM with an argument
+--         that is not volatile, so that the planner inlines it. Like _watermark, it relies on the
+--         pinned search_path of the calling function.
+create or replace function _open_waits(job_id bigint)
+returns table (
+  name text,
+  signals text[],
+  deadline timestamptz,
+  created_at timestamptz,
+  sleep boolean,
+  abandoned boolean
+)
+language sql
+stable
+as $$
+  select s.name, coalesce(w.signals, array[s.signal]), s.deadline, s.created_at,
+    w.sleep is true, w.abandoned is true
+  from job_step s
+  left join lateral (
+    select * from job_wait x where x.job_id = s.job_id and x.depth = 0 and x.name = s.name offset 0
+  ) w on true
+  where s.job_id = _open_waits.job_id and s.depth = 0 and not s.is_signal
+    and s.signal is not null and s.outcome is null
+$$;
+
+comment on function _open_waits is 'Private: returns the waits of a job that have no outcome.';
 
 -- _own_run_at: returns the run_at of a job, or its group position if _hold_group has postponed it.
 --
@@ -3004,6 +3092,8 @@ as $$
       ('require_lease', 'function', '{worker}', '0001', 'worker'),
       ('save_step', 'function', '{worker}', '0003', 'worker'),
       ('wait_for', 'function', '{worker}', '0003', 'worker'),
+      ('wait_for_any', 'function', '{worker}', '0004', 'worker'),
+      ('restart_attempts', 'function', '{worker}', '0004', 'worker'),
       ('get_steps', 'function', '{worker,observer,admin}', '0003', 'job'),
       ('signal', 'function', '{producer,admin}', '0003', 'job'),
       ('signal_by_external_id', 'function', '{producer,admin}', '0003', 'queue'),
@@ -5267,6 +5357,14 @@ begin
   if not exists (select from job_step s where s.job_id = any (ids)) then
     return false;
   end if;
+  delete from job_wait w
+  where w.ctid = any (array(
+    select x.ctid from job_wait x where x.job_id = any (ids) limit n for update skip locked));
+  get diagnostics deleted = row_count;
+  if deleted = n then
+    return true;
+  end if;
+  n := n - deleted;
   delete from job_step s
   where s.ctid = any (array(
     select x.ctid from job_step x
@@ -5280,7 +5378,9 @@ begin
   ids := array(
     select unnest(ids)
     except
-    select s.job_id from job_step s where s.job_id = any (ids) and s.sweep_at is null);
+    select s.job_id from job_step s where s.job_id = any (ids) and s.sweep_at is null
+    except
+    select w.job_id from job_wait w where w.job_id = any (ids));
   delete from job_step s
   where s.ctid = any (array(
     select x.ctid from job_step x where x.job_id = any (ids) for update skip locked));
@@ -8582,6 +8682,7 @@ begin
     return replaced;
   end if;
   delete from job_step s where s.job_id = replaced.id;
+  delete from job_wait w where w.job_id = replaced.id;
   if waiting then
     stamp := _register_producer(replaced.lane_id);
     if replaced.resume_at > stamp then
@@ -10784,6 +10885,9 @@ begin
   update job_step s
   set job_id = new_id, depth = s.depth + shift
   where s.job_id = old_id and s.depth + shift >= 0 and s.sweep_at is null;
+  update job_wait w
+  set job_id = new_id, depth = w.depth + shift
+  where w.job_id = old_id and w.depth + shift >= 0;
   insert into job_step (
     job_id, created_at, sweep_at, deadline, ended_at, bytes, depth, is_signal, name, signal,
     outcome, value)
@@ -16609,6 +16713,60 @@ Example:
   -- t
 $comment$;
 
+-- _begin_wait: checks the arguments of a new wait and stores it.
+--
+-- Locks:  as _insert_step. The caller has locked the job's row.
+-- Raises: 22023 for invalid signals or an invalid timeout or deadline; as _insert_step.
+create or replace function _begin_wait(
+  job_id bigint,
+  name text,
+  signals text[],
+  timeout interval,
+  until timestamptz,
+  sleep boolean
+)
+returns void
+language plpgsql
+volatile
+set search_path from current
+as $$
+#variable_conflict use_variable
+declare
+  clock constant timestamptz := _now();
+begin
+  if (array_ndims(signals) = 1 and cardinality(signals) <= 100) is not true then
+    raise exception 'signals must be a list of 1 to 100 names'
+      using errcode = '22023',
+        detail = coalesce('signals has ' || cardinality(signals) || ' elements', 'signals is null');
+  elsif timeout is not null and until is not null then
+    raise exception 'timeout and until must not both be given' using errcode = '22023';
+  elsif not isfinite(until) then
+    raise exception 'until must be finite'
+      using errcode = '22023', hint = 'Pass null for a wait without a deadline.';
+  end if;
+  perform _check_step_name('signal', s) from unnest(signals) s;
+  perform _check_duration('timeout', timeout);
+  perform _check_duration('the time before until', greatest(until, clock) - clock);
+  signals := array(
+    select u.s from unnest(signals) with ordinality u (s, i) group by u.s order by min(u.i));
+
+  if _insert_step(
+      job_id, false, name, null, signals[1], coalesce(until, clock + _fixed_interval(timeout)))
+    and (sleep or cardinality(signals) > 1)
+  then
+    insert into job_wait (job_id, name, signals, sleep)
+    values (job_id, name, case when cardinality(signals) > 1 then signals end, sleep);
+    if schema_version() < '0004' then
+      -- A downgrade has committed since this call began.
+      raise exception 'the schema was downgraded to a release without wait_for_any'
+        using errcode = 'JQ006';
+    end if;
+  end if;
+end
+$$;
+
+comment on function _begin_wait is 'Private: checks the arguments of a new wait and stores it.';
+
 -- _check_step_name: rejects a null, empty or oversized name of a step, wait or signal.
 --
 -- Locks:  none.
@@ -16630,8 +16788,60 @@ $$;
 
 comment on function _check_step_name is 'Private: rejects a null, empty or oversized name of a step, wait or signal.';
 
--- _end_wait: records the outcome of a wait, and marks the signal that ended it as delivered. It
--- returns false and changes nothing if a sweep has locked one of the two rows.
+-- _end_of_waits: returns when the first of these open waits can end, or null if only a future
+-- signal can end one.
+--
+-- Locks:  the rows of the waits that can end now, and of their signals (SKIP LOCKED). The caller
+--         has locked the job's row.
+-- Raises: nothing.
+-- Notes:  _end_wait cannot end a wait whose rows a sweep has locked. Such a wait counts as ending
+--         in a second, so that the job does not run again and again until the sweep commits.
+create or replace function _end_of_waits(job_id bigint, names text[])
+returns timestamptz
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_variable
+declare
+  clock constant timestamptz := _now();
+  wait record;
+  due timestamptz;
+begin
+  for wait in
+    select w.name, w.deadline, _first_signal(job_id, w.signals) as signal
+    from _open_waits(job_id) w
+    where w.name = any (names collate "C")
+  loop
+    if wait.signal is null and (wait.deadline <= clock) is not true then
+      due := least(due, wait.deadline);
+      continue;
+    end if;
+    perform from job_step s
+    where s.job_id = job_id and s.depth = 0 and not s.is_signal and s.name = wait.name collate "C"
+    for no key update skip locked;
+    if found and wait.signal is not null then
+      perform from job_step s
+      where s.job_id = job_id and s.depth = 0 and s.is_signal and s.name = wait.signal collate "C"
+      for no key update skip locked;
+    end if;
+    if found then
+      return clock;
+    end if;
+    due := least(due, clock + interval '1 second');
+  end loop;
+  return due;
+end
+$$;
+
+comment on function _end_of_waits is 'Private: returns when the first of these open waits can end, or null if only a future signal can end one.';
+
+-- _end_wait: records the outcome of a wait and the signal that ended it, which is now delivered.
+-- It returns false and changes nothing if a sweep has locked one of the two rows.
 --
 -- Locks:  the rows of the wait and its signal (SKIP LOCKED). The caller has locked the job's row.
 -- Raises: nothing.
@@ -16669,13 +16879,13 @@ begin
     where s.job_id = job_id and s.depth = 0 and s.is_signal and s.name = signal collate "C";
   end if;
   update job_step s
-  set outcome = outcome, ended_at = clock
+  set outcome = outcome, ended_at = clock, signal = coalesce(signal, s.signal)
   where s.job_id = job_id and s.depth = 0 and not s.is_signal and s.name = name collate "C";
   return true;
 end
 $$;
 
-comment on function _end_wait is 'Private: records the outcome of a wait, and marks the signal that ended it as delivered. It returns false and changes nothing if a sweep has locked one of the two rows.';
+comment on function _end_wait is 'Private: records the outcome of a wait and the signal that ended it, which is now delivered. It returns false and changes nothing if a sweep has locked one of the two rows.';
 
 -- _insert_step: stores a step, wait or signal within the limits of its job. It returns false if the
 -- name is in use.
@@ -16790,6 +17000,108 @@ $$;
 
 comment on function _release_to_wait is 'Private: releases a job until a deadline. It returns `waiting`, or `lost` if the lease has just expired.';
 
+-- _wait: begins or continues a wait. It returns the wait's outcome, or releases the job until this
+-- wait or one of those in `beside` can end. If `beside` is null, the job keeps its lease.
+--
+-- Locks:  the job's row FOR UPDATE; as _begin_wait, _end_wait, _end_of_waits and _release_to_wait.
+-- Raises: 22023 for a null job_id or token, an invalid name or an unknown wait in `beside`; JQ004
+--         if the name is that of a step; 25001 above READ COMMITTED; as _begin_wait.
+-- Notes:  The job's lock excludes `signal`. Either this function sees the signal, or `signal` sees
+--         the released job. An older snapshot would miss a signal that did not change the job.
+create or replace function _wait(
+  caller text,
+  job_id bigint,
+  token bigint,
+  name text,
+  signals text[],
+  timeout interval,
+  until timestamptz,
+  sleep boolean,
+  beside text[],
+  out outcome text,
+  out signal text,
+  out value jsonb,
+  out deadline timestamptz
+)
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_variable
+declare
+  lease_until timestamptz;
+  wait job_step;
+  unknown text;
+begin
+  if job_id is null or token is null then
+    raise exception 'job_id and token must not be null' using errcode = '22023';
+  end if;
+  perform _check_step_name('name', name);
+  perform _require_read_committed(caller);
+  select j.lease_until into lease_until
+  -- test point: wait lock
+  from job j where j.id = job_id and j.token = token for update;
+  if (lease_until > _now()) is not true then
+    outcome := _lost_or_gone(job_id);
+    return;
+  end if;
+
+  loop
+    select * into wait from job_step s
+    where s.job_id = job_id and s.depth = 0 and not s.is_signal and s.name = name collate "C";
+    exit when found;
+    perform _begin_wait(job_id, name, signals, timeout, until, sleep);
+  end loop;
+  if wait.signal is null then
+    raise exception 'the name of the wait belongs to a step'
+      using errcode = 'JQ004', detail = format('job %s, name "%s"', job_id, name);
+  end if;
+  outcome := wait.outcome;
+  deadline := wait.deadline;
+
+  if outcome is null then
+    select w.signals into signals from job_wait w
+    where w.job_id = job_id and w.depth = 0 and w.name = name collate "C";
+    wait.signal := _first_signal(job_id, coalesce(signals, array[wait.signal]));
+    outcome := case
+      when wait.signal is not null then 'signalled' when deadline <= _now() then 'timed out' end;
+    if outcome is not null and not _end_wait(job_id, name, wait.signal, outcome) then
+      outcome := null;
+    end if;
+  end if;
+
+  if outcome = 'signalled' then
+    select s.name, s.value into signal, value from job_step s
+    where s.job_id = job_id and s.depth = 0 and s.is_signal and s.name = wait.signal;
+  elsif outcome is null and beside is null then
+    outcome := 'pending';
+  elsif outcome is null then
+    select u.name into unknown
+    from unnest(beside) u (name)
+    where not exists (
+      select from job_step s
+      where s.job_id = job_id and s.depth = 0 and not s.is_signal and s.name = u.name collate "C"
+        and s.signal is not null
+      offset 0);
+    if found then
+      raise exception 'option "beside" names a wait that has not begun'
+        using errcode = '22023', detail = format('job %s, name "%s"', job_id, left(unknown, 200));
+    end if;
+    beside := beside || name;
+    update job_wait w
+    set abandoned = false
+    where w.job_id = job_id and w.depth = 0 and w.abandoned and w.name = any (beside collate "C");
+    outcome := _release_to_wait(job_id, token, _end_of_waits(job_id, beside));
+  end if;
+end
+$$;
+
+comment on function _wait is 'Private: begins or continues a wait. It returns the wait''s outcome, or releases the job until this wait or one of those in `beside` can end. If `beside` is null, the job keeps its lease.';
+
 -- _wake_job: makes a job without a lease due now. A job that is suspended or waits for another job
 -- stays so, and is due when that ends.
 --
@@ -16898,6 +17210,58 @@ Example:
   select pgq_sql.save_step(job_id => 1, token => 1, name => 'render', value => '"Hello"');
   select kind, name, outcome, value from pgq_sql.get_steps(job_id => 1);
   -- step | render | saved | "Hello"
+$comment$;
+
+-- restart_attempts: makes the running attempt of a job count as its first.
+--
+-- Locks:  the job's row, and then its row of suspect.
+-- Raises: 22023 for a null job_id or token.
+-- Notes:  A row of suspect names an attempt by its number, so it would apply to the wrong one.
+create or replace function restart_attempts(job_id bigint, token bigint)
+returns text
+language plpgsql
+volatile
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_variable
+begin
+  if job_id is null or token is null then
+    raise exception 'job_id and token must not be null' using errcode = '22023';
+  end if;
+  update job j
+  set attempt = 1
+  where j.id = job_id and j.token = token and j.lease_until > _now();
+  if not found then
+    return _lost_or_gone(job_id);
+  end if;
+  delete from suspect s where s.job_id = job_id;
+  return 'restarted';
+end
+$$;
+
+comment on function restart_attempts is $comment$
+Makes the running attempt of a job count as its first.
+
+The backoff and `max_attempts` start again. The lease, `max_run_time` and the error history do not
+change. Call it only after the job has made progress, such as a saved step, because a job that calls
+it in every attempt can retry for ever.
+
+Returns `restarted`, or `lost` or `gone` as in `ack`.
+
+Arguments:
+  job_id: The job, as `claim` returned it.
+  token: The token of the lease, as `claim` returned it.
+
+Errors: 22023.
+
+Example:
+  select pgq_sql.restart_attempts(job_id => 1, token => 1);
+  -- restarted
 $comment$;
 
 -- save_step: stores the result of a named step under a job's lease.
@@ -17026,9 +17390,7 @@ begin
   if not _insert_step(job_id, true, name, coalesce(value, 'null')) then
     return 'duplicate';
   elsif live and exists (
-    select from job_step s
-    where s.job_id = job_id and s.depth = 0 and not s.is_signal
-      and s.signal = name collate "C" and s.outcome is null)
+    select from _open_waits(job_id) w where name collate "C" = any (w.signals) and not w.abandoned)
   then
     perform _wake_job(job_id);
     return 'delivered';
@@ -17121,12 +17483,8 @@ $comment$;
 
 -- wait_for: returns the outcome of a named wait, or releases the job until the wait can end.
 --
--- Locks:  the job's row FOR UPDATE; as _insert_step, _end_wait and _release_to_wait.
--- Raises: 22023 for a null job_id or token, an invalid name or an invalid timeout; JQ004 if the
---         name is that of a step; 25001 above READ COMMITTED; as _insert_step.
--- Notes:  The job's lock excludes `signal`. Either this function sees the signal, or `signal` sees
---         the released job. An older snapshot would miss a signal that did not change the job.
---         If a sweep keeps the wait from ending, the job tries again after a second.
+-- Locks:  as _wait.
+-- Raises: as _wait.
 create or replace function wait_for(
   job_id bigint,
   token bigint,
@@ -17141,58 +17499,11 @@ language plpgsql
 volatile
 security definer
 set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
 as $$
-#variable_conflict use_variable
-declare
-  lease_until timestamptz;
-  clock timestamptz;
-  wait job_step;
 begin
-  if job_id is null or token is null then
-    raise exception 'job_id and token must not be null' using errcode = '22023';
-  end if;
-  perform _check_step_name('name', name), _check_step_name('signal', coalesce(signal, name));
-  perform _check_duration('timeout', timeout);
-  perform _require_read_committed('wait_for');
-  select j.lease_until into lease_until
-  -- test point: wait lock
-  from job j where j.id = job_id and j.token = token for update;
-  clock := _now();
-  if (lease_until > clock) is not true then
-    outcome := _lost_or_gone(job_id);
-    return;
-  end if;
-
-  perform _insert_step(
-    job_id, false, name, null, coalesce(signal, name), clock + _fixed_interval(timeout));
-  select * into wait from job_step s
-  where s.job_id = job_id and s.depth = 0 and not s.is_signal and s.name = name collate "C";
-  if wait.signal is null then
-    raise exception 'the name of the wait belongs to a step'
-      using errcode = 'JQ004', detail = format('job %s, name "%s"', job_id, name);
-  end if;
-  outcome := wait.outcome;
-  deadline := wait.deadline;
-
-  if outcome is null then
-    perform from job_step s
-    where s.job_id = job_id and s.depth = 0 and s.is_signal and s.name = wait.signal
-      and s.outcome is null;
-    outcome := case when found then 'signalled' when deadline <= clock then 'timed out' end;
-    if outcome is null then
-      outcome := _release_to_wait(job_id, token, deadline);
-    elsif not _end_wait(job_id, name, wait.signal, outcome) then
-      outcome := _release_to_wait(job_id, token, clock + interval '1 second');
-    end if;
-  end if;
-  if outcome = 'signalled' then
-    select s.value into value from job_step s
-    where s.job_id = job_id and s.depth = 0 and s.is_signal and s.name = wait.signal;
-  end if;
+  select w.outcome, w.value, w.deadline into outcome, value, deadline
+  from _wait(
+    'wait_for', job_id, token, name, array[coalesce(signal, name)], timeout, null, false, '{}') w;
 end
 $$;
 
@@ -17207,15 +17518,15 @@ Returns a signal of a running job, or releases the job until the signal arrives.
   again at the signal or the deadline.
 * `lost` or `gone`, as in `ack`.
 
-After `signalled` or `timed out`, every later call with this name returns the same. To sleep, wait
-for a signal that nobody sends.
+After `signalled` or `timed out`, every later call with this name returns the same. A wait that has
+begun ignores `timeout` and `signal`. For a sleep, several signals or a point in time, use
+`wait_for_any`.
 
 Arguments:
   job_id: The job, as `claim` returned it.
   token: The token of the lease, as `claim` returned it.
   name: The name of the wait, 1 to 200 bytes. It must differ from the names of the job's steps.
-  timeout: How long from now the wait times out. Only the first call with this name sets the
-    deadline. Null means no deadline.
+  timeout: How long from now the wait times out. Null means no deadline.
   signal: The name of the signal to wait for. Null means the name of the wait.
 
 Errors: 22023, JQ004 (the name belongs to a step), JQ008; 25001 above READ COMMITTED.
@@ -17226,6 +17537,88 @@ Example:
   -- waiting
   select pgq_sql.signal(job_id => 1, name => 'approved');
   -- delivered
+$comment$;
+
+-- wait_for_any: returns the outcome of a wait for several signals, or releases the job until the
+-- wait can end.
+--
+-- Locks:  as _wait.
+-- Raises: 22023 for an invalid option; JQ005 for an unknown option; as _wait.
+create or replace function wait_for_any(
+  job_id bigint,
+  token bigint,
+  name text,
+  signals text[],
+  timeout interval default null,
+  until timestamptz default null,
+  options jsonb default '{}',
+  out outcome text,
+  out signal text,
+  out value jsonb,
+  out deadline timestamptz
+)
+language plpgsql
+volatile
+security definer
+set search_path from current
+as $$
+declare
+  sleep constant jsonb := coalesce(nullif(options -> 'sleep', 'null'), 'false');
+  release constant jsonb := coalesce(nullif(options -> 'release', 'null'), 'true');
+  beside constant jsonb := coalesce(nullif(options -> 'beside', 'null'), '[]');
+begin
+  perform _check_options(case jsonb_typeof(options)
+    when 'object' then options - '{sleep,release,beside}'::text[] else options end);
+  if jsonb_typeof(sleep) <> 'boolean' then
+    raise exception 'option "sleep" must be a boolean' using errcode = '22023';
+  elsif jsonb_typeof(release) <> 'boolean' then
+    raise exception 'option "release" must be a boolean' using errcode = '22023';
+  elsif jsonb_typeof(beside) <> 'array' then
+    raise exception 'option "beside" must be an array' using errcode = '22023';
+  elsif jsonb_array_length(beside) > 1000
+    or exists (select from jsonb_array_elements(beside) e where jsonb_typeof(e) <> 'string')
+  then
+    raise exception 'option "beside" must have at most 1000 strings' using errcode = '22023';
+  end if;
+  select * into outcome, signal, value, deadline
+  from _wait(
+    'wait_for_any', job_id, token, name, signals, timeout, until, sleep::boolean,
+    case when release::boolean then array(select jsonb_array_elements_text(beside)) end);
+end
+$$;
+
+comment on function wait_for_any is $comment$
+Returns the first of several signals of a running job, or releases the job until one arrives.
+
+`outcome` is as in `wait_for`. If it is `signalled`, `signal` is the name of the signal that ended
+the wait. Of several stored signals the earliest wins, and the others stay available to other waits.
+
+A wait that has begun ignores `signals`, `timeout`, `until` and the option `sleep`.
+
+Arguments:
+  job_id: The job, as `claim` returned it.
+  token: The token of the lease, as `claim` returned it.
+  name: The name of the wait, 1 to 200 bytes. It must differ from the names of the job's steps.
+  signals: The names of 1 to 100 signals, each of 1 to 200 bytes.
+  timeout: How long from now the wait times out. Null means at `until`.
+  until: When the wait times out, which may be in the past. It excludes `timeout`. If both are null,
+    the wait has no deadline.
+  options: A JSON object with the keys below.
+
+Options:
+  sleep: If true, the wait is shown as a sleep. Its signals still end it early.
+  release: If false, the job keeps its lease, and the outcome is `pending` instead of `waiting`.
+  beside: An array of the names of other waits of the job that have begun. The released job also
+    runs again as soon as one of those can end. The call does not end them, and ignores those that
+    have ended.
+
+Errors: 22023, JQ004 (the name belongs to a step), JQ005, JQ008; 25001 above READ COMMITTED.
+
+Example:
+  select pgq_sql.signal(job_id => 1, name => 'rejected', value => '"too late"');
+  select outcome, signal, value from pgq_sql.wait_for_any(
+    job_id => 1, token => 1, name => 'review', signals => '{approved,rejected}');
+  -- signalled | rejected | "too late"
 $comment$;
 
 -- _dead_tree_ids: returns the given dead jobs and the dead members of their trees. Each tree starts
@@ -23172,6 +23565,8 @@ as $$
       '(job_id, depth, is_signal, name)'),
     ('job_step_sweep', 'job_step', 'plain',
       '(sweep_at) where sweep_at is not null'),
+    ('job_wait_pkey', 'job_wait', 'primary',
+      '(job_id, depth, name)'),
     ('lane_id', 'lane', 'plain',
       '(id)'),
     ('link_of', 'link', 'unique',
@@ -23450,7 +23845,7 @@ as $$
           'job_retention', 'dead_purge', 'dead_scan',
           'mark', 'mark_seq_seq', 'throttle', 'throttle_seq_seq', 'replacement',
           'replacement_seq_seq', 'attempt_start', 'custom_lease', 'group_throttle',
-          'postponed_job', 'job_step']),
+          'postponed_job', 'job_step', 'job_wait']),
         ('logged', array[
           'queue', 'queue_id_seq', 'queue_version_seq', 'queue_option', 'lane', 'schedule',
           'schedule_declaration', 'schedule_owner', 'moved_jobs', 'remote_subscription',

@@ -71,7 +71,8 @@ TASKS = {
     "Settle jobs": """ack ack_many ack_and_keep retry retry_many release release_many dead_letter
         dead_letter_many""",
     "Wait for jobs": "claim_delay_ms next_run_at poll_queues wait_begin wait_end",
-    "Save steps and send signals": "save_step wait_for signal signal_by_external_id get_steps",
+    "Save steps and send signals": """save_step restart_attempts wait_for wait_for_any signal
+        signal_by_external_id get_steps""",
     "Publish to topics": "publish subscribe unsubscribe test_routing",
     "Schedule recurring jobs": """schedule declare_schedules unschedule pause_schedule
         resume_schedule run_schedule next_runs""",

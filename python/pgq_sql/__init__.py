@@ -34,6 +34,7 @@ from .errors import (
 )
 from .filters import JobFilter
 from .models import (
+    AnyWait,
     BlockedGroup,
     Child,
     ChildCount,
@@ -115,6 +116,7 @@ else:
 __all__ = [
     "UNLIMITED",
     "AbandonLease",
+    "AnyWait",
     "AsyncBatch",
     "AsyncClient",
     "AsyncHandlers",

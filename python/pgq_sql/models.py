@@ -7,7 +7,7 @@ from datetime import datetime, timedelta
 from typing import Any
 
 from ._interface._action_outcomes import ACTION_OUTCOMES
-from .words import Ended, Extended, Made, Saved, Severity, Signalled, State, Waited
+from .words import Ended, Extended, Made, Saved, Severity, Signalled, State, Waited, WaitedForAny
 
 
 @dataclass(frozen=True, slots=True)
@@ -113,6 +113,17 @@ class Wait:
     outcome: Waited
     value: Any
     """The value of the signal if the outcome is 'signalled'."""
+    deadline: datetime | None
+
+
+@dataclass(frozen=True, slots=True)
+class AnyWait:
+    """The result of `wait_for_any`. After 'waiting', the caller no longer holds the job."""
+
+    outcome: WaitedForAny
+    signal: str | None
+    """The name of the signal that ended the wait, if the outcome is 'signalled'."""
+    value: Any
     deadline: datetime | None
 
 

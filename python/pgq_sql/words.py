@@ -38,6 +38,8 @@ Retried: TypeAlias = Literal["retried", "dead", "lost", "gone"]
 Saved: TypeAlias = Literal["saved", "existing", "lost", "gone"]
 Signalled: TypeAlias = Literal["delivered", "stored", "duplicate", "gone"]
 Waited: TypeAlias = Literal["signalled", "timed out", "waiting", "lost", "gone"]
+WaitedForAny: TypeAlias = Literal["signalled", "timed out", "waiting", "pending", "lost", "gone"]
+Restarted: TypeAlias = Literal["restarted", "lost", "gone"]
 
 # Outcomes of the job control functions.
 Cancelled: TypeAlias = Literal["cancelled", "has children", "gone"]

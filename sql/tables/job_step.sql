@@ -3,6 +3,9 @@
 -- A wait is a step that names a signal, so steps and waits share their names. A wait and its signal
 -- are updated once, with their outcome. Neither claims nor acks read this table: _sweep_steps
 -- deletes the rows of a job after the job.
+--
+-- A wait for several signals lists them in job_wait. Its `signal` is the first of them until one
+-- ends the wait.
 create table job_step (
   job_id bigint not null,
   created_at timestamptz not null,

@@ -4,3 +4,32 @@ do $$
 begin
   perform _lock_for_migration('{{job, comment}, {access_grant, share row exclusive}}');
 end $$;
+
+-- A downgrade keeps this table for running calls, so it may exist. Release 0003 does not maintain
+-- its rows.
+create table if not exists job_wait (
+  job_id bigint not null,
+  depth integer not null default 0,
+  name text collate "C" not null,
+  signals text[] collate "C",
+  sleep boolean not null default false,
+  abandoned boolean not null default false,
+  primary key (job_id, depth, name)
+);
+delete from job_wait;
+
+-- A role that could dump the schema before the upgrade can dump it afterwards.
+do $$
+declare
+  statement text;
+begin
+  for statement in
+    select format('grant select on job_wait to %s',
+      case x.grantee when 0 then 'public' else x.grantee::regrole::text end)
+    from pg_class c
+    cross join lateral aclexplode(c.relacl) x
+    where c.oid = 'job_step'::regclass and x.privilege_type = 'SELECT' and x.grantee <> c.relowner
+  loop
+    execute statement;
+  end loop;
+end $$;

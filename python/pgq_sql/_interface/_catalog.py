@@ -219,6 +219,8 @@ FUNCTIONS = {
     "reschedule": Function("0003", "job", {"job_id": "bigint", "run_at": "timestamptz",
         "delay": "interval"}, ("job_id",), ()),
     "reserve_sweep": Function("0003", "worker", {"every": "interval"}, (), ()),
+    "restart_attempts": Function("0004", "worker", {"job_id": "bigint", "token": "bigint"},
+        ("job_id", "token"), ()),
     "restore_job": Function("0002", "job", {"job_id": "bigint"}, ("job_id",), ()),
     "resume": Function("0001", "job", {"job_id": "bigint"}, ("job_id",), ()),
     "resume_children": Function("0001", "job", {"job_id": "bigint"}, ("job_id",), ()),
@@ -283,6 +285,10 @@ FUNCTIONS = {
     "wait_end": Function("0001", "worker", {"queue": "text"}, ("queue",), ()),
     "wait_for": Function("0003", "worker", {"job_id": "bigint", "token": "bigint", "name": "text",
         "timeout": "interval", "signal": "text"}, ("job_id", "token", "name"), ("outcome", "value",
+        "deadline")),
+    "wait_for_any": Function("0004", "worker", {"job_id": "bigint", "token": "bigint",
+        "name": "text", "signals": "text[]", "timeout": "interval", "until": "timestamptz",
+        "options": "jsonb"}, ("job_id", "token", "name", "signals"), ("outcome", "signal", "value",
         "deadline")),
 }
 

@@ -24,6 +24,7 @@ begin
     return replaced;
   end if;
   delete from job_step s where s.job_id = replaced.id;
+  delete from job_wait w where w.job_id = replaced.id;
   if waiting then
     stamp := _register_producer(replaced.lane_id);
     if replaced.resume_at > stamp then

@@ -24,6 +24,9 @@ begin
   update job_step s
   set job_id = new_id, depth = s.depth + shift
   where s.job_id = old_id and s.depth + shift >= 0 and s.sweep_at is null;
+  update job_wait w
+  set job_id = new_id, depth = w.depth + shift
+  where w.job_id = old_id and w.depth + shift >= 0;
   insert into job_step (
     job_id, created_at, sweep_at, deadline, ended_at, bytes, depth, is_signal, name, signal,
     outcome, value)

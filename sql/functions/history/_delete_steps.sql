@@ -21,6 +21,14 @@ begin
   if not exists (select from job_step s where s.job_id = any (ids)) then
     return false;
   end if;
+  delete from job_wait w
+  where w.ctid = any (array(
+    select x.ctid from job_wait x where x.job_id = any (ids) limit n for update skip locked));
+  get diagnostics deleted = row_count;
+  if deleted = n then
+    return true;
+  end if;
+  n := n - deleted;
   delete from job_step s
   where s.ctid = any (array(
     select x.ctid from job_step x
@@ -34,7 +42,9 @@ begin
   ids := array(
     select unnest(ids)
     except
-    select s.job_id from job_step s where s.job_id = any (ids) and s.sweep_at is null);
+    select s.job_id from job_step s where s.job_id = any (ids) and s.sweep_at is null
+    except
+    select w.job_id from job_wait w where w.job_id = any (ids));
   delete from job_step s
   where s.ctid = any (array(
     select x.ctid from job_step x where x.job_id = any (ids) for update skip locked));

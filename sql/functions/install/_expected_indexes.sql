@@ -93,6 +93,8 @@ as $$
       '(job_id, depth, is_signal, name)'),
     ('job_step_sweep', 'job_step', 'plain',
       '(sweep_at) where sweep_at is not null'),
+    ('job_wait_pkey', 'job_wait', 'primary',
+      '(job_id, depth, name)'),
     ('lane_id', 'lane', 'plain',
       '(id)'),
     ('link_of', 'link', 'unique',

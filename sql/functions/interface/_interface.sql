@@ -53,6 +53,8 @@ as $$
       ('require_lease', 'function', '{worker}', '0001', 'worker'),
       ('save_step', 'function', '{worker}', '0003', 'worker'),
       ('wait_for', 'function', '{worker}', '0003', 'worker'),
+      ('wait_for_any', 'function', '{worker}', '0004', 'worker'),
+      ('restart_attempts', 'function', '{worker}', '0004', 'worker'),
       ('get_steps', 'function', '{worker,observer,admin}', '0003', 'job'),
       ('signal', 'function', '{producer,admin}', '0003', 'job'),
       ('signal_by_external_id', 'function', '{producer,admin}', '0003', 'queue'),

@@ -1,5 +1,5 @@
--- _end_wait: records the outcome of a wait, and marks the signal that ended it as delivered. It
--- returns false and changes nothing if a sweep has locked one of the two rows.
+-- _end_wait: records the outcome of a wait and the signal that ended it, which is now delivered.
+-- It returns false and changes nothing if a sweep has locked one of the two rows.
 --
 -- Locks:  the rows of the wait and its signal (SKIP LOCKED). The caller has locked the job's row.
 -- Raises: nothing.
@@ -37,7 +37,7 @@ begin
     where s.job_id = job_id and s.depth = 0 and s.is_signal and s.name = signal collate "C";
   end if;
   update job_step s
-  set outcome = outcome, ended_at = clock
+  set outcome = outcome, ended_at = clock, signal = coalesce(signal, s.signal)
   where s.job_id = job_id and s.depth = 0 and not s.is_signal and s.name = name collate "C";
   return true;
 end

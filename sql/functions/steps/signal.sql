@@ -44,9 +44,7 @@ begin
   if not _insert_step(job_id, true, name, coalesce(value, 'null')) then
     return 'duplicate';
   elsif live and exists (
-    select from job_step s
-    where s.job_id = job_id and s.depth = 0 and not s.is_signal
-      and s.signal = name collate "C" and s.outcome is null)
+    select from _open_waits(job_id) w where name collate "C" = any (w.signals) and not w.abandoned)
   then
     perform _wake_job(job_id);
     return 'delivered';

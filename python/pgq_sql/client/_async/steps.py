@@ -2,12 +2,13 @@
 
 from __future__ import annotations
 
-from datetime import timedelta
+from collections.abc import Mapping, Sequence
+from datetime import datetime, timedelta
 from uuid import UUID
 
 from ..._db._caller_transaction import AsyncJoinable
-from ...models import SavedStep, SentSignal, Step, Wait
-from ...words import Signalled
+from ...models import AnyWait, SavedStep, SentSignal, Step, Wait
+from ...words import Restarted, Signalled
 from .base import BaseClient
 
 
@@ -55,6 +56,39 @@ class Stepping(BaseClient):
             conn, "wait_for", job_id=job_id, token=token, name=name, timeout=timeout, signal=signal
         )
         return Wait(*row)
+
+    async def wait_for_any(
+        self,
+        job_id: int,
+        token: int,
+        name: str,
+        signals: Sequence[str],
+        timeout: timedelta | None = None,
+        *,
+        until: datetime | None = None,
+        options: Mapping[str, object] | None = None,
+        conn: AsyncJoinable | None = None,
+    ) -> AnyWait:
+        """Like `wait_for`, for the first of several signals. Requires schema release 0004."""
+        row = await self._row(
+            conn,
+            "wait_for_any",
+            job_id=job_id,
+            token=token,
+            name=name,
+            signals=signals,
+            timeout=timeout,
+            until=until,
+            options=options,
+        )
+        return AnyWait(*row)
+
+    async def restart_attempts(
+        self, job_id: int, token: int, *, conn: AsyncJoinable | None = None
+    ) -> Restarted:
+        """Count a claimed job's attempt as its first. Requires schema release 0004."""
+        outcome: Restarted = await self._value(conn, "restart_attempts", job_id=job_id, token=token)
+        return outcome
 
     async def signal(
         self, job_id: int, name: str, value: object = None, *, conn: AsyncJoinable | None = None

@@ -1,0 +1,28 @@
+-- _open_waits: returns the waits of a job that have no outcome.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  Reads the job's steps, of which there are at most 1,000. Call it in FROM with an argument
+--         that is not volatile, so that the planner inlines it. Like _watermark, it relies on the
+--         pinned search_path of the calling function.
+create or replace function _open_waits(job_id bigint)
+returns table (
+  name text,
+  signals text[],
+  deadline timestamptz,
+  created_at timestamptz,
+  sleep boolean,
+  abandoned boolean
+)
+language sql
+stable
+as $$
+  select s.name, coalesce(w.signals, array[s.signal]), s.deadline, s.created_at,
+    w.sleep is true, w.abandoned is true
+  from job_step s
+  left join lateral (
+    select * from job_wait x where x.job_id = s.job_id and x.depth = 0 and x.name = s.name offset 0
+  ) w on true
+  where s.job_id = _open_waits.job_id and s.depth = 0 and not s.is_signal
+    and s.signal is not null and s.outcome is null
+$$;
