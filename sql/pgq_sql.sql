@@ -2336,6 +2336,32 @@ return case when dedup_key is not null or awaited
 
 comment on function _cleanup_item is 'Private: returns the dedup key and group slot to release for a job, or null.';
 
+-- _due_before_wait: returns `due`, or the start of the wait that chose it as the job's run time.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  Call it where a run time outlasts the job's wait or is the base of another time, as in
+--         the history or an expiry. A job that runs again calls its wait, which restores the time.
+create or replace function _due_before_wait(job_id bigint, due timestamptz)
+returns timestamptz
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  return coalesce(
+    (select max(w.created_at) from _open_waits(job_id) w
+      where _is_due_by_wait(due, w.created_at, w.deadline)),
+    due);
+end
+$$;
+
+comment on function _due_before_wait is 'Private: returns `due`, or the start of the wait that chose it as the job''s run time.';
+
 -- _expired_at_export: returns whether an export marks a job's lease as expired, or null if the job
 -- has no lease.
 --
@@ -2442,6 +2468,47 @@ immutable
 return token & 1048575 <> 0;
 
 comment on function _has_started is 'Private: returns whether a job has been claimed since it joined its queue and group.';
+
+-- _is_due_by_wait: returns whether `due` is the run time that a wait chooses.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  A job keeps its wait when it is rescheduled, or fails in an attempt that began early, so
+--         only the run time shows the cause. _release_to_wait sets it just after the deadline, or
+--         100 years ahead.
+create or replace function _is_due_by_wait(
+  due timestamptz,
+  began timestamptz,
+  deadline timestamptz
+)
+returns boolean
+language sql
+stable
+return case when deadline is null then due > began + interval '99 years'
+  else due between deadline - interval '1 second' and deadline + interval '1 second' end;
+
+comment on function _is_due_by_wait is 'Private: returns whether `due` is the run time that a wait chooses.';
+
+-- _is_in_wait: returns whether a job has an open wait that it has not left by an ack.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _is_in_wait(job_id bigint)
+returns boolean
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  return exists (select from _open_waits(job_id) w where not w.abandoned);
+end
+$$;
+
+comment on function _is_in_wait is 'Private: returns whether a job has an open wait that it has not left by an ack.';
 
 -- _turn_parked_group: returns job.turn for a job that is parked until its group has a free slot.
 --
@@ -3095,6 +3162,8 @@ as $$
       ('wait_for_any', 'function', '{worker}', '0004', 'worker'),
       ('restart_attempts', 'function', '{worker}', '0004', 'worker'),
       ('get_steps', 'function', '{worker,observer,admin}', '0003', 'job'),
+      ('get_waits', 'function', '{worker,observer,admin}', '0004', 'job'),
+      ('explain_signal', 'function', '{producer,observer,admin}', '0004', 'job'),
       ('signal', 'function', '{producer,admin}', '0003', 'job'),
       ('signal_by_external_id', 'function', '{producer,admin}', '0003', 'queue'),
       ('child_results', 'function', '{worker,observer,admin}', '0001', 'job'),
@@ -9412,6 +9481,8 @@ comment on function _linked_children is 'Private: returns the ids of a job''s fi
 --         because it is likely to end last: a parent of 10,000 children is then evaluated only a
 --         few times. If all prerequisites are locked, the job is left for the next claim.
 --         A parked job releases its group slot, since its prerequisites may be in the same group.
+--         A job in a wait is not parked on a child, which would hide its signal and deadline. Until
+--         it is due, it is left to _evaluate_deps, so that a new child does not read the others.
 create or replace function _park_dependents(ids bigint[])
 returns void
 language plpgsql
@@ -9425,13 +9496,14 @@ set enable_mergejoin = off
 set jit = off
 as $$
 declare
+  clock constant timestamptz := _now();
   waiting bigint[];
   others bigint[];
   items loose_end[];
 begin
   select array_agg(j.id), array_agg(o.id) into waiting, others
   from (
-    select x.id
+    select x.id, x.run_at, x.children
     from job x
     where x.id = any (ids)
       and x.linked
@@ -9441,11 +9513,13 @@ begin
     order by x.id
     for update skip locked
   ) j
+  cross join _is_in_wait(j.id) in_wait
   cross join lateral (
     select x.id
     from link l
     join job x on x.id = l.on_id
-    where l.job_id = j.id and l.outcome is null
+    where l.job_id = j.id and l.outcome is null and not (in_wait and l.child)
+      and not (in_wait and j.run_at > clock and j.children is null)
     order by l.job_id, -l.on_id
     limit 1
     for no key update of x skip locked
@@ -9569,6 +9643,8 @@ comment on function _record_link_outcome is 'Private: records the outcome of end
 -- Raises: nothing.
 -- Notes:  An ack checks and deletes its whole batch in one statement, so the rows are already gone.
 --         A parent runs again after its children have ended, with its attempts reset.
+--         That includes a parent that a wait woke early (children = 0), even if they have ended
+--         during that run. Waits that the parent leaves open no longer wake it.
 create or replace function _requeue_parents(acked job[])
 returns job[]
 language plpgsql
@@ -9585,7 +9661,14 @@ declare
     from link l
     where l.job_id = any (array(select a.id from unnest(acked) a))
       and l.child
-      and l.outcome is null);
+      and l.outcome is null
+    union
+    select a.id
+    from unnest(acked) a
+    where case
+      when a.children = 0 and exists (select from link l where l.job_id = a.id and l.child offset 0)
+      then exists (select from job_step s where s.job_id = a.id and s.signal is not null offset 0)
+    end);
   acked_job job;
   ended job[] := array[]::job[];
   items loose_end[] := array[]::loose_end[];
@@ -9611,6 +9694,9 @@ begin
     acked_job.last_error := null;
     acked_job.attempt := 0;
     insert into job overriding system value values (acked_job.*);
+    insert into job_wait (job_id, name, abandoned)
+    select acked_job.id, w.name, true from _open_waits(acked_job.id) w
+    on conflict on constraint job_wait_pkey do update set abandoned = true;
   end loop;
   perform _unpark_group_jobs(items);
   perform _notify_job_queues(parents);
@@ -10797,6 +10883,9 @@ declare
   linked_ids bigint[];
   ended_ids bigint[];
   ended_results jsonb[];
+  cancelled job;
+  due timestamptz;
+  began timestamptz;
 begin
   select
     array_agg(_cleanup_item(e.id, e.lane_id, e.dedup_key, e.group_key, e.awaited))
@@ -10826,6 +10915,20 @@ begin
   end if;
   if not keeps_history then
     return;
+  end if;
+
+  if outcome = 'cancelled' then
+    for i in 1..cardinality(ended) loop
+      cancelled := ended[i];
+      due := coalesce(nullif(cancelled.run_at, 'infinity'), cancelled.resume_at);
+      continue when cancelled.keep_done is null or due <= clock;
+      began := _due_before_wait(cancelled.id, due);
+      if began < due then
+        cancelled.run_at := began;
+        cancelled.resume_at := least(cancelled.resume_at, began);
+        ended[i] := cancelled;
+      end if;
+    end loop;
   end if;
 
   insert into done_job
@@ -10996,7 +11099,10 @@ begin
       retry_max_delay, retry_jitter, headers, payload, reason, error, dead_at, blocks
     )
     select
-      r.id, _queue_of(r.lane_id), _priority_of(r.lane_id), coalesce(r.resume_at, r.run_at),
+      r.id, _queue_of(r.lane_id), _priority_of(r.lane_id),
+      case when coalesce(r.resume_at, r.run_at) > clock
+        then _due_before_wait(r.id, coalesce(r.resume_at, r.run_at))
+        else coalesce(r.resume_at, r.run_at) end,
       r.enqueued_at, r.settings, r.token, r.attempt, r.worker, r.expires_at, r.expires_in,
       r.keep_done, r.redrives, r.dedup_key, r.group_key, r.linked, r.parent_id, r.tree_id,
       r.on_dead, r.progress, r.max_attempts, r.visibility_timeout, r.retry_backoff, r.retry_factor,
@@ -16966,6 +17072,7 @@ comment on function _insert_step is 'Private: stores a step, wait or signal with
 -- Notes:  Without a deadline the job is due in 100 years, because infinity would suspend it.
 --         In a group with one slot the job keeps that slot, so that the group stays in order. In
 --         other groups it frees its slot, and joins the group again when it is due.
+--         A parent that was woken before its children had ended is evaluated again.
 create or replace function _release_to_wait(job_id bigint, token bigint, deadline timestamptz)
 returns text
 language plpgsql
@@ -16984,6 +17091,10 @@ begin
   if release(job_id, token, delay) <> 'released' then
     return 'lost';
   end if;
+  update job j
+  set children = null, turn = coalesce(j.turn, _turn_queued())
+  where j.id = _release_to_wait.job_id and j.children = 0
+    and exists (select from link l where l.job_id = j.id and l.child offset 0);
   select (_cleanup_item(j.id, j.lane_id, null, j.group_key, j.awaited)).* into item
   from job j
   cross join lateral (
@@ -17138,6 +17249,97 @@ $$;
 
 comment on function _wake_job is 'Private: makes a job without a lease due now. A job that is suspended or waits for another job stays so, and is due when that ends.';
 
+-- explain_signal: returns why a signal is too late, and the signals for which a job waits.
+--
+-- Locks:  none.
+-- Raises: 22023 for a null job_id or an invalid name.
+create or replace function explain_signal(
+  job_id bigint,
+  name text,
+  out too_late text,
+  out waiting_for text[]
+)
+language plpgsql
+stable
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_variable
+declare
+  subject record;
+begin
+  if job_id is null then
+    raise exception 'job_id must not be null' using errcode = '22023';
+  end if;
+  perform _check_step_name('name', name);
+  waiting_for := '{}';
+  select j.expires_at <= _now() as expired,
+    j.payload ->> 'schema' = 'pgq_sql.dead-letter.v1' as is_letter
+  into subject
+  from job j where j.id = job_id;
+  if not found then
+    too_late := (select 'dead' from dead_job d where d.id = job_id);
+  elsif subject.expired then
+    too_late := 'expired';
+  else
+    waiting_for := array(
+      select distinct u.signal collate "C"
+      from _open_waits(job_id) w, unnest(w.signals) u (signal)
+      where not w.abandoned and not w.sleep
+      order by 1);
+    too_late := case
+      when name = any (waiting_for) then null
+      when subject.is_letter then 'dead'
+      when exists (
+        select from job_step s
+        left join lateral (
+          select x.signals from job_wait x
+          where x.job_id = s.job_id and x.depth = 0 and x.name = s.name offset 0) w on true
+        where s.job_id = job_id and s.depth = 0 and not s.is_signal and s.outcome = 'timed out'
+          and name collate "C" = any (coalesce(w.signals, array[s.signal]))) then 'timed out'
+    end;
+  end if;
+  if exists (
+    select from job_step s
+    where s.job_id = job_id and s.depth = 0 and s.is_signal and s.name = name collate "C"
+      and s.outcome = 'delivered')
+  then
+    too_late := null;
+  end if;
+end
+$$;
+
+comment on function explain_signal is $comment$
+Returns whether a signal is too late for a job, and which signals the job is waiting for.
+
+Call it after `signal` has returned `stored`. `too_late` is null if a wait has taken the signal or
+the job is gone. Otherwise it is null or one of these:
+
+* `timed out`: a wait for the signal has timed out. Only a later wait can take the signal.
+* `dead`: the job is dead or is a dead letter. It keeps the signal for a redrive.
+* `expired`: the job has expired, and will be dead after the next sweep.
+
+`waiting_for` has the signals of the job's open waits, other than sleeps. It is empty if the job is
+not live or has expired.
+
+Arguments:
+  job_id: The job to which the signal was sent.
+  name: The name of the signal, 1 to 200 bytes.
+
+Errors: 22023.
+
+Example:
+  select pgq_sql.wait_for(job_id => 1, token => 1, name => 'approved');
+  select pgq_sql.signal(job_id => 1, name => 'aproved');
+  -- stored
+  select too_late, waiting_for[1] from pgq_sql.explain_signal(job_id => 1, name => 'aproved');
+  -- null | approved
+$comment$;
+
 -- get_steps: returns the steps, waits and signals of a job.
 --
 -- Locks:  none.
@@ -17199,7 +17401,8 @@ Returns the steps, waits and signals of a job, oldest first.
 * A `signal` is `stored` or `delivered`.
 
 The columns `signal` and `deadline` are set only for a wait. `ended_at` is set once a wait has ended
-or a signal is delivered.
+or a signal is delivered. Of several signals, `signal` is the one that ended the wait, or else the
+first. `get_waits` lists them all.
 
 Arguments:
   job_id: A live, dead or done job.
@@ -17210,6 +17413,53 @@ Example:
   select pgq_sql.save_step(job_id => 1, token => 1, name => 'render', value => '"Hello"');
   select kind, name, outcome, value from pgq_sql.get_steps(job_id => 1);
   -- step | render | saved | "Hello"
+$comment$;
+
+-- get_waits: returns the waits of a job, with the properties that get_steps lacks.
+--
+-- Locks:  none.
+-- Raises: as get_steps.
+create or replace function get_waits(job_id bigint)
+returns table (name text, outcome text, signals text[], sleep boolean, deadline timestamptz)
+language plpgsql
+stable
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_column
+begin
+  return query
+  select s.name, s.outcome, coalesce(w.signals collate "default", array[s.signal]),
+    w.sleep is true, s.deadline
+  from get_steps(get_waits.job_id) s
+  left join lateral (
+    select x.signals, x.sleep from job_wait x
+    where x.job_id = get_waits.job_id and x.depth = 0 and x.name = s.name collate "C"
+    offset 0) w on true
+  where s.kind = 'wait'
+  order by s.created_at, s.name collate "C";
+end
+$$;
+
+comment on function get_waits is $comment$
+Returns the waits and sleeps of a job, oldest first.
+
+`outcome` is `waiting`, `signalled` or `timed out`. `signals` has all signals that can end the wait.
+`sleep` says whether it began with the option `sleep` of `wait_for_any`.
+
+Arguments:
+  job_id: A live, dead or done job.
+
+Errors: 22023.
+
+Example:
+  select pgq_sql.wait_for_any(job_id => 1, token => 1, name => 'review', signals => '{yes,no}');
+  select name, outcome, cardinality(signals) from pgq_sql.get_waits(job_id => 1);
+  -- review | waiting | 2
 $comment$;
 
 -- restart_attempts: makes the running attempt of a job count as its first.
@@ -17405,7 +17655,7 @@ Sends a named JSON value to a job, in the caller's transaction.
 Returns one of these outcomes:
 
 * `delivered`: the job was waiting for this name, and is now ready.
-* `stored`: a later wait will find the signal.
+* `stored`: a later wait will find the signal. `explain_signal` says whether it came too late.
 * `duplicate`: the job already has a signal with this name, whose value is kept.
 * `gone`: the job is neither live nor dead.
 
@@ -18259,6 +18509,8 @@ declare
   settings queue;
 begin
   select * into settings from queue q where q.version = ended.settings;
+  -- Release 0003 kept the run time of a wait.
+  restored.run_at := _due_before_wait(restored.id, restored.run_at);
   restored := _reenter_job(
     restored, 'restore', _register_producer(restored.lane_id), settings.expires_in);
   perform _reset_side_rows(array[ended.id], options => false);
@@ -18432,7 +18684,8 @@ begin
     lifetime := coalesce(
       subject.expires_in,
       (select q.expires_in from queue q where q.version = subject.settings),
-      _fixed_interval(greatest(subject.expires_at - old_position, '0')));
+      _fixed_interval(
+        greatest(subject.expires_at - _due_before_wait(subject.id, old_position), '0')));
   end if;
 
   if subject.run_at = 'infinity' and subject.turn is distinct from _turn_parked_group() then
@@ -18759,6 +19012,10 @@ begin
       and j.run_at > stamp;
     if found then
       perform _notify_if_idle(_queue_of(lane));
+      if _is_in_wait(job_id) then
+        raise notice 'job % still waits', job_id
+          using hint = 'It runs now and returns to its wait. Send a signal to end the wait.';
+      end if;
       return 'promoted';
     end if;
     state := _job_state(job_id);
@@ -18772,6 +19029,9 @@ Makes a job that is waiting for its run time or retry ready now.
 
 Returns `promoted`, or the job's state if it was not scheduled: `ready`, `waiting`, `running`,
 `suspended` or `gone`. A job with an expired lease counts as running until it is swept.
+
+A wait or sleep does not end: the job runs and waits again, which a notice reports. `get_waits` lists
+the signals that end it.
 
 Arguments:
   job_id: The scheduled job.
@@ -23189,9 +23449,6 @@ comment on function _explain_links is 'Private: returns the child or dependency 
 --
 -- Locks:  none.
 -- Raises: nothing.
--- Notes:  A job keeps its wait when it is rescheduled, or fails in an attempt that began early, so
---         only the run time shows the cause. _release_to_wait sets it just after the deadline, or
---         100 years ahead. Reads the job's steps, of which there are at most 1,000.
 create or replace function _pending_wait(job_id bigint, due timestamptz, clock timestamptz)
 returns table (name text, signal text, deadline timestamptz, sets_run_time boolean)
 language plpgsql
@@ -23204,18 +23461,11 @@ set jit = off
 as $$
 begin
   return query
-  select s.name collate "default", s.signal collate "default", s.deadline,
-    case when s.deadline is null then due > s.created_at + interval '99 years'
-      else due between s.deadline - interval '1 second' and s.deadline + interval '1 second' end
-  from job_step s
-  where s.job_id = _pending_wait.job_id and s.depth = 0 and not s.is_signal
-    and s.signal is not null and s.outcome is null and (s.deadline <= clock) is not true
-    and not exists (
-      select from job_step x
-      where x.job_id = s.job_id and x.depth = 0 and x.is_signal and x.name = s.signal
-        and x.outcome is null
-      offset 0)
-  order by 4 desc, s.created_at desc, s.name
+  select w.name collate "default", w.signals[1] collate "default", w.deadline,
+    _is_due_by_wait(due, w.created_at, w.deadline)
+  from _open_waits(job_id) w
+  where (w.deadline <= clock) is not true and _first_signal(job_id, w.signals) is null
+  order by 4 desc, w.created_at desc, w.name
   limit 1;
 end
 $$;
@@ -23280,15 +23530,26 @@ begin
   ) v (applies, reason, detail)
   where v.applies
   union all
-  select * from _explain_links(subject.id, subject.waits_for, subject.on_dead)
+  select * from _explain_links(subject.id, subject.waits_for, subject.on_dead) l
   where subject.waits_for is not null
     or subject.turn is not null and _needs_evaluation(subject.linked, subject.children)
+      and not (l.reason = 'children' and _is_in_wait(subject.id))
   union all
-  select 'wait',
-    format('"%s" waits for the signal "%s"%s', wait.name, wait.signal,
-      case when wait.deadline is null then ' and has no deadline' else ' or its deadline' end),
-    null, wait.deadline
-  where wait.name is not null
+  (
+    select 'wait',
+      case when w.sleep then format('the job sleeps in "%s"', w.name)
+        else format('"%s" waits for %s "%s"%s', w.name,
+          case when cardinality(w.signals) = 1 then 'the signal' else 'one of the signals' end,
+          array_to_string(w.signals, '", "'),
+          case when w.deadline is null then ' and has no deadline' else ' or its deadline' end)
+      end collate "default",
+      null, w.deadline
+    from _open_waits(subject.id) w
+    where wait.name is not null and not w.abandoned and (w.deadline <= clock) is not true
+      and _first_signal(subject.id, w.signals) is null
+    order by w.deadline, w.name
+    limit 100
+  )
   union all
   select
     case when suspected then 'suspect' when subject.attempt > 0 then 'backoff' else 'scheduled' end,
@@ -23332,6 +23593,8 @@ Returns no rows if the job is running, has ended or does not exist.
 `dependency`, `failed dependency`, `unchecked`, `wait`, `scheduled`, `backoff`, `suspect`,
 `blocked group`, `group paused`, `group rate limit`, `group`, `max running`, `rate limit` or
 `no live worker`. If a claim could take the job, the last reason is `backlog` or `ready`.
+
+A job has the reason `wait` once for each of up to 100 open waits, including sleeps.
 
 `detail` is for display. `blocking_job_id` is a job that this one waits for, and `until` is when the
 reason ends. Either can be null.
@@ -24161,6 +24424,11 @@ begin
   from import_line l, jsonb_populate_record(null::job_step, l.fields - 'value') r
   where l.type = 'step';
 
+  insert into job_wait (job_id, depth, name, signals, sleep, abandoned)
+  select _imported_id(r.job_id), r.depth, r.name, r.signals, r.sleep is true, r.abandoned is true
+  from import_line l, jsonb_populate_record(null::job_wait, l.fields - 'value') r
+  where l.type = 'step' and (r.signals is not null or r.sleep or r.abandoned);
+
   insert into link (job_id, on_id, child, outcome, error, result)
   select _imported_id(r.job_id), _imported_id(r.on_id), r.child, r.outcome, r.error,
     l.fields -> 'result'
@@ -24433,10 +24701,12 @@ set search_path from current
 as $$
 declare
   s constant job_step := jsonb_populate_record(null::job_step, fields - 'value');
+  w constant job_wait := jsonb_populate_record(null::job_wait, fields - 'value');
   is_wait constant boolean := s.signal is not null;
   problem text;
 begin
   perform _check_step_name('name', s.name), _check_step_name('signal', coalesce(s.signal, s.name));
+  perform _check_step_name('signal', u) from unnest(w.signals) u;
   problem := case
     when s.depth not between 0 and 1000000 then '"depth" must be between 0 and 1000000'
     when not isfinite(s.created_at) then '"created_at" must be finite'
@@ -24444,6 +24714,10 @@ begin
     when not isfinite(s.deadline) then '"deadline" must be finite'
     when is_wait and s.is_signal then '"signal" is only for a wait'
     when not is_wait and s.deadline is not null then '"deadline" is only for a wait'
+    when not is_wait and num_nonnulls(w.signals, w.sleep, w.abandoned) > 0
+      then '"signals", "sleep" and "abandoned" are only for a wait'
+    when array_ndims(w.signals) > 1 or cardinality(w.signals) not between 2 and 100
+      or s.signal <> all (w.signals) then '"signals" must list 2 to 100 names, including "signal"'
     when is_wait and fields ? 'value' then '"value" is only for a step or signal'
     when not is_wait and not fields ? 'value' then '"value" is missing'
     when octet_length((fields -> 'value')::text) > 1048576 then '"value" exceeds 1048576 bytes'
@@ -24630,10 +24904,17 @@ begin
   order by r.job_id;
 
   return query
-  select (_to_record('step', null, to_jsonb(s) - '{sweep_at,bytes,value}'::text[])
-    || _json_field('value', s.value))::text
+  select (_to_record('step', null, (to_jsonb(s) - '{sweep_at,bytes,value}'::text[])
+    || coalesce(w.fields, '{}')) || _json_field('value', s.value))::text
   from _exported_jobs(queue_ids, clock) x
   cross join lateral (select * from job_step k where k.job_id = x.id offset 0) s
+  left join lateral (
+    select jsonb_build_object(
+      'signals', k.signals, 'sleep', nullif(k.sleep, false),
+      'abandoned', nullif(k.abandoned, false)) as fields
+    from job_wait k
+    where k.job_id = s.job_id and k.depth = s.depth and k.name = s.name and not s.is_signal
+    offset 0) w on true
   order by s.job_id, s.depth, s.is_signal, s.name;
 
   return query
@@ -25160,6 +25441,8 @@ begin
   group by t.added;
   if not found then
     raise exception 'unknown record type "%"', left(type, 200) using errcode = '22023';
+  elsif type = 'step' then
+    known := known || '{signals,sleep,abandoned}'::text[];  -- the columns of job_wait
   end if;
 end
 $$;
@@ -28375,6 +28658,8 @@ comment on function _choose_batch is 'Private: returns the ctids of the jobs tha
 -- Raises: nothing.
 -- Notes:  A locked job cannot gain children. Storing their number in job.children marks the job as
 --         evaluated. If it has no group, turn becomes null and the plain claim can take it.
+--         A job in a wait may run before its children have ended. Their number is then stored as 0,
+--         so that the handler does not take them for finished; see _requeue_parents.
 create or replace function _evaluate_deps(ids bigint[])
 returns bigint
 language plpgsql
@@ -28388,7 +28673,9 @@ set enable_mergejoin = off
 set jit = off
 as $$
 declare
+  clock constant timestamptz := _now();
   free bigint;
+  early bigint;
   locked constant bigint[] := array(
     select j.id from job j where j.id = any (ids) order by j.id for update skip locked);
   queue_id constant bigint := (select _queue_of(j.lane_id) from job j where j.id = locked[1]);
@@ -28404,6 +28691,17 @@ begin
     and j.lease_until is null
     and not _has_unmet_deps(j.id, j.on_dead);
   get diagnostics free = row_count;
+  update job j
+  set turn = case when j.group_key is not null then j.turn end, children = 0
+  where j.id = any (locked)
+    and j.run_at <= clock
+    and j.lease_until is null
+    and case when _needs_evaluation(j.linked, j.children) and _is_in_wait(j.id) then (
+      select bool_and(l.child)
+      from link l
+      cross join lateral (select from job x where x.id = l.on_id offset 0) x
+      where l.job_id = j.id and l.outcome is null) end;
+  get diagnostics early = row_count;
   -- A job whose prerequisites are all locked remains unevaluated.
   perform _record_progress(queue_id)
   where cardinality(locked) > (
@@ -28411,7 +28709,7 @@ begin
     where j.id = any (locked)
       and j.run_at <> 'infinity'
       and _needs_evaluation(j.linked, j.children));
-  return free;
+  return free + early;
 end
 $$;
 
@@ -29639,6 +29937,7 @@ $comment$;
 -- Raises: JQ001 if the queue does not exist; 22023 if it is null.
 -- Notes:  An idle consumer can sleep until then, but must still poll for expired leases. Parked and
 --         suspended jobs are ignored, as are those for which _blocked_in_group is true.
+--         A wait without a deadline ends the search in its lane, which keeps the work bounded.
 create or replace function next_run_at(queue text)
 returns timestamptz
 language plpgsql
@@ -29659,7 +29958,7 @@ begin
     from lane l
     left join _watermark(l.id) m on m.head <= clock
     cross join lateral (
-      select j.run_at
+      select j.id, j.run_at
       from job j
       where j.lane_id = l.id
         and j.lane_id > 0
@@ -29674,6 +29973,10 @@ begin
     ) first_job
     where l.id between _first_lane(target.id) and _last_lane(target.id)
       and not target.paused
+      and case when first_job.run_at < clock + interval '50 years' then true
+        else not exists (
+          select from _open_waits(first_job.id) w
+          where w.deadline is null and _is_due_by_wait(first_job.run_at, w.created_at, null)) end
   ));
 end
 $$;
@@ -29682,6 +29985,8 @@ comment on function next_run_at is $comment$
 Returns when a queue's next unclaimed job or schedule tick is due.
 
 The time is in the past if a job is ready. It is null if nothing is pending or the queue is paused.
+A job that waits for a signal without a deadline does not count, nor do jobs of its priority that
+are scheduled more than 100 years after its wait began.
 
 Arguments:
   queue: The name of the queue.

@@ -72,7 +72,7 @@ TASKS = {
         dead_letter_many""",
     "Wait for jobs": "claim_delay_ms next_run_at poll_queues wait_begin wait_end",
     "Save steps and send signals": """save_step restart_attempts wait_for wait_for_any signal
-        signal_by_external_id get_steps""",
+        signal_by_external_id explain_signal get_steps get_waits""",
     "Publish to topics": "publish subscribe unsubscribe test_routing",
     "Schedule recurring jobs": """schedule declare_schedules unschedule pause_schedule
         resume_schedule run_schedule next_runs""",

@@ -136,6 +136,28 @@ class SentSignal:
 
 
 @dataclass(frozen=True, slots=True)
+class SignalStatus:
+    """The result of `explain_signal`."""
+
+    too_late: str | None
+    """'timed out', 'dead' or 'expired' if the signal came too late."""
+    waiting_for: list[str]
+    """The signals of the job's open waits, other than sleeps."""
+
+
+@dataclass(frozen=True, slots=True)
+class WaitState:
+    """A wait or sleep of a job."""
+
+    name: str
+    outcome: str
+    """'waiting', 'signalled' or 'timed out'."""
+    signals: list[str]
+    sleep: bool
+    deadline: datetime | None
+
+
+@dataclass(frozen=True, slots=True)
 class Step:
     """A "step", "wait" or "signal" of a job, as `kind` says."""
 

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from datetime import UTC, datetime, timedelta
 
 from .._interface._catalog import FUNCTIONS
@@ -11,6 +11,9 @@ from . import Client
 
 _DISTANT = timedelta(days=50 * 365)
 """A job that waits without a deadline is due in 100 years, so nearer jobs need no check."""
+
+SLEEP_OUTCOMES = {"waiting": "sleeping", "timed out": "ended", "signalled": "ended by a signal"}
+"""How the outcome of a wait is shown if the wait is a sleep."""
 
 
 def all_stats(client: Client) -> list[QueueState]:
@@ -37,6 +40,21 @@ def waits_without_deadline(client: Client, run_times: Mapping[int, datetime | No
       where e.reason in ('wait', 'scheduled', 'backoff', 'suspect')
       group by id having count(e.until) = 0"""
     return {job_id for (job_id,) in client._database.query(query, ids=ids)}
+
+
+def sleeping_jobs(client: Client, job_ids: Sequence[int]) -> set[int]:
+    """Return the ids of the jobs that have open waits, all of which are sleeps."""
+    return {job_id for job_id, sleeps in waiting_jobs(client, job_ids).items() if sleeps}
+
+
+def waiting_jobs(client: Client, job_ids: Sequence[int]) -> dict[int, bool]:
+    """Return the ids of the jobs that have open waits, and whether all of these are sleeps."""
+    if not job_ids:
+        return {}
+    query = """select id, bool_and(w.sleep)
+      from unnest(%(ids)s::bigint[]) id, {schema}.get_waits(id) w
+      where w.outcome = 'waiting' group by id"""
+    return {row[0]: row[1] for row in client._database.query(query, ids=list(job_ids))}
 
 
 def missing_shards(client: Client) -> str:

@@ -36,7 +36,9 @@ _PENDING = ("ready", "scheduled", "waiting")
 LIVE = (*_PENDING, "suspended", "running")
 
 JOB_ACTIONS = {
-    "promote": JobAction("promoted", ("scheduled",), "A promoted job is due immediately."),
+    "promote": JobAction(
+        "promoted", ("scheduled",), "A promoted job is due immediately. A wait or sleep continues."
+    ),
     "reschedule": JobAction(
         "rescheduled",
         (*_PENDING, "suspended"),

@@ -15,6 +15,7 @@ from starlette.requests import Request
 from starlette.responses import Response
 
 from .._db._conninfo import Connection
+from ..client._views import waiting_jobs
 from . import _filter
 from ._actions import JOB_ACTIONS, LIVE, change_jobs, entered_time, only, outcomes_of, preview
 from ._confirmation import (
@@ -28,7 +29,7 @@ from ._confirmation import (
 from ._endpoint import requires_release
 from ._jobs import find_job
 from ._outcomes import Outcome, Result, unchanged_in
-from ._queries import PAGE, Row, client_of, integer, select
+from ._queries import PAGE, Row, client_of, has_release, integer, select
 from ._render import url
 
 BATCH = 10_000
@@ -96,6 +97,9 @@ def one(request: Request) -> Result:
         outcomes = _change_confirmed(request, 1, **values)
     else:
         outcomes = outcomes_of(_change(request, None, False, **values))
+    promoted = ("promoted", job["job_id"]) in outcomes and has_release(request, "0004")
+    if promoted and waiting_jobs(client_of(request), [job["job_id"]]):
+        outcomes.append(("still waiting", job["job_id"]))
     return _result_for(job, outcomes or [("skipped", job["job_id"])], **entered_time(request))
 
 

@@ -13,7 +13,7 @@ from starlette.responses import Response
 
 from .._interface._catalog import FUNCTIONS
 from .._text._task_names import MAX_SHOWN
-from ..client._views import waits_without_deadline
+from ..client._views import sleeping_jobs, waits_without_deadline
 from ..errors import InvalidArgument, QueueNotFound, UnknownOption, VersionMismatch
 from ..words import State
 from . import _counts, _filter, _format, _groups, _steps
@@ -116,8 +116,14 @@ def _add_times(request: Request, jobs: list[Row]) -> None:
         for row in select(request, columns, "unnest(%(ids)s::bigint[]) id", ids=list(running)):
             running[row["id"]]["started_at"] = row["started_at"]
     _hide_distant_run_times(request, jobs)
+    scheduled = [job["job_id"] for job in jobs if job["state"] == "scheduled"]
+    sleeping = set[int]()
+    if scheduled and has_release(request, "0004"):
+        sleeping = sleeping_jobs(client_of(request), scheduled)
     for job in jobs:
         event, column = _TIMES.get(job["state"], ("", ""))
+        if job["job_id"] in sleeping:
+            event = "sleep ends"
         if job.get(column) is None:
             event, column = "enqueued", "enqueued_at"
         job.update(event=event, time=job[column])

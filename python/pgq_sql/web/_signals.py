@@ -10,7 +10,7 @@ from starlette.responses import Response
 from ..errors import LimitExceeded, PayloadTooLarge
 from ._jobs import find_job
 from ._outcomes import Result
-from ._queries import integer, select
+from ._queries import client_of, has_release, integer, select
 from ._render import render
 
 # The server parses the value, so that numbers keep every digit.
@@ -39,4 +39,11 @@ def send(request: Request) -> Result:
     subject = {"job": job_id, "signal": name}
     if row["outcome"] == "gone":
         return Result(subject, [("gone", job_id)], "/jobs")
-    return Result(subject, [(f"signal {row['outcome']}", job_id)], f"/jobs/{job_id}")
+    outcome = row["outcome"]
+    if outcome == "stored" and has_release(request, "0004"):
+        status = client_of(request).explain_signal(job_id, name)
+        if status.too_late:
+            outcome = "too late for wait" if status.too_late == "timed out" else "too late for job"
+        elif status.waiting_for:
+            outcome = "not awaited"
+    return Result(subject, [(f"signal {outcome}", job_id)], f"/jobs/{job_id}")

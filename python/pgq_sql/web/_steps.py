@@ -4,7 +4,8 @@ from __future__ import annotations
 
 from starlette.requests import Request
 
-from ._queries import Row, has_release, select
+from ..client._views import SLEEP_OUTCOMES
+from ._queries import Row, client_of, has_release, select
 
 LISTED = 100
 VALUE_LENGTH = 1000
@@ -25,4 +26,16 @@ def latest_steps(request: Request, job_id: int) -> list[Row]:
         return []
     hidden = request.state.hide_payloads
     value = "null::text" if hidden else f"left(value::text, {VALUE_LENGTH + 1})"
-    return select(request, [*_COLUMNS, f"{value} as value"], _STEPS, id=job_id, n=LISTED)
+    steps = select(request, [*_COLUMNS, f"{value} as value"], _STEPS, id=job_id, n=LISTED)
+    waits = {step["name"]: step for step in steps if step["kind"] == "wait"}
+    for step in waits.values():
+        step.update(signals=[step["signal"]], is_open=step["outcome"] == "waiting")
+    if waits and has_release(request, "0004"):
+        for wait in client_of(request).get_waits(job_id):
+            if found := waits.get(wait.name):
+                if found["outcome"] != "signalled":
+                    found["signals"] = wait.signals
+                if wait.sleep:
+                    outcome = found["outcome"]
+                    found.update(kind="sleep", outcome=SLEEP_OUTCOMES.get(outcome, outcome))
+    return steps

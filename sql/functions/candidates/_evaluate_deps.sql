@@ -5,6 +5,8 @@
 -- Raises: nothing.
 -- Notes:  A locked job cannot gain children. Storing their number in job.children marks the job as
 --         evaluated. If it has no group, turn becomes null and the plain claim can take it.
+--         A job in a wait may run before its children have ended. Their number is then stored as 0,
+--         so that the handler does not take them for finished; see _requeue_parents.
 create or replace function _evaluate_deps(ids bigint[])
 returns bigint
 language plpgsql
@@ -18,7 +20,9 @@ set enable_mergejoin = off
 set jit = off
 as $$
 declare
+  clock constant timestamptz := _now();
   free bigint;
+  early bigint;
   locked constant bigint[] := array(
     select j.id from job j where j.id = any (ids) order by j.id for update skip locked);
   queue_id constant bigint := (select _queue_of(j.lane_id) from job j where j.id = locked[1]);
@@ -34,6 +38,17 @@ begin
     and j.lease_until is null
     and not _has_unmet_deps(j.id, j.on_dead);
   get diagnostics free = row_count;
+  update job j
+  set turn = case when j.group_key is not null then j.turn end, children = 0
+  where j.id = any (locked)
+    and j.run_at <= clock
+    and j.lease_until is null
+    and case when _needs_evaluation(j.linked, j.children) and _is_in_wait(j.id) then (
+      select bool_and(l.child)
+      from link l
+      cross join lateral (select from job x where x.id = l.on_id offset 0) x
+      where l.job_id = j.id and l.outcome is null) end;
+  get diagnostics early = row_count;
   -- A job whose prerequisites are all locked remains unevaluated.
   perform _record_progress(queue_id)
   where cardinality(locked) > (
@@ -41,6 +56,6 @@ begin
     where j.id = any (locked)
       and j.run_at <> 'infinity'
       and _needs_evaluation(j.linked, j.children));
-  return free;
+  return free + early;
 end
 $$;

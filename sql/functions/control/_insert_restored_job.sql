@@ -20,6 +20,8 @@ declare
   settings queue;
 begin
   select * into settings from queue q where q.version = ended.settings;
+  -- Release 0003 kept the run time of a wait.
+  restored.run_at := _due_before_wait(restored.id, restored.run_at);
   restored := _reenter_job(
     restored, 'restore', _register_producer(restored.lane_id), settings.expires_in);
   perform _reset_side_rows(array[ended.id], options => false);

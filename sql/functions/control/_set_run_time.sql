@@ -34,7 +34,8 @@ begin
     lifetime := coalesce(
       subject.expires_in,
       (select q.expires_in from queue q where q.version = subject.settings),
-      _fixed_interval(greatest(subject.expires_at - old_position, '0')));
+      _fixed_interval(
+        greatest(subject.expires_at - _due_before_wait(subject.id, old_position), '0')));
   end if;
 
   if subject.run_at = 'infinity' and subject.turn is distinct from _turn_parked_group() then

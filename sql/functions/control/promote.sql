@@ -36,6 +36,10 @@ begin
       and j.run_at > stamp;
     if found then
       perform _notify_if_idle(_queue_of(lane));
+      if _is_in_wait(job_id) then
+        raise notice 'job % still waits', job_id
+          using hint = 'It runs now and returns to its wait. Send a signal to end the wait.';
+      end if;
       return 'promoted';
     end if;
     state := _job_state(job_id);
@@ -49,6 +53,9 @@ Makes a job that is waiting for its run time or retry ready now.
 
 Returns `promoted`, or the job's state if it was not scheduled: `ready`, `waiting`, `running`,
 `suspended` or `gone`. A job with an expired lease counts as running until it is swept.
+
+A wait or sleep does not end: the job runs and waits again, which a notice reports. `get_waits` lists
+the signals that end it.
 
 Arguments:
   job_id: The scheduled job.

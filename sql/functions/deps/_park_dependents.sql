@@ -7,6 +7,8 @@
 --         because it is likely to end last: a parent of 10,000 children is then evaluated only a
 --         few times. If all prerequisites are locked, the job is left for the next claim.
 --         A parked job releases its group slot, since its prerequisites may be in the same group.
+--         A job in a wait is not parked on a child, which would hide its signal and deadline. Until
+--         it is due, it is left to _evaluate_deps, so that a new child does not read the others.
 create or replace function _park_dependents(ids bigint[])
 returns void
 language plpgsql
@@ -20,13 +22,14 @@ set enable_mergejoin = off
 set jit = off
 as $$
 declare
+  clock constant timestamptz := _now();
   waiting bigint[];
   others bigint[];
   items loose_end[];
 begin
   select array_agg(j.id), array_agg(o.id) into waiting, others
   from (
-    select x.id
+    select x.id, x.run_at, x.children
     from job x
     where x.id = any (ids)
       and x.linked
@@ -36,11 +39,13 @@ begin
     order by x.id
     for update skip locked
   ) j
+  cross join _is_in_wait(j.id) in_wait
   cross join lateral (
     select x.id
     from link l
     join job x on x.id = l.on_id
-    where l.job_id = j.id and l.outcome is null
+    where l.job_id = j.id and l.outcome is null and not (in_wait and l.child)
+      and not (in_wait and j.run_at > clock and j.children is null)
     order by l.job_id, -l.on_id
     limit 1
     for no key update of x skip locked

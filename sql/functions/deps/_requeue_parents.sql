@@ -4,6 +4,8 @@
 -- Raises: nothing.
 -- Notes:  An ack checks and deletes its whole batch in one statement, so the rows are already gone.
 --         A parent runs again after its children have ended, with its attempts reset.
+--         That includes a parent that a wait woke early (children = 0), even if they have ended
+--         during that run. Waits that the parent leaves open no longer wake it.
 create or replace function _requeue_parents(acked job[])
 returns job[]
 language plpgsql
@@ -20,7 +22,14 @@ declare
     from link l
     where l.job_id = any (array(select a.id from unnest(acked) a))
       and l.child
-      and l.outcome is null);
+      and l.outcome is null
+    union
+    select a.id
+    from unnest(acked) a
+    where case
+      when a.children = 0 and exists (select from link l where l.job_id = a.id and l.child offset 0)
+      then exists (select from job_step s where s.job_id = a.id and s.signal is not null offset 0)
+    end);
   acked_job job;
   ended job[] := array[]::job[];
   items loose_end[] := array[]::loose_end[];
@@ -46,6 +55,9 @@ begin
     acked_job.last_error := null;
     acked_job.attempt := 0;
     insert into job overriding system value values (acked_job.*);
+    insert into job_wait (job_id, name, abandoned)
+    select acked_job.id, w.name, true from _open_waits(acked_job.id) w
+    on conflict on constraint job_wait_pkey do update set abandoned = true;
   end loop;
   perform _unpark_group_jobs(items);
   perform _notify_job_queues(parents);

@@ -3,9 +3,6 @@
 --
 -- Locks:  none.
 -- Raises: nothing.
--- Notes:  A job keeps its wait when it is rescheduled, or fails in an attempt that began early, so
---         only the run time shows the cause. _release_to_wait sets it just after the deadline, or
---         100 years ahead. Reads the job's steps, of which there are at most 1,000.
 create or replace function _pending_wait(job_id bigint, due timestamptz, clock timestamptz)
 returns table (name text, signal text, deadline timestamptz, sets_run_time boolean)
 language plpgsql
@@ -18,18 +15,11 @@ set jit = off
 as $$
 begin
   return query
-  select s.name collate "default", s.signal collate "default", s.deadline,
-    case when s.deadline is null then due > s.created_at + interval '99 years'
-      else due between s.deadline - interval '1 second' and s.deadline + interval '1 second' end
-  from job_step s
-  where s.job_id = _pending_wait.job_id and s.depth = 0 and not s.is_signal
-    and s.signal is not null and s.outcome is null and (s.deadline <= clock) is not true
-    and not exists (
-      select from job_step x
-      where x.job_id = s.job_id and x.depth = 0 and x.is_signal and x.name = s.signal
-        and x.outcome is null
-      offset 0)
-  order by 4 desc, s.created_at desc, s.name
+  select w.name collate "default", w.signals[1] collate "default", w.deadline,
+    _is_due_by_wait(due, w.created_at, w.deadline)
+  from _open_waits(job_id) w
+  where (w.deadline <= clock) is not true and _first_signal(job_id, w.signals) is null
+  order by 4 desc, w.created_at desc, w.name
   limit 1;
 end
 $$;

@@ -56,15 +56,26 @@ begin
   ) v (applies, reason, detail)
   where v.applies
   union all
-  select * from _explain_links(subject.id, subject.waits_for, subject.on_dead)
+  select * from _explain_links(subject.id, subject.waits_for, subject.on_dead) l
   where subject.waits_for is not null
     or subject.turn is not null and _needs_evaluation(subject.linked, subject.children)
+      and not (l.reason = 'children' and _is_in_wait(subject.id))
   union all
-  select 'wait',
-    format('"%s" waits for the signal "%s"%s', wait.name, wait.signal,
-      case when wait.deadline is null then ' and has no deadline' else ' or its deadline' end),
-    null, wait.deadline
-  where wait.name is not null
+  (
+    select 'wait',
+      case when w.sleep then format('the job sleeps in "%s"', w.name)
+        else format('"%s" waits for %s "%s"%s', w.name,
+          case when cardinality(w.signals) = 1 then 'the signal' else 'one of the signals' end,
+          array_to_string(w.signals, '", "'),
+          case when w.deadline is null then ' and has no deadline' else ' or its deadline' end)
+      end collate "default",
+      null, w.deadline
+    from _open_waits(subject.id) w
+    where wait.name is not null and not w.abandoned and (w.deadline <= clock) is not true
+      and _first_signal(subject.id, w.signals) is null
+    order by w.deadline, w.name
+    limit 100
+  )
   union all
   select
     case when suspected then 'suspect' when subject.attempt > 0 then 'backoff' else 'scheduled' end,
@@ -108,6 +119,8 @@ Returns no rows if the job is running, has ended or does not exist.
 `dependency`, `failed dependency`, `unchecked`, `wait`, `scheduled`, `backoff`, `suspect`,
 `blocked group`, `group paused`, `group rate limit`, `group`, `max running`, `rate limit` or
 `no live worker`. If a claim could take the job, the last reason is `backlog` or `ready`.
+
+A job has the reason `wait` once for each of up to 100 open waits, including sleeps.
 
 `detail` is for display. `blocking_job_id` is a job that this one waits for, and `until` is when the
 reason ends. Either can be null.

@@ -29,6 +29,9 @@ declare
   linked_ids bigint[];
   ended_ids bigint[];
   ended_results jsonb[];
+  cancelled job;
+  due timestamptz;
+  began timestamptz;
 begin
   select
     array_agg(_cleanup_item(e.id, e.lane_id, e.dedup_key, e.group_key, e.awaited))
@@ -58,6 +61,20 @@ begin
   end if;
   if not keeps_history then
     return;
+  end if;
+
+  if outcome = 'cancelled' then
+    for i in 1..cardinality(ended) loop
+      cancelled := ended[i];
+      due := coalesce(nullif(cancelled.run_at, 'infinity'), cancelled.resume_at);
+      continue when cancelled.keep_done is null or due <= clock;
+      began := _due_before_wait(cancelled.id, due);
+      if began < due then
+        cancelled.run_at := began;
+        cancelled.resume_at := least(cancelled.resume_at, began);
+        ended[i] := cancelled;
+      end if;
+    end loop;
   end if;
 
   insert into done_job

@@ -92,7 +92,10 @@ begin
       retry_max_delay, retry_jitter, headers, payload, reason, error, dead_at, blocks
     )
     select
-      r.id, _queue_of(r.lane_id), _priority_of(r.lane_id), coalesce(r.resume_at, r.run_at),
+      r.id, _queue_of(r.lane_id), _priority_of(r.lane_id),
+      case when coalesce(r.resume_at, r.run_at) > clock
+        then _due_before_wait(r.id, coalesce(r.resume_at, r.run_at))
+        else coalesce(r.resume_at, r.run_at) end,
       r.enqueued_at, r.settings, r.token, r.attempt, r.worker, r.expires_at, r.expires_in,
       r.keep_done, r.redrives, r.dedup_key, r.group_key, r.linked, r.parent_id, r.tree_id,
       r.on_dead, r.progress, r.max_attempts, r.visibility_timeout, r.retry_backoff, r.retry_factor,

@@ -4,6 +4,7 @@
 -- Raises: JQ001 if the queue does not exist; 22023 if it is null.
 -- Notes:  An idle consumer can sleep until then, but must still poll for expired leases. Parked and
 --         suspended jobs are ignored, as are those for which _blocked_in_group is true.
+--         A wait without a deadline ends the search in its lane, which keeps the work bounded.
 create or replace function next_run_at(queue text)
 returns timestamptz
 language plpgsql
@@ -24,7 +25,7 @@ begin
     from lane l
     left join _watermark(l.id) m on m.head <= clock
     cross join lateral (
-      select j.run_at
+      select j.id, j.run_at
       from job j
       where j.lane_id = l.id
         and j.lane_id > 0
@@ -39,6 +40,10 @@ begin
     ) first_job
     where l.id between _first_lane(target.id) and _last_lane(target.id)
       and not target.paused
+      and case when first_job.run_at < clock + interval '50 years' then true
+        else not exists (
+          select from _open_waits(first_job.id) w
+          where w.deadline is null and _is_due_by_wait(first_job.run_at, w.created_at, null)) end
   ));
 end
 $$;
@@ -47,6 +52,8 @@ comment on function next_run_at is $comment$
 Returns when a queue's next unclaimed job or schedule tick is due.
 
 The time is in the past if a job is ready. It is null if nothing is pending or the queue is paused.
+A job that waits for a signal without a deadline does not count, nor do jobs of its priority that
+are scheduled more than 100 years after its wait began.
 
 Arguments:
   queue: The name of the queue.

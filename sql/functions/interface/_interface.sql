@@ -56,6 +56,8 @@ as $$
       ('wait_for_any', 'function', '{worker}', '0004', 'worker'),
       ('restart_attempts', 'function', '{worker}', '0004', 'worker'),
       ('get_steps', 'function', '{worker,observer,admin}', '0003', 'job'),
+      ('get_waits', 'function', '{worker,observer,admin}', '0004', 'job'),
+      ('explain_signal', 'function', '{producer,observer,admin}', '0004', 'job'),
       ('signal', 'function', '{producer,admin}', '0003', 'job'),
       ('signal_by_external_id', 'function', '{producer,admin}', '0003', 'queue'),
       ('child_results', 'function', '{worker,observer,admin}', '0001', 'job'),

@@ -6,6 +6,7 @@
 -- Notes:  Without a deadline the job is due in 100 years, because infinity would suspend it.
 --         In a group with one slot the job keeps that slot, so that the group stays in order. In
 --         other groups it frees its slot, and joins the group again when it is due.
+--         A parent that was woken before its children had ended is evaluated again.
 create or replace function _release_to_wait(job_id bigint, token bigint, deadline timestamptz)
 returns text
 language plpgsql
@@ -24,6 +25,10 @@ begin
   if release(job_id, token, delay) <> 'released' then
     return 'lost';
   end if;
+  update job j
+  set children = null, turn = coalesce(j.turn, _turn_queued())
+  where j.id = _release_to_wait.job_id and j.children = 0
+    and exists (select from link l where l.job_id = j.id and l.child offset 0);
   select (_cleanup_item(j.id, j.lane_id, null, j.group_key, j.awaited)).* into item
   from job j
   cross join lateral (

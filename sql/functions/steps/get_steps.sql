@@ -59,7 +59,8 @@ Returns the steps, waits and signals of a job, oldest first.
 * A `signal` is `stored` or `delivered`.
 
 The columns `signal` and `deadline` are set only for a wait. `ended_at` is set once a wait has ended
-or a signal is delivered.
+or a signal is delivered. Of several signals, `signal` is the one that ended the wait, or else the
+first. `get_waits` lists them all.
 
 Arguments:
   job_id: A live, dead or done job.

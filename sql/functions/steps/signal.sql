@@ -59,7 +59,7 @@ Sends a named JSON value to a job, in the caller's transaction.
 Returns one of these outcomes:
 
 * `delivered`: the job was waiting for this name, and is now ready.
-* `stored`: a later wait will find the signal.
+* `stored`: a later wait will find the signal. `explain_signal` says whether it came too late.
 * `duplicate`: the job already has a signal with this name, whose value is kept.
 * `gone`: the job is neither live nor dead.
 

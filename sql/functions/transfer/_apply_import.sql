@@ -85,6 +85,11 @@ begin
   from import_line l, jsonb_populate_record(null::job_step, l.fields - 'value') r
   where l.type = 'step';
 
+  insert into job_wait (job_id, depth, name, signals, sleep, abandoned)
+  select _imported_id(r.job_id), r.depth, r.name, r.signals, r.sleep is true, r.abandoned is true
+  from import_line l, jsonb_populate_record(null::job_wait, l.fields - 'value') r
+  where l.type = 'step' and (r.signals is not null or r.sleep or r.abandoned);
+
   insert into link (job_id, on_id, child, outcome, error, result)
   select _imported_id(r.job_id), _imported_id(r.on_id), r.child, r.outcome, r.error,
     l.fields -> 'result'

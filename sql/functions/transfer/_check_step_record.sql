@@ -12,10 +12,12 @@ set search_path from current
 as $$
 declare
   s constant job_step := jsonb_populate_record(null::job_step, fields - 'value');
+  w constant job_wait := jsonb_populate_record(null::job_wait, fields - 'value');
   is_wait constant boolean := s.signal is not null;
   problem text;
 begin
   perform _check_step_name('name', s.name), _check_step_name('signal', coalesce(s.signal, s.name));
+  perform _check_step_name('signal', u) from unnest(w.signals) u;
   problem := case
     when s.depth not between 0 and 1000000 then '"depth" must be between 0 and 1000000'
     when not isfinite(s.created_at) then '"created_at" must be finite'
@@ -23,6 +25,10 @@ begin
     when not isfinite(s.deadline) then '"deadline" must be finite'
     when is_wait and s.is_signal then '"signal" is only for a wait'
     when not is_wait and s.deadline is not null then '"deadline" is only for a wait'
+    when not is_wait and num_nonnulls(w.signals, w.sleep, w.abandoned) > 0
+      then '"signals", "sleep" and "abandoned" are only for a wait'
+    when array_ndims(w.signals) > 1 or cardinality(w.signals) not between 2 and 100
+      or s.signal <> all (w.signals) then '"signals" must list 2 to 100 names, including "signal"'
     when is_wait and fields ? 'value' then '"value" is only for a step or signal'
     when not is_wait and not fields ? 'value' then '"value" is missing'
     when octet_length((fields -> 'value')::text) > 1048576 then '"value" exceeds 1048576 bytes'

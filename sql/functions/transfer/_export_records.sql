@@ -165,10 +165,17 @@ begin
   order by r.job_id;
 
   return query
-  select (_to_record('step', null, to_jsonb(s) - '{sweep_at,bytes,value}'::text[])
-    || _json_field('value', s.value))::text
+  select (_to_record('step', null, (to_jsonb(s) - '{sweep_at,bytes,value}'::text[])
+    || coalesce(w.fields, '{}')) || _json_field('value', s.value))::text
   from _exported_jobs(queue_ids, clock) x
   cross join lateral (select * from job_step k where k.job_id = x.id offset 0) s
+  left join lateral (
+    select jsonb_build_object(
+      'signals', k.signals, 'sleep', nullif(k.sleep, false),
+      'abandoned', nullif(k.abandoned, false)) as fields
+    from job_wait k
+    where k.job_id = s.job_id and k.depth = s.depth and k.name = s.name and not s.is_signal
+    offset 0) w on true
   order by s.job_id, s.depth, s.is_signal, s.name;
 
   return query

@@ -114,6 +114,17 @@ def wait_and_signal(cell):
     cell.expected.run_at, cell.expected.waited = cell.now, True
 
 
+@operation("wait for any signal", "wait_for_any restart_attempts", slow=True)
+def wait_for_any(cell):
+    job = cell.claim()
+    assert cell.client.restart_attempts(job.job_id, job.token) == "restarted"
+    assert cell.client.wait_for_any(job.job_id, job.token, "any", ["a", "b"]).outcome == "waiting"
+    cell.advance(SECOND)
+    assert cell.client.signal(job.job_id, "b") == "delivered"
+    cell.expected.attempt = 0
+    cell.expected.run_at, cell.expected.waited = cell.now, True
+
+
 @operation("early signal", "signal_by_external_id", job={"external_id": "e"}, slow=True)
 def early_signal(cell):
     before = cell.job()

@@ -74,3 +74,22 @@ def test_a_wait_without_a_deadline_shows_no_run_time(database, client, job):
     assert datetime.fromisoformat(pgq_json(database, "job", "1")["run_at"]) == stored
     client.reschedule(1, run_at=datetime(2030, 1, 1, tzinfo=UTC))
     assert "on signal" not in pgq(database, "jobs").out
+
+
+def test_stored_signal_names_the_awaited_ones_and_says_if_it_is_late(database, client, job):
+    client.wait_for(1, job.token, "old", timedelta(0))
+    client.wait_for_any(1, job.token, "review", ["yes", "no"])
+    assert 'waiting for "no" or "yes"' in pgq(database, "signal", "1", "ja").err
+    assert pgq_json(database, "signal", "1", "old")["too_late"] == "timed out"
+    assert "wait review: waiting, signals yes or no" in pgq(database, "job", "1").out
+    client.dead_letter_job(1)
+    assert "too late: the job is dead" in pgq(database, "signal", "1", "yes").err
+
+
+def test_sleep_is_shown_as_a_sleep_and_outlasts_promote(database, client, job):
+    client.wait_for_any(1, job.token, "nap", ["nap"], timedelta(hours=1), options={"sleep": True})
+    shown = pgq(database, "job", "1").out
+    assert "sleep nap: sleeping" in shown
+    assert "waits for" not in shown
+    assert "sleeps until" in pgq(database, "jobs").out
+    assert "Job 1 still waits" in pgq(database, "promote", "1").err

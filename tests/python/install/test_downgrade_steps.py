@@ -1,10 +1,11 @@
-"""A downgrade to 0002 leaves no job that waits for a signal or would repeat its steps."""
+"""A downgrade leaves no job that cannot get its signal or would repeat its steps."""
 
 from concurrent.futures import ThreadPoolExecutor
 
 import psycopg
 import pytest
 
+from pgq_sql import Client
 from pgq_sql._schema import _install
 from support.servers import wait_for_lock
 from support.upgrade import migrate, script, value
@@ -47,3 +48,24 @@ def test_steps_do_not_prevent_the_removal_of_the_schema(conn):
     conn.execute("select wait_for(1, 1, 'w')")
     migrate(conn, "base")
     assert value(conn, "select to_regclass('job_step')") is None
+
+
+def test_downgrade_to_0003_is_rejected_while_a_job_waits_for_several_signals(conn):
+    conn.execute("select wait_for_any(1, 1, 'w', '{a,b}'), signal(1, 'b')")
+    with pytest.raises(psycopg.Error, match="such as job 1") as rejected:
+        migrate(conn, "0003")
+    conn.rollback()
+    assert rejected.value.sqlstate == "JQ004"
+    conn.execute("select wait_for(job_id, token, 'w') from claim('q', 'w')")
+    migrate(conn, "0003")
+    assert value(conn, "select outcome from wait_for(1, 2, 'w')") == "signalled"
+
+
+def test_release_0003_imports_a_sleeping_job(conn, database):
+    conn.execute("""select wait_for_any(1, 1, 'nap', '{nap}', '1 h', null, '{"sleep": true}')""")
+    lines = value(conn, "select array(select export_jobs())")
+    conn.execute("select purge_queue('q')")
+    migrate(conn, "0003")
+    with Client(database) as client:
+        client.import_jobs(lines)
+        assert client.signal(2, "nap") == "delivered"

@@ -175,6 +175,11 @@ def load(conn, count):
         " where %s > 0 on conflict do nothing",
         [count],
     )
+    conn.execute(
+        "insert into pgq_sql.job_wait (job_id, name, sleep)"
+        " select id, 'loaded', true from pgq_sql.dead_job where %s > 0 on conflict do nothing",
+        [count],
+    )
 
 
 def leases(session, count, queue="q"):
@@ -373,6 +378,17 @@ def step_calls(session):
     }
     _, (token,) = leases(session, 1, "stepped")
     found["wait_for with a signal"] = plans("wait_for(%s, %s, 'b')", job, token)
+    found["wait_for_any"] = plans(
+        "wait_for_any(%s, %s, 'c', '{c,d}', options => %s)", job, token, '{"beside": ["b"]}'
+    )
+    found["explain_job in a wait"] = plans("explain_job(%s)", job)
+    found["next_run_at in a wait"] = plans("next_run_at('stepped')")
+    found["explain_signal"] = plans("explain_signal(%s, 'e')", job)
+    found["get_waits"] = plans("get_waits(%s)", job)
+    plans("signal(%s, 'd')", job)
+    _, (token,) = leases(session, 1, "stepped")
+    found["wait_for_any with a signal"] = plans("wait_for_any(%s, %s, 'c', null)", job, token)
+    found["restart_attempts"] = plans("restart_attempts(%s, %s)", job, token)
     found["get_steps"] = plans("get_steps(%s)", job)
     found["digest of steps"] = plans("_steps_digest(%s)", job)
     found["dead_letter with steps"] = plans("dead_letter(%s, %s)", job, token)

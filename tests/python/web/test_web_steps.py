@@ -1,5 +1,7 @@
 """The page of a job shows its steps, waits and signals, and sends a signal."""
 
+from datetime import timedelta
+
 import pytest
 from starlette.testclient import TestClient
 
@@ -96,3 +98,18 @@ def test_release_0002_has_no_steps(empty_database):
         assert "requires schema release 0003" in send(web, "1").text
     assert pgq_json(empty_database, "job", "1")["steps"] == []
     assert "pgq migrate" in pgq(empty_database, "signal", "1", "paid", fails=True).err
+
+
+def test_page_shows_sleeps_and_every_signal_of_a_wait(web, client):
+    assert "waiting for another one (#1)" in send(web, "", "/jobs/1/signal?name=aproved").text
+    page = send(web, "", "/jobs/1/promote").text
+    assert "The job still waits" in page
+    (job,) = client.claim("q", "w")
+    client.wait_for_any(1, job.token, "vote", ["yes", "no"], options={"release": False})
+    assert "/jobs/1/signal?name=no" in web.get("/jobs/1").text
+    client.cancel(1)
+    client.enqueue("q")
+    (job,) = client.claim("q", "w")
+    client.wait_for_any(2, job.token, "nap", ["nap"], timedelta(hours=1), options={"sleep": True})
+    assert "Sleep <b>nap</b> · sleeping" in web.get("/jobs/2").text
+    assert "sleep ends" in web.get("/jobs").text

@@ -11,7 +11,12 @@ from ...words import JobAction
 from .._command import Invocation, Result, command
 from .._input.filters import A_FILTER, Filter, FilterWithoutState, check_selection
 from .._input.options import DryRun, Queue, Yes, duration_option, id_argument, timestamp_option
-from .._operations.changes import NO_CHANGE_NEEDED, call_for_each, change_matching
+from .._operations.changes import (
+    NO_CHANGE_NEEDED,
+    call_for_each,
+    change_matching,
+    note_waiting_jobs,
+)
 from .._output.tables import Table
 
 JobIds = Annotated[list[int], id_argument("Job ids.")]
@@ -97,6 +102,8 @@ def _change(
     if not job_ids:
         return change_matching(ctx, action, job_filter, dry_run=dry_run, confirmed=yes, **options)
     results = call_for_each(ctx.client, action, job_ids, **options)
+    if action == "promote":
+        note_waiting_jobs(ctx.client, [one for one in results if results[one] == "promoted"])
     return _outcomes(results, ACTION_OUTCOMES[action], *NO_CHANGE_NEEDED.get(action, ()))
 
 

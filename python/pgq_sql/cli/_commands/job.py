@@ -7,8 +7,9 @@ from itertools import chain
 from typing import Annotated
 
 from ..._text._task_names import shown_task
+from ...client._views import SLEEP_OUTCOMES
 from ...errors import JobNotFound, WaitTimeout
-from ...models import FailedAttempt, Step, WaitReason
+from ...models import FailedAttempt, Step, WaitReason, WaitState
 from .._command import Invocation, Result, command
 from .._input.options import duration_option, id_argument
 from .._operations import compatibility
@@ -79,11 +80,12 @@ def job(ctx: Invocation, job_id: JobId) -> Result:
     if found.last_error and any(entry.error == found.last_error for entry in errors):
         shown["last_error"] = found.last_error.partition("\n")[0]
     steps = compatibility.steps(ctx.client, job_id)
-    sections = chain(_explanation(reasons), _steps(steps), _history(errors))
+    waits = compatibility.waits(ctx.client, job_id)
+    sections = chain(_explanation(reasons), _steps(steps, waits), _history(errors))
     lines = (escape(line).rstrip() for line in sections)
     values |= {"external_ids": external_ids, "errors": errors, "wait_reasons": reasons}
     return Result(
-        {**values, "steps": steps},
+        {**values, "steps": steps, "waits": waits},
         chain([Table(("field", "value"), _rows(shown), wrap=True)], lines),
     )
 
@@ -103,15 +105,22 @@ def _explanation(reasons: Sequence[WaitReason]) -> Iterator[str]:
         yield f"    {item.reason}: {item.detail}{until}"
 
 
-def _steps(steps: Sequence[Step]) -> Iterator[str]:
+def _steps(steps: Sequence[Step], waits: Sequence[WaitState]) -> Iterator[str]:
     """Yield a line for each of the latest steps, waits and signals."""
     if steps:
         yield from ("", "steps, waits and signals")
     if earlier := steps[:-LISTED_STEPS]:
         yield f"    ({len(earlier)} earlier not shown; --json prints all)"
+    by_name = {wait.name: wait for wait in waits}
     for step in steps[-LISTED_STEPS:]:
-        line = f"    {format_cell(step.created_at)} {step.kind} {step.name}: {step.outcome}"
-        if step.signal not in (None, step.name):
+        wait = by_name.get(step.name) if step.kind == "wait" else None
+        kind, outcome = step.kind, step.outcome
+        if wait and wait.sleep:
+            kind, outcome = "sleep", SLEEP_OUTCOMES.get(outcome, outcome)
+        line = f"    {format_cell(step.created_at)} {kind} {step.name}: {outcome}"
+        if wait and len(wait.signals) > 1 and step.outcome != "signalled":
+            line += f", signals {' or '.join(wait.signals)}"
+        elif step.signal not in (None, step.name):
             line += f", signal {step.signal}"
         if step.kind == "wait":
             line += f", deadline {format_cell(step.deadline)}" if step.deadline else ", no deadline"

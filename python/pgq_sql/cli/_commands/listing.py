@@ -22,6 +22,7 @@ from .._output.tables import Table
 from .._output.values import (
     ON_SIGNAL,
     first_line,
+    format_cell,
     format_count,
     format_payload,
     pluralize,
@@ -168,7 +169,16 @@ def _print_pages(ctx: Invocation, layout: Table, pages: Iterable[Sequence[JobSta
 
     def rows(page: Sequence[JobState], names: Sequence[str]) -> list[list[object]]:
         waiting = compatibility.waits_without_deadline(ctx.client, page)
-        cells = _CELLS | {"run at": lambda job: ON_SIGNAL if job.job_id in waiting else job.run_at}
+        sleeping = compatibility.sleeping_jobs(ctx.client, page)
+
+        def run_time(job: JobState) -> object:
+            if job.job_id in waiting:
+                return ON_SIGNAL
+            return (
+                f"sleeps until {format_cell(job.run_at)}" if job.job_id in sleeping else job.run_at
+            )
+
+        cells = _CELLS | {"run at": run_time}
         return [[cells.get(name, attrgetter(name))(job) for name in names] for job in page]
 
     for with_tasks, part in groupby(pages, shows_tasks):

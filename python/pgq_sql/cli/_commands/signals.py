@@ -1,5 +1,6 @@
 """`pgq signal`."""
 
+from dataclasses import asdict
 from typing import Annotated
 
 import typer
@@ -8,6 +9,15 @@ from ...models import SentSignal
 from .._command import Invocation, Result, command
 from .._input.parsers import integer
 from .._input.payloads import read_value
+from .._operations import compatibility
+from .._output.messages import print_note
+from .._output.values import escape
+
+_TOO_LATE = {
+    "timed out": "the wait for it has timed out, so only a later wait can take it",
+    "dead": "the job is dead, and keeps it for a redrive",
+    "expired": "the job has expired, and keeps it for a redrive",
+}
 
 
 @command("producer")
@@ -41,7 +51,16 @@ def signal(
         job_id = _job_id(words[0])
         sent = SentSignal(job_id, ctx.client.signal(job_id, name, value))
     subject = "no job has this external id" if sent.job_id is None else f"job {sent.job_id}"
-    return Result(sent, f"{subject}: {sent.outcome}", failed=sent.outcome == "gone")
+    text = f"{subject}: {sent.outcome}"
+    if sent.job_id is None or sent.outcome != "stored":
+        return Result(sent, text, failed=sent.outcome == "gone")
+    status = compatibility.signal_status(ctx.client, sent.job_id, name)
+    if status.too_late:
+        print_note(f"The signal came too late: {_TOO_LATE.get(status.too_late, status.too_late)}.")
+    if status.waiting_for:
+        names = " or ".join(f'"{one}"' for one in status.waiting_for)
+        print_note(f"The job is waiting for {escape(names)}.")
+    return Result(asdict(sent) | asdict(status), text)
 
 
 def _job_id(text: str) -> int:

@@ -2,7 +2,7 @@
 
 import sys
 from collections import Counter
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from typing import Any, TypeVar
 
 from ..._interface._action_outcomes import ACTION_OUTCOMES
@@ -13,9 +13,10 @@ from ...models import JobChange
 from ...words import JobAction
 from .._command import Invocation, Result
 from .._input.options import confirm
-from .._output.messages import progress, warn
+from .._output.messages import print_note, progress, warn
 from .._output.tables import Table
 from .._output.values import escape, pluralize, single_line
+from . import compatibility
 from .error_groups import note_pattern_option, with_stored_pattern
 from .skipped import report_skipped
 
@@ -78,6 +79,21 @@ def capabilities_changed(role: str, action: str, capabilities: list[str]) -> Res
     return Result({"role": role, action: capabilities}, text)
 
 
+def note_waiting_jobs(client: Client, promoted: Collection[int]) -> None:
+    """Report the promoted jobs that will return to a wait or sleep."""
+    ids = sorted(promoted)
+    waiting = [
+        job_id
+        for start in range(0, len(ids), 1000)
+        for job_id in compatibility.waiting_jobs(client, ids[start : start + 1000])
+    ]
+    if waiting:
+        subject = f"Job {waiting[0]} still waits"
+        if len(waiting) > 1:
+            subject = f"{len(waiting)} jobs still wait"
+        print_note(f"{subject}: only a signal or deadline ends a wait. See: pgq job {waiting[0]}")
+
+
 def change_matching(
     ctx: Invocation,
     action: JobAction,
@@ -131,6 +147,8 @@ def change_matching(
     finally:
         reasons = {job_id: why.replace("skipped", _STALE) for job_id, why in skipped.items()}
         report_skipped(reasons, dry_run=dry_run)
+    if action == "promote" and not dry_run:
+        note_waiting_jobs(client, changed)
     if not counts.total():
         note_pattern_option(job_filter)
     lines = []

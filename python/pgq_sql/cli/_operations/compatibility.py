@@ -14,7 +14,16 @@ from psycopg.errors import UndefinedFunction, UndefinedTable
 from ...client import Client, _views
 from ...client._internal import database_of
 from ...errors import NotAllowed, VersionMismatch
-from ...models import FailedAttempt, JobState, LetterCount, RetryWindow, Step, WaitReason
+from ...models import (
+    FailedAttempt,
+    JobState,
+    LetterCount,
+    RetryWindow,
+    SignalStatus,
+    Step,
+    WaitReason,
+    WaitState,
+)
 
 T = TypeVar("T")
 
@@ -67,6 +76,27 @@ def waits_without_deadline(client: Client, jobs: Iterable[JobState]) -> set[int]
     """Return the ids of the jobs whose run time only stands for a wait without a deadline."""
     run_times = {job.job_id: job.run_at for job in jobs}
     return _if_available(lambda: _views.waits_without_deadline(client, run_times), set[int]())
+
+
+def waits(client: Client, job_id: int) -> list[WaitState]:
+    """Return a job's waits and sleeps."""
+    return _if_available(lambda: client.get_waits(job_id), [])
+
+
+def sleeping_jobs(client: Client, jobs: Iterable[JobState]) -> set[int]:
+    """Return the ids of the scheduled jobs that sleep."""
+    ids = [job.job_id for job in jobs if job.state == "scheduled"]
+    return _if_available(lambda: _views.sleeping_jobs(client, ids), set[int]())
+
+
+def waiting_jobs(client: Client, job_ids: list[int]) -> Collection[int]:
+    """Return the ids of the jobs that have an open wait or sleep."""
+    return _if_available(lambda: _views.waiting_jobs(client, job_ids), dict[int, bool]())
+
+
+def signal_status(client: Client, job_id: int, name: str) -> SignalStatus:
+    """Return whether a signal came too late, and what the job is waiting for."""
+    return _if_available(lambda: client.explain_signal(job_id, name), SignalStatus(None, []))
 
 
 def started_at(client: Client, job_id: int) -> datetime | None:

@@ -7,7 +7,7 @@ from datetime import datetime, timedelta
 from uuid import UUID
 
 from ..._db._caller_transaction import Joinable
-from ...models import AnyWait, SavedStep, SentSignal, Step, Wait
+from ...models import AnyWait, SavedStep, SentSignal, SignalStatus, Step, Wait, WaitState
 from ...words import Restarted, Signalled
 from .base import BaseClient
 
@@ -37,6 +37,10 @@ class Stepping(BaseClient):
         Requires schema release 0003.
         """
         return [Step(*row) for row in self._rows(conn, "get_steps", job_id=job_id)]
+
+    def get_waits(self, job_id: int, *, conn: Joinable | None = None) -> list[WaitState]:
+        """Return the waits and sleeps of a job, oldest first. Requires schema release 0004."""
+        return [WaitState(*row) for row in self._rows(conn, "get_waits", job_id=job_id)]
 
     def wait_for(
         self,
@@ -120,3 +124,12 @@ class Stepping(BaseClient):
             value=value,
         )
         return SentSignal(*row)
+
+    def explain_signal(
+        self, job_id: int, name: str, *, conn: Joinable | None = None
+    ) -> SignalStatus:
+        """Return whether a stored signal came too late, and what the job is waiting for.
+
+        Requires schema release 0004.
+        """
+        return SignalStatus(*self._row(conn, "explain_signal", job_id=job_id, name=name))

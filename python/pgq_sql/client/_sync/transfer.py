@@ -2,7 +2,10 @@
 
 from __future__ import annotations
 
+import json
+import re
 from collections.abc import Iterable, Iterator, Mapping, Sequence
+from contextlib import suppress
 
 from psycopg.rows import scalar_row
 
@@ -66,6 +69,8 @@ class Transferring(BaseClient):
                 return self.import_jobs(lines, options=options, conn=own)
         numbered = enumerate(lines, 1)
         while batch := _next_batch(numbered):
+            if any(map(_WAIT_MARK.search, batch)) and self._lacks_wait_marks(conn):
+                batch = [_without_wait_marks(line) for line in batch]
             if counts := self._rows(conn, "import_jobs", lines=batch, options=options):
                 break
         else:
@@ -74,6 +79,25 @@ class Transferring(BaseClient):
             if line.strip():
                 raise InvalidArgument(f"line {number}: the input must contain exactly one export")
         return dict(counts)
+
+    def _lacks_wait_marks(self, conn: Joinable) -> bool:
+        release: str = self._value(conn, "schema_version")
+        return release < "0004"
+
+
+_WAIT_MARK = re.compile(r'"(?:sleep|abandoned)": true')
+
+
+def _without_wait_marks(line: str) -> str:
+    """Remove the fields of a wait that release 0003 rejects and does not need to continue it."""
+    if _WAIT_MARK.search(line):
+        with suppress(ValueError, RecursionError):  # The server reports an invalid line.
+            record = json.loads(line)
+            if isinstance(record, dict) and record.get("type") == "step" and "value" not in record:
+                record.pop("sleep", None)
+                record.pop("abandoned", None)
+                return json.dumps(record)
+    return line
 
 
 def _next_batch(numbered: Iterator[tuple[int, str]]) -> list[str]:
