@@ -34,6 +34,7 @@ from .errors import (
 )
 from .filters import JobFilter
 from .models import (
+    AnyWait,
     BlockedGroup,
     Child,
     ChildCount,
@@ -64,12 +65,14 @@ from .models import (
     SeriesPoint,
     Shard,
     ShardAddress,
+    SignalStatus,
     Step,
     Swept,
     TreeJob,
     Unreadable,
     Wait,
     WaitReason,
+    WaitState,
     WorkerState,
 )
 from .trees import Tree
@@ -115,6 +118,7 @@ else:
 __all__ = [
     "UNLIMITED",
     "AbandonLease",
+    "AnyWait",
     "AsyncBatch",
     "AsyncClient",
     "AsyncHandlers",
@@ -184,6 +188,7 @@ __all__ = [
     "SeriesPoint",
     "Shard",
     "ShardAddress",
+    "SignalStatus",
     "SignalTimeout",
     "Snooze",
     "Step",
@@ -197,6 +202,7 @@ __all__ = [
     "VersionMismatch",
     "Wait",
     "WaitReason",
+    "WaitState",
     "WaitTimeout",
     "Worker",
     "WorkerState",

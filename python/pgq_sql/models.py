@@ -7,7 +7,7 @@ from datetime import datetime, timedelta
 from typing import Any
 
 from ._interface._action_outcomes import ACTION_OUTCOMES
-from .words import Ended, Extended, Made, Saved, Severity, Signalled, State, Waited
+from .words import Ended, Extended, Made, Saved, Severity, Signalled, State, Waited, WaitedForAny
 
 
 @dataclass(frozen=True, slots=True)
@@ -117,11 +117,44 @@ class Wait:
 
 
 @dataclass(frozen=True, slots=True)
+class AnyWait:
+    """The result of `wait_for_any`. After 'waiting', the caller no longer holds the job."""
+
+    outcome: WaitedForAny
+    signal: str | None
+    """The name of the signal that ended the wait, if the outcome is 'signalled'."""
+    value: Any
+    deadline: datetime | None
+
+
+@dataclass(frozen=True, slots=True)
 class SentSignal:
     """The result of `signal_by_external_id`. `job_id` is None if no job has the external id."""
 
     job_id: int | None
     outcome: Signalled
+
+
+@dataclass(frozen=True, slots=True)
+class SignalStatus:
+    """The result of `explain_signal`."""
+
+    too_late: str | None
+    """'timed out', 'dead' or 'expired' if the signal came too late."""
+    waiting_for: list[str]
+    """The signals of the job's open waits, other than sleeps."""
+
+
+@dataclass(frozen=True, slots=True)
+class WaitState:
+    """A wait or sleep of a job."""
+
+    name: str
+    outcome: str
+    """'waiting', 'signalled' or 'timed out'."""
+    signals: list[str]
+    sleep: bool
+    deadline: datetime | None
 
 
 @dataclass(frozen=True, slots=True)
