@@ -129,6 +129,8 @@ class StepState:
     failures: list[Failure] = field(default_factory=list)
     open_waits: dict[str, BegunWait | None] = field(default_factory=dict)
     """The waits in progress. None means that the database has not seen one in this run."""
+    looking_up: set[str] = field(default_factory=set)
+    """The waits that do not know yet whether an earlier run has ended them."""
     waiting: bool = False
     """Whether a wait is being sent."""
     has_wait_for_any: bool | None = None

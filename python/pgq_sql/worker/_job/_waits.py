@@ -75,7 +75,10 @@ class Waits(Steps):
         self._reserve(name)
         try:
             state.open_waits[name] = None
+            # If an earlier run has ended this wait, it must return before another one can end.
+            state.looking_up.add(name)
             stored = await self._stored(name, "wait")
+            state.looking_up.discard(name)
             if stored is None:
                 _check_time(wait)
             elif stored.outcome == "waiting":
@@ -94,6 +97,7 @@ class Waits(Steps):
             raise
         finally:
             del state.open_waits[name]
+            state.looking_up.discard(name)
 
     async def _take_turn(self, wait: _Wait) -> _Ended | None:
         """Begin the wait if nothing else runs. The last of several waits releases the job.
@@ -103,7 +107,7 @@ class Waits(Steps):
         state, name = self._state, wait.name
         self._require_usable("wait", name)
         with state.lock:
-            if state.waiting or state.running:
+            if state.waiting or state.running or state.looking_up:
                 return None
             state.waiting = True
         try:
