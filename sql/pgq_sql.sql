@@ -2649,9 +2649,7 @@ comment on function _no_job is 'Private: returns the job_id of a dedup key or an
 --
 -- Locks:  none.
 -- Raises: nothing.
--- Notes:  Reads the job's steps, of which there are at most 1,000. Call it in FROM with an argument
---         that is not volatile, so that the planner inlines it. Like _watermark, it relies on the
---         pinned search_path of the calling function.
+-- Notes:  Reads the job's steps, of which there are at most 1,000.
 create or replace function _open_waits(job_id bigint)
 returns table (
   name text,
@@ -2661,9 +2659,16 @@ returns table (
   sleep boolean,
   abandoned boolean
 )
-language sql
+language plpgsql
 stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
 as $$
+begin
+  return query
   select s.name, coalesce(w.signals, array[s.signal]), s.deadline, s.created_at,
     w.sleep is true, w.abandoned is true
   from job_step s
@@ -2671,7 +2676,8 @@ as $$
     select * from job_wait x where x.job_id = s.job_id and x.depth = 0 and x.name = s.name offset 0
   ) w on true
   where s.job_id = _open_waits.job_id and s.depth = 0 and not s.is_signal
-    and s.signal is not null and s.outcome is null
+    and s.signal is not null and s.outcome is null;
+end
 $$;
 
 comment on function _open_waits is 'Private: returns the waits of a job that have no outcome.';
@@ -19030,8 +19036,8 @@ Makes a job that is waiting for its run time or retry ready now.
 Returns `promoted`, or the job's state if it was not scheduled: `ready`, `waiting`, `running`,
 `suspended` or `gone`. A job with an expired lease counts as running until it is swept.
 
-A wait or sleep does not end: the job runs and waits again, which a notice reports. `get_waits` lists
-the signals that end it.
+A wait or sleep does not end: the job runs and waits again, which a notice reports. `get_waits`
+lists the signals that end it.
 
 Arguments:
   job_id: The scheduled job.

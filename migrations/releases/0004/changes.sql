@@ -1574,9 +1574,16 @@ returns table (
   sleep boolean,
   abandoned boolean
 )
-language sql
+language plpgsql
 stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
 as $$
+begin
+  return query
   select s.name, coalesce(w.signals, array[s.signal]), s.deadline, s.created_at,
     w.sleep is true, w.abandoned is true
   from job_step s
@@ -1584,7 +1591,8 @@ as $$
     select * from job_wait x where x.job_id = s.job_id and x.depth = 0 and x.name = s.name offset 0
   ) w on true
   where s.job_id = _open_waits.job_id and s.depth = 0 and not s.is_signal
-    and s.signal is not null and s.outcome is null
+    and s.signal is not null and s.outcome is null;
+end
 $$;
 
 comment on function _open_waits is 'Private: returns the waits of a job that have no outcome.';
@@ -2852,8 +2860,8 @@ Makes a job that is waiting for its run time or retry ready now.
 Returns `promoted`, or the job's state if it was not scheduled: `ready`, `waiting`, `running`,
 `suspended` or `gone`. A job with an expired lease counts as running until it is swept.
 
-A wait or sleep does not end: the job runs and waits again, which a notice reports. `get_waits` lists
-the signals that end it.
+A wait or sleep does not end: the job runs and waits again, which a notice reports. `get_waits`
+lists the signals that end it.
 
 Arguments:
   job_id: The scheduled job.

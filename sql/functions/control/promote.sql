@@ -54,8 +54,8 @@ Makes a job that is waiting for its run time or retry ready now.
 Returns `promoted`, or the job's state if it was not scheduled: `ready`, `waiting`, `running`,
 `suspended` or `gone`. A job with an expired lease counts as running until it is swept.
 
-A wait or sleep does not end: the job runs and waits again, which a notice reports. `get_waits` lists
-the signals that end it.
+A wait or sleep does not end: the job runs and waits again, which a notice reports. `get_waits`
+lists the signals that end it.
 
 Arguments:
   job_id: The scheduled job.
