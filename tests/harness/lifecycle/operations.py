@@ -256,7 +256,7 @@ def restore(cell, running):
     cancel(cell, running)
     outcome = cell.client.restore_job(cell.job().job_id)
     assert outcome == cell.feature.restore_outcome(cell)
-    if cell.expected.run_at is None or cell.expected.run_at <= cell.now:
+    if cell.feature.waits or cell.expected.run_at is None or cell.expected.run_at <= cell.now:
         cell.expected.run_at = cell.now
     record(cell, "restored")
 
