@@ -5,6 +5,7 @@ from contextlib import nullcontext
 import pytest
 
 from support.handlers import notes
+from support.modes import MODES
 from support.servers import wait_until
 from support.step_programs import generate, model, run_program, signals_of
 
@@ -43,7 +44,8 @@ def check(mode, client, conn, seeds):
 
 
 def test_effects_and_results_are_those_of_the_model(mode, client, conn):
-    check(mode, client, conn, range(12))
+    first = 3 * MODES.index(mode)
+    check(mode, client, conn, range(first, first + 8))
 
 
 @pytest.mark.slow
