@@ -215,7 +215,8 @@ def test_a_task_continues_past_its_old_lease(project, client, conn, mode):
         "default", max_attempts=2, retry_delay=timedelta(0), visibility_timeout=timedelta(seconds=2)
     )
     project.write("shop/tasks.py", TASKS + CONTINUING_TASKS)
-    project.write("settings.py", SETTINGS)
+    # At REPEATABLE READ, a renewal of the short lease could make the ack fail.
+    project.write("settings.py", SETTINGS + 'DATABASES["default"]["OPTIONS"] = {}\n')
     project.script(RUN_CONTINUING.format(run=RUNS[mode], times_out=mode != "drain"))
     written = sorted(text for (text,) in conn.execute("select text from writes"))
     assert written == ["attempt 2", "coroutine finished", "function finished"]
