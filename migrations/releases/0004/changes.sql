@@ -135,7 +135,8 @@ create or replace function _begin_wait(
   signals text[],
   timeout interval,
   until timestamptz,
-  sleep boolean
+  sleep boolean,
+  clock timestamptz
 )
 returns void
 language plpgsql
@@ -143,8 +144,6 @@ volatile
 set search_path from current
 as $$
 #variable_conflict use_variable
-declare
-  clock constant timestamptz := _now();
 begin
   if (array_ndims(signals) = 1 and cardinality(signals) <= 100) is not true then
     raise exception 'signals must be a list of 1 to 100 names'
@@ -2048,6 +2047,7 @@ as $$
 #variable_conflict use_variable
 declare
   lease_until timestamptz;
+  clock timestamptz;
   wait job_step;
   unknown text;
 begin
@@ -2059,7 +2059,8 @@ begin
   select j.lease_until into lease_until
   -- test point: wait lock
   from job j where j.id = job_id and j.token = token for update;
-  if (lease_until > _now()) is not true then
+  clock := _now();
+  if (lease_until > clock) is not true then
     outcome := _lost_or_gone(job_id);
     return;
   end if;
@@ -2068,7 +2069,7 @@ begin
     select * into wait from job_step s
     where s.job_id = job_id and s.depth = 0 and not s.is_signal and s.name = name collate "C";
     exit when found;
-    perform _begin_wait(job_id, name, signals, timeout, until, sleep);
+    perform _begin_wait(job_id, name, signals, timeout, until, sleep, clock);
   end loop;
   if wait.signal is null then
     raise exception 'the name of the wait belongs to a step'
@@ -2082,7 +2083,7 @@ begin
     where w.job_id = job_id and w.depth = 0 and w.name = name collate "C";
     wait.signal := _first_signal(job_id, coalesce(signals, array[wait.signal]));
     outcome := case
-      when wait.signal is not null then 'signalled' when deadline <= _now() then 'timed out' end;
+      when wait.signal is not null then 'signalled' when deadline <= clock then 'timed out' end;
     if outcome is not null and not _end_wait(job_id, name, wait.signal, outcome) then
       outcome := null;
     end if;

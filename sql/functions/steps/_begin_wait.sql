@@ -8,7 +8,8 @@ create or replace function _begin_wait(
   signals text[],
   timeout interval,
   until timestamptz,
-  sleep boolean
+  sleep boolean,
+  clock timestamptz
 )
 returns void
 language plpgsql
@@ -16,8 +17,6 @@ volatile
 set search_path from current
 as $$
 #variable_conflict use_variable
-declare
-  clock constant timestamptz := _now();
 begin
   if (array_ndims(signals) = 1 and cardinality(signals) <= 100) is not true then
     raise exception 'signals must be a list of 1 to 100 names'
