@@ -77,8 +77,8 @@ class Expected:
     rescheduled: bool = False
     waited: bool = False
     """The job has waited for a signal, which frees its slot in a group with several."""
-    restarted: bool = False
-    """The attempts have restarted, so the job is no longer a suspect."""
+    cleared: bool = False
+    """restart_attempts was called, so the job is no longer a suspect."""
     retry_due: datetime | None = None
     """The job has ended, and its last attempt was due at this time."""
 

@@ -450,7 +450,7 @@ class Crashed(Feature):
         cell.advance(MINUTE)
         claimed = sorted(job.payload for job in cell.client.claim(cell.q, "worker", 2))
         failed = len(expected.failed_at) > 3 and not expected.lease_expired
-        if expected.fate == "kept" and not (failed or expected.copied or expected.restarted):
+        if expected.fate == "kept" and not (failed or expected.copied or expected.cleared):
             assert len(claimed) == 1
         else:
             assert claimed == ["a"] * (expected.fate != "removed") + ["x"] * expected.live

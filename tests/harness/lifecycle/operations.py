@@ -121,7 +121,7 @@ def wait_for_any(cell):
     assert cell.client.wait_for_any(job.job_id, job.token, "any", ["a", "b"]).outcome == "waiting"
     cell.advance(SECOND)
     assert cell.client.signal(job.job_id, "b") == "delivered"
-    cell.expected.attempt, cell.expected.restarted = 0, True
+    cell.expected.attempt, cell.expected.cleared = 0, True
     cell.expected.run_at, cell.expected.waited = cell.now, True
 
 
