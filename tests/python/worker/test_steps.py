@@ -395,7 +395,7 @@ class TestWaits:
                 group.create_task(job.wait_for("b"))
 
         assert run_async(database, {"q": handle}).released == 1
-        assert [step.outcome for step in client.get_steps(job_id)] == ["saved", "waiting"]
+        assert [one.outcome for one in client.get_steps(job_id)] == ["saved", "waiting", "waiting"]
         assert messages(caplog.records, logging.WARNING) == []
 
     def test_a_wait_does_not_outlive_a_failed_handler(self, client, database, conn, monkeypatch):
