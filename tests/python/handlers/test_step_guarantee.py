@@ -7,8 +7,9 @@ from datetime import UTC, datetime
 
 import anyio
 import pytest
+from psycopg_pool import ConnectionPool
 
-from pgq_sql import Retry, SignalTimeout
+from pgq_sql import Client, Consumer, Retry, SignalTimeout, Worker
 from support.handlers import (
     HOUR,
     SECOND,
@@ -290,3 +291,104 @@ def test_a_time_in_the_past_and_a_duration_that_has_become_negative(mode, client
     with mode.running(client, until_a_time) as worker:
         wait_until(lambda: client.get_job(job_id).state in ("done", "dead"), WAIT_TIMEOUT)
     assert outcomes(worker.report) == {"released": 1, "acked": 1}
+
+
+async def repeats_after_a_cancellation(job):
+    def charge():
+        note(job.job_id, "charged")
+        scope.cancel()
+        return 7
+
+    with anyio.CancelScope() as scope:
+        await job.step("charge", charge)
+    return await job.step("charge", charge)
+
+
+@in_runners("loop")
+def test_a_step_that_was_cancelled_during_its_save_is_not_called_again(mode, client, conn):
+    job_id = client.enqueue("q").job_id
+    mode.run(client, repeats_after_a_cancellation)
+    assert (notes(conn, job_id), client.wait(job_id, 0)) == (["charged"], 7)
+
+
+async def fails_before_its_first_step(job):
+    charge = asyncio.create_task(job.step("charge", lambda: note(job.job_id, "charged")))
+    if job.attempt == 1:
+        charge.add_done_callback(lambda _: note(job.job_id, repr(charge.exception())))
+        raise OSError
+    await charge
+
+
+@in_runners("loop")
+def test_a_first_step_cannot_begin_after_the_handler_has_ended(mode, client, conn):
+    job_id = client.enqueue("q").job_id
+    mode.run(client, fails_before_its_first_step)
+    refusal, charged = notes(conn, job_id)
+    assert ("after its handler has ended" in refusal, charged) == (True, "charged")
+
+
+async def pages_beside_a_charge(job):
+    async def charge():
+        note(job.job_id, "began")
+        await asyncio.sleep(2.6)
+        await job.step("receipt", lambda: None)
+
+    async def pages():
+        for number in range(500):
+            await job.step(f"page {number}", lambda: asyncio.sleep(0.05))
+
+    async with asyncio.TaskGroup() as group:
+        group.create_task(job.step("charge", charge))
+        group.create_task(pages())
+
+
+@in_runners("loop")
+def test_a_shutdown_does_not_make_a_task_group_cancel_a_running_step(mode, client, conn):
+    job_id = client.enqueue("q").job_id
+    with mode.running(client, pages_beside_a_charge, drain_timeout=4 * SECOND) as worker:
+        wait_for_note(conn, job_id, "began")
+    assert outcomes(worker.report) == {"released": 1}
+    assert "charge" in [one.name for one in client.get_steps(job_id)]
+
+
+def catches_before_a_transaction(job):
+    with suppress(OSError):
+        job.step("call", lambda: fails_once(job, "call", OSError()))
+    with connect() as conn, conn.transaction():
+        conn.execute("set local idle_in_transaction_session_timeout = '5s'")
+        job.step("write", lambda: None, conn=conn)
+        job.step("mail", lambda: None)
+
+
+@in_runners("threads")
+def test_the_record_of_a_failure_does_not_block_a_step_beside_a_transaction(mode, client):
+    client.enqueue("q")
+    assert outcomes(mode.run(client, catches_before_a_transaction)) == {"acked": 1}
+
+
+async def fails_outside_an_except_block(job):
+    error = ExceptionGroup("inner", [OSError()]) if job.payload == "group" else DetailedError([1])
+    call = job.step("call", lambda: fails_once(job, "call", error))
+    (result,) = await asyncio.gather(call, return_exceptions=True)
+    await job.step("alert", lambda: None)
+    if isinstance(result, ExceptionGroup):
+        raise ExceptionGroup("outer", [result])
+    if isinstance(result, DetailedError):
+        raise KeyError(result.response)
+
+
+@in_runners("loop")
+def test_a_nested_group_or_a_missing_attribute_retries_the_step(mode, client):
+    jobs = [client.enqueue("q", kind).job_id for kind in ("group", "attribute")]
+    mode.run(client, fails_outside_an_except_block)
+    assert [client.get_job(one).state for one in jobs] == ["done", "done"]
+
+
+def test_a_step_does_not_wait_for_a_closed_pool(client, database):
+    def handle(job):
+        job.step("close", pool.close)
+
+    job_id = client.enqueue("q", max_attempts=1).job_id
+    with ConnectionPool(database, min_size=1) as pool, Client(pool) as pooled:
+        Worker(pooled, {"q": Consumer(handle, timeout=5 * SECOND)}).run(until_idle=True)
+    assert "PoolClosed" in client.get_job(job_id).last_error

@@ -108,6 +108,7 @@ def _run_blocking_handler(handler: Any, jobs: Sequence[HeldJob], work: object) -
         raise
     finally:
         for job in jobs:
+            job._state.ended = True
             if job._state.steps is not None:
                 run_blocking(Steps(job).finish(error))
         del error  # its traceback refers to this frame
@@ -123,6 +124,7 @@ async def _run_async_handler(handler: Any, jobs: Sequence[HeldJob], work: object
         raise
     finally:
         for job in jobs:
+            job._state.ended = True
             if job._state.steps is not None and not isinstance(error, GeneratorExit):
                 await Steps(job).finish(error)
         del error

@@ -134,8 +134,6 @@ class StepState:
     waiting: bool = False
     """Whether a wait is being sent."""
     has_wait_for_any: bool | None = None
-    ended: bool = False
-    """Whether the handler has ended, although tasks or threads that it started may still run."""
     permanent: list[BaseException] = field(default_factory=list)
     """The errors that a retry would repeat, and which therefore dead-letter the job."""
     databases: dict[object, Any] = field(default_factory=dict)
@@ -163,6 +161,8 @@ class HandlerState:
     stopped_between_steps: bool = False
     """Whether a step has raised JobWaiting because the worker is shutting down."""
     restarted_attempts: bool = False
+    ended: bool = False
+    """Whether the handler has ended, although tasks or threads that it started may still run."""
     steps: StepState | None = None
     """Created by the first step or wait."""
 

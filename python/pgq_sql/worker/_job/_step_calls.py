@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import math
+import sys
 import time
 from collections.abc import AsyncIterator, Awaitable, Callable
 from contextlib import AsyncExitStack, asynccontextmanager
@@ -161,6 +162,8 @@ class StepCalls:
                 with self._context.call_timeout.guard(conn) as call:
                     yield conn, call
         except (*UNREACHABLE, *REFUSALS, InvalidState) as error:
+            if _is_pool_closed(error):
+                raise
             if conn is None:
                 raise _NoConnection(error) from None
             # The application's code may also raise these errors, for another connection.
@@ -172,6 +175,12 @@ class StepCalls:
         if self.blocking:
             return stack.enter_context(context)
         return await stack.enter_async_context(context)
+
+
+def _is_pool_closed(error: Exception) -> bool:
+    """Return whether the application has closed its pool, which cannot be opened again."""
+    pools = sys.modules.get("psycopg_pool")  # an optional dependency
+    return pools is not None and isinstance(error, pools.PoolClosed)
 
 
 class _Repeatable(Exception):

@@ -53,13 +53,16 @@ def uncaught(state: StepState, error: BaseException) -> list[Failure]:
             unread += members(one)
             if one.__cause__ is not None:
                 unread.append(one.__cause__)
-            # The handler asks for another run, or needs an attribute that a record does not keep.
-            lacks_attribute = isinstance(one, AttributeError) and one.obj is one.__context__
-            if one.__context__ and (
-                lacks_attribute or isinstance(one, Retry | Snooze | DeadLetter)
-            ):
+            if isinstance(one, AttributeError) and isinstance(one.obj, BaseException):
+                unread.append(one.obj)  # the handler needs an attribute that a record does not keep
+            if isinstance(one, Retry | Snooze | DeadLetter) and one.__context__ is not None:
                 unread.append(one.__context__)
-    return [one for one in state.failures if one.is_stored and id(one.error) in found]
+    # Task groups and `except*` wrap and split a group, so only its members keep their identity.
+    return [
+        failure
+        for failure in state.failures
+        if failure.is_stored and any(id(one) in found for one in members(failure.error))
+    ]
 
 
 def encode(error: Exception) -> str:

@@ -50,7 +50,6 @@ class Steps:
             elif text is None:
                 sent = await self._result(name, fn, value, in_transaction=False)
                 text = await self._save_despite_cancellation(name, sent)
-                await self._keep_in_test()
         with self._permanent(InvalidArgument):
             return value.decode(text)
 
@@ -70,7 +69,6 @@ class Steps:
     async def finish(self, error: BaseException | None) -> None:
         """Wait for the running steps of a handler that has ended, with `error` if it has failed."""
         state, job = self._state, self._job
-        state.ended = True
         while state.running and not job.lost:
             await self._calls.pause(TURN_INTERVAL)
         if error is None or not state.failures or job.lost or job._claim.outcome:
@@ -104,7 +102,7 @@ class Steps:
             if stored is not None:
                 yield stored.text
             else:
-                self._stop_for_shutdown(conn)
+                await self._stop_for_shutdown(name, conn)
                 with self._observed(name):
                     yield None
         except BaseException:
@@ -133,12 +131,16 @@ class Steps:
             state.failures.append(Failure(name, number, error, is_needed=False, is_stored=True))
             raise Stopped(error) if type(error) is StopIteration and self._calls.blocking else error
 
-    def _stop_for_shutdown(self, conn: object) -> None:
+    async def _stop_for_shutdown(self, name: str, conn: object) -> None:
         """End the handler before a step that the worker's shutdown might cut short."""
         if context_of(self._job).shutdown.has_time_for(self._state.longest):
             return
         # JobWaiting would roll back an open transaction, or end the other jobs of a batch.
         if conn is None and self._enclosing is None and not self._in_batch():
+            # It would also make a task group cancel the running steps, so these end first.
+            self._state.running.discard(name)
+            while self._state.running and not self._calls.blocking and not self._job.lost:
+                await self._calls.pause(TURN_INTERVAL)
             self._job._state.stopped_between_steps = True
             require_not_waiting(self._job)
 
@@ -229,6 +231,9 @@ class Steps:
                 f"step {name!r} ended the transaction of conn",
                 hint="Commit after the step has returned, so that its result commits too.",
             )
+        # In the caller's transaction, the records would block every other step until its commit.
+        with self._permanent(LimitExceeded, PayloadTooLarge, name=name):
+            await self._record_failures(None, self._caught)
         text, saved = await self._save(conn, name, sent)
         if not saved:
             raise InvalidState(
@@ -240,9 +245,14 @@ class Steps:
 
     async def _save_despite_cancellation(self, name: str, text: str) -> str:
         """Save a step whose function has returned, even if a task group cancels it meanwhile."""
-        save = partial(self._calls.retrying, lambda _: self._save(None, name, text))
+
+        async def save() -> str:
+            stored, _ = await self._calls.retrying(lambda _: self._save(None, name, text))
+            await self._keep_in_test()
+            return stored
+
         if self._calls.blocking:
-            return (await save())[0]
+            return await save()
         task, cancelled = asyncio.create_task(save()), None
         while not task.done() or task.cancelled():
             if task.cancelled():
@@ -254,8 +264,11 @@ class Steps:
                     task.cancel()
                     raise
                 cancelled = error
-        stored, _ = task.result()
+        stored = task.result()
         if cancelled is not None:
+            # The handler may repeat the step in this run, for example after `asyncio.timeout`.
+            assert self._state.stored is not None
+            self._state.stored[name] = Stored("step", "saved", stored, "")
             raise cancelled
         return stored
 
@@ -304,7 +317,7 @@ class Steps:
             check_name("name", name)
         self._require_held(label := f"{kind} {name!r}")
         # A nested step belongs to one that is still running.
-        if self._state.ended and self._enclosing is None:
+        if self._job._state.ended and self._enclosing is None:
             raise InvalidState(f"{label} cannot run after its handler has ended")
         if self._job._state.conn is not None:
             with self._permanent(InvalidState):

@@ -88,7 +88,8 @@ class Waits(Steps):
             while True:
                 # Let steps that were started together with the wait begin first. One of them may
                 # be what causes the signal.
-                await self._calls.let_tasks_run()
+                if not state.running:
+                    await self._calls.let_tasks_run()
                 if ended := await self._take_turn(wait):
                     return ended
                 await self._calls.pause(TURN_INTERVAL)
