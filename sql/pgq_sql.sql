@@ -9344,6 +9344,31 @@ $$;
 
 comment on function _flag_linked is 'Private: sets job.linked, so that claims evaluate the jobs and settling updates their links.';
 
+-- _has_outlasted_children: returns whether a job has children, and all of them have ended.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  A parent that a wait woke early has children = 0. A release or retry evaluates it again
+--         once this is true, so that its handler learns of the children.
+create or replace function _has_outlasted_children(job_id bigint)
+returns boolean
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_variable
+begin
+  return exists (select from link l where l.job_id = job_id and l.child offset 0)
+    and not exists (select from link l where l.job_id = job_id and l.outcome is null offset 0);
+end
+$$;
+
+comment on function _has_outlasted_children is 'Private: returns whether a job has children, and all of them have ended.';
+
 -- _has_unmet_deps: returns whether an unfinished or failed job prevents this job from running.
 --
 -- Locks:  none.
@@ -13875,7 +13900,10 @@ begin
       attempt = j.attempt - 1,
       lease_until = null,
       resume_at = case when j.group_key is not null then coalesce(j.resume_at, j.run_at) end,
-      turn = case when j.turn is not null then _turn_holds_slot() end,
+      turn = case when j.turn is not null then _turn_holds_slot()
+        when j.children = 0 and _has_outlasted_children(j.id) then _turn_queued() end,
+      children = case when j.children = 0 and _has_outlasted_children(j.id) then null
+        else j.children end,
       worker = null
     where j.id = any (batch.ids)
       and j.token = tokens[batch.indexes[width_bucket(j.id, batch.ids)]]
@@ -14109,7 +14137,10 @@ begin
           coalesce(j.retry_jitter, q.retry_jitter))),
       lease_until = null,
       resume_at = case when j.group_key is not null then coalesce(j.resume_at, j.run_at) end,
-      turn = case when j.turn is not null then _turn_holds_slot() end,
+      turn = case when j.turn is not null then _turn_holds_slot()
+        when j.children = 0 and _has_outlasted_children(j.id) then _turn_queued() end,
+      children = case when j.children = 0 and _has_outlasted_children(j.id) then null
+        else j.children end,
       worker = null,
       last_error = coalesce(
         left(errors[batch.indexes[width_bucket(j.id, batch.ids)]], 8192), j.last_error)

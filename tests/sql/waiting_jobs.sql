@@ -3,7 +3,7 @@ begin;
 set local search_path = pgq_sql, tap, public;
 \ir support/frozen_clock.sql
 \ir support/helpers.sql
-select plan(33);
+select plan(35);
 
 create function pg_temp.later(span interval) returns void language sql as $$
   select set_config('test.ahead', (_now() - now() + span)::text, true);
@@ -126,6 +126,26 @@ select wait_for(:id, 2, 'abort'), ack(:id, 2);
 select is(pg_temp.claimed('p'), null, 'after its ack it waits for the child');
 select ack(job_id, token) from claim('c', 'w');
 select is(pg_temp.claimed('p'), :id || '/1', 'and runs again');
+
+select create_queue(name, visibility_timeout => '1 day') from unnest('{p2,c2}'::text[]) name;
+create function pg_temp.children_after(settle text) returns bigint language plpgsql as $$
+declare
+  parent constant bigint := (select job_id from enqueue('p2'));
+  seen bigint;
+begin
+  perform claim('p2', 'w');
+  perform enqueue('c2', parent_id => parent);
+  perform wait_for(parent, 1, 'abort');
+  perform signal(parent, 'abort');
+  perform wait_for(job_id, token, 'abort') from claim('p2', 'w');
+  perform ack(job_id, token) from claim('c2', 'w');
+  execute format('select %I(%s, 2, delay => ''0'')', settle, parent);
+  select c.children into seen from claim('p2', 'w') c;
+  return seen;
+end
+$$;
+select is(pg_temp.children_after(settle), 1::bigint, settle || ' reveals the ended children')
+from unnest('{release,retry}'::text[]) settle;
 
 select * from finish();
 rollback;

@@ -86,7 +86,10 @@ begin
           coalesce(j.retry_jitter, q.retry_jitter))),
       lease_until = null,
       resume_at = case when j.group_key is not null then coalesce(j.resume_at, j.run_at) end,
-      turn = case when j.turn is not null then _turn_holds_slot() end,
+      turn = case when j.turn is not null then _turn_holds_slot()
+        when j.children = 0 and _has_outlasted_children(j.id) then _turn_queued() end,
+      children = case when j.children = 0 and _has_outlasted_children(j.id) then null
+        else j.children end,
       worker = null,
       last_error = coalesce(
         left(errors[batch.indexes[width_bucket(j.id, batch.ids)]], 8192), j.last_error)
