@@ -16,7 +16,7 @@ from ...errors import NotAllowed
 from ...worker import AbandonLease, DeadLetter, Retry, RunningJob, Snooze
 from ...worker._internal import is_fatal, result_encoder
 from ...worker._job._held_job import is_last_attempt, is_suspended
-from ...worker._job._outcomes import deciding_member
+from ...worker._job._outcomes import deciding_member, members
 from ._api import base, signals
 from ._jobs import as_json
 from ._options import ConfiguredBackend
@@ -49,7 +49,7 @@ def run(
         if job._claim.is_acked:
             _finish(result, backend, job, status=Status.SUCCESSFUL)
         elif _is_final(error, job):
-            kind = type(error)
+            kind = type(_reported(error))
             result.errors.append(
                 base.TaskError(
                     exception_class_path=f"{kind.__module__}.{kind.__qualname__}",
@@ -74,6 +74,12 @@ def _running_result(
                 known = {"worker": stored.worker, "errors": stored.errors}
     running = snapshot_of(job, state="running", started_at=job.observed_at, **known)
     return result_of(task, alias, running)
+
+
+def _reported(error: BaseException) -> BaseException:
+    """Return an outcome without the group around it, as the job's stored error has it."""
+    inner = members(error)
+    return inner[0] if len(inner) == 1 and isinstance(inner[0], DeadLetter | Retry) else error
 
 
 def _is_final(error: BaseException, job: RunningJob) -> bool:
