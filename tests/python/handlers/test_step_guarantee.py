@@ -4,6 +4,8 @@ import asyncio
 import time
 from contextlib import suppress
 from datetime import UTC, datetime
+from types import SimpleNamespace
+from urllib.error import HTTPError
 
 import anyio
 import pytest
@@ -140,6 +142,7 @@ async def catches(job):
         "system": FileNotFoundError(2, "missing"),
         "local": LocalError("gone"),
         "group": ExceptionGroup("both", [KeyError("a"), ValueError("b")]),
+        "http": HTTPError("http://localhost", 402, "Payment Required", {}, None),
         "unstorable": ValueError("\0"),
     }
     try:
@@ -152,12 +155,12 @@ async def catches(job):
 
 @without_children
 def test_a_replay_raises_an_equal_exception(mode, client, conn):
-    kinds = ["detailed", "system", "local", "group", "unstorable"]
+    kinds = ["detailed", "system", "local", "group", "http", "unstorable"]
     jobs = {kind: client.enqueue("q", kind).job_id for kind in kinds}
     mode.run(client, catches)
     for job_id in jobs.values():
         client.signal(job_id, "later")
-    assert outcomes(mode.run(client, catches)) == {"acked": 5}
+    assert outcomes(mode.run(client, catches)) == {"acked": 6}
     for kind, job_id in jobs.items():
         call, first, replayed = notes(conn, job_id)
         expected = "('ValueError', (), None)" if kind == "unstorable" else first
@@ -191,9 +194,9 @@ def test_only_a_failure_that_ends_the_handler_retries_its_step(mode, client, con
 
 async def needs_the_response(job):
     try:
-        await resolved(job.step("call", lambda: fails_once(job, "call", DetailedError([1]))))
+        await resolved(job.step("call", lambda: fails_once(job, "call", DetailedError({1}))))
     except DetailedError as error:
-        assert error.response  # noqa: PT017
+        assert error.response.pop()  # noqa: PT017
     await resolved(job.wait_for("go"))
 
 
@@ -204,6 +207,27 @@ def test_a_step_is_retried_if_its_record_lacks_what_the_handler_reads(mode, clie
     client.signal(job_id, "go")
     assert outcomes(mode.run(client, needs_the_response)) == {"retried": 1, "acked": 1}
     assert notes(conn, job_id) == ["call", "call"]
+
+
+async def reads_the_response(job):
+    refusal = DetailedError(SimpleNamespace(status_code=402, text="no funds"))
+    try:
+        job.step("primary", lambda: fails_once(job, "primary", refusal))
+    except DetailedError as error:
+        found = getattr(error.response, job.payload)
+        job.step("backup", lambda: note(job.job_id, f"backup {found}"))
+    job.wait_for("go")
+
+
+@in_runners("threads")
+def test_a_step_is_never_retried_after_a_saved_fallback(mode, client, conn):
+    kept, lost = (client.enqueue("q", name).job_id for name in ("status_code", "text"))
+    mode.run(client, reads_the_response)
+    for job_id in (kept, lost):
+        client.signal(job_id, "go")
+    assert outcomes(mode.run(client, reads_the_response)) == {"acked": 1, "retried": 2, "dead": 1}
+    assert notes(conn, kept) == ["primary", "backup 402"]
+    assert notes(conn, lost) == ["primary", "backup no funds"]
 
 
 async def agent(job):
@@ -367,21 +391,19 @@ def test_the_record_of_a_failure_does_not_block_a_step_beside_a_transaction(mode
 
 
 async def fails_outside_an_except_block(job):
-    error = ExceptionGroup("inner", [OSError()]) if job.payload == "group" else DetailedError([1])
+    error = ExceptionGroup("inner", [OSError()])
     call = job.step("call", lambda: fails_once(job, "call", error))
     (result,) = await asyncio.gather(call, return_exceptions=True)
     await job.step("alert", lambda: None)
     if isinstance(result, ExceptionGroup):
         raise ExceptionGroup("outer", [result])
-    if isinstance(result, DetailedError):
-        raise KeyError(result.response)
 
 
 @in_runners("loop")
-def test_a_nested_group_or_a_missing_attribute_retries_the_step(mode, client):
-    jobs = [client.enqueue("q", kind).job_id for kind in ("group", "attribute")]
+def test_a_failure_in_a_nested_group_retries_the_step(mode, client):
+    job_id = client.enqueue("q").job_id
     mode.run(client, fails_outside_an_except_block)
-    assert [client.get_job(one).state for one in jobs] == ["done", "done"]
+    assert client.get_job(job_id).state == "done"
 
 
 def test_a_step_does_not_wait_for_a_closed_pool(client, database):

@@ -10,6 +10,7 @@ import hashlib
 import itertools
 from collections.abc import Iterator
 from contextlib import suppress
+from types import SimpleNamespace
 from typing import Any
 
 from ..._db import _json
@@ -53,8 +54,8 @@ def uncaught(state: StepState, error: BaseException) -> list[Failure]:
             unread += members(one)
             if one.__cause__ is not None:
                 unread.append(one.__cause__)
-            if isinstance(one, AttributeError) and isinstance(one.obj, BaseException):
-                unread.append(one.obj)  # the handler needs an attribute that a record does not keep
+            if isinstance(one, AttributeError):
+                unread += _incomplete_replays(state, one)
             if isinstance(one, Retry | Snooze | DeadLetter) and one.__context__ is not None:
                 unread.append(one.__context__)
     # Task groups and `except*` wrap and split a group, so only its members keep their identity.
@@ -62,6 +63,21 @@ def uncaught(state: StepState, error: BaseException) -> list[Failure]:
         failure
         for failure in state.failures
         if failure.is_stored and any(id(one) in found for one in members(failure.error))
+    ]
+
+
+def _incomplete_replays(state: StepState, error: AttributeError) -> list[BaseException]:
+    """Return the replayed exceptions that lack this attribute, if a retry of their steps is safe.
+
+    After a later step has been saved, a retry might repeat that step's effect in another branch.
+    """
+    assert state.stored is not None
+    steps = [name for name, one in state.stored.items() if one.kind == "step"]
+    return [
+        failure.error
+        for failure in state.failures
+        if steps[-1:] == [record_name(failure.step, failure.number)]
+        and (failure.error is error.obj or failure.error is error.__context__)
     ]
 
 
@@ -76,7 +92,8 @@ def encode(error: Exception) -> str:
 def decode(text: str) -> Exception:
     """Return an exception of the recorded class, or of its nearest base class that is loaded."""
     error = _restore(_json.loads(text), {_path(kind): kind for kind in _loaded(Exception)})
-    error.add_note("The step failed in an earlier run. This replay has not called its function.")
+    # `add_note` would first read the attribute, and the class may have a `__getattr__` that fails.
+    vars(error)["__notes__"] = ["The step failed in an earlier run, and was not called again."]
     return error
 
 
@@ -87,8 +104,17 @@ def _describe(error: BaseException, depth: int) -> dict[str, Any]:
         record["members"] = [_describe(one, depth - 1) for one in error.exceptions[:MAX_ITEMS]]
     elif len(error.args) <= MAX_ITEMS and all(map(_is_plain, error.args)):
         record["args"] = list(error.args)
-    plain = [(name, value) for name, value in vars(error).items() if _is_plain(value)]
-    return record | {"attributes": dict(plain[:MAX_ITEMS])}
+    attributes = dict(itertools.islice(vars(error).items(), MAX_ITEMS))
+    if isinstance(error, OSError) and error.filename is not None:
+        attributes["filename"] = error.filename
+    record["attributes"], record["objects"] = {}, {}
+    for name, value in attributes.items():
+        record["attributes"][name] = value if _is_plain(value) else None
+        # Such as the status of a response. Its strings and its other objects may be credentials.
+        inner = getattr(value, "__dict__", {}).items()
+        if numbers := {key: one for key, one in inner if type(one) in (int, float, bool)}:
+            record["objects"][name] = dict(itertools.islice(numbers.items(), MAX_ITEMS))
+    return record
 
 
 def _restore(record: Any, loaded: dict[str, type[Exception]]) -> Exception:
@@ -101,6 +127,10 @@ def _restore(record: Any, loaded: dict[str, type[Exception]]) -> Exception:
             error = loaded[path].__new__(loaded[path], *arguments)
             error.args = tuple(arguments)
             vars(error).update(record.get("attributes", {}))
+            for name, numbers in record.get("objects", {}).items():
+                vars(error)[name] = SimpleNamespace(**numbers)
+            if isinstance(error, OSError) and vars(error).get("filename") is not None:
+                error.filename = vars(error)["filename"]
             return error
     return Exception(*arguments)
 
@@ -121,6 +151,8 @@ def _loaded(kind: type[Exception]) -> Iterator[type[Exception]]:
 
 
 def _is_plain(value: object) -> bool:
-    if type(value) is str:
-        return len(value) <= MAX_TEXT
-    return value is None or type(value) in (int, float, bool)
+    """Return whether the value is a short JSON value."""
+    try:
+        return len(_json.dumps(value)) <= MAX_TEXT
+    except (ValueError, TypeError, RecursionError):
+        return False
