@@ -302,6 +302,8 @@ def test_null_and_a_missing_result_are_plain_rows(client, database, loads):
     drain(client, tasks, reraise=True)
 
     with Client(database, loads=loads) as reader:
+        reader.child_results(job.job_id)
+        assert reader.get_job(client.enqueue(QUEUE, None).job_id).payload is None
         null, missing = reader.child_results(job.job_id)
 
     assert delivery.result_of(null) is None

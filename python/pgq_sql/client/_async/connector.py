@@ -33,6 +33,7 @@ class OwnConnection(AsyncConnection[Any]):
     """A connection that belongs to one client, which can therefore reuse a cursor across calls."""
 
     cached_cursor: AsyncCursor[Any] | None = None
+    cached_loaders: object = None
     in_block = False
     """Whether `Database.begin` has opened a transaction that only it may end."""
     _origin: AnyConnection

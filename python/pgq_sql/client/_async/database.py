@@ -348,8 +348,9 @@ class Database:
         return await self._own_cursor(own).execute(*with_literals(text, values), binary=True)
 
     def _own_cursor(self, own: OwnConnection) -> AsyncCursor[Row]:
-        if own.cached_cursor is None:
-            own.cached_cursor = self._cursor(own)
+        # Copies with different codecs share the connection, and a cursor has the loaders of one.
+        if own.cached_cursor is None or own.cached_loaders is not self._loaders:
+            own.cached_cursor, own.cached_loaders = self._cursor(own), self._loaders
         return own.cached_cursor
 
     async def call_own(

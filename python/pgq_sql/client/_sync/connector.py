@@ -32,6 +32,7 @@ class OwnConnection(Connection[Any]):
     """A connection that belongs to one client, which can therefore reuse a cursor across calls."""
 
     cached_cursor: Cursor[Any] | None = None
+    cached_loaders: object = None
     in_block = False
     """Whether `Database.begin` has opened a transaction that only it may end."""
     _origin: AnyConnection
