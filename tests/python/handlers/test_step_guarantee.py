@@ -11,6 +11,7 @@ import anyio
 import pytest
 from psycopg_pool import ConnectionPool
 
+import support.unusual_exceptions  # noqa: F401  # a replay must tolerate these loaded classes
 from pgq_sql import Client, Consumer, Retry, SignalTimeout, Worker
 from support.handlers import (
     HOUR,

@@ -140,8 +140,12 @@ def _classes_of(error: BaseException) -> list[str]:
 
 
 def _path(kind: type) -> str:
+    # A replay reads every loaded class, so it must not run the code of their metaclasses.
+    module = vars(type)["__dict__"].__get__(kind).get("__module__", "builtins")
+    name = vars(type)["__qualname__"].__get__(kind)
     # A child process imports the main module under another name.
-    return f"{kind.__module__.replace('__mp_main__', '__main__')}.{kind.__qualname__}"
+    module = module.replace("__mp_main__", "__main__") if type(module) is str else ""
+    return ".".join((module, name))  # an f-string would call the name's `__format__`
 
 
 def _loaded(kind: type[Exception]) -> Iterator[type[Exception]]:
