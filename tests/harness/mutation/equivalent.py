@@ -39,7 +39,9 @@ EQUIVALENT = {
     "_delete_for_replace/fence/deleted.token > 0": "a job that was never claimed is no suspect",
     "_delete_links/lock/for update skip locked": "the delete locks the same rows",
     "_evaluate_deps/comparison/j.run_at < 'infinity'": "a suspended job stays suspended",
-    "_evaluate_deps/fence/j.lease_until is null": "an unevaluated job cannot be claimed",
+    "_evaluate_deps/fence/j.lease_until is null (after < 'infinity' and)": (
+        "an unevaluated job cannot be claimed"
+    ),
     "_evaluate_deps/lock/for update skip locked": (
         "the claim also locks the job, and a new child resets its evaluation"
     ),

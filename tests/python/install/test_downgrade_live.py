@@ -21,8 +21,10 @@ CALLS = {
     """select deleted = 1 from _delete_moved_queues(
         '{2}', array(select digest from _lock_for_move('{2}')), 1)""": "dead_job",
 }
+# The downgrade from 0004 leaves job_wait, and the next downgrade drops it.
 STORAGE = """
-    select oid from pg_class where relnamespace = 'pgq_sql'::regnamespace and relkind <> 'v'"""
+    select oid from pg_class
+    where relnamespace = 'pgq_sql'::regnamespace and relkind <> 'v' and relname !~ '^job_wait'"""
 
 
 @pytest.fixture
