@@ -145,6 +145,10 @@ CALLS = {
     "signal": ["signal({scheduled}, 'signal')", "signal({dead}, 'signal')"],
     "signal_by_external_id": "signal_by_external_id('q', 'x', 'signal')",
     "get_steps": "get_steps({scheduled})",
+    "wait_for_any": f"wait_for_any({LEASE}, 'wait', array['a', 'b'])",
+    "restart_attempts": f"restart_attempts({LEASE})",
+    "get_waits": "get_waits({scheduled})",
+    "explain_signal": "explain_signal({scheduled}, 's1')",
     "sweep": "sweep(10)",
     "sweep_queue": [
         "sweep_queue('idle', 10)",
