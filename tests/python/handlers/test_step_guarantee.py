@@ -4,6 +4,7 @@ import asyncio
 import time
 from contextlib import suppress
 from datetime import UTC, datetime
+from io import BytesIO
 from types import SimpleNamespace
 from urllib.error import HTTPError
 
@@ -143,9 +144,10 @@ async def catches(job):
         "system": FileNotFoundError(2, "missing"),
         "local": LocalError("gone"),
         "group": ExceptionGroup("both", [KeyError("a"), ValueError("b")]),
-        "http": HTTPError("http://localhost", 402, "Payment Required", {}, None),
+        "http": HTTPError("http://localhost", 402, "Payment Required", {}, BytesIO()),
         "unstorable": ValueError("\0"),
     }
+    errors["http"].close()
     try:
         name = "x" * 200
         await resolved(job.step(name, lambda: fails_once(job, "call", errors[job.payload])))
