@@ -21,6 +21,8 @@ def test_held_groups_run_after_a_downgrade(conn):
     migrate(conn, "0002")
     assert value(conn, "select group_limit from queues") == 10000
     assert column(conn, "select name from queue_options") == ["max_backlog"]
+    # A claim unparks such groups only once per second.
+    conn.execute("select sweep()")
     assert value(conn, POP) == 7
 
     # A call that began before the downgrade can still write a row.
