@@ -2715,6 +2715,27 @@ $$;
 
 comment on function _own_run_at is 'Private: returns the run_at of a job, or its group position if _hold_group has postponed it.';
 
+-- _stored_job: returns the state and token of a job that is live, dead or in unexpired history. The
+-- state is live, dead, acked or cancelled.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  One statement looks in all tables, so it finds a job that is moving between them.
+--         The planner inlines this function, so the caller's settings apply.
+create or replace function _stored_job(job_id bigint, clock timestamptz)
+returns table (state text, token bigint)
+language sql
+stable
+as $$
+  select 'live', j.token from job j where j.id = _stored_job.job_id
+  union all
+  select 'dead', d.token from dead_job d where d.id = _stored_job.job_id
+  union all
+  select d.outcome, d.token from done_job d where d.id = _stored_job.job_id and d.keep_until > clock
+$$;
+
+comment on function _stored_job is 'Private: returns the state and token of a job that is live, dead or in unexpired history. The state is live, dead, acked or cancelled.';
+
 -- _tombstone: returns link.job_id for a row that only records that on_id has failed.
 --
 -- Locks:  none.
@@ -5809,7 +5830,6 @@ comment on function _successor is 'Private: returns the latest dead letter or re
 --
 -- Locks:  the rows of attempt_start (SKIP LOCKED).
 -- Raises: nothing.
--- Notes:  One statement looks in all tables, so it finds a job that is moving between them.
 create or replace function _sweep_attempt_starts(n integer)
 returns boolean
 language plpgsql
@@ -5834,12 +5854,7 @@ begin
   end if;
   delete from attempt_start s
   where s.ctid = any (due)
-    and not exists (select from job j where j.id = s.job_id and j.token = s.token offset 0)
-    and not exists (select from dead_job d where d.id = s.job_id and d.token = s.token offset 0)
-    and not exists (
-      select from done_job d
-      where d.id = s.job_id and d.token = s.token and d.keep_until > clock
-      offset 0);
+    and not exists (select from _stored_job(s.job_id, clock) j where j.token = s.token offset 0);
   update attempt_start s set sweep_at = clock + interval '6 hours' where s.ctid = any (due);
   return cardinality(due) = n;
 end
@@ -5852,8 +5867,7 @@ comment on function _sweep_attempt_starts is 'Private: checks up to n rows of at
 --
 -- Locks:  the first row of each history (SKIP LOCKED), then the other rows that it deletes.
 -- Raises: nothing.
--- Notes:  One statement looks in all tables, so it finds a job that is moving between them. The
---         interval between the checks of a stored job grows from ten minutes to a day.
+-- Notes:  The interval between the checks of a stored job grows from ten minutes to a day.
 create or replace function _sweep_errors(n integer)
 returns boolean
 language plpgsql
@@ -5878,13 +5892,8 @@ begin
     return false;
   end if;
   gone := array(
-    select unnest(due)
-    except
-    select j.id from job j where j.id = any (due)
-    except
-    select d.id from dead_job d where d.id = any (due)
-    except
-    select d.id from done_job d where d.id = any (due) and d.keep_until > clock);
+    select x.id from unnest(due) x (id)
+    where not exists (select from _stored_job(x.id, clock) offset 0));
   delete from job_error e where e.job_id = any (gone);
   update job_error e
   set sweep_at = clock + greatest(least(4 * (clock - e.failed_at), '24 hours'), '10 minutes')
@@ -5968,8 +5977,7 @@ comment on function _sweep_history is 'Private: removes history that expired bef
 --
 -- Locks:  the rows of job_step (SKIP LOCKED).
 -- Raises: nothing.
--- Notes:  One statement looks in all tables, so it finds a job that is moving between them. The
---         interval between the checks of a stored job grows from ten minutes to a day.
+-- Notes:  The interval between the checks of a stored job grows from ten minutes to a day.
 --         A call deletes at most 20 * n rows, and the rows with sweep_at last.
 create or replace function _sweep_steps(n integer)
 returns boolean
@@ -6000,13 +6008,8 @@ begin
     return false;
   end if;
   gone := array(
-    select unnest(ids)
-    except
-    select j.id from job j where j.id = any (ids)
-    except
-    select d.id from dead_job d where d.id = any (ids)
-    except
-    select d.id from done_job d where d.id = any (ids) and d.keep_until > clock);
+    select distinct x.id from unnest(ids) x (id)
+    where not exists (select from _stored_job(x.id, clock) offset 0));
   update job_step s
   set sweep_at = clock + greatest(least(4 * (clock - s.created_at), '24 hours'), '10 minutes')
   where s.ctid = any (due) and s.job_id <> all (gone);
@@ -6556,6 +6559,269 @@ $$;
 
 comment on function _reset_side_rows is 'Private: deletes the side rows that describe the earlier attempts of jobs. With `options`, it also deletes those that hold their options.';
 
+-- _record_suspects: records which of these jobs with expired leases must run apart.
+--
+-- Locks:  their rows of suspect; as _sweep_suspects. The caller has locked the jobs and has not yet
+--         changed last_error.
+-- Raises: nothing.
+-- Notes:  One expiry is an ordinary crash. After the second in a row, a worker may hold four
+--         suspects, which clears most of them quickly. After the third, and for a last attempt, it
+--         may hold one. An expired first attempt never makes a suspect.
+--         A row that still applies to the previous attempt shows that it did not crash,
+--         whatever last_error says: a crash would have replaced or deleted the row.
+create or replace function _record_suspects(job_ids bigint[])
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  perform _sweep_suspects(1000 + cardinality(job_ids));
+
+  with expired as (
+    select x.id, x.attempt, x.one_left, x.attempt > 1 and (x.one_left or x.repeated) as suspected
+    from (
+      select j.id, j.attempt,
+        _may_be_suspect(j.last_error) and not exists (
+          select from suspect p where p.job_id = j.id and p.attempt = j.attempt - 1 offset 0
+        ) as repeated,
+        j.attempt + 1 >= coalesce(
+          j.max_attempts,
+          (select q.max_attempts from queue q where q.version = j.settings)) as one_left
+      from job j
+      where j.id = any (job_ids)
+    ) x
+  ), outdated as (
+    delete from suspect o
+    where o.job_id = any (array(select e.id from expired e where not e.suspected))
+  )
+  insert into suspect as s (job_id, attempt, max_held, since)
+  select e.id, e.attempt + 1, case when e.one_left then 1 else 4 end, _now()
+  from expired e
+  where e.suspected
+  on conflict (job_id) do update
+  set attempt = excluded.attempt, since = excluded.since, holder = null,
+    max_held = case when s.attempt + 1 = excluded.attempt then 1 else excluded.max_held end;
+end
+$$;
+
+comment on function _record_suspects is 'Private: records which of these jobs with expired leases must run apart.';
+
+-- _sweep_suspects: checks the first n rows of suspect and deletes those of ended jobs. It returns
+-- whether more may be left.
+--
+-- Locks:  the rows that it deletes (SKIP LOCKED).
+-- Raises: nothing.
+-- Notes:  Rows behind those of n live jobs wait until these jobs have ended.
+create or replace function _sweep_suspects(n integer)
+returns boolean
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  examined constant bigint[] := array(select s.job_id from suspect s order by s.job_id limit n);
+begin
+  if cardinality(examined) = 0 then
+    return false;
+  end if;
+  delete from suspect s
+  where s.job_id = any (array(
+    select e.job_id
+    from suspect e
+    where e.job_id = any (examined)
+      and not exists (select from job j where j.id = e.job_id offset 0)
+    order by e.job_id
+    for update skip locked));
+  return found and cardinality(examined) = n;
+end
+$$;
+
+comment on function _sweep_suspects is 'Private: checks the first n rows of suspect and deletes those of ended jobs. It returns whether more may be left.';
+
+-- _budget_is_spent: returns whether a task of _sweep_queue, or another task that handles the rows
+-- of one queue, has reached its limit in this call.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  The rows of passed_over do not count, because the unpark of a locked job is deferred
+--         again.
+create or replace function _budget_is_spent()
+returns boolean
+language plpgsql
+stable
+set search_path from current
+as $$
+begin
+  return exists (
+    select from unnest('{lanes,leases,expiry,dead,keys,dropped,dependents}'::text[]) t (task)
+    where (_budget_left(t.task)).n = 0);
+end
+$$;
+
+comment on function _budget_is_spent is 'Private: returns whether a task of _sweep_queue, or another task that handles the rows of one queue, has reached its limit in this call.';
+
+-- _job_bytes: returns the size of a live job's JSON values, or 0 if there is no such job.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _job_bytes(job_id bigint)
+returns bigint
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  return coalesce((
+    select _json_bytes(j.payload)::bigint + coalesce(_json_bytes(j.headers), 0)
+      + coalesce(_json_bytes(j.progress), 0)
+    from job j where j.id = job_id), 0);
+end
+$$;
+
+comment on function _job_bytes is 'Private: returns the size of a live job''s JSON values, or 0 if there is no such job.';
+
+-- _jobs_within_budget: returns the jobs that a task may dead-letter in this call, in the given
+-- order, and charges them to its budget.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  The job that exceeds the budget is included, so that every call makes progress.
+--         A job's descendants die with it and are charged too. If they alone exceed the budget of a
+--         claim, the claim leaves the job to sweep. It then measures no further tree.
+create or replace function _jobs_within_budget(task text, ids bigint[])
+returns bigint[]
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+set enable_hashjoin = off
+set enable_mergejoin = off
+as $$
+declare
+  budget constant jsonb := _budget();
+  allowed constant record := _budget_left(task);
+  taken bigint[];
+  spent_rows bigint := 0::bigint;
+  spent_bytes bigint := 0::bigint;
+  skips_trees boolean := false;
+  root bigint;
+  member bigint;
+  descendants bigint[];
+  tree_bytes bigint;
+begin
+  foreach root in array coalesce(ids, '{}') loop
+    exit when spent_rows >= allowed.n or spent_bytes >= allowed.bytes;
+    tree_bytes := 0::bigint;
+    descendants := '{}';
+    if exists (select from job j where j.id = root and j.linked) then
+      continue when skips_trees;
+      descendants := array(
+        with recursive tree (id) as (
+          select root
+          union all
+          select l.on_id
+          from tree t
+          cross join lateral (
+            select x.on_id from link x
+            where x.job_id = t.id and x.child and x.outcome is null
+            offset 0
+          ) l
+        )
+        select t.id from tree t offset 1 limit budget['rows']::bigint + 1);
+      foreach member in array descendants loop
+        tree_bytes := tree_bytes + _job_bytes(member);
+        exit when tree_bytes > budget['bytes']::bigint;
+      end loop;
+      skips_trees := budget ? 'statement' and (
+        cardinality(descendants) > budget['rows']::bigint or tree_bytes > budget['bytes']::bigint);
+      continue when skips_trees;
+    end if;
+    taken := taken || root;
+    spent_rows := spent_rows + 1 + cardinality(descendants);
+    spent_bytes := spent_bytes + _job_bytes(root) + tree_bytes;
+  end loop;
+  perform _spend_budget(task, spent_rows, spent_bytes);
+  return taken;
+end
+$$;
+
+comment on function _jobs_within_budget is 'Private: returns the jobs that a task may dead-letter in this call, in the given order, and charges them to its budget.';
+
+-- _open_claim_budget: opens the budget for the maintenance in a claim: 1,000 rows and 2 MiB for
+-- each task.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  All claims of one statement share a budget, so that a call that claims from many queues
+--         is bounded too. A statement can also be a consumer's loop. It gets a new budget a second
+--         after it last used the old one.
+create or replace function _open_claim_budget()
+returns void
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  statement constant jsonb := extract(epoch from statement_timestamp())::text::jsonb;
+begin
+  if (_budget() -> 'statement' = statement
+    and abs(date_part('epoch', _now()) - (_budget() -> 'spent_at')::double precision) < 1
+  ) is not true then
+    perform set_config(_setting_name('budget'),
+      jsonb_build_object('rows', 1000, 'bytes', 2097152, 'statement', statement)::text, true);
+  end if;
+end
+$$;
+
+comment on function _open_claim_budget is 'Private: opens the budget for the maintenance in a claim: 1,000 rows and 2 MiB for each task.';
+
+-- _renew_budget: gives tasks their rows again, but not their bytes. It returns the most rows that
+-- one of them had used.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  Null selects every task that has begun.
+create or replace function _renew_budget(task text default null)
+returns bigint
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  budget constant jsonb := _budget();
+  used bigint;
+  renewed jsonb;
+begin
+  select max(budget['rows']::bigint - t.value['rows']::bigint),
+    jsonb_object_agg(t.key, jsonb_set(t.value, '{rows}', budget['rows']))
+  into used, renewed
+  from jsonb_each(budget) t
+  where t.value ? 'rows' and t.key = coalesce(task, t.key);
+  if used > 0 then
+    perform set_config(_setting_name('budget'), (budget || renewed)::text, true);
+  end if;
+  return coalesce(used, 0);
+end
+$$;
+
+comment on function _renew_budget is 'Private: gives tasks their rows again, but not their bytes. It returns the most rows that one of them had used.';
+
 -- _expiry_errors: returns the errors of jobs whose leases have expired, in id order.
 --
 -- Locks:  none. The caller has locked the jobs.
@@ -6686,8 +6952,7 @@ comment on function _store_run_limit is 'Private: gives jobs their own max_run_t
 --
 -- Locks:  the rows of run_limit (SKIP LOCKED); as _record_start.
 -- Raises: nothing.
--- Notes:  One statement looks in all tables, so it finds a job that is moving between them.
---         If the deadline shortened the last lease of a job with history, the start is recorded.
+-- Notes:  If the deadline shortened the last lease of a job with history, the start is recorded.
 create or replace function _sweep_run_limits(n integer)
 returns boolean
 language plpgsql
@@ -6714,11 +6979,9 @@ begin
   for ended in
     delete from run_limit r
     where r.ctid = any (due)
-      and not exists (select from job j where j.id = r.job_id and r.token in (0, j.token) offset 0)
-      and not exists (select from dead_job d where d.id = r.job_id and r.token = 0 offset 0)
       and not exists (
-        select from done_job d
-        where d.id = r.job_id and r.token = 0 and d.outcome = 'cancelled' and d.keep_until > clock
+        select from _stored_job(r.job_id, clock) j
+        where (r.token = 0 and j.state <> 'acked') or (r.token = j.token and j.state = 'live')
         offset 0)
     returning r.job_id, r.token, r.deadline - r.max_run_time as started_at, exists (
       select from done_job d
@@ -6917,7 +7180,6 @@ comment on function _store_keep_dead is 'Private: gives jobs their own keep_dead
 --
 -- Locks:  the rows of job_retention (SKIP LOCKED).
 -- Raises: nothing.
--- Notes:  One statement looks in all tables, so it finds a job that is moving between them.
 create or replace function _sweep_job_retentions(n integer)
 returns boolean
 language plpgsql
@@ -6942,12 +7204,7 @@ begin
   end if;
   delete from job_retention r
   where r.ctid = any (due)
-    and not exists (select from job j where j.id = r.job_id offset 0)
-    and not exists (select from dead_job d where d.id = r.job_id offset 0)
-    and not exists (
-      select from done_job d
-      where d.id = r.job_id and d.outcome = 'cancelled' and d.keep_until > clock
-      offset 0);
+    and not exists (select from _stored_job(r.job_id, clock) j where j.state <> 'acked' offset 0);
   update job_retention r set sweep_at = clock + interval '6 hours' where r.ctid = any (due);
   return cardinality(due) = n;
 end
@@ -8354,15 +8611,14 @@ set jit = off
 as $$
 #variable_conflict use_variable
 declare
+  clock constant timestamptz := _now();
   holder bigint := (
     select x.job_id from job_external_id x
     where x.external_id = external_id collate "C" and x.queue_id = queue_id
     order by x.number desc limit 1);
 begin
   while holder is not null loop
-    exit when exists (select from job j where j.id = holder);
-    exit when exists (select from dead_job d where d.id = holder)
-      or exists (select from done_job d where d.id = holder and d.keep_until > _now());
+    exit when exists (select from _stored_job(holder, clock));
     holder := nullif(greatest(_successor(holder), holder), holder);
   end loop;
   return holder;
@@ -11246,6 +11502,27 @@ end
 $$;
 
 comment on function _retry_unparks is 'Private: retries up to n unparks recorded in passed_over. It returns the number of dependency records processed plus the number of group jobs unparked.';
+
+-- _sweep_side_rows: checks up to n entries of each side table, deletes those whose job is no longer
+-- stored, and returns whether more may be due.
+--
+-- Locks:  as the functions that it calls, which skip locked rows.
+-- Raises: nothing.
+-- Notes:  Links are deleted with their job, and _repair_job_links deletes those that were locked.
+create or replace function _sweep_side_rows(n integer)
+returns boolean
+language plpgsql
+volatile
+set search_path from current
+as $$
+begin
+  return true = any (array[
+    _sweep_errors(n), _sweep_run_limits(n), _sweep_external_ids(n), _sweep_suspects(n),
+    _sweep_attempt_starts(n), _sweep_job_retentions(n), _sweep_group_limits(n), _sweep_steps(n)]);
+end
+$$;
+
+comment on function _sweep_side_rows is 'Private: checks up to n entries of each side table, deletes those whose job is no longer stored, and returns whether more may be due.';
 
 -- _apply_item: validates an element of the option `items`, and returns the request with the values
 -- that the element overrides.
@@ -24229,6 +24506,51 @@ Example:
   select pgq_sql.set_storage('logged');
 $comment$;
 
+-- raise_epoch: makes all later tokens differ from those issued before a restore.
+--
+-- Locks:  _epoch_lock_key until the transaction ends.
+-- Raises: 22023 if at_least is out of range.
+-- Notes:  A restored database does not know which epochs were used after its backup. The clock
+--         supplies a lower bound that a restore cannot reset. The limit on at_least keeps tokens
+--         below 2^53, which JSON parsers read exactly.
+create or replace function raise_epoch(at_least bigint default null)
+returns bigint
+language plpgsql
+volatile
+security definer
+set search_path from current
+as $$
+declare
+  hours constant bigint :=
+    floor(extract(epoch from _now() - timestamptz '2026-01-01 00:00+00') / 3600)::bigint;
+begin
+  perform _check_caller('raise_epoch');
+  if at_least not between 0 and 2000000 then
+    raise exception 'at_least is % but must be between 0 and 2000000', at_least
+      using errcode = '22023';
+  end if;
+  perform _handle_failover();
+  perform pg_advisory_xact_lock(_epoch_lock_key());
+  return _start_epoch(step => 1, at_least => greatest(at_least, hours));
+end
+$$;
+
+comment on function raise_epoch is $comment$
+Raises the epoch, which is the high 32 bits of new tokens, and skips a million job ids.
+
+Call it after a restore or failover that does not change the WAL timeline, before workers connect.
+Returns the new epoch, which is the greatest of the old epoch plus one, the hours since the start of
+2026, and `at_least`. Current leases stay valid. A rollback does not undo the call.
+
+Arguments:
+  at_least: A lower bound for the new epoch, from 0 to 2000000. Null sets none.
+
+Errors: 22023.
+
+Example:
+  select pgq_sql.raise_epoch();
+$comment$;
+
 -- set_shard: limits job ids to the range of one shard.
 --
 -- Locks:  job_id_seq against producers until the transaction ends, unless the number is set.
@@ -26118,52 +26440,6 @@ Example:
   -- null
 $comment$;
 
--- _begin_sweep: validates a call of sweep or sweep_queue, opens its budget and repairs schedules.
---
--- Locks:  as _forget_lost_jobs.
--- Raises: 22023 if n is null or negative; 25001 if the transaction is not READ COMMITTED.
-create or replace function _begin_sweep(caller text, n integer)
-returns void
-language plpgsql
-volatile
-set search_path from current
-as $$
-begin
-  if n is null or n < 0 then
-    raise exception 'n is % but must be at least 0', coalesce(n::text, 'null')
-      using errcode = '22023';
-  end if;
-  perform _require_read_committed(caller);
-  perform set_config(_setting_name('budget'),
-    jsonb_build_object('rows', n, 'bytes', 65536::bigint * greatest(n, 32))::text, true);
-  perform _forget_lost_jobs();
-end
-$$;
-
-comment on function _begin_sweep is 'Private: validates a call of sweep or sweep_queue, opens its budget and repairs schedules.';
-
--- _budget_is_spent: returns whether a task of _sweep_queue, or another task that handles the rows
--- of one queue, has reached its limit in this call.
---
--- Locks:  none.
--- Raises: nothing.
--- Notes:  The rows of passed_over do not count, because the unpark of a locked job is deferred
---         again.
-create or replace function _budget_is_spent()
-returns boolean
-language plpgsql
-stable
-set search_path from current
-as $$
-begin
-  return exists (
-    select from unnest('{lanes,leases,expiry,dead,keys,dropped,dependents}'::text[]) t (task)
-    where (_budget_left(t.task)).n = 0);
-end
-$$;
-
-comment on function _budget_is_spent is 'Private: returns whether a task of _sweep_queue, or another task that handles the rows of one queue, has reached its limit in this call.';
-
 -- _dead_letter_expired: dead-letters as many of these expired jobs as the budget allows, and
 -- returns their number.
 --
@@ -26323,6 +26599,61 @@ $$;
 
 comment on function _expire_oldest_jobs is 'Private: dead-letters up to n expired jobs of any queue and returns their number.';
 
+-- _expires_for: returns whether the claims of a queue expire the jobs of a lane before others:
+-- those of the queue itself, and those that become its dead letters.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _expires_for(queue_id bigint, lane_id bigint)
+returns boolean
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  return _queue_of(lane_id) = queue_id or coalesce(queue_id = (
+    select q.dead_letter_queue_id from queue q where q.id = _queue_of(lane_id) and q.current
+  ), false);
+end
+$$;
+
+comment on function _expires_for is 'Private: returns whether the claims of a queue expire the jobs of a lane before others: those of the queue itself, and those that become its dead letters.';
+
+-- _expiry_checked_at: returns when this session last finished expiring the jobs of a queue, or
+-- -infinity if it has not, or if the clock was set back.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  While a snapshot is held, job_expires accumulates entries of finished jobs. A claim
+--         therefore continues from this time, less three seconds for open producers.
+create or replace function _expiry_checked_at(queue_id bigint, clock timestamptz)
+returns timestamptz
+language sql
+stable
+return coalesce(nullif(least(
+  to_timestamp(
+    nullif(current_setting(_setting_name('expiry') || '_' || queue_id::text, true), '')::bigint),
+  clock + interval '1 second'), clock + interval '1 second'), '-infinity');
+
+comment on function _expiry_checked_at is 'Private: returns when this session last finished expiring the jobs of a queue, or -infinity if it has not, or if the clock was set back.';
+
+-- _record_expiry_check: sets the time that _expiry_checked_at returns, in whole seconds.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _record_expiry_check(queue_id bigint, clock timestamptz)
+returns text
+language sql
+volatile
+return set_config(_setting_name('expiry') || '_' || queue_id::text,
+  floor(date_part('epoch', clock))::bigint::text, false);
+
+comment on function _record_expiry_check is 'Private: sets the time that _expiry_checked_at returns, in whole seconds.';
+
 -- _expired_leases_past_head: returns the expired leases among the first n jobs from a lane's head.
 -- A null head means the start of the lane.
 --
@@ -26384,456 +26715,6 @@ end
 $$;
 
 comment on function _expired_leases_past_head is 'Private: returns the expired leases among the first n jobs from a lane''s head. A null head means the start of the lane.';
-
--- _expires_for: returns whether the claims of a queue expire the jobs of a lane before others:
--- those of the queue itself, and those that become its dead letters.
---
--- Locks:  none.
--- Raises: nothing.
-create or replace function _expires_for(queue_id bigint, lane_id bigint)
-returns boolean
-language plpgsql
-stable
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-begin
-  return _queue_of(lane_id) = queue_id or coalesce(queue_id = (
-    select q.dead_letter_queue_id from queue q where q.id = _queue_of(lane_id) and q.current
-  ), false);
-end
-$$;
-
-comment on function _expires_for is 'Private: returns whether the claims of a queue expire the jobs of a lane before others: those of the queue itself, and those that become its dead letters.';
-
--- _expiry_checked_at: returns when this session last finished expiring the jobs of a queue, or
--- -infinity if it has not, or if the clock was set back.
---
--- Locks:  none.
--- Raises: nothing.
--- Notes:  While a snapshot is held, job_expires accumulates entries of finished jobs. A claim
---         therefore continues from this time, less three seconds for open producers.
-create or replace function _expiry_checked_at(queue_id bigint, clock timestamptz)
-returns timestamptz
-language sql
-stable
-return coalesce(nullif(least(
-  to_timestamp(
-    nullif(current_setting(_setting_name('expiry') || '_' || queue_id::text, true), '')::bigint),
-  clock + interval '1 second'), clock + interval '1 second'), '-infinity');
-
-comment on function _expiry_checked_at is 'Private: returns when this session last finished expiring the jobs of a queue, or -infinity if it has not, or if the clock was set back.';
-
--- _job_bytes: returns the size of a live job's JSON values, or 0 if there is no such job.
---
--- Locks:  none.
--- Raises: nothing.
-create or replace function _job_bytes(job_id bigint)
-returns bigint
-language plpgsql
-stable
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-begin
-  return coalesce((
-    select _json_bytes(j.payload)::bigint + coalesce(_json_bytes(j.headers), 0)
-      + coalesce(_json_bytes(j.progress), 0)
-    from job j where j.id = job_id), 0);
-end
-$$;
-
-comment on function _job_bytes is 'Private: returns the size of a live job''s JSON values, or 0 if there is no such job.';
-
--- _jobs_within_budget: returns the jobs that a task may dead-letter in this call, in the given
--- order, and charges them to its budget.
---
--- Locks:  none.
--- Raises: nothing.
--- Notes:  The job that exceeds the budget is included, so that every call makes progress.
---         A job's descendants die with it and are charged too. If they alone exceed the budget of a
---         claim, the claim leaves the job to sweep. It then measures no further tree.
-create or replace function _jobs_within_budget(task text, ids bigint[])
-returns bigint[]
-language plpgsql
-volatile
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-set enable_hashjoin = off
-set enable_mergejoin = off
-as $$
-declare
-  budget constant jsonb := _budget();
-  allowed constant record := _budget_left(task);
-  taken bigint[];
-  spent_rows bigint := 0::bigint;
-  spent_bytes bigint := 0::bigint;
-  skips_trees boolean := false;
-  root bigint;
-  member bigint;
-  descendants bigint[];
-  tree_bytes bigint;
-begin
-  foreach root in array coalesce(ids, '{}') loop
-    exit when spent_rows >= allowed.n or spent_bytes >= allowed.bytes;
-    tree_bytes := 0::bigint;
-    descendants := '{}';
-    if exists (select from job j where j.id = root and j.linked) then
-      continue when skips_trees;
-      descendants := array(
-        with recursive tree (id) as (
-          select root
-          union all
-          select l.on_id
-          from tree t
-          cross join lateral (
-            select x.on_id from link x
-            where x.job_id = t.id and x.child and x.outcome is null
-            offset 0
-          ) l
-        )
-        select t.id from tree t offset 1 limit budget['rows']::bigint + 1);
-      foreach member in array descendants loop
-        tree_bytes := tree_bytes + _job_bytes(member);
-        exit when tree_bytes > budget['bytes']::bigint;
-      end loop;
-      skips_trees := budget ? 'statement' and (
-        cardinality(descendants) > budget['rows']::bigint or tree_bytes > budget['bytes']::bigint);
-      continue when skips_trees;
-    end if;
-    taken := taken || root;
-    spent_rows := spent_rows + 1 + cardinality(descendants);
-    spent_bytes := spent_bytes + _job_bytes(root) + tree_bytes;
-  end loop;
-  perform _spend_budget(task, spent_rows, spent_bytes);
-  return taken;
-end
-$$;
-
-comment on function _jobs_within_budget is 'Private: returns the jobs that a task may dead-letter in this call, in the given order, and charges them to its budget.';
-
--- _maintain_queue: runs the bounded maintenance of one queue during a claim, unless another session
--- has just done so.
---
--- Locks:  as _run_maintenance.
--- Raises: nothing.
--- Notes:  A session calls this again after 50 ms (_next_maintenance_at), or in its next claim if
---         work is left. Its first call in each second sweeps. Seconds begin 50 ms early, so that
---         schedules fire on time.
---         A watermark from the last 50 ms shows that maintenance has just run. It must be from the
---         current second, so that at least one session sweeps in each second.
---         extra_float_digits keeps the times exact that are stored as text in session settings.
-create or replace function _maintain_queue(queue_id bigint)
-returns void
-language plpgsql
-volatile
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-set extra_float_digits = 1
-as $$
-declare
-  before constant double precision := _next_maintenance_at(queue_id);
-  clock constant double precision := date_part('epoch', _now());
-  this_second constant double precision := floor(clock + 0.05);
-  sweep_due constant boolean := floor(before) <> this_second;
-  next_at double precision := clock + 0.05;
-  lanes_idle boolean;
-begin
-  perform set_config(_setting_name('behind'), '', true) where _head_is_behind();
-  perform
-  from lane l
-  cross join _watermark(l.id) m
-  where l.id between _first_lane(queue_id) and _last_lane(queue_id)
-    and date_part('epoch', m.made_at) between greatest(clock, this_second) - 0.05 and next_at;
-  if before = 0 or not found then
-    -- More than nine lanes may include some for _remove_drained_lanes.
-    select count(*) <= 9 and not bool_or(
-      (m.busy or (m.tail, m.tail_id) < (m.head, m.head_id)) is true or exists (
-        select from job j
-        where j.lane_id = l.id
-          and j.lane_id > 0
-          and (j.run_at, j.id) >= (coalesce(m.tail, '-infinity'), coalesce(m.tail_id, 0))
-          and j.run_at <= to_timestamp(clock)
-        offset 0))
-    into lanes_idle
-    from lane l
-    left join _watermark(l.id) m on m.head <= to_timestamp(clock)
-    where l.id between _first_lane(queue_id) and _last_lane(queue_id);
-    if (sweep_due or not lanes_idle) and _run_maintenance(queue_id, sweep_due, lanes_idle) then
-      next_at := 0;
-    elsif date_part('epoch', _now()) > clock + 0.025 then
-      -- A single consumer needs time to work between long sweeps.
-      next_at := date_part('epoch', _now()) + 0.05;
-    end if;
-  end if;
-  perform set_config(_setting_name('tended') || '_' || queue_id, next_at::text, false);
-end
-$$;
-
-comment on function _maintain_queue is 'Private: runs the bounded maintenance of one queue during a claim, unless another session has just done so.';
-
--- _next_maintenance_at: returns when this session should next maintain a queue, as Unix time. It
--- returns 0 before the first time and while work is left.
---
--- Locks:  none.
--- Raises: nothing.
--- Notes:  The value is a session setting, so the check accesses no table.
-create or replace function _next_maintenance_at(queue_id bigint)
-returns double precision
-language sql
-stable
-return coalesce(nullif(
-  current_setting(concat('pgq_sql.tended_', 'queue'::regclass::oid, '_', queue_id), true),
-  ''), '0')::double precision;
-
-comment on function _next_maintenance_at is 'Private: returns when this session should next maintain a queue, as Unix time. It returns 0 before the first time and while work is left.';
-
--- _next_queues: returns the ids of up to n queues that have lanes, jobs, dead jobs, rows of
--- dead_scan or dedup keys. It starts after the given id, and continues with the lowest id when it
--- has reached the highest.
---
--- Locks:  none.
--- Raises: nothing.
--- Notes:  Every existing queue has a lane. A dropped queue costs nothing once its rows are gone.
-create or replace function _next_queues(after bigint, n bigint)
-returns bigint[]
-language plpgsql
-stable
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-declare
-  ids bigint[] := '{}'::bigint[];
-  previous bigint := after;
-  wrapped boolean := false;
-begin
-  while cardinality(ids) < n loop
-    previous := least(
-      (select _queue_of(l.id) from lane l where l.id > _last_lane(previous) order by l.id limit 1),
-      (select _queue_of(j.lane_id) from job j
-       where j.lane_id > _last_lane(previous) and j.lane_id > 0 order by j.lane_id limit 1),
-      (select d.queue_id from dead_job d where d.queue_id > previous order by d.queue_id limit 1),
-      (select s.queue_id from dead_scan s where s.queue_id > previous order by s.queue_id limit 1),
-      (select k.queue_id from dedup k where k.queue_id > previous order by k.queue_id limit 1));
-    exit when wrapped and (previous <= after) is not true;
-    if previous is null then
-      wrapped := true;
-      previous := 0;
-    else
-      ids := ids || previous;
-    end if;
-  end loop;
-  return ids;
-end
-$$;
-
-comment on function _next_queues is 'Private: returns the ids of up to n queues that have lanes, jobs, dead jobs, rows of dead_scan or dedup keys. It starts after the given id, and continues with the lowest id when it has reached the highest.';
-
--- _nothing_to_sweep: returns true only if a queue has no maintenance due outside its lanes.
---
--- Locks:  none.
--- Raises: nothing.
--- Notes:  Returns false until the session has run _sweep_batch in this minute, and if a job of any
---         queue has expired since the session last checked.
-create or replace function _nothing_to_sweep(queue_id bigint, clock timestamptz)
-returns boolean
-language plpgsql
-stable
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-declare
-  since constant timestamptz := _expiry_checked_at(queue_id, clock) - interval '3 seconds';
-begin
-  return exists (
-    select
-    from queue q
-    where q.id = _nothing_to_sweep.queue_id
-      and q.current
-      and current_setting(_setting_name('errors_swept'), true)
-        = floor(date_part('epoch', clock) / 60)::bigint::text
-      and not exists (
-        select from job j where j.expires_at between since and clock
-        union all
-        select from schedule s where s.queue = q.name and s.due_at <= clock + interval '100 ms'
-        union all
-        select from dead_job d
-        where d.queue_id = q.id
-          and d.dead_at > (select s.dead_after from _dead_scan_start(q.id, clock) s)
-          and d.dead_at < clock - least(q.keep_dead, '2000 years')
-        union all
-        select from dead_purge p where p.queue_id = q.id and p.purge_at < clock
-        union all
-        select from dedup k
-        where k.queue_id = q.id
-          and k.sweep_at <= clock
-          and k.sweep_at >= coalesce(
-            (select m.head from _watermark(_key_cursor_id(q.id)) m where m.head <= clock),
-            '-infinity')
-        union all
-        select from passed_over p where p.queue_id = q.id));
-end
-$$;
-
-comment on function _nothing_to_sweep is 'Private: returns true only if a queue has no maintenance due outside its lanes.';
-
--- _open_claim_budget: opens the budget for the maintenance in a claim: 1,000 rows and 2 MiB for
--- each task.
---
--- Locks:  none.
--- Raises: nothing.
--- Notes:  All claims of one statement share a budget, so that a call that claims from many queues
---         is bounded too. A statement can also be a consumer's loop. It gets a new budget a second
---         after it last used the old one.
-create or replace function _open_claim_budget()
-returns void
-language plpgsql
-volatile
-set search_path from current
-as $$
-declare
-  statement constant jsonb := extract(epoch from statement_timestamp())::text::jsonb;
-begin
-  if (_budget() -> 'statement' = statement
-    and abs(date_part('epoch', _now()) - (_budget() -> 'spent_at')::double precision) < 1
-  ) is not true then
-    perform set_config(_setting_name('budget'),
-      jsonb_build_object('rows', 1000, 'bytes', 2097152, 'statement', statement)::text, true);
-  end if;
-end
-$$;
-
-comment on function _open_claim_budget is 'Private: opens the budget for the maintenance in a claim: 1,000 rows and 2 MiB for each task.';
-
--- _record_expiry_check: sets the time that _expiry_checked_at returns, in whole seconds.
---
--- Locks:  none.
--- Raises: nothing.
-create or replace function _record_expiry_check(queue_id bigint, clock timestamptz)
-returns text
-language sql
-volatile
-return set_config(_setting_name('expiry') || '_' || queue_id::text,
-  floor(date_part('epoch', clock))::bigint::text, false);
-
-comment on function _record_expiry_check is 'Private: sets the time that _expiry_checked_at returns, in whole seconds.';
-
--- _record_suspects: records which of these jobs with expired leases must run apart.
---
--- Locks:  their rows of suspect; as _sweep_suspects. The caller has locked the jobs and has not yet
---         changed last_error.
--- Raises: nothing.
--- Notes:  One expiry is an ordinary crash. After the second in a row, a worker may hold four
---         suspects, which clears most of them quickly. After the third, and for a last attempt, it
---         may hold one. An expired first attempt never makes a suspect.
---         A row that still applies to the previous attempt shows that it did not crash,
---         whatever last_error says: a crash would have replaced or deleted the row.
-create or replace function _record_suspects(job_ids bigint[])
-returns void
-language plpgsql
-volatile
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-begin
-  perform _sweep_suspects(1000 + cardinality(job_ids));
-
-  with expired as (
-    select x.id, x.attempt, x.one_left, x.attempt > 1 and (x.one_left or x.repeated) as suspected
-    from (
-      select j.id, j.attempt,
-        _may_be_suspect(j.last_error) and not exists (
-          select from suspect p where p.job_id = j.id and p.attempt = j.attempt - 1 offset 0
-        ) as repeated,
-        j.attempt + 1 >= coalesce(
-          j.max_attempts,
-          (select q.max_attempts from queue q where q.version = j.settings)) as one_left
-      from job j
-      where j.id = any (job_ids)
-    ) x
-  ), outdated as (
-    delete from suspect o
-    where o.job_id = any (array(select e.id from expired e where not e.suspected))
-  )
-  insert into suspect as s (job_id, attempt, max_held, since)
-  select e.id, e.attempt + 1, case when e.one_left then 1 else 4 end, _now()
-  from expired e
-  where e.suspected
-  on conflict (job_id) do update
-  set attempt = excluded.attempt, since = excluded.since, holder = null,
-    max_held = case when s.attempt + 1 = excluded.attempt then 1 else excluded.max_held end;
-end
-$$;
-
-comment on function _record_suspects is 'Private: records which of these jobs with expired leases must run apart.';
-
--- _record_sweep: records that a sweep starts now, or that a sweep has left work undone.
---
--- Locks:  none.
--- Raises: nothing.
-create or replace function _record_sweep(unfinished boolean default false)
-returns bigint
-language sql
-volatile
-set search_path from current
-as $$
-  select setval('last_sweep',
-    floor(date_part('epoch', _now()) * 1000)::bigint * case when unfinished then -1 else 1 end)
-$$;
-
-comment on function _record_sweep is 'Private: records that a sweep starts now, or that a sweep has left work undone.';
-
--- _renew_budget: gives tasks their rows again, but not their bytes. It returns the most rows that
--- one of them had used.
---
--- Locks:  none.
--- Raises: nothing.
--- Notes:  Null selects every task that has begun.
-create or replace function _renew_budget(task text default null)
-returns bigint
-language plpgsql
-volatile
-set search_path from current
-as $$
-declare
-  budget constant jsonb := _budget();
-  used bigint;
-  renewed jsonb;
-begin
-  select max(budget['rows']::bigint - t.value['rows']::bigint),
-    jsonb_object_agg(t.key, jsonb_set(t.value, '{rows}', budget['rows']))
-  into used, renewed
-  from jsonb_each(budget) t
-  where t.value ? 'rows' and t.key = coalesce(task, t.key);
-  if used > 0 then
-    perform set_config(_setting_name('budget'), (budget || renewed)::text, true);
-  end if;
-  return coalesce(used, 0);
-end
-$$;
-
-comment on function _renew_budget is 'Private: gives tasks their rows again, but not their bytes. It returns the most rows that one of them had used.';
 
 -- _repair_job_links: removes stale links and repairs the jobs that they affect. It handles up to n
 -- of each kind and returns the number of jobs repaired.
@@ -26943,159 +26824,6 @@ end
 $$;
 
 comment on function _repair_job_links is 'Private: removes stale links and repairs the jobs that they affect. It handles up to n of each kind and returns the number of jobs repaired.';
-
--- _run_maintenance: runs the steps of _maintain_queue, and returns whether work is left.
---
--- Locks:  as _try_sweep_lock, _sweep_batch and _fire_due_schedules.
--- Raises: nothing. A step that fails, or waits 100 ms for a lock, is rolled back and the claim
---         continues. Leases are still recovered if possible. The session gets a warning and skips
---         maintenance for a second; sweep raises the error itself.
--- Notes:  Unless the lanes are idle and there is nothing else to sweep:
---         1. Advance the watermarks, because the sweep scans below them. Stop if a head is still
---            within a run of expired jobs.
---         2. Stop unless sweep_due is true or a lane is due.
---         3. Sweep the queue and fire its schedules, within the budget of _open_claim_budget.
---         This order lets the first claim after any pause recover an expired lease.
---         Above READ COMMITTED nothing is done, because a watermark could pass jobs that the
---         snapshot does not see. Such callers depend on other claims or on sweep.
-create or replace function _run_maintenance(queue_id bigint, sweep_due boolean, lanes_idle boolean)
-returns boolean
-language plpgsql
-volatile
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-set lock_timeout = '100 ms'
-as $$
-declare
-  clock constant timestamptz := _now();
-  until constant double precision := date_part('epoch', clock) + 0.05;
-  failed_at constant text := _setting_name(concat('failed_', queue_id));
-  unfinished boolean := false;
-  failure text;
-begin
-  if coalesce(current_setting(_setting_name('timeline'), true), '') = '' then
-    perform _handle_failover();
-  end if;
-  -- test point: maintenance isolation check
-  if current_setting('transaction_isolation') <> 'read committed'
-    or until - nullif(current_setting(failed_at, true), '')::double precision between 0 and 1
-  then
-    return false;
-  end if;
-  begin
-    if lanes_idle and _nothing_to_sweep(queue_id, clock) then
-      perform _record_expiry_check(queue_id, clock);
-      return false;
-    end if;
-  exception when others then
-    failure := sqlerrm;
-  end;
-  begin
-    perform _advance_watermarks(queue_id);
-    if _head_is_behind() then
-      return true;
-    end if;
-  exception when others then
-    failure := sqlerrm;
-  end;
-  if (sweep_due or exists (
-      select
-      from lane l
-      cross join _watermark(l.id) m
-      where l.id between _first_lane(queue_id) and _last_lane(queue_id)
-        and (m.tail, m.tail_id) < (m.head, m.head_id)
-        and not m.sweep_at between clock and clock + interval '1 hour'))
-    and _try_sweep_lock(queue_id, floor(until))
-  then
-    perform _open_claim_budget();
-    begin
-      unfinished := _sweep_batch(queue_id, 1000);
-    exception when others then
-      failure := sqlerrm;
-      begin
-        perform _sweep_lanes(queue_id, 1000);
-      exception when others then
-        null;
-      end;
-    end;
-    begin
-      if (_fire_due_schedules(100, queue_id)).unfinished then
-        unfinished := true;
-      end if;
-    exception when others then
-      failure := sqlerrm;
-    end;
-  end if;
-  if failure is not null then
-    perform set_config(failed_at, until::text, false);
-    raise warning 'queue maintenance failed: %', failure
-      using errcode = 'JQ004', hint = 'Call sweep() to see the whole error.';
-  end if;
-  return unfinished;
-end
-$$;
-
-comment on function _run_maintenance is 'Private: runs the steps of _maintain_queue, and returns whether work is left.';
-
--- _sweep_batch: sweeps a queue for a claim, and returns whether a task stopped at its limit.
---
--- Locks:  as _park_group_backlog, _remove_drained_lanes, _sweep_queue, _sweep_errors and
---         _sweep_external_ids.
--- Raises: nothing.
--- Notes:  First parks a group backlog that stalls the head, since it would hide expired leases.
---         The unpark of a locked job is deferred again, so that task continues only if it shrinks
---         or has too many rows to count.
---         Errors, run limits and external ids are not indexed by queue, so it checks at most
---         100 of each. A session does so once a minute, because the scan passes all deleted rows
---         that a held snapshot can see.
-create or replace function _sweep_batch(queue_id bigint, n integer)
-returns boolean
-language plpgsql
-volatile
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-declare
-  most_counted constant bigint := 10::bigint * n;
-  deferred constant bigint := _count_deferred_unparks(queue_id, most_counted);
-  errors_swept constant text := _setting_name('errors_swept');
-  this_minute constant text := floor(date_part('epoch', _now()) / 60)::bigint::text;
-  target queue;
-  batch constant integer := least(n, 100);
-begin
-  if _head_is_stalled(queue_id, _now()) then
-    select * into target from queue q where q.id = _sweep_batch.queue_id and q.current;
-    perform _park_group_backlog(target, 100);
-  end if;
-  perform _spend_budget('lanes', _remove_drained_lanes(queue_id, (_budget_left('lanes')).n));
-  -- test point: maintenance sweep
-  perform _sweep_queue(queue_id, n);
-  if current_setting(errors_swept, true) is distinct from this_minute then
-    if (_budget_left('shared')).n = 0 then
-      return true;
-    end if;
-    perform _spend_budget('shared', batch);
-    if _sweep_side_rows(batch) then
-      return true;
-    end if;
-    perform set_config(errors_swept, this_minute, false);
-  end if;
-  if deferred > n then
-    if deferred = most_counted or deferred > _count_deferred_unparks(queue_id, deferred) then
-      return true;
-    end if;
-  end if;
-  return _budget_is_spent();
-end
-$$;
-
-comment on function _sweep_batch is 'Private: sweeps a queue for a claim, and returns whether a task stopped at its limit.';
 
 -- _sweep_dropped_queue: dead-letters up to n jobs of a dropped queue and returns their number.
 --
@@ -27348,6 +27076,373 @@ $$;
 
 comment on function _sweep_lanes is 'Private: recovers expired leases and late commits in the lanes of a queue.';
 
+-- _begin_sweep: validates a call of sweep or sweep_queue, opens its budget and repairs schedules.
+--
+-- Locks:  as _forget_lost_jobs.
+-- Raises: 22023 if n is null or negative; 25001 if the transaction is not READ COMMITTED.
+create or replace function _begin_sweep(caller text, n integer)
+returns void
+language plpgsql
+volatile
+set search_path from current
+as $$
+begin
+  if n is null or n < 0 then
+    raise exception 'n is % but must be at least 0', coalesce(n::text, 'null')
+      using errcode = '22023';
+  end if;
+  perform _require_read_committed(caller);
+  perform set_config(_setting_name('budget'),
+    jsonb_build_object('rows', n, 'bytes', 65536::bigint * greatest(n, 32))::text, true);
+  perform _forget_lost_jobs();
+end
+$$;
+
+comment on function _begin_sweep is 'Private: validates a call of sweep or sweep_queue, opens its budget and repairs schedules.';
+
+-- _maintain_queue: runs the bounded maintenance of one queue during a claim, unless another session
+-- has just done so.
+--
+-- Locks:  as _run_maintenance.
+-- Raises: nothing.
+-- Notes:  A session calls this again after 50 ms (_next_maintenance_at), or in its next claim if
+--         work is left. Its first call in each second sweeps. Seconds begin 50 ms early, so that
+--         schedules fire on time.
+--         A watermark from the last 50 ms shows that maintenance has just run. It must be from the
+--         current second, so that at least one session sweeps in each second.
+--         extra_float_digits keeps the times exact that are stored as text in session settings.
+create or replace function _maintain_queue(queue_id bigint)
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+set extra_float_digits = 1
+as $$
+declare
+  before constant double precision := _next_maintenance_at(queue_id);
+  clock constant double precision := date_part('epoch', _now());
+  this_second constant double precision := floor(clock + 0.05);
+  sweep_due constant boolean := floor(before) <> this_second;
+  next_at double precision := clock + 0.05;
+  lanes_idle boolean;
+begin
+  perform set_config(_setting_name('behind'), '', true) where _head_is_behind();
+  perform
+  from lane l
+  cross join _watermark(l.id) m
+  where l.id between _first_lane(queue_id) and _last_lane(queue_id)
+    and date_part('epoch', m.made_at) between greatest(clock, this_second) - 0.05 and next_at;
+  if before = 0 or not found then
+    -- More than nine lanes may include some for _remove_drained_lanes.
+    select count(*) <= 9 and not bool_or(
+      (m.busy or (m.tail, m.tail_id) < (m.head, m.head_id)) is true or exists (
+        select from job j
+        where j.lane_id = l.id
+          and j.lane_id > 0
+          and (j.run_at, j.id) >= (coalesce(m.tail, '-infinity'), coalesce(m.tail_id, 0))
+          and j.run_at <= to_timestamp(clock)
+        offset 0))
+    into lanes_idle
+    from lane l
+    left join _watermark(l.id) m on m.head <= to_timestamp(clock)
+    where l.id between _first_lane(queue_id) and _last_lane(queue_id);
+    if (sweep_due or not lanes_idle) and _run_maintenance(queue_id, sweep_due, lanes_idle) then
+      next_at := 0;
+    elsif date_part('epoch', _now()) > clock + 0.025 then
+      -- A single consumer needs time to work between long sweeps.
+      next_at := date_part('epoch', _now()) + 0.05;
+    end if;
+  end if;
+  perform set_config(_setting_name('tended') || '_' || queue_id, next_at::text, false);
+end
+$$;
+
+comment on function _maintain_queue is 'Private: runs the bounded maintenance of one queue during a claim, unless another session has just done so.';
+
+-- _next_maintenance_at: returns when this session should next maintain a queue, as Unix time. It
+-- returns 0 before the first time and while work is left.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  The value is a session setting, so the check accesses no table.
+create or replace function _next_maintenance_at(queue_id bigint)
+returns double precision
+language sql
+stable
+return coalesce(nullif(
+  current_setting(concat('pgq_sql.tended_', 'queue'::regclass::oid, '_', queue_id), true),
+  ''), '0')::double precision;
+
+comment on function _next_maintenance_at is 'Private: returns when this session should next maintain a queue, as Unix time. It returns 0 before the first time and while work is left.';
+
+-- _next_queues: returns the ids of up to n queues that have lanes, jobs, dead jobs, rows of
+-- dead_scan or dedup keys. It starts after the given id, and continues with the lowest id when it
+-- has reached the highest.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  Every existing queue has a lane. A dropped queue costs nothing once its rows are gone.
+create or replace function _next_queues(after bigint, n bigint)
+returns bigint[]
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  ids bigint[] := '{}'::bigint[];
+  previous bigint := after;
+  wrapped boolean := false;
+begin
+  while cardinality(ids) < n loop
+    previous := least(
+      (select _queue_of(l.id) from lane l where l.id > _last_lane(previous) order by l.id limit 1),
+      (select _queue_of(j.lane_id) from job j
+       where j.lane_id > _last_lane(previous) and j.lane_id > 0 order by j.lane_id limit 1),
+      (select d.queue_id from dead_job d where d.queue_id > previous order by d.queue_id limit 1),
+      (select s.queue_id from dead_scan s where s.queue_id > previous order by s.queue_id limit 1),
+      (select k.queue_id from dedup k where k.queue_id > previous order by k.queue_id limit 1));
+    exit when wrapped and (previous <= after) is not true;
+    if previous is null then
+      wrapped := true;
+      previous := 0;
+    else
+      ids := ids || previous;
+    end if;
+  end loop;
+  return ids;
+end
+$$;
+
+comment on function _next_queues is 'Private: returns the ids of up to n queues that have lanes, jobs, dead jobs, rows of dead_scan or dedup keys. It starts after the given id, and continues with the lowest id when it has reached the highest.';
+
+-- _nothing_to_sweep: returns true only if a queue has no maintenance due outside its lanes.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  Returns false until the session has run _sweep_batch in this minute, and if a job of any
+--         queue has expired since the session last checked.
+create or replace function _nothing_to_sweep(queue_id bigint, clock timestamptz)
+returns boolean
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  since constant timestamptz := _expiry_checked_at(queue_id, clock) - interval '3 seconds';
+begin
+  return exists (
+    select
+    from queue q
+    where q.id = _nothing_to_sweep.queue_id
+      and q.current
+      and current_setting(_setting_name('errors_swept'), true)
+        = floor(date_part('epoch', clock) / 60)::bigint::text
+      and not exists (
+        select from job j where j.expires_at between since and clock
+        union all
+        select from schedule s where s.queue = q.name and s.due_at <= clock + interval '100 ms'
+        union all
+        select from dead_job d
+        where d.queue_id = q.id
+          and d.dead_at > (select s.dead_after from _dead_scan_start(q.id, clock) s)
+          and d.dead_at < clock - least(q.keep_dead, '2000 years')
+        union all
+        select from dead_purge p where p.queue_id = q.id and p.purge_at < clock
+        union all
+        select from dedup k
+        where k.queue_id = q.id
+          and k.sweep_at <= clock
+          and k.sweep_at >= coalesce(
+            (select m.head from _watermark(_key_cursor_id(q.id)) m where m.head <= clock),
+            '-infinity')
+        union all
+        select from passed_over p where p.queue_id = q.id));
+end
+$$;
+
+comment on function _nothing_to_sweep is 'Private: returns true only if a queue has no maintenance due outside its lanes.';
+
+-- _record_sweep: records that a sweep starts now, or that a sweep has left work undone.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _record_sweep(unfinished boolean default false)
+returns bigint
+language sql
+volatile
+set search_path from current
+as $$
+  select setval('last_sweep',
+    floor(date_part('epoch', _now()) * 1000)::bigint * case when unfinished then -1 else 1 end)
+$$;
+
+comment on function _record_sweep is 'Private: records that a sweep starts now, or that a sweep has left work undone.';
+
+-- _run_maintenance: runs the steps of _maintain_queue, and returns whether work is left.
+--
+-- Locks:  as _try_sweep_lock, _sweep_batch and _fire_due_schedules.
+-- Raises: nothing. A step that fails, or waits 100 ms for a lock, is rolled back and the claim
+--         continues. Leases are still recovered if possible. The session gets a warning and skips
+--         maintenance for a second; sweep raises the error itself.
+-- Notes:  Unless the lanes are idle and there is nothing else to sweep:
+--         1. Advance the watermarks, because the sweep scans below them. Stop if a head is still
+--            within a run of expired jobs.
+--         2. Stop unless sweep_due is true or a lane is due.
+--         3. Sweep the queue and fire its schedules, within the budget of _open_claim_budget.
+--         This order lets the first claim after any pause recover an expired lease.
+--         Above READ COMMITTED nothing is done, because a watermark could pass jobs that the
+--         snapshot does not see. Such callers depend on other claims or on sweep.
+create or replace function _run_maintenance(queue_id bigint, sweep_due boolean, lanes_idle boolean)
+returns boolean
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+set lock_timeout = '100 ms'
+as $$
+declare
+  clock constant timestamptz := _now();
+  until constant double precision := date_part('epoch', clock) + 0.05;
+  failed_at constant text := _setting_name(concat('failed_', queue_id));
+  unfinished boolean := false;
+  failure text;
+begin
+  if coalesce(current_setting(_setting_name('timeline'), true), '') = '' then
+    perform _handle_failover();
+  end if;
+  -- test point: maintenance isolation check
+  if current_setting('transaction_isolation') <> 'read committed'
+    or until - nullif(current_setting(failed_at, true), '')::double precision between 0 and 1
+  then
+    return false;
+  end if;
+  begin
+    if lanes_idle and _nothing_to_sweep(queue_id, clock) then
+      perform _record_expiry_check(queue_id, clock);
+      return false;
+    end if;
+  exception when others then
+    failure := sqlerrm;
+  end;
+  begin
+    perform _advance_watermarks(queue_id);
+    if _head_is_behind() then
+      return true;
+    end if;
+  exception when others then
+    failure := sqlerrm;
+  end;
+  if (sweep_due or exists (
+      select
+      from lane l
+      cross join _watermark(l.id) m
+      where l.id between _first_lane(queue_id) and _last_lane(queue_id)
+        and (m.tail, m.tail_id) < (m.head, m.head_id)
+        and not m.sweep_at between clock and clock + interval '1 hour'))
+    and _try_sweep_lock(queue_id, floor(until))
+  then
+    perform _open_claim_budget();
+    begin
+      unfinished := _sweep_batch(queue_id, 1000);
+    exception when others then
+      failure := sqlerrm;
+      begin
+        perform _sweep_lanes(queue_id, 1000);
+      exception when others then
+        null;
+      end;
+    end;
+    begin
+      if (_fire_due_schedules(100, queue_id)).unfinished then
+        unfinished := true;
+      end if;
+    exception when others then
+      failure := sqlerrm;
+    end;
+  end if;
+  if failure is not null then
+    perform set_config(failed_at, until::text, false);
+    raise warning 'queue maintenance failed: %', failure
+      using errcode = 'JQ004', hint = 'Call sweep() to see the whole error.';
+  end if;
+  return unfinished;
+end
+$$;
+
+comment on function _run_maintenance is 'Private: runs the steps of _maintain_queue, and returns whether work is left.';
+
+-- _sweep_batch: sweeps a queue for a claim, and returns whether a task stopped at its limit.
+--
+-- Locks:  as _park_group_backlog, _remove_drained_lanes, _sweep_queue, _sweep_errors and
+--         _sweep_external_ids.
+-- Raises: nothing.
+-- Notes:  First parks a group backlog that stalls the head, since it would hide expired leases.
+--         The unpark of a locked job is deferred again, so that task continues only if it shrinks
+--         or has too many rows to count.
+--         Errors, run limits and external ids are not indexed by queue, so it checks at most
+--         100 of each. A session does so once a minute, because the scan passes all deleted rows
+--         that a held snapshot can see.
+create or replace function _sweep_batch(queue_id bigint, n integer)
+returns boolean
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  most_counted constant bigint := 10::bigint * n;
+  deferred constant bigint := _count_deferred_unparks(queue_id, most_counted);
+  errors_swept constant text := _setting_name('errors_swept');
+  this_minute constant text := floor(date_part('epoch', _now()) / 60)::bigint::text;
+  target queue;
+  batch constant integer := least(n, 100);
+begin
+  if _head_is_stalled(queue_id, _now()) then
+    select * into target from queue q where q.id = _sweep_batch.queue_id and q.current;
+    perform _park_group_backlog(target, 100);
+  end if;
+  perform _spend_budget('lanes', _remove_drained_lanes(queue_id, (_budget_left('lanes')).n));
+  -- test point: maintenance sweep
+  perform _sweep_queue(queue_id, n);
+  if current_setting(errors_swept, true) is distinct from this_minute then
+    if (_budget_left('shared')).n = 0 then
+      return true;
+    end if;
+    perform _spend_budget('shared', batch);
+    if _sweep_side_rows(batch) then
+      return true;
+    end if;
+    perform set_config(errors_swept, this_minute, false);
+  end if;
+  if deferred > n then
+    if deferred = most_counted or deferred > _count_deferred_unparks(queue_id, deferred) then
+      return true;
+    end if;
+  end if;
+  return _budget_is_spent();
+end
+$$;
+
+comment on function _sweep_batch is 'Private: sweeps a queue for a claim, and returns whether a task stopped at its limit.';
+
 -- _sweep_queue: sweeps a queue's lanes, dead jobs, dedup keys and deferred unparks. Returns a count
 -- for each task.
 --
@@ -27408,63 +27503,6 @@ $$;
 
 comment on function _sweep_queue is 'Private: sweeps a queue''s lanes, dead jobs, dedup keys and deferred unparks. Returns a count for each task.';
 
--- _sweep_side_rows: checks up to n entries of each side table, deletes those whose job is no longer
--- stored, and returns whether more may be due.
---
--- Locks:  as the functions that it calls, which skip locked rows.
--- Raises: nothing.
--- Notes:  Links are deleted with their job, and _repair_job_links deletes those that were locked.
-create or replace function _sweep_side_rows(n integer)
-returns boolean
-language plpgsql
-volatile
-set search_path from current
-as $$
-begin
-  return true = any (array[
-    _sweep_errors(n), _sweep_run_limits(n), _sweep_external_ids(n), _sweep_suspects(n),
-    _sweep_attempt_starts(n), _sweep_job_retentions(n), _sweep_group_limits(n), _sweep_steps(n)]);
-end
-$$;
-
-comment on function _sweep_side_rows is 'Private: checks up to n entries of each side table, deletes those whose job is no longer stored, and returns whether more may be due.';
-
--- _sweep_suspects: checks the first n rows of suspect and deletes those of ended jobs. It returns
--- whether more may be left.
---
--- Locks:  the rows that it deletes (SKIP LOCKED).
--- Raises: nothing.
--- Notes:  Rows behind those of n live jobs wait until these jobs have ended.
-create or replace function _sweep_suspects(n integer)
-returns boolean
-language plpgsql
-volatile
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-declare
-  examined constant bigint[] := array(select s.job_id from suspect s order by s.job_id limit n);
-begin
-  if cardinality(examined) = 0 then
-    return false;
-  end if;
-  delete from suspect s
-  where s.job_id = any (array(
-    select e.job_id
-    from suspect e
-    where e.job_id = any (examined)
-      and not exists (select from job j where j.id = e.job_id offset 0)
-    order by e.job_id
-    for update skip locked));
-  return found and cardinality(examined) = n;
-end
-$$;
-
-comment on function _sweep_suspects is 'Private: checks the first n rows of suspect and deletes those of ended jobs. It returns whether more may be left.';
-
 -- _sweep_whole_queue: runs the steps that sweep and sweep_queue share for one queue, and returns
 -- the counts of _sweep_queue.
 --
@@ -27521,51 +27559,6 @@ end
 $$;
 
 comment on function _try_sweep_lock is 'Private: returns whether a claim may sweep a queue in the given second of Unix time.';
-
--- raise_epoch: makes all later tokens differ from those issued before a restore.
---
--- Locks:  _epoch_lock_key until the transaction ends.
--- Raises: 22023 if at_least is out of range.
--- Notes:  A restored database does not know which epochs were used after its backup. The clock
---         supplies a lower bound that a restore cannot reset. The limit on at_least keeps tokens
---         below 2^53, which JSON parsers read exactly.
-create or replace function raise_epoch(at_least bigint default null)
-returns bigint
-language plpgsql
-volatile
-security definer
-set search_path from current
-as $$
-declare
-  hours constant bigint :=
-    floor(extract(epoch from _now() - timestamptz '2026-01-01 00:00+00') / 3600)::bigint;
-begin
-  perform _check_caller('raise_epoch');
-  if at_least not between 0 and 2000000 then
-    raise exception 'at_least is % but must be between 0 and 2000000', at_least
-      using errcode = '22023';
-  end if;
-  perform _handle_failover();
-  perform pg_advisory_xact_lock(_epoch_lock_key());
-  return _start_epoch(step => 1, at_least => greatest(at_least, hours));
-end
-$$;
-
-comment on function raise_epoch is $comment$
-Raises the epoch, which is the high 32 bits of new tokens, and skips a million job ids.
-
-Call it after a restore or failover that does not change the WAL timeline, before workers connect.
-Returns the new epoch, which is the greatest of the old epoch plus one, the hours since the start of
-2026, and `at_least`. Current leases stay valid. A rollback does not undo the call.
-
-Arguments:
-  at_least: A lower bound for the new epoch, from 0 to 2000000. Null sets none.
-
-Errors: 22023.
-
-Example:
-  select pgq_sql.raise_epoch();
-$comment$;
 
 -- reserve_sweep: selects one caller per interval to call sweep.
 --

@@ -58,6 +58,7 @@ INLINED = [
     "_attempt_start",
     "_dead_scan_start",
     "_history_row",
+    "_stored_job",
     "_watermark",
 ]
 

@@ -1043,6 +1043,32 @@ begin
 end
 $$;
 
+create or replace function _external_id_holder(queue_id bigint, external_id text)
+returns bigint
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_variable
+declare
+  clock constant timestamptz := _now();
+  holder bigint := (
+    select x.job_id from job_external_id x
+    where x.external_id = external_id collate "C" and x.queue_id = queue_id
+    order by x.number desc limit 1);
+begin
+  while holder is not null loop
+    exit when exists (select from _stored_job(holder, clock));
+    holder := nullif(greatest(_successor(holder), holder), holder);
+  end loop;
+  return holder;
+end
+$$;
+
 create or replace function _finish_jobs(
   ended job[],
   outcome text,
@@ -2000,6 +2026,198 @@ as $$
   select c.relation::regclass, c.class = 'unlogged' or (c.class = 'jobs' and unlogged_jobs)
   from classified c
   where (select r.relkind from pg_class r where r.oid = c.relation) <> 'p'
+$$;
+
+create or replace function _stored_job(job_id bigint, clock timestamptz)
+returns table (state text, token bigint)
+language sql
+stable
+as $$
+  select 'live', j.token from job j where j.id = _stored_job.job_id
+  union all
+  select 'dead', d.token from dead_job d where d.id = _stored_job.job_id
+  union all
+  select d.outcome, d.token from done_job d where d.id = _stored_job.job_id and d.keep_until > clock
+$$;
+
+comment on function _stored_job is 'Private: returns the state and token of a job that is live, dead or in unexpired history. The state is live, dead, acked or cancelled.';
+
+create or replace function _sweep_attempt_starts(n integer)
+returns boolean
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+  due constant tid[] := array(
+    select s.ctid from attempt_start s
+    where s.sweep_at <= clock
+    order by s.sweep_at
+    limit n
+    for update skip locked);
+begin
+  if cardinality(due) = 0 then
+    return false;
+  end if;
+  delete from attempt_start s
+  where s.ctid = any (due)
+    and not exists (select from _stored_job(s.job_id, clock) j where j.token = s.token offset 0);
+  update attempt_start s set sweep_at = clock + interval '6 hours' where s.ctid = any (due);
+  return cardinality(due) = n;
+end
+$$;
+
+create or replace function _sweep_errors(n integer)
+returns boolean
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+  due constant bigint[] := array(
+    select e.job_id from job_error e
+    where e.sweep_at <= clock
+    order by e.sweep_at
+    limit n
+    for update skip locked);
+  gone bigint[];
+begin
+  if cardinality(due) = 0 then
+    return false;
+  end if;
+  gone := array(
+    select x.id from unnest(due) x (id)
+    where not exists (select from _stored_job(x.id, clock) offset 0));
+  delete from job_error e where e.job_id = any (gone);
+  update job_error e
+  set sweep_at = clock + greatest(least(4 * (clock - e.failed_at), '24 hours'), '10 minutes')
+  where e.job_id = any (due) and e.number = 1;
+  return cardinality(due) = n;
+end
+$$;
+
+create or replace function _sweep_job_retentions(n integer)
+returns boolean
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+  due constant tid[] := array(
+    select r.ctid from job_retention r
+    where r.sweep_at <= clock
+    order by r.sweep_at
+    limit n
+    for update skip locked);
+begin
+  if cardinality(due) = 0 then
+    return false;
+  end if;
+  delete from job_retention r
+  where r.ctid = any (due)
+    and not exists (select from _stored_job(r.job_id, clock) j where j.state <> 'acked' offset 0);
+  update job_retention r set sweep_at = clock + interval '6 hours' where r.ctid = any (due);
+  return cardinality(due) = n;
+end
+$$;
+
+create or replace function _sweep_run_limits(n integer)
+returns boolean
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+  due constant tid[] := array(
+    select r.ctid from run_limit r
+    where r.sweep_at <= clock
+    order by r.sweep_at
+    limit n
+    for update skip locked);
+  ended record;
+begin
+  if cardinality(due) = 0 then
+    return false;
+  end if;
+  for ended in
+    delete from run_limit r
+    where r.ctid = any (due)
+      and not exists (
+        select from _stored_job(r.job_id, clock) j
+        where (r.token = 0 and j.state <> 'acked') or (r.token = j.token and j.state = 'live')
+        offset 0)
+    returning r.job_id, r.token, r.deadline - r.max_run_time as started_at, exists (
+      select from done_job d
+      where d.id = r.job_id and d.keep_until > clock
+        and (d.restore_data ->> 'lease_end')::timestamptz = r.deadline
+      offset 0) as shortened
+  loop
+    if ended.shortened then
+      perform _record_start(ended.job_id, ended.token, ended.started_at);
+    end if;
+  end loop;
+  update run_limit r set sweep_at = clock + interval '6 hours' where r.ctid = any (due);
+  return cardinality(due) = n;
+end
+$$;
+
+create or replace function _sweep_steps(n integer)
+returns boolean
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+  due tid[];
+  ids bigint[];
+  gone bigint[];
+  more boolean;
+begin
+  select array_agg(x.ctid), array_agg(x.job_id) into due, ids
+  from (
+    select s.ctid, s.job_id from job_step s
+    where s.sweep_at <= clock
+    order by s.sweep_at
+    limit n
+    for update skip locked
+  ) x;
+  if due is null then
+    return false;
+  end if;
+  gone := array(
+    select distinct x.id from unnest(ids) x (id)
+    where not exists (select from _stored_job(x.id, clock) offset 0));
+  update job_step s
+  set sweep_at = clock + greatest(least(4 * (clock - s.created_at), '24 hours'), '10 minutes')
+  where s.ctid = any (due) and s.job_id <> all (gone);
+  more := _delete_steps(gone, 20::bigint * n);
+  return more or cardinality(due) = n;
+end
 $$;
 
 create or replace function _unpark_for_claim(queue_id bigint)

@@ -3,7 +3,6 @@
 --
 -- Locks:  the rows of job_retention (SKIP LOCKED).
 -- Raises: nothing.
--- Notes:  One statement looks in all tables, so it finds a job that is moving between them.
 create or replace function _sweep_job_retentions(n integer)
 returns boolean
 language plpgsql
@@ -28,12 +27,7 @@ begin
   end if;
   delete from job_retention r
   where r.ctid = any (due)
-    and not exists (select from job j where j.id = r.job_id offset 0)
-    and not exists (select from dead_job d where d.id = r.job_id offset 0)
-    and not exists (
-      select from done_job d
-      where d.id = r.job_id and d.outcome = 'cancelled' and d.keep_until > clock
-      offset 0);
+    and not exists (select from _stored_job(r.job_id, clock) j where j.state <> 'acked' offset 0);
   update job_retention r set sweep_at = clock + interval '6 hours' where r.ctid = any (due);
   return cardinality(due) = n;
 end

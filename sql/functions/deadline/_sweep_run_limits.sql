@@ -3,8 +3,7 @@
 --
 -- Locks:  the rows of run_limit (SKIP LOCKED); as _record_start.
 -- Raises: nothing.
--- Notes:  One statement looks in all tables, so it finds a job that is moving between them.
---         If the deadline shortened the last lease of a job with history, the start is recorded.
+-- Notes:  If the deadline shortened the last lease of a job with history, the start is recorded.
 create or replace function _sweep_run_limits(n integer)
 returns boolean
 language plpgsql
@@ -31,11 +30,9 @@ begin
   for ended in
     delete from run_limit r
     where r.ctid = any (due)
-      and not exists (select from job j where j.id = r.job_id and r.token in (0, j.token) offset 0)
-      and not exists (select from dead_job d where d.id = r.job_id and r.token = 0 offset 0)
       and not exists (
-        select from done_job d
-        where d.id = r.job_id and r.token = 0 and d.outcome = 'cancelled' and d.keep_until > clock
+        select from _stored_job(r.job_id, clock) j
+        where (r.token = 0 and j.state <> 'acked') or (r.token = j.token and j.state = 'live')
         offset 0)
     returning r.job_id, r.token, r.deadline - r.max_run_time as started_at, exists (
       select from done_job d

@@ -17,15 +17,14 @@ set jit = off
 as $$
 #variable_conflict use_variable
 declare
+  clock constant timestamptz := _now();
   holder bigint := (
     select x.job_id from job_external_id x
     where x.external_id = external_id collate "C" and x.queue_id = queue_id
     order by x.number desc limit 1);
 begin
   while holder is not null loop
-    exit when exists (select from job j where j.id = holder);
-    exit when exists (select from dead_job d where d.id = holder)
-      or exists (select from done_job d where d.id = holder and d.keep_until > _now());
+    exit when exists (select from _stored_job(holder, clock));
     holder := nullif(greatest(_successor(holder), holder), holder);
   end loop;
   return holder;

@@ -3,7 +3,6 @@
 --
 -- Locks:  the rows of attempt_start (SKIP LOCKED).
 -- Raises: nothing.
--- Notes:  One statement looks in all tables, so it finds a job that is moving between them.
 create or replace function _sweep_attempt_starts(n integer)
 returns boolean
 language plpgsql
@@ -28,12 +27,7 @@ begin
   end if;
   delete from attempt_start s
   where s.ctid = any (due)
-    and not exists (select from job j where j.id = s.job_id and j.token = s.token offset 0)
-    and not exists (select from dead_job d where d.id = s.job_id and d.token = s.token offset 0)
-    and not exists (
-      select from done_job d
-      where d.id = s.job_id and d.token = s.token and d.keep_until > clock
-      offset 0);
+    and not exists (select from _stored_job(s.job_id, clock) j where j.token = s.token offset 0);
   update attempt_start s set sweep_at = clock + interval '6 hours' where s.ctid = any (due);
   return cardinality(due) = n;
 end

@@ -3,8 +3,7 @@
 --
 -- Locks:  the first row of each history (SKIP LOCKED), then the other rows that it deletes.
 -- Raises: nothing.
--- Notes:  One statement looks in all tables, so it finds a job that is moving between them. The
---         interval between the checks of a stored job grows from ten minutes to a day.
+-- Notes:  The interval between the checks of a stored job grows from ten minutes to a day.
 create or replace function _sweep_errors(n integer)
 returns boolean
 language plpgsql
@@ -29,13 +28,8 @@ begin
     return false;
   end if;
   gone := array(
-    select unnest(due)
-    except
-    select j.id from job j where j.id = any (due)
-    except
-    select d.id from dead_job d where d.id = any (due)
-    except
-    select d.id from done_job d where d.id = any (due) and d.keep_until > clock);
+    select x.id from unnest(due) x (id)
+    where not exists (select from _stored_job(x.id, clock) offset 0));
   delete from job_error e where e.job_id = any (gone);
   update job_error e
   set sweep_at = clock + greatest(least(4 * (clock - e.failed_at), '24 hours'), '10 minutes')

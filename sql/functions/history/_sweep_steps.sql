@@ -3,8 +3,7 @@
 --
 -- Locks:  the rows of job_step (SKIP LOCKED).
 -- Raises: nothing.
--- Notes:  One statement looks in all tables, so it finds a job that is moving between them. The
---         interval between the checks of a stored job grows from ten minutes to a day.
+-- Notes:  The interval between the checks of a stored job grows from ten minutes to a day.
 --         A call deletes at most 20 * n rows, and the rows with sweep_at last.
 create or replace function _sweep_steps(n integer)
 returns boolean
@@ -35,13 +34,8 @@ begin
     return false;
   end if;
   gone := array(
-    select unnest(ids)
-    except
-    select j.id from job j where j.id = any (ids)
-    except
-    select d.id from dead_job d where d.id = any (ids)
-    except
-    select d.id from done_job d where d.id = any (ids) and d.keep_until > clock);
+    select distinct x.id from unnest(ids) x (id)
+    where not exists (select from _stored_job(x.id, clock) offset 0));
   update job_step s
   set sweep_at = clock + greatest(least(4 * (clock - s.created_at), '24 hours'), '10 minutes')
   where s.ctid = any (due) and s.job_id <> all (gone);
