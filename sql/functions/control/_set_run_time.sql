@@ -38,22 +38,20 @@ begin
         greatest(subject.expires_at - _due_before_wait(subject.id, old_position), '0')));
   end if;
 
-  if subject.run_at = 'infinity' and subject.turn is distinct from _turn_parked_group() then
-    subject.resume_at := due;
-  else
+  if subject.group_key is null then
+    subject.resume_at := null;
+  elsif subject.turn = _turn_holds_slot() or (due = stamp and old_position <= stamp) then
+    subject.resume_at := old_position;
+  elsif subject.run_at < 'infinity' or subject.turn = _turn_parked_group() then
+    items := array[
+      _cleanup_item(subject.id, subject.lane_id, null, subject.group_key, subject.awaited)];
     subject.run_at := due;
-    if subject.group_key is null then
-      subject.resume_at := null;
-    elsif subject.turn = _turn_holds_slot() or (due = stamp and old_position <= stamp) then
-      subject.resume_at := least(old_position, due);
-    else
-      items := array[
-        _cleanup_item(subject.id, subject.lane_id, null, subject.group_key, subject.awaited)];
-      subject.resume_at := null;
-      subject.turn := _turn_queued();
-      subject.awaited := null;
-    end if;
+    subject.resume_at := null;
+    subject.turn := _turn_queued();
+    subject.awaited := null;
   end if;
+  select * into subject.run_at, subject.resume_at
+  from _make_due(subject.run_at, subject.resume_at, due);
   update job j
   set run_at = subject.run_at,
     resume_at = subject.resume_at,

@@ -27,8 +27,7 @@ begin
     lane := (select j.lane_id from job j where j.id = promote.job_id);
     stamp := _register_producer(lane);
     update job j
-    set run_at = stamp,
-      resume_at = case when j.resume_at <= stamp then j.resume_at end
+    set (run_at, resume_at) = (select * from _make_due(j.run_at, j.resume_at, stamp))
     where j.id = promote.job_id
       and j.lane_id = lane
       and j.lease_until is null

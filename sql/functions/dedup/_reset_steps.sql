@@ -27,11 +27,9 @@ begin
   delete from job_wait w where w.job_id = replaced.id;
   if waiting then
     stamp := _register_producer(replaced.lane_id);
-    if replaced.resume_at > stamp then
-      replaced.resume_at := stamp;
-    end if;
-    if replaced.run_at > stamp and isfinite(replaced.run_at) then
-      replaced.run_at := stamp;
+    if coalesce(nullif(replaced.run_at, 'infinity'), replaced.resume_at) > stamp then
+      select * into replaced.run_at, replaced.resume_at
+      from _make_due(replaced.run_at, replaced.resume_at, stamp);
     end if;
   end if;
   return replaced;

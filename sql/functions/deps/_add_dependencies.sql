@@ -19,6 +19,7 @@ set jit = off
 as $$
 #variable_conflict use_column
 declare
+  clock constant timestamptz := _now();
   others constant bigint[] := _require_live_jobs(depends_on);
   lane bigint;
   wrong record;
@@ -45,7 +46,7 @@ begin
   set linked = true,
     turn = case when j.run_at < 'infinity' then _turn_parked_dependency() else _turn_queued() end,
     waits_for = case when j.run_at < 'infinity' then others[cardinality(others)] end,
-    resume_at = coalesce(j.resume_at, j.run_at),
+    resume_at = _time_to_resume(j, clock),
     run_at = 'infinity'
   where j.id = any (ids);
   insert into link (job_id, on_id, child, at_commit)

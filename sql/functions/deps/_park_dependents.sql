@@ -65,7 +65,7 @@ begin
     update job j
     set turn = _turn_parked_dependency(),
       waits_for = others[array_position(waiting, j.id)],
-      resume_at = coalesce(j.resume_at, j.run_at),
+      resume_at = _time_to_resume(j, clock),
       run_at = 'infinity'
     where j.id = any (waiting)
     returning _cleanup_item(j.id, j.lane_id, null, j.group_key, j.awaited) as item

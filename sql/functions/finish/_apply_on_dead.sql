@@ -32,7 +32,7 @@ begin
       update job j
       set turn = _turn_queued(),
         waits_for = failed_id,
-        resume_at = coalesce(j.resume_at, j.run_at),
+        resume_at = _time_to_resume(dependent, _now()),
         run_at = 'infinity',
         last_error = dependent.last_error
       where j.id = dependent.id;

@@ -13,11 +13,11 @@ set enable_bitmapscan = off
 set jit = off
 as $$
 declare
+  clock constant timestamptz := _now();
   items loose_end[];
 begin
   update job j
-  set resume_at = case when _own_run_at(j) > _now() and j.run_at < 'infinity' then j.run_at
-      else coalesce(j.resume_at, j.run_at) end,
+  set resume_at = _time_to_resume(j, clock),
     run_at = 'infinity',
     turn = case when j.turn is not null then _turn_queued() end,
     waits_for = null

@@ -23,9 +23,7 @@ begin
   if found then
     stamp := _register_producer(lane);
     update job j
-    set run_at = case when j.run_at = 'infinity' then j.run_at else stamp end,
-      resume_at = case when j.resume_at <= stamp then j.resume_at
-        when j.run_at = 'infinity' then stamp end
+    set (run_at, resume_at) = (select * from _make_due(j.run_at, j.resume_at, stamp))
     where j.id = job_id and coalesce(nullif(j.run_at, 'infinity'), j.resume_at) > stamp;
     perform _notify_if_idle(_queue_of(lane));
   end if;
