@@ -9,6 +9,7 @@
 --            locks and start again. After two seconds, wait normally, because two callers may each
 --            hold an earlier lock that the other needs.
 --         3. Read the jobs again, because a job can gain children or be replaced until locked.
+--         Step 2 needs a subtransaction, so _try_lock_jobs comes first.
 create or replace function _lock_jobs(ids bigint[], descendants boolean)
 returns bigint[]
 language plpgsql
@@ -24,9 +25,16 @@ declare
   retry_until constant timestamptz := clock_timestamp()
     + least(nullif(caller_timeout::interval, '0'), interval '2 seconds');
   may_retry boolean;
-  wanted bigint[];
+  wanted bigint[] := _ids_to_lock(ids, descendants);
   locked bigint[];
 begin
+  if _try_lock_jobs(wanted) then
+    locked := wanted;
+    wanted := _ids_to_lock(ids, descendants);
+    if not exists (select unnest(wanted) except select unnest(locked)) then
+      return wanted;
+    end if;
+  end if;
   loop
     may_retry := clock_timestamp() < retry_until;
     begin
@@ -35,12 +43,7 @@ begin
       end if;
       locked := '{}'::bigint[];
       loop
-        wanted := case when descendants then _subtree_ids(ids) else array(
-          select j.id
-          from job j
-          where j.id = any (ids)
-          order by case when j.turn = _turn_parked_dependency() then -j.id end nulls first, j.id)
-        end;
+        wanted := _ids_to_lock(ids, descendants);
         exit when not exists (select unnest(wanted) except select unnest(locked));
         perform from job j
         where descendants and cardinality(ids) = 1 and j.id = any (wanted) and j.lease_until is null

@@ -34,7 +34,8 @@ begin
   if found then
     raise exception 'depends_on could create a dependency cycle'
       using errcode = 'JQ004',
-        detail = format('job %s cannot depend on job %s', wrong.id, wrong.on_id),
+        detail = concat_ws(': ', _tree_node(),
+          format('job %s cannot depend on job %s', wrong.id, wrong.on_id)),
         hint = 'A child may depend only on older siblings and on jobs of older trees.';
   end if;
   for lane in

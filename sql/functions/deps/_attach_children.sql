@@ -3,6 +3,7 @@
 -- Locks:  the parent's row FOR KEY SHARE, which blocks its ack but not its heartbeats.
 -- Raises: JQ003 if the parent is not a live job.
 -- Notes:  The parent is flagged at commit, or at once if this transaction already wrote its row.
+--         enqueue_tree flags its own parents, after their last child.
 create or replace function _attach_children(ids bigint[], parent_id bigint)
 returns void
 language plpgsql
@@ -15,6 +16,7 @@ set jit = off
 as $$
 #variable_conflict use_column
 declare
+  in_new_tree constant boolean := coalesce(_tree_node() <> 'tree', false);
   parent record;
 begin
   loop
@@ -28,7 +30,7 @@ begin
     if _lost_or_gone(_attach_children.parent_id) = 'gone' then
       raise exception 'parent_id is not a live job'
         using errcode = 'JQ003',
-          detail = format('job %s', _attach_children.parent_id),
+          detail = concat_ws(': ', _tree_node(), format('job %s', _attach_children.parent_id)),
           hint = 'The job has ended or never existed. Add children before the parent ends.';
     end if;
   end loop;
@@ -38,9 +40,10 @@ begin
   where j.id = any (ids);
   insert into link (job_id, on_id, child, at_commit)
   select parent.id, u.id, true,
-    case when u.id = ids[1] and not parent.own_row and _defer_link_flag(parent.id) then true end
+    case when u.id = ids[1] and not (parent.own_row or in_new_tree) and _defer_link_flag(parent.id)
+      then true end
   from unnest(ids) u (id);
-  if parent.own_row and parent.flagged is not true then
+  if parent.own_row and parent.flagged is not true and not in_new_tree then
     perform _flag_linked(array[parent.id]);
   end if;
 end

@@ -27,7 +27,8 @@ begin
   if _link_new_jobs.parent_id is not null and replaced.id > 0 and replaced.parent_id is null then
     raise exception 'a job that is replaced cannot become a child'
       using errcode = 'JQ004',
-        detail = format('job %s, parent %s', replaced.id, _link_new_jobs.parent_id),
+        detail = concat_ws(': ', _tree_node(),
+          format('job %s, parent %s', replaced.id, _link_new_jobs.parent_id)),
         hint = 'Its existing dependents could form a cycle. Cancel the job first.';
   end if;
   if num_nonnulls(replaced.linked, replaced.parent_id, _link_new_jobs.on_dead) > 0 then

@@ -20,11 +20,11 @@ as $$
 declare
   item record;
   request job_request;
+  prepared record;
   result record;
   lineage bigint[];
   queues text[];
   parents bigint[] := array[]::bigint[];
-  place text;
   detail text;
   hint text;
 begin
@@ -38,14 +38,23 @@ begin
     select n.depth, n.place, n.node from _tree_nodes(tree, max_jobs, max_depth) n
   loop
     continue when item.depth > 0 and lineage[item.depth] is null;
-    place := item.place;
-    perform _check_node(item.node, item.depth, max_depth);
-    request := jsonb_populate_record(null::job_request, item.node);
-    request.payload := coalesce(item.node -> 'payload', '{}');
-    request.parent_id := coalesce(lineage[item.depth], request.parent_id);
+    -- This block must not write, or each node would use a transaction id.
+    begin
+      perform _check_node(item.node, item.depth, max_depth);
+      request := jsonb_populate_record(null::job_request, item.node);
+      request.payload := coalesce(item.node -> 'payload', '{}');
+      request.parent_id := coalesce(lineage[item.depth], request.parent_id);
+      queues[item.depth + 1] := coalesce(item.node ->> 'queue', queues[item.depth]);
+      prepared := _prepare_job(_find_queue(queues[item.depth + 1]), request);
+    exception when others then
+      get stacked diagnostics detail = pg_exception_detail, hint = pg_exception_hint;
+      raise exception '%', sqlerrm
+        using errcode = case when sqlstate like '22%' then '22023' else sqlstate end,
+          hint = hint, detail = concat_ws(': ', item.place, nullif(detail, ''));
+    end;
     parent_id := request.parent_id;
-    queues[item.depth + 1] := coalesce(item.node ->> 'queue', queues[item.depth]);
-    result := _call_enqueue(queues[item.depth + 1], request);
+    perform set_config(_setting_name('node'), item.place, true);
+    result := _insert_job_with_options(prepared.target, prepared.request);
     lineage[item.depth + 1] := case when result.outcome <> 'existing' then result.job_id end;
     if item.depth > 0 then
       parents := parents || lineage[item.depth];
@@ -55,16 +64,9 @@ begin
     outcome := result.outcome;
     return next;
   end loop;
+  perform set_config(_setting_name('node'), '', true);
   -- The parents are new, so flagging them before the commit blocks no other transaction.
   perform _flag_linked(array(select distinct p from unnest(parents) p order by p));
-exception when data_exception then
-  get stacked diagnostics detail = pg_exception_detail, hint = pg_exception_hint;
-  raise exception '%', sqlerrm
-    using errcode = '22023', hint = hint, detail = concat_ws(': ', place, nullif(detail, ''));
-when others then
-  get stacked diagnostics detail = pg_exception_detail, hint = pg_exception_hint;
-  raise exception '%', sqlerrm
-    using errcode = sqlstate, hint = hint, detail = concat_ws(': ', place, nullif(detail, ''));
 end
 $$;
 

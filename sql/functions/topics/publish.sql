@@ -5,9 +5,7 @@
 --         queue is subscribed; as _reject_remote_topic.
 -- Notes:  Normally one statement inserts all jobs. As with enqueue, a concurrently dropped queue
 --         still receives its job, which sweep later moves to dead_job.
---         A dedup_key, a queue policy or an option other than keep_done requires one enqueue per
---         queue. A queue may be dropped while an earlier one blocks, so these calls run in a
---         subtransaction, which is then rolled back before the topic is routed again.
+--         A dedup_key, a queue policy or an option other than keep_done requires _publish_each.
 create or replace function publish(
   topic text,
   payload jsonb default '{}',
@@ -50,49 +48,40 @@ begin
   priority := coalesce(priority, 0);
   headers := jsonb_build_object('topic', topic) || coalesce(headers, '{}');
 
-  loop
-    select array_agg(r.queue_id), bool_or(r.shard is not null) into queue_ids, has_remote
-    from _subscribers(topic) r;
-    if has_remote then
-      perform _reject_remote_topic(topic);
-    end if;
-    targets := array(
-      select q
-      from (select distinct unnest(queue_ids)) r (queue_id)
-      cross join lateral (
-        select v from queue v where v.id = r.queue_id and v.current offset 0
-      ) c (q)
-      order by r.queue_id);
-    if options <> '{}' then
-      perform _apply_job_options(null, options) where cardinality(targets) = 0;
-      targets := array(select _apply_job_options(t, options) from unnest(targets) t);
-      perform _check_alignment(options, dedup_mode, dedup_for);
-    end if;
-    -- Validate against the smallest max_payload, and even if no queue is subscribed.
-    select * into target from unnest(targets) t order by t.max_payload limit 1;
-    perform _check_job(target, payload, headers, priority, delay, run_at);
-    if strict and cardinality(targets) = 0 then
-      raise exception 'no queue has subscribed to the topic'
-        using errcode = 'JQ004',
-          detail = format('topic "%s"', topic),
-          hint = 'Subscribe a queue, or publish without strict.';
-    end if;
-    exit when dedup_key is null and coalesce(options - 'keep_done', '{}') = '{}'
-      and not exists (select from unnest(targets) t where t.policy <> 'standard');
-    begin
-      perform enqueue(t.name, payload, priority, delay, run_at, expires_in => expires_in,
-        group_key => case when t.policy = 'standard' then group_key end, dedup_key => dedup_key,
-        dedup_mode => case when t.policy <> 'singleton' then dedup_mode end,
-        dedup_for => case when t.policy <> 'singleton' then dedup_for end,
-        dedup_max_wait => case when t.policy <> 'singleton' then dedup_max_wait end,
-        headers => headers, options => case when t.policy <> 'singleton' then options
-          else options - '{dedup_aligned,dedup_offset}'::text[] end)
-      from unnest(targets) t;
-      return cardinality(targets)::bigint;
-    exception when sqlstate 'JQ001' then
-      -- A queue was dropped concurrently. Route again.
-    end;
-  end loop;
+  select array_agg(r.queue_id), bool_or(r.shard is not null) into queue_ids, has_remote
+  from _subscribers(topic) r;
+  if has_remote then
+    perform _reject_remote_topic(topic);
+  end if;
+  targets := array(
+    select q
+    from (select distinct unnest(queue_ids)) r (queue_id)
+    cross join lateral (
+      select v from queue v where v.id = r.queue_id and v.current offset 0
+    ) c (q)
+    order by r.queue_id);
+  if options <> '{}' then
+    perform _apply_job_options(null, options) where cardinality(targets) = 0;
+    targets := array(select _apply_job_options(t, options) from unnest(targets) t);
+    perform _check_alignment(options, dedup_mode, dedup_for);
+  end if;
+  -- Validate against the smallest max_payload, and even if no queue is subscribed.
+  select * into target from unnest(targets) t order by t.max_payload limit 1;
+  perform _check_job(target, payload, headers, priority, delay, run_at);
+  if strict and cardinality(targets) = 0 then
+    raise exception 'no queue has subscribed to the topic'
+      using errcode = 'JQ004',
+        detail = format('topic "%s"', topic),
+        hint = 'Subscribe a queue, or publish without strict.';
+  end if;
+  if dedup_key is not null or coalesce(options - 'keep_done', '{}') <> '{}'
+    or exists (select from unnest(targets) t where t.policy <> 'standard')
+  then
+    return _publish_each(targets, row(
+      payload, priority, delay, run_at, null, null, expires_in, null, null, null, null, null,
+      group_key, dedup_key, dedup_mode, dedup_for, dedup_max_wait, null, null, null, headers,
+      options)::job_request);
+  end if;
 
   foreach target in array targets loop
     lane := _lane_id(target.id, priority);
