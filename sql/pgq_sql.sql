@@ -708,6 +708,7 @@ comment on column job_wait.abandoned is
 -- job.linked lets unlinked jobs skip this table. A deferred trigger sets that flag at commit,
 -- because an earlier update would block the heartbeats of a running job. A row lock would not
 -- suffice: a concurrent ack would wait for it and then proceed with the unchanged row.
+-- The trigger does not fire in a replica session; see _flag_links_on_replica.
 --
 -- A row with job_id = 0 is a tombstone. It records that on_id died or was cancelled while an
 -- uncommitted producer may have depended on it. _record_link_outcome writes it, _flag_linked reads
@@ -1415,6 +1416,18 @@ comment on column schedule_owner.state is
 comment on column schedule_owner.changed_at is
   'changed_at of the schedule as it was declared, or the time at which it was pruned.';
 
+-- pruned_pause: the schedules that were paused when declare_schedules pruned them. Only an admin
+-- may end a pause, so a schedule that is created again with one of these names is paused.
+create table pruned_pause (
+  schedule text collate "C" primary key,
+  queue text collate "C" not null
+);
+
+comment on table pruned_pause is
+  'Pauses of pruned schedules. Inserted by declare_schedules, deleted by schedule and unschedule.';
+comment on column pruned_pause.schedule is 'Name of the schedule.';
+comment on column pruned_pause.queue is 'Name of its queue. The row moves with that queue.';
+
 -- queue_option: the settings that are given in `options` of create_queue and alter_queue.
 --
 -- Unlike the settings in table queue, they have no versions and apply to existing jobs.
@@ -1718,6 +1731,9 @@ after insert on import_line
 deferrable initially deferred
 for each row when (new.type = 'header')
 execute function _import_committed();
+
+-- A logical subscriber receives no rows of an unlogged table, so only imports fire the trigger.
+alter table import_line enable always trigger import_committed;
 
 comment on function _import_committed is 'Rejects the commit of an unfinished import. Private.';
 comment on table import_line is 'Records of unfinished imports. Deleted before the commit.';
@@ -2242,6 +2258,20 @@ volatile
 return set_config(_setting_name('progress') || '_' || queue_id::text, 'on', false);
 
 comment on function _record_progress is 'Private: records that a claim has removed waiting jobs from the front of a queue, so that the next claim reaches further.';
+
+-- _tree_node: returns the path of the node that enqueue_tree is inserting, or null outside it.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  An error about a link puts the path in its DETAIL. enqueue_tree cannot add it, because an
+--         exception block around the insert would use a subtransaction.
+create or replace function _tree_node()
+returns text
+language sql
+stable
+return nullif(current_setting(_setting_name('node'), true), '');
+
+comment on function _tree_node is 'Private: returns the path of the node that enqueue_tree is inserting, or null outside it.';
 
 -- _spend_locks: subtracts n from _locks_left, if that is set.
 --
@@ -6559,6 +6589,51 @@ $$;
 
 comment on function _reset_side_rows is 'Private: deletes the side rows that describe the earlier attempts of jobs. With `options`, it also deletes those that hold their options.';
 
+-- _make_due: returns the run_at and resume_at with which a job is due at a new time.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  A job that is parked, suspended or held stays so, and stores the time in resume_at. Any
+--         other job keeps its position in its group, unless that is later than the new time.
+--         `due` must not be before the caller's stamp from _register_producer.
+create or replace function _make_due(
+  inout run_at timestamptz,
+  inout resume_at timestamptz,
+  due timestamptz
+)
+language plpgsql
+immutable
+set search_path from current
+as $$
+begin
+  if run_at = 'infinity' then
+    resume_at := due;
+  else
+    run_at := due;
+    resume_at := case when resume_at <= due then resume_at end;
+  end if;
+end
+$$;
+
+comment on function _make_due is 'Private: returns the run_at and resume_at with which a job is due at a new time.';
+
+-- _time_to_resume: returns the resume_at of a job that is being suspended, held or parked on a
+-- prerequisite. The caller sets its run_at to infinity.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  resume_at can store either a due time or a position in a group. A job that is not yet due
+--         keeps its time, so that it cannot start early. Any other job keeps its position.
+--         A group parks only due jobs (_park_group_jobs), so it does not need this function.
+create or replace function _time_to_resume(j job, clock timestamptz)
+returns timestamptz
+language sql
+stable
+return case when j.run_at > clock and j.run_at < 'infinity' and j.resume_at is not null
+  then _own_run_at(j) else coalesce(j.resume_at, j.run_at) end;
+
+comment on function _time_to_resume is 'Private: returns the resume_at of a job that is being suspended, held or parked on a prerequisite. The caller sets its run_at to infinity.';
+
 -- _record_suspects: records which of these jobs with expired leases must run apart.
 --
 -- Locks:  their rows of suspect; as _sweep_suspects. The caller has locked the jobs and has not yet
@@ -8165,11 +8240,11 @@ set enable_bitmapscan = off
 set jit = off
 as $$
 declare
+  clock constant timestamptz := _now();
   items loose_end[];
 begin
   update job j
-  set resume_at = case when _own_run_at(j) > _now() and j.run_at < 'infinity' then j.run_at
-      else coalesce(j.resume_at, j.run_at) end,
+  set resume_at = _time_to_resume(j, clock),
     run_at = 'infinity',
     turn = case when j.turn is not null then _turn_queued() end,
     waits_for = null
@@ -9016,11 +9091,9 @@ begin
   delete from job_wait w where w.job_id = replaced.id;
   if waiting then
     stamp := _register_producer(replaced.lane_id);
-    if replaced.resume_at > stamp then
-      replaced.resume_at := stamp;
-    end if;
-    if replaced.run_at > stamp and isfinite(replaced.run_at) then
-      replaced.run_at := stamp;
+    if coalesce(nullif(replaced.run_at, 'infinity'), replaced.resume_at) > stamp then
+      select * into replaced.run_at, replaced.resume_at
+      from _make_due(replaced.run_at, replaced.resume_at, stamp);
     end if;
   end if;
   return replaced;
@@ -9345,6 +9418,7 @@ set jit = off
 as $$
 #variable_conflict use_column
 declare
+  clock constant timestamptz := _now();
   others constant bigint[] := _require_live_jobs(depends_on);
   lane bigint;
   wrong record;
@@ -9359,7 +9433,8 @@ begin
   if found then
     raise exception 'depends_on could create a dependency cycle'
       using errcode = 'JQ004',
-        detail = format('job %s cannot depend on job %s', wrong.id, wrong.on_id),
+        detail = concat_ws(': ', _tree_node(),
+          format('job %s cannot depend on job %s', wrong.id, wrong.on_id)),
         hint = 'A child may depend only on older siblings and on jobs of older trees.';
   end if;
   for lane in
@@ -9371,7 +9446,7 @@ begin
   set linked = true,
     turn = case when j.run_at < 'infinity' then _turn_parked_dependency() else _turn_queued() end,
     waits_for = case when j.run_at < 'infinity' then others[cardinality(others)] end,
-    resume_at = coalesce(j.resume_at, j.run_at),
+    resume_at = _time_to_resume(j, clock),
     run_at = 'infinity'
   where j.id = any (ids);
   insert into link (job_id, on_id, child, at_commit)
@@ -9384,6 +9459,7 @@ begin
     offset 0
   ) o
   cross join unnest(ids) u (id);
+  perform _flag_links_on_replica();
   perform _flag_linked(array(
     select j.id from job j
     where j.id = any (others) and j.linked is null and _written_by_this_xact(j.xmin)));
@@ -9425,6 +9501,7 @@ comment on function _add_ended_children is 'Private: gives new jobs the outcomes
 -- Locks:  the parent's row FOR KEY SHARE, which blocks its ack but not its heartbeats.
 -- Raises: JQ003 if the parent is not a live job.
 -- Notes:  The parent is flagged at commit, or at once if this transaction already wrote its row.
+--         enqueue_tree flags its own parents, after their last child.
 create or replace function _attach_children(ids bigint[], parent_id bigint)
 returns void
 language plpgsql
@@ -9437,6 +9514,7 @@ set jit = off
 as $$
 #variable_conflict use_column
 declare
+  in_new_tree constant boolean := coalesce(_tree_node() <> 'tree', false);
   parent record;
 begin
   loop
@@ -9450,7 +9528,7 @@ begin
     if _lost_or_gone(_attach_children.parent_id) = 'gone' then
       raise exception 'parent_id is not a live job'
         using errcode = 'JQ003',
-          detail = format('job %s', _attach_children.parent_id),
+          detail = concat_ws(': ', _tree_node(), format('job %s', _attach_children.parent_id)),
           hint = 'The job has ended or never existed. Add children before the parent ends.';
     end if;
   end loop;
@@ -9460,9 +9538,11 @@ begin
   where j.id = any (ids);
   insert into link (job_id, on_id, child, at_commit)
   select parent.id, u.id, true,
-    case when u.id = ids[1] and not parent.own_row and _defer_link_flag(parent.id) then true end
+    case when u.id = ids[1] and not (parent.own_row or in_new_tree) and _defer_link_flag(parent.id)
+      then true end
   from unnest(ids) u (id);
-  if parent.own_row and parent.flagged is not true then
+  perform _flag_links_on_replica();
+  if parent.own_row and parent.flagged is not true and not in_new_tree then
     perform _flag_linked(array[parent.id]);
   end if;
 end
@@ -9600,6 +9680,32 @@ $$;
 
 comment on function _flag_linked is 'Private: sets job.linked, so that claims evaluate the jobs and settling updates their links.';
 
+-- _flag_links_on_replica: does the work of the trigger link_committed now, if it will not fire
+-- because session_replication_role is replica.
+--
+-- Locks:  as _flag_linked.
+-- Raises: as _flag_linked.
+-- Notes:  The effect is that of SET CONSTRAINTS IMMEDIATE. ENABLE ALWAYS would instead fire the
+--         trigger for the rows that a logical subscriber receives, and change its copy of the jobs.
+create or replace function _flag_links_on_replica()
+returns void
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  ids bigint[];
+begin
+  if current_setting('session_replication_role') = 'replica' then
+    ids := _pending_link_flags();
+    perform set_config(_setting_name('links'), '', true);
+    perform _flag_linked(ids) where ids is not null;
+  end if;
+end
+$$;
+
+comment on function _flag_links_on_replica is 'Private: does the work of the trigger link_committed now, if it will not fire because session_replication_role is replica.';
+
 -- _has_outlasted_children: returns whether a job has children, and all of them have ended.
 --
 -- Locks:  none.
@@ -9696,7 +9802,8 @@ begin
   if _link_new_jobs.parent_id is not null and replaced.id > 0 and replaced.parent_id is null then
     raise exception 'a job that is replaced cannot become a child'
       using errcode = 'JQ004',
-        detail = format('job %s, parent %s', replaced.id, _link_new_jobs.parent_id),
+        detail = concat_ws(': ', _tree_node(),
+          format('job %s, parent %s', replaced.id, _link_new_jobs.parent_id)),
         hint = 'Its existing dependents could form a cycle. Cancel the job first.';
   end if;
   if num_nonnulls(replaced.linked, replaced.parent_id, _link_new_jobs.on_dead) > 0 then
@@ -9826,7 +9933,7 @@ begin
     update job j
     set turn = _turn_parked_dependency(),
       waits_for = others[array_position(waiting, j.id)],
-      resume_at = coalesce(j.resume_at, j.run_at),
+      resume_at = _time_to_resume(j, clock),
       run_at = 'infinity'
     where j.id = any (waiting)
     returning _cleanup_item(j.id, j.lane_id, null, j.group_key, j.awaited) as item
@@ -9998,9 +10105,10 @@ comment on function _requeue_parents is 'Private: reinserts acked jobs that have
 --
 -- Locks:  the job rows, briefly; _link_lock_key in shared mode until the transaction ends.
 -- Raises: JQ003 if a job is not live.
--- Notes:  Only a row lock proves that no transaction is ending a job. Holding it would block the
---         ack, so it is taken in a subtransaction that is rolled back. A transaction in which the
---         job fails later sees the advisory lock and writes a tombstone.
+-- Notes:  No transaction is ending a job whose row has no xmax or was written by this one. For
+--         other jobs only a row lock proves that. Holding it would block the ack, so it is taken in
+--         a subtransaction that is rolled back, and so does not count toward PostgreSQL's 64.
+--         A transaction in which the job fails later sees the advisory lock and writes a tombstone.
 create or replace function _require_live_jobs(ids bigint[])
 returns bigint[]
 language plpgsql
@@ -10016,6 +10124,13 @@ declare
   missing bigint;
 begin
   perform pg_advisory_xact_lock_shared(_link_lock_key());
+  alive := array(
+    select j.id from job j
+    where j.id = any (ids) and (j.xmax = 0 or _written_by_this_xact(j.xmin))
+    order by j.id);
+  if not exists (select unnest(ids) except select unnest(alive)) then
+    return alive;
+  end if;
   loop
     begin
       alive := array(select j.id from job j where j.id = any (ids) order by j.id for key share);
@@ -10031,7 +10146,7 @@ begin
     if _lost_or_gone(missing) = 'gone' then
       raise exception 'depends_on contains a job that is not live'
         using errcode = 'JQ003',
-          detail = format('job %s', missing),
+          detail = concat_ws(': ', _tree_node(), format('job %s', missing)),
           hint = 'The job has ended or never existed. Enqueue both jobs in one transaction.';
     end if;
   end loop;
@@ -10892,7 +11007,7 @@ begin
       update job j
       set turn = _turn_queued(),
         waits_for = failed_id,
-        resume_at = coalesce(j.resume_at, j.run_at),
+        resume_at = _time_to_resume(dependent, _now()),
         run_at = 'infinity',
         last_error = dependent.last_error
       where j.id = dependent.id;
@@ -12267,6 +12382,38 @@ $$;
 
 comment on function _outbox_request is 'Private: returns the request that the arguments of enqueue_outbox describe.';
 
+-- _prepare_job: validates a request as enqueue does, and applies its options and the queue's
+-- policy. The results are the arguments of _insert_job_with_options.
+--
+-- Locks:  none.
+-- Raises: JQ005 unknown option; JQ007 payload or headers too large; 22023 invalid argument.
+-- Notes:  It writes nothing, so an exception block around it uses no transaction id.
+create or replace function _prepare_job(inout target queue, inout request job_request)
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  keys record;
+begin
+  request.priority := coalesce(request.priority, 0);
+  perform _check_job(
+    target, request.payload, request.headers, request.priority, request.delay, request.run_at);
+  if request.options <> '{}' then
+    target := _apply_job_options(target, request.options);
+  end if;
+  request := _checked_request(request);
+  if target.policy <> 'standard' then
+    keys := _apply_policy(
+      target, request.dedup_mode, request.dedup_for, request.dedup_key, request.group_key);
+    request.dedup_key := keys.dedup_key;
+    request.group_key := keys.group_key;
+  end if;
+end
+$$;
+
+comment on function _prepare_job is 'Private: validates a request as enqueue does, and applies its options and the queue''s policy. The results are the arguments of _insert_job_with_options.';
+
 -- _reserve_outbox_keys: reserves the external ids and dedup keys of outbox messages, so that
 -- concurrent deliveries do not deadlock.
 --
@@ -13027,11 +13174,11 @@ as $$
 declare
   item record;
   request job_request;
+  prepared record;
   result record;
   lineage bigint[];
   queues text[];
   parents bigint[] := array[]::bigint[];
-  place text;
   detail text;
   hint text;
 begin
@@ -13045,14 +13192,23 @@ begin
     select n.depth, n.place, n.node from _tree_nodes(tree, max_jobs, max_depth) n
   loop
     continue when item.depth > 0 and lineage[item.depth] is null;
-    place := item.place;
-    perform _check_node(item.node, item.depth, max_depth);
-    request := jsonb_populate_record(null::job_request, item.node);
-    request.payload := coalesce(item.node -> 'payload', '{}');
-    request.parent_id := coalesce(lineage[item.depth], request.parent_id);
+    -- This block must not write, or each node would use a transaction id.
+    begin
+      perform _check_node(item.node, item.depth, max_depth);
+      request := jsonb_populate_record(null::job_request, item.node);
+      request.payload := coalesce(item.node -> 'payload', '{}');
+      request.parent_id := coalesce(lineage[item.depth], request.parent_id);
+      queues[item.depth + 1] := coalesce(item.node ->> 'queue', queues[item.depth]);
+      prepared := _prepare_job(_find_queue(queues[item.depth + 1]), request);
+    exception when others then
+      get stacked diagnostics detail = pg_exception_detail, hint = pg_exception_hint;
+      raise exception '%', sqlerrm
+        using errcode = case when sqlstate like '22%' then '22023' else sqlstate end,
+          hint = hint, detail = concat_ws(': ', item.place, nullif(detail, ''));
+    end;
     parent_id := request.parent_id;
-    queues[item.depth + 1] := coalesce(item.node ->> 'queue', queues[item.depth]);
-    result := _call_enqueue(queues[item.depth + 1], request);
+    perform set_config(_setting_name('node'), item.place, true);
+    result := _insert_job_with_options(prepared.target, prepared.request);
     lineage[item.depth + 1] := case when result.outcome <> 'existing' then result.job_id end;
     if item.depth > 0 then
       parents := parents || lineage[item.depth];
@@ -13062,16 +13218,9 @@ begin
     outcome := result.outcome;
     return next;
   end loop;
+  perform set_config(_setting_name('node'), '', true);
   -- The parents are new, so flagging them before the commit blocks no other transaction.
   perform _flag_linked(array(select distinct p from unnest(parents) p order by p));
-exception when data_exception then
-  get stacked diagnostics detail = pg_exception_detail, hint = pg_exception_hint;
-  raise exception '%', sqlerrm
-    using errcode = '22023', hint = hint, detail = concat_ws(': ', place, nullif(detail, ''));
-when others then
-  get stacked diagnostics detail = pg_exception_detail, hint = pg_exception_hint;
-  raise exception '%', sqlerrm
-    using errcode = sqlstate, hint = hint, detail = concat_ws(': ', place, nullif(detail, ''));
 end
 $$;
 
@@ -16045,6 +16194,7 @@ declare
   refused boolean;
   changed text[] := array[]::text[];
   item record;
+  pruned schedule;
 begin
   perform _check_caller('declare_schedules');
   perform _require_read_committed('declare_schedules');
@@ -16133,8 +16283,11 @@ begin
     elsif prune then
       -- A direct call may have replaced the schedule while this one waited for an earlier row.
       delete from schedule s using schedule_owner o
-      where s.name = item.schedule and o.schedule = s.name and o.changed_at = s.changed_at;
+      where s.name = item.schedule and o.schedule = s.name and o.changed_at = s.changed_at
+      returning s.* into pruned;
       continue when not found;
+      insert into pruned_pause select pruned.name, pruned.queue where pruned.paused
+      on conflict on constraint pruned_pause_pkey do update set queue = excluded.queue;
       delete from schedule_option o where o.schedule = item.schedule;
       update schedule_owner o set state = 'pruned', changed_at = clock
       where o.schedule = item.schedule;
@@ -16193,7 +16346,8 @@ Returns one row per schedule, in name order, with one of these outcomes:
 - `payload updated`: The list differs from the one in force only in payloads or headers.
 - `overwritten`: A direct call of `schedule` had changed the schedule, and it is now as declared.
 - `undeclared`: The application declared the schedule earlier but no longer lists it.
-- `pruned`: The schedule is no longer listed, and was deleted because of `prune`.
+- `pruned`: The schedule is no longer listed, and was deleted because of `prune`. If it was paused,
+  it is paused when it is created again.
 - `refused`: The schedule differs from the list, but another list replaced this one less than an
   hour ago. The call changes no schedule.
 - `reverted`: A replaced list applies again, after that hour or with `force`.
@@ -16293,7 +16447,7 @@ $comment$;
 --
 -- Locks:  as _find_schedule.
 -- Raises: 22023 no such schedule.
--- Notes:  The pause survives restarts and later calls of schedule.
+-- Notes:  The pause survives restarts, later calls of schedule, and pruning (see pruned_pause).
 create or replace function pause_schedule(name text)
 returns boolean
 language plpgsql
@@ -16531,6 +16685,13 @@ begin
 
   loop
     delete from schedule s where s.name = schedule.name collate "C" returning s.* into before;
+    delete from pruned_pause p where p.schedule = updated.name;
+    if found and before.name is null then
+      raise warning 'schedule "%" is paused, as it was when it was pruned', name
+        using hint = 'Call resume_schedule to start it.';
+      before.paused := true;
+      before.tick_at := 'infinity';
+    end if;
     updated.paused := coalesce(before.paused, false);
     updated.last_run_at := before.last_run_at;
     updated.last_job_id := before.last_job_id;
@@ -16616,13 +16777,17 @@ volatile
 security definer
 set search_path from current
 as $$
+declare
+  existed boolean;
 begin
   perform _check_caller('unschedule');
   if name is null then
     raise exception 'name must not be null' using errcode = '22023';
   end if;
   delete from schedule s where s.name = unschedule.name collate "C";
-  if not found then
+  existed := found;
+  delete from pruned_pause p where p.schedule = unschedule.name collate "C";
+  if not existed then
     return false;
   end if;
   delete from schedule_option o where o.schedule = unschedule.name collate "C";
@@ -16634,7 +16799,8 @@ $$;
 comment on function unschedule is $comment$
 Deletes a schedule.
 
-Existing jobs are not affected. Returns false if there was no such schedule.
+Existing jobs are not affected. Returns false if there was no such schedule. It also ends the pause
+of a schedule that `declare_schedules` has pruned.
 
 Arguments:
   name: The name of the schedule.
@@ -16704,6 +16870,47 @@ end
 $$;
 
 comment on function _check_topic is 'Private: rejects an invalid topic.';
+
+-- _publish_each: enqueues a published job in one queue after the other, and returns their number.
+--
+-- Locks:  as enqueue, in the order of targets.
+-- Raises: as _prepare_job.
+-- Notes:  A queue may be dropped while an earlier one blocks, so each is read again. A queue omits
+--         the arguments that its policy does not allow.
+create or replace function _publish_each(targets queue[], published job_request)
+returns bigint
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  target queue;
+  request job_request;
+  prepared record;
+  reached bigint := 0::bigint;
+begin
+  foreach target in array targets loop
+    select * into target from queue q where q.id = target.id and q.current;
+    continue when not found;
+    request := published;
+    if target.policy <> 'standard' then
+      request.group_key := null;
+    end if;
+    if target.policy = 'singleton' then
+      request.dedup_mode := null;
+      request.dedup_for := null;
+      request.dedup_max_wait := null;
+      request.options := request.options - '{dedup_aligned,dedup_offset}'::text[];
+    end if;
+    prepared := _prepare_job(target, request);
+    perform _insert_job_with_options(prepared.target, prepared.request);
+    reached := reached + 1;
+  end loop;
+  return reached;
+end
+$$;
+
+comment on function _publish_each is 'Private: enqueues a published job in one queue after the other, and returns their number.';
 
 -- _reject_remote_topic: rejects a topic with subscribers on other shards, unless a router calls.
 --
@@ -16813,9 +17020,7 @@ comment on function _subscribers is 'Private: returns the local and remote subsc
 --         queue is subscribed; as _reject_remote_topic.
 -- Notes:  Normally one statement inserts all jobs. As with enqueue, a concurrently dropped queue
 --         still receives its job, which sweep later moves to dead_job.
---         A dedup_key, a queue policy or an option other than keep_done requires one enqueue per
---         queue. A queue may be dropped while an earlier one blocks, so these calls run in a
---         subtransaction, which is then rolled back before the topic is routed again.
+--         A dedup_key, a queue policy or an option other than keep_done requires _publish_each.
 create or replace function publish(
   topic text,
   payload jsonb default '{}',
@@ -16858,49 +17063,40 @@ begin
   priority := coalesce(priority, 0);
   headers := jsonb_build_object('topic', topic) || coalesce(headers, '{}');
 
-  loop
-    select array_agg(r.queue_id), bool_or(r.shard is not null) into queue_ids, has_remote
-    from _subscribers(topic) r;
-    if has_remote then
-      perform _reject_remote_topic(topic);
-    end if;
-    targets := array(
-      select q
-      from (select distinct unnest(queue_ids)) r (queue_id)
-      cross join lateral (
-        select v from queue v where v.id = r.queue_id and v.current offset 0
-      ) c (q)
-      order by r.queue_id);
-    if options <> '{}' then
-      perform _apply_job_options(null, options) where cardinality(targets) = 0;
-      targets := array(select _apply_job_options(t, options) from unnest(targets) t);
-      perform _check_alignment(options, dedup_mode, dedup_for);
-    end if;
-    -- Validate against the smallest max_payload, and even if no queue is subscribed.
-    select * into target from unnest(targets) t order by t.max_payload limit 1;
-    perform _check_job(target, payload, headers, priority, delay, run_at);
-    if strict and cardinality(targets) = 0 then
-      raise exception 'no queue has subscribed to the topic'
-        using errcode = 'JQ004',
-          detail = format('topic "%s"', topic),
-          hint = 'Subscribe a queue, or publish without strict.';
-    end if;
-    exit when dedup_key is null and coalesce(options - 'keep_done', '{}') = '{}'
-      and not exists (select from unnest(targets) t where t.policy <> 'standard');
-    begin
-      perform enqueue(t.name, payload, priority, delay, run_at, expires_in => expires_in,
-        group_key => case when t.policy = 'standard' then group_key end, dedup_key => dedup_key,
-        dedup_mode => case when t.policy <> 'singleton' then dedup_mode end,
-        dedup_for => case when t.policy <> 'singleton' then dedup_for end,
-        dedup_max_wait => case when t.policy <> 'singleton' then dedup_max_wait end,
-        headers => headers, options => case when t.policy <> 'singleton' then options
-          else options - '{dedup_aligned,dedup_offset}'::text[] end)
-      from unnest(targets) t;
-      return cardinality(targets)::bigint;
-    exception when sqlstate 'JQ001' then
-      -- A queue was dropped concurrently. Route again.
-    end;
-  end loop;
+  select array_agg(r.queue_id), bool_or(r.shard is not null) into queue_ids, has_remote
+  from _subscribers(topic) r;
+  if has_remote then
+    perform _reject_remote_topic(topic);
+  end if;
+  targets := array(
+    select q
+    from (select distinct unnest(queue_ids)) r (queue_id)
+    cross join lateral (
+      select v from queue v where v.id = r.queue_id and v.current offset 0
+    ) c (q)
+    order by r.queue_id);
+  if options <> '{}' then
+    perform _apply_job_options(null, options) where cardinality(targets) = 0;
+    targets := array(select _apply_job_options(t, options) from unnest(targets) t);
+    perform _check_alignment(options, dedup_mode, dedup_for);
+  end if;
+  -- Validate against the smallest max_payload, and even if no queue is subscribed.
+  select * into target from unnest(targets) t order by t.max_payload limit 1;
+  perform _check_job(target, payload, headers, priority, delay, run_at);
+  if strict and cardinality(targets) = 0 then
+    raise exception 'no queue has subscribed to the topic'
+      using errcode = 'JQ004',
+        detail = format('topic "%s"', topic),
+        hint = 'Subscribe a queue, or publish without strict.';
+  end if;
+  if dedup_key is not null or coalesce(options - 'keep_done', '{}') <> '{}'
+    or exists (select from unnest(targets) t where t.policy <> 'standard')
+  then
+    return _publish_each(targets, row(
+      payload, priority, delay, run_at, null, null, expires_in, null, null, null, null, null,
+      group_key, dedup_key, dedup_mode, dedup_for, dedup_max_wait, null, null, null, headers,
+      options)::job_request);
+  end if;
 
   foreach target in array targets loop
     lane := _lane_id(target.id, priority);
@@ -17553,9 +17749,7 @@ begin
   if found then
     stamp := _register_producer(lane);
     update job j
-    set run_at = case when j.run_at = 'infinity' then j.run_at else stamp end,
-      resume_at = case when j.resume_at <= stamp then j.resume_at
-        when j.run_at = 'infinity' then stamp end
+    set (run_at, resume_at) = (select * from _make_due(j.run_at, j.resume_at, stamp))
     where j.id = job_id and coalesce(nullif(j.run_at, 'infinity'), j.resume_at) > stamp;
     perform _notify_if_idle(_queue_of(lane));
   end if;
@@ -18802,6 +18996,33 @@ $$;
 
 comment on function _cancel_subtree is 'Private: cancels a job and its descendants, and returns the count. Returns null and changes nothing if there are descendants and cascade is false.';
 
+-- _ids_to_lock: returns the live jobs, and optionally their descendants, in the order of
+-- _subtree_ids.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _ids_to_lock(ids bigint[], descendants boolean)
+returns bigint[]
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  return case when descendants then _subtree_ids(ids) else array(
+    select j.id
+    from job j
+    where j.id = any (ids)
+    order by case when j.turn = _turn_parked_dependency() then -j.id end nulls first, j.id)
+  end;
+end
+$$;
+
+comment on function _ids_to_lock is 'Private: returns the live jobs, and optionally their descendants, in the order of _subtree_ids.';
+
 -- _insert_restored_job: makes a live job from a history row. Returns restored or suspended.
 --
 -- Locks:  as _register_producer, _reset_side_rows and _restore_links.
@@ -18885,6 +19106,7 @@ comment on function _live_dead_or_gone is 'Private: returns the outcome for a jo
 --            locks and start again. After two seconds, wait normally, because two callers may each
 --            hold an earlier lock that the other needs.
 --         3. Read the jobs again, because a job can gain children or be replaced until locked.
+--         Step 2 needs a subtransaction, so _try_lock_jobs comes first.
 create or replace function _lock_jobs(ids bigint[], descendants boolean)
 returns bigint[]
 language plpgsql
@@ -18900,9 +19122,16 @@ declare
   retry_until constant timestamptz := clock_timestamp()
     + least(nullif(caller_timeout::interval, '0'), interval '2 seconds');
   may_retry boolean;
-  wanted bigint[];
+  wanted bigint[] := _ids_to_lock(ids, descendants);
   locked bigint[];
 begin
+  if _try_lock_jobs(wanted) then
+    locked := wanted;
+    wanted := _ids_to_lock(ids, descendants);
+    if not exists (select unnest(wanted) except select unnest(locked)) then
+      return wanted;
+    end if;
+  end if;
   loop
     may_retry := clock_timestamp() < retry_until;
     begin
@@ -18911,12 +19140,7 @@ begin
       end if;
       locked := '{}'::bigint[];
       loop
-        wanted := case when descendants then _subtree_ids(ids) else array(
-          select j.id
-          from job j
-          where j.id = any (ids)
-          order by case when j.turn = _turn_parked_dependency() then -j.id end nulls first, j.id)
-        end;
+        wanted := _ids_to_lock(ids, descendants);
         exit when not exists (select unnest(wanted) except select unnest(locked));
         perform from job j
         where descendants and cardinality(ids) = 1 and j.id = any (wanted) and j.lease_until is null
@@ -19003,22 +19227,20 @@ begin
         greatest(subject.expires_at - _due_before_wait(subject.id, old_position), '0')));
   end if;
 
-  if subject.run_at = 'infinity' and subject.turn is distinct from _turn_parked_group() then
-    subject.resume_at := due;
-  else
+  if subject.group_key is null then
+    subject.resume_at := null;
+  elsif subject.turn = _turn_holds_slot() or (due = stamp and old_position <= stamp) then
+    subject.resume_at := old_position;
+  elsif subject.run_at < 'infinity' or subject.turn = _turn_parked_group() then
+    items := array[
+      _cleanup_item(subject.id, subject.lane_id, null, subject.group_key, subject.awaited)];
     subject.run_at := due;
-    if subject.group_key is null then
-      subject.resume_at := null;
-    elsif subject.turn = _turn_holds_slot() or (due = stamp and old_position <= stamp) then
-      subject.resume_at := least(old_position, due);
-    else
-      items := array[
-        _cleanup_item(subject.id, subject.lane_id, null, subject.group_key, subject.awaited)];
-      subject.resume_at := null;
-      subject.turn := _turn_queued();
-      subject.awaited := null;
-    end if;
+    subject.resume_at := null;
+    subject.turn := _turn_queued();
+    subject.awaited := null;
   end if;
+  select * into subject.run_at, subject.resume_at
+  from _make_due(subject.run_at, subject.resume_at, due);
   update job j
   set run_at = subject.run_at,
     resume_at = subject.resume_at,
@@ -19042,6 +19264,39 @@ end
 $$;
 
 comment on function _set_run_time is 'Private: gives a job without a lease a new run time. The caller has locked its row.';
+
+-- _try_lock_jobs: locks jobs without a subtransaction if it can, and returns whether it locked all.
+--
+-- Locks:  their rows (SKIP LOCKED).
+-- Raises: nothing.
+-- Notes:  Beyond 64 subtransactions, a transaction slows the visibility checks of other sessions.
+--         Without one, however, _lock_jobs cannot release a part of the locks to avoid a deadlock.
+--         For several jobs, this function therefore declines its first 8 calls in a transaction.
+--         A transaction that makes more holds earlier locks that it cannot release either.
+create or replace function _try_lock_jobs(ids bigint[])
+returns boolean
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  counter constant text := _setting_name('declined_locks');
+  declined constant integer := coalesce(nullif(current_setting(counter, true), '')::integer, 0);
+begin
+  if cardinality(ids) > 1 and declined < 8 then
+    perform set_config(counter, (declined + 1)::text, true);
+    return false;
+  end if;
+  return cardinality(ids) = cardinality(array(
+    select j.id from job j where j.id = any (ids) for update skip locked));
+end
+$$;
+
+comment on function _try_lock_jobs is 'Private: locks jobs without a subtransaction if it can, and returns whether it locked all.';
 
 -- cancel: cancels a job, even if it is running.
 --
@@ -19318,8 +19573,7 @@ begin
     lane := (select j.lane_id from job j where j.id = promote.job_id);
     stamp := _register_producer(lane);
     update job j
-    set run_at = stamp,
-      resume_at = case when j.resume_at <= stamp then j.resume_at end
+    set (run_at, resume_at) = (select * from _make_due(j.run_at, j.resume_at, stamp))
     where j.id = promote.job_id
       and j.lane_id = lane
       and j.lease_until is null
@@ -24161,6 +24415,8 @@ as $$
       '(queue_id, group_key, run_at, job_id)'),
     ('postponed_job_sweep', 'postponed_job', 'plain',
       '(run_at) where isfinite(run_at)'),
+    ('pruned_pause_pkey', 'pruned_pause', 'primary',
+      '(schedule)'),
     ('queue_pkey', 'queue', 'primary',
       '(version)'),
     ('queue_name', 'queue', 'unique',
@@ -24429,7 +24685,7 @@ as $$
           'schedule_declaration', 'schedule_owner', 'moved_jobs', 'remote_subscription',
           'schedule_option', 'subscription', 'access_grant', 'routine', 'alembic_version',
           'queue_minute', 'worker_report', 'job_id_seq', 'epoch', 'timeline', 'last_sweep',
-          'sweep_cursor', 'group_sweep', 'starts_known_from', 'group_setting']),
+          'sweep_cursor', 'group_sweep', 'starts_known_from', 'group_setting', 'pruned_pause']),
         ('unlogged', array['import_line', 'import_id'])
     ) v (class, relations)
     union all
@@ -26195,6 +26451,7 @@ declare
     select s.name from schedule s where s.queue = any (queues) order by s.name);
 begin
   perform unschedule(n) from unnest(names) n;
+  delete from pruned_pause p where p.queue = any (queues);
   delete from schedule_declaration d
   where (d.schedules && names or d.queues && queues)
     and not exists (select from schedule s where s.name = any (d.schedules))
@@ -26229,6 +26486,7 @@ begin
       where o.schedule = any (names)
         or o.state = 'pruned' and o.queues && queues
           and not exists (select from schedule s where s.name = o.schedule)),
+    'pruned_pause', array(select p::text from pruned_pause p where p.queue = any (queues)),
     'schedule_declaration', array(
       select d::text from schedule_declaration d where d.schedules && names or d.queues && queues));
 end
@@ -26268,6 +26526,12 @@ begin
   from jsonb_array_elements_text(exported -> 'schedule_owner') r,
     unnest(array[r::schedule_owner]) o
   where o.schedule = any (names) or not exists (select from schedule s where s.name = o.schedule)
+  on conflict do nothing;
+  delete from pruned_pause p where p.schedule = any (names);
+  insert into pruned_pause
+  select p.*
+  from jsonb_array_elements_text(exported -> 'pruned_pause') r, unnest(array[r::pruned_pause]) p
+  where not exists (select from schedule s where s.name = p.schedule)
   on conflict do nothing;
   -- A list that either shard has seen replaced must remain an older list.
   insert into schedule_declaration as d

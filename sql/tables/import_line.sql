@@ -35,6 +35,9 @@ deferrable initially deferred
 for each row when (new.type = 'header')
 execute function _import_committed();
 
+-- A logical subscriber receives no rows of an unlogged table, so only imports fire the trigger.
+alter table import_line enable always trigger import_committed;
+
 comment on function _import_committed is 'Rejects the commit of an unfinished import. Private.';
 comment on table import_line is 'Records of unfinished imports. Deleted before the commit.';
 comment on column import_line.line is 'Line number, from 1.';

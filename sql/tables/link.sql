@@ -7,6 +7,7 @@
 -- job.linked lets unlinked jobs skip this table. A deferred trigger sets that flag at commit,
 -- because an earlier update would block the heartbeats of a running job. A row lock would not
 -- suffice: a concurrent ack would wait for it and then proceed with the unchanged row.
+-- The trigger does not fire in a replica session; see _flag_links_on_replica.
 --
 -- A row with job_id = 0 is a tombstone. It records that on_id died or was cancelled while an
 -- uncommitted producer may have depended on it. _record_link_outcome writes it, _flag_linked reads

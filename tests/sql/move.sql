@@ -2,7 +2,7 @@
 begin;
 set local search_path = pgq_sql, tap, public;
 \ir support/frozen_clock.sql
-select plan(14);
+select plan(16);
 select create_queue('letters'), create_queue('stays');
 select create_queue('q', dead_letter_queue => 'letters', keep_done => '1 day');
 select throws_ok($$select _check_move('{q}')$$, 'JQ004');
@@ -14,6 +14,9 @@ create function pg_temp.declared(every text) returns text language sql as $$
 $$;
 select pg_temp.declared('1 h'), pg_temp.declared('2 h');
 select declare_schedules('shared', '{}', '{q,stays}');
+select declare_schedules('old', array['{"name": "p", "queue": "q", "every": "1 h"}'::jsonb], '{q}');
+select pause_schedule('p');
+select declare_schedules('old', '{}', '{q}', prune => true);
 
 select job_id as done from enqueue('q', '1', options => '{"max_run_time": "1 h"}') \gset
 select ack(job_id, token) from claim('q', 'w');
@@ -35,12 +38,15 @@ select is(array(select queue from queues), '{stays}');
 select is_empty(format('select from job_external_id union all select from schedule_owner
   union all select from job_error where job_id <> %s union all select from run_limit', :failed));
 select is(array(select application from schedule_declaration), '{shared}');
+select is_empty('table pruned_pause');
 select is(array(select job_moved_to(unnest(array[:done, :failed, :live, :other]))), '{7,7,7,null}');
 
 select create_queue('q');
 select _import_schedules(:'schedules');
 select is(pg_temp.declared('1 h'), 'refused', 'the replaced list is still an older one');
 select is(pg_temp.declared('2 h'), 'unchanged');
+select schedule('p', 'q', every => '1 h');
+select is(array(select name from schedules where paused), '{p}', 'a pruned schedule stays paused');
 
 set local test.ahead = '31 days';
 select _record_moved_jobs(array(select generate_series(1000001, 1050000, 2)::bigint), 3);

@@ -3,7 +3,7 @@
 do $$
 begin
   perform _lock_for_migration('{{job, comment}, {access_grant, share row exclusive},
-    {job_wait, share row exclusive}}');
+    {job_wait, share row exclusive}, {import_line, share row exclusive}}');
 end $$;
 
 -- Release 0003 would wake such a job only for the first of its signals.
@@ -38,5 +38,7 @@ end $$;
 
 delete from job_wait;
 
+alter table import_line enable trigger import_committed;
+
 -- At the next downgrade.
-drop table if exists job_wait;
+drop table if exists job_wait, pruned_pause;

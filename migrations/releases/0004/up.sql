@@ -2,11 +2,12 @@
 
 do $$
 begin
-  perform _lock_for_migration('{{job, comment}, {access_grant, share row exclusive}}');
+  perform _lock_for_migration('{{job, comment}, {access_grant, share row exclusive},
+    {import_line, share row exclusive}}');
 end $$;
 
--- A downgrade keeps this table for running calls, so it may exist. Release 0003 does not maintain
--- its rows.
+-- A downgrade keeps the new tables for running calls, so they may exist. Release 0003 does not
+-- maintain their rows.
 create table if not exists job_wait (
   job_id bigint not null,
   depth integer not null default 0,
@@ -18,13 +19,21 @@ create table if not exists job_wait (
 );
 delete from job_wait;
 
+create table if not exists pruned_pause (
+  schedule text collate "C" primary key,
+  queue text collate "C" not null
+);
+delete from pruned_pause;
+
+alter table import_line enable always trigger import_committed;
+
 -- A role that could dump the schema before the upgrade can dump it afterwards.
 do $$
 declare
   statement text;
 begin
   for statement in
-    select format('grant select on job_wait to %s',
+    select format('grant select on job_wait, pruned_pause to %s',
       case x.grantee when 0 then 'public' else x.grantee::regrole::text end)
     from pg_class c
     cross join lateral aclexplode(c.relacl) x

@@ -60,6 +60,7 @@ begin
     offset 0
   ) o
   cross join unnest(ids) u (id);
+  perform _flag_links_on_replica();
   perform _flag_linked(array(
     select j.id from job j
     where j.id = any (others) and j.linked is null and _written_by_this_xact(j.xmin)));

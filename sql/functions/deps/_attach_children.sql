@@ -43,6 +43,7 @@ begin
     case when u.id = ids[1] and not (parent.own_row or in_new_tree) and _defer_link_flag(parent.id)
       then true end
   from unnest(ids) u (id);
+  perform _flag_links_on_replica();
   if parent.own_row and parent.flagged is not true and not in_new_tree then
     perform _flag_linked(array[parent.id]);
   end if;

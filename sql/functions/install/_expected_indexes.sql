@@ -111,6 +111,8 @@ as $$
       '(queue_id, group_key, run_at, job_id)'),
     ('postponed_job_sweep', 'postponed_job', 'plain',
       '(run_at) where isfinite(run_at)'),
+    ('pruned_pause_pkey', 'pruned_pause', 'primary',
+      '(schedule)'),
     ('queue_pkey', 'queue', 'primary',
       '(version)'),
     ('queue_name', 'queue', 'unique',

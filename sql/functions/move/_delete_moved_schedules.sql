@@ -15,6 +15,7 @@ declare
     select s.name from schedule s where s.queue = any (queues) order by s.name);
 begin
   perform unschedule(n) from unnest(names) n;
+  delete from pruned_pause p where p.queue = any (queues);
   delete from schedule_declaration d
   where (d.schedules && names or d.queues && queues)
     and not exists (select from schedule s where s.name = any (d.schedules))

@@ -22,6 +22,7 @@ begin
       where o.schedule = any (names)
         or o.state = 'pruned' and o.queues && queues
           and not exists (select from schedule s where s.name = o.schedule)),
+    'pruned_pause', array(select p::text from pruned_pause p where p.queue = any (queues)),
     'schedule_declaration', array(
       select d::text from schedule_declaration d where d.schedules && names or d.queues && queues));
 end

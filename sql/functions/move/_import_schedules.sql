@@ -31,6 +31,12 @@ begin
     unnest(array[r::schedule_owner]) o
   where o.schedule = any (names) or not exists (select from schedule s where s.name = o.schedule)
   on conflict do nothing;
+  delete from pruned_pause p where p.schedule = any (names);
+  insert into pruned_pause
+  select p.*
+  from jsonb_array_elements_text(exported -> 'pruned_pause') r, unnest(array[r::pruned_pause]) p
+  where not exists (select from schedule s where s.name = p.schedule)
+  on conflict do nothing;
   -- A list that either shard has seen replaced must remain an older list.
   insert into schedule_declaration as d
   select (r::schedule_declaration).*

@@ -1,5 +1,5 @@
--- _prepare_job: validates a request as enqueue does, and applies its options and the queue's policy.
--- The results are the arguments of _insert_job_with_options.
+-- _prepare_job: validates a request as enqueue does, and applies its options and the queue's
+-- policy. The results are the arguments of _insert_job_with_options.
 --
 -- Locks:  none.
 -- Raises: JQ005 unknown option; JQ007 payload or headers too large; 22023 invalid argument.

@@ -38,6 +38,7 @@ declare
   refused boolean;
   changed text[] := array[]::text[];
   item record;
+  pruned schedule;
 begin
   perform _check_caller('declare_schedules');
   perform _require_read_committed('declare_schedules');
@@ -126,8 +127,11 @@ begin
     elsif prune then
       -- A direct call may have replaced the schedule while this one waited for an earlier row.
       delete from schedule s using schedule_owner o
-      where s.name = item.schedule and o.schedule = s.name and o.changed_at = s.changed_at;
+      where s.name = item.schedule and o.schedule = s.name and o.changed_at = s.changed_at
+      returning s.* into pruned;
       continue when not found;
+      insert into pruned_pause select pruned.name, pruned.queue where pruned.paused
+      on conflict on constraint pruned_pause_pkey do update set queue = excluded.queue;
       delete from schedule_option o where o.schedule = item.schedule;
       update schedule_owner o set state = 'pruned', changed_at = clock
       where o.schedule = item.schedule;
@@ -186,7 +190,8 @@ Returns one row per schedule, in name order, with one of these outcomes:
 - `payload updated`: The list differs from the one in force only in payloads or headers.
 - `overwritten`: A direct call of `schedule` had changed the schedule, and it is now as declared.
 - `undeclared`: The application declared the schedule earlier but no longer lists it.
-- `pruned`: The schedule is no longer listed, and was deleted because of `prune`.
+- `pruned`: The schedule is no longer listed, and was deleted because of `prune`. If it was paused,
+  it is paused when it is created again.
 - `refused`: The schedule differs from the list, but another list replaced this one less than an
   hour ago. The call changes no schedule.
 - `reverted`: A replaced list applies again, after that hour or with `force`.

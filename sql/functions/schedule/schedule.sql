@@ -102,6 +102,13 @@ begin
 
   loop
     delete from schedule s where s.name = schedule.name collate "C" returning s.* into before;
+    delete from pruned_pause p where p.schedule = updated.name;
+    if found and before.name is null then
+      raise warning 'schedule "%" is paused, as it was when it was pruned', name
+        using hint = 'Call resume_schedule to start it.';
+      before.paused := true;
+      before.tick_at := 'infinity';
+    end if;
     updated.paused := coalesce(before.paused, false);
     updated.last_run_at := before.last_run_at;
     updated.last_job_id := before.last_job_id;

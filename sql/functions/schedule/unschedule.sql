@@ -9,13 +9,17 @@ volatile
 security definer
 set search_path from current
 as $$
+declare
+  existed boolean;
 begin
   perform _check_caller('unschedule');
   if name is null then
     raise exception 'name must not be null' using errcode = '22023';
   end if;
   delete from schedule s where s.name = unschedule.name collate "C";
-  if not found then
+  existed := found;
+  delete from pruned_pause p where p.schedule = unschedule.name collate "C";
+  if not existed then
     return false;
   end if;
   delete from schedule_option o where o.schedule = unschedule.name collate "C";
@@ -27,7 +31,8 @@ $$;
 comment on function unschedule is $comment$
 Deletes a schedule.
 
-Existing jobs are not affected. Returns false if there was no such schedule.
+Existing jobs are not affected. Returns false if there was no such schedule. It also ends the pause
+of a schedule that `declare_schedules` has pruned.
 
 Arguments:
   name: The name of the schedule.

@@ -21,10 +21,11 @@ CALLS = {
     """select deleted = 1 from _delete_moved_queues(
         '{2}', array(select digest from _lock_for_move('{2}')), 1)""": "dead_job",
 }
-# The downgrade from 0004 leaves job_wait, and the next downgrade drops it.
+# The downgrade from 0004 leaves its new tables, and the next downgrade drops them.
 STORAGE = """
     select oid from pg_class
-    where relnamespace = 'pgq_sql'::regnamespace and relkind <> 'v' and relname !~ '^job_wait'"""
+    where relnamespace = 'pgq_sql'::regnamespace and relkind <> 'v'
+      and relname !~ '^(job_wait|pruned_pause)'"""
 
 
 @pytest.fixture
