@@ -12382,15 +12382,15 @@ $$;
 
 comment on function _outbox_request is 'Private: returns the request that the arguments of enqueue_outbox describe.';
 
--- _prepare_job: validates a request as enqueue does, and applies its options and the queue's
--- policy. The results are the arguments of _insert_job_with_options.
+-- _prepare_request: validates a request as enqueue does, and returns it with the keys of the
+-- queue's policy. The caller has applied _apply_job_options.
 --
 -- Locks:  none.
--- Raises: JQ005 unknown option; JQ007 payload or headers too large; 22023 invalid argument.
--- Notes:  It writes nothing, so an exception block around it uses no transaction id.
-create or replace function _prepare_job(inout target queue, inout request job_request)
+-- Raises: JQ007 payload or headers too large; 22023 invalid argument.
+create or replace function _prepare_request(target queue, request job_request)
+returns job_request
 language plpgsql
-volatile
+stable
 set search_path from current
 as $$
 declare
@@ -12399,9 +12399,6 @@ begin
   request.priority := coalesce(request.priority, 0);
   perform _check_job(
     target, request.payload, request.headers, request.priority, request.delay, request.run_at);
-  if request.options <> '{}' then
-    target := _apply_job_options(target, request.options);
-  end if;
   request := _checked_request(request);
   if target.policy <> 'standard' then
     keys := _apply_policy(
@@ -12409,10 +12406,11 @@ begin
     request.dedup_key := keys.dedup_key;
     request.group_key := keys.group_key;
   end if;
+  return request;
 end
 $$;
 
-comment on function _prepare_job is 'Private: validates a request as enqueue does, and applies its options and the queue''s policy. The results are the arguments of _insert_job_with_options.';
+comment on function _prepare_request is 'Private: validates a request as enqueue does, and returns it with the keys of the queue''s policy. The caller has applied _apply_job_options.';
 
 -- _reserve_outbox_keys: reserves the external ids and dedup keys of outbox messages, so that
 -- concurrent deliveries do not deadlock.
@@ -13174,7 +13172,7 @@ as $$
 declare
   item record;
   request job_request;
-  prepared record;
+  target queue;
   result record;
   lineage bigint[];
   queues text[];
@@ -13199,16 +13197,25 @@ begin
       request.payload := coalesce(item.node -> 'payload', '{}');
       request.parent_id := coalesce(lineage[item.depth], request.parent_id);
       queues[item.depth + 1] := coalesce(item.node ->> 'queue', queues[item.depth]);
-      prepared := _prepare_job(_find_queue(queues[item.depth + 1]), request);
-    exception when others then
+      target := _find_queue(queues[item.depth + 1]);
+      if request.options <> '{}' then
+        target := _apply_job_options(target, request.options);
+      end if;
+      request := _prepare_request(target, request);
+    exception when data_exception then
       get stacked diagnostics detail = pg_exception_detail, hint = pg_exception_hint;
       raise exception '%', sqlerrm
-        using errcode = case when sqlstate like '22%' then '22023' else sqlstate end,
-          hint = hint, detail = concat_ws(': ', item.place, nullif(detail, ''));
+        using errcode = '22023', hint = hint,
+          detail = concat_ws(': ', item.place, nullif(detail, ''));
+    when others then
+      get stacked diagnostics detail = pg_exception_detail, hint = pg_exception_hint;
+      raise exception '%', sqlerrm
+        using errcode = sqlstate, hint = hint,
+          detail = concat_ws(': ', item.place, nullif(detail, ''));
     end;
     parent_id := request.parent_id;
     perform set_config(_setting_name('node'), item.place, true);
-    result := _insert_job_with_options(prepared.target, prepared.request);
+    result := _insert_job_with_options(target, request);
     lineage[item.depth + 1] := case when result.outcome <> 'existing' then result.job_id end;
     if item.depth > 0 then
       parents := parents || lineage[item.depth];
@@ -16874,7 +16881,7 @@ comment on function _check_topic is 'Private: rejects an invalid topic.';
 -- _publish_each: enqueues a published job in one queue after the other, and returns their number.
 --
 -- Locks:  as enqueue, in the order of targets.
--- Raises: as _prepare_job.
+-- Raises: as _prepare_request.
 -- Notes:  A queue may be dropped while an earlier one blocks, so each is read again. A queue omits
 --         the arguments that its policy does not allow.
 create or replace function _publish_each(targets queue[], published job_request)
@@ -16886,7 +16893,6 @@ as $$
 declare
   target queue;
   request job_request;
-  prepared record;
   reached bigint := 0::bigint;
 begin
   foreach target in array targets loop
@@ -16902,8 +16908,10 @@ begin
       request.dedup_max_wait := null;
       request.options := request.options - '{dedup_aligned,dedup_offset}'::text[];
     end if;
-    prepared := _prepare_job(target, request);
-    perform _insert_job_with_options(prepared.target, prepared.request);
+    if request.options <> '{}' then
+      target := _apply_job_options(target, request.options);
+    end if;
+    perform _insert_job_with_options(target, _prepare_request(target, request));
     reached := reached + 1;
   end loop;
   return reached;

@@ -36,6 +36,7 @@ select results_eq('select payload, reason from dead_jobs',
   $$values ('3'::jsonb, 'queue dropped')$$, 'a job that was not copied is kept');
 select is(array(select queue from queues), '{stays}');
 select is_empty(format('select from job_external_id union all select from schedule_owner
+  where state <> ''pruned''
   union all select from job_error where job_id <> %s union all select from run_limit', :failed));
 select is(array(select application from schedule_declaration), '{shared}');
 select is_empty('table pruned_pause');

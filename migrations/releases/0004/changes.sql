@@ -2138,9 +2138,10 @@ begin
 end
 $$;
 
-create or replace function _prepare_job(inout target queue, inout request job_request)
+create or replace function _prepare_request(target queue, request job_request)
+returns job_request
 language plpgsql
-volatile
+stable
 set search_path from current
 as $$
 declare
@@ -2149,9 +2150,6 @@ begin
   request.priority := coalesce(request.priority, 0);
   perform _check_job(
     target, request.payload, request.headers, request.priority, request.delay, request.run_at);
-  if request.options <> '{}' then
-    target := _apply_job_options(target, request.options);
-  end if;
   request := _checked_request(request);
   if target.policy <> 'standard' then
     keys := _apply_policy(
@@ -2159,10 +2157,11 @@ begin
     request.dedup_key := keys.dedup_key;
     request.group_key := keys.group_key;
   end if;
+  return request;
 end
 $$;
 
-comment on function _prepare_job is 'Private: validates a request as enqueue does, and applies its options and the queue''s policy. The results are the arguments of _insert_job_with_options.';
+comment on function _prepare_request is 'Private: validates a request as enqueue does, and returns it with the keys of the queue''s policy. The caller has applied _apply_job_options.';
 
 create or replace function _publish_each(targets queue[], published job_request)
 returns bigint
@@ -2173,7 +2172,6 @@ as $$
 declare
   target queue;
   request job_request;
-  prepared record;
   reached bigint := 0::bigint;
 begin
   foreach target in array targets loop
@@ -2189,8 +2187,10 @@ begin
       request.dedup_max_wait := null;
       request.options := request.options - '{dedup_aligned,dedup_offset}'::text[];
     end if;
-    prepared := _prepare_job(target, request);
-    perform _insert_job_with_options(prepared.target, prepared.request);
+    if request.options <> '{}' then
+      target := _apply_job_options(target, request.options);
+    end if;
+    perform _insert_job_with_options(target, _prepare_request(target, request));
     reached := reached + 1;
   end loop;
   return reached;
@@ -3331,7 +3331,7 @@ as $$
 declare
   item record;
   request job_request;
-  prepared record;
+  target queue;
   result record;
   lineage bigint[];
   queues text[];
@@ -3356,16 +3356,25 @@ begin
       request.payload := coalesce(item.node -> 'payload', '{}');
       request.parent_id := coalesce(lineage[item.depth], request.parent_id);
       queues[item.depth + 1] := coalesce(item.node ->> 'queue', queues[item.depth]);
-      prepared := _prepare_job(_find_queue(queues[item.depth + 1]), request);
-    exception when others then
+      target := _find_queue(queues[item.depth + 1]);
+      if request.options <> '{}' then
+        target := _apply_job_options(target, request.options);
+      end if;
+      request := _prepare_request(target, request);
+    exception when data_exception then
       get stacked diagnostics detail = pg_exception_detail, hint = pg_exception_hint;
       raise exception '%', sqlerrm
-        using errcode = case when sqlstate like '22%' then '22023' else sqlstate end,
-          hint = hint, detail = concat_ws(': ', item.place, nullif(detail, ''));
+        using errcode = '22023', hint = hint,
+          detail = concat_ws(': ', item.place, nullif(detail, ''));
+    when others then
+      get stacked diagnostics detail = pg_exception_detail, hint = pg_exception_hint;
+      raise exception '%', sqlerrm
+        using errcode = sqlstate, hint = hint,
+          detail = concat_ws(': ', item.place, nullif(detail, ''));
     end;
     parent_id := request.parent_id;
     perform set_config(_setting_name('node'), item.place, true);
-    result := _insert_job_with_options(prepared.target, prepared.request);
+    result := _insert_job_with_options(target, request);
     lineage[item.depth + 1] := case when result.outcome <> 'existing' then result.job_id end;
     if item.depth > 0 then
       parents := parents || lineage[item.depth];

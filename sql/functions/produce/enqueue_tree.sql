@@ -20,7 +20,7 @@ as $$
 declare
   item record;
   request job_request;
-  prepared record;
+  target queue;
   result record;
   lineage bigint[];
   queues text[];
@@ -45,16 +45,25 @@ begin
       request.payload := coalesce(item.node -> 'payload', '{}');
       request.parent_id := coalesce(lineage[item.depth], request.parent_id);
       queues[item.depth + 1] := coalesce(item.node ->> 'queue', queues[item.depth]);
-      prepared := _prepare_job(_find_queue(queues[item.depth + 1]), request);
-    exception when others then
+      target := _find_queue(queues[item.depth + 1]);
+      if request.options <> '{}' then
+        target := _apply_job_options(target, request.options);
+      end if;
+      request := _prepare_request(target, request);
+    exception when data_exception then
       get stacked diagnostics detail = pg_exception_detail, hint = pg_exception_hint;
       raise exception '%', sqlerrm
-        using errcode = case when sqlstate like '22%' then '22023' else sqlstate end,
-          hint = hint, detail = concat_ws(': ', item.place, nullif(detail, ''));
+        using errcode = '22023', hint = hint,
+          detail = concat_ws(': ', item.place, nullif(detail, ''));
+    when others then
+      get stacked diagnostics detail = pg_exception_detail, hint = pg_exception_hint;
+      raise exception '%', sqlerrm
+        using errcode = sqlstate, hint = hint,
+          detail = concat_ws(': ', item.place, nullif(detail, ''));
     end;
     parent_id := request.parent_id;
     perform set_config(_setting_name('node'), item.place, true);
-    result := _insert_job_with_options(prepared.target, prepared.request);
+    result := _insert_job_with_options(target, request);
     lineage[item.depth + 1] := case when result.outcome <> 'existing' then result.job_id end;
     if item.depth > 0 then
       parents := parents || lineage[item.depth];

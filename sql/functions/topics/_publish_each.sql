@@ -1,7 +1,7 @@
 -- _publish_each: enqueues a published job in one queue after the other, and returns their number.
 --
 -- Locks:  as enqueue, in the order of targets.
--- Raises: as _prepare_job.
+-- Raises: as _prepare_request.
 -- Notes:  A queue may be dropped while an earlier one blocks, so each is read again. A queue omits
 --         the arguments that its policy does not allow.
 create or replace function _publish_each(targets queue[], published job_request)
@@ -13,7 +13,6 @@ as $$
 declare
   target queue;
   request job_request;
-  prepared record;
   reached bigint := 0::bigint;
 begin
   foreach target in array targets loop
@@ -29,8 +28,10 @@ begin
       request.dedup_max_wait := null;
       request.options := request.options - '{dedup_aligned,dedup_offset}'::text[];
     end if;
-    prepared := _prepare_job(target, request);
-    perform _insert_job_with_options(prepared.target, prepared.request);
+    if request.options <> '{}' then
+      target := _apply_job_options(target, request.options);
+    end if;
+    perform _insert_job_with_options(target, _prepare_request(target, request));
     reached := reached + 1;
   end loop;
   return reached;

@@ -1,12 +1,12 @@
--- _prepare_job: validates a request as enqueue does, and applies its options and the queue's
--- policy. The results are the arguments of _insert_job_with_options.
+-- _prepare_request: validates a request as enqueue does, and returns it with the keys of the
+-- queue's policy. The caller has applied _apply_job_options.
 --
 -- Locks:  none.
--- Raises: JQ005 unknown option; JQ007 payload or headers too large; 22023 invalid argument.
--- Notes:  It writes nothing, so an exception block around it uses no transaction id.
-create or replace function _prepare_job(inout target queue, inout request job_request)
+-- Raises: JQ007 payload or headers too large; 22023 invalid argument.
+create or replace function _prepare_request(target queue, request job_request)
+returns job_request
 language plpgsql
-volatile
+stable
 set search_path from current
 as $$
 declare
@@ -15,9 +15,6 @@ begin
   request.priority := coalesce(request.priority, 0);
   perform _check_job(
     target, request.payload, request.headers, request.priority, request.delay, request.run_at);
-  if request.options <> '{}' then
-    target := _apply_job_options(target, request.options);
-  end if;
   request := _checked_request(request);
   if target.policy <> 'standard' then
     keys := _apply_policy(
@@ -25,5 +22,6 @@ begin
     request.dedup_key := keys.dedup_key;
     request.group_key := keys.group_key;
   end if;
+  return request;
 end
 $$;
