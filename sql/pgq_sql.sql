@@ -710,6 +710,10 @@ comment on column job_wait.abandoned is
 -- suffice: a concurrent ack would wait for it and then proceed with the unchanged row.
 -- The trigger does not fire in a replica session; see _flag_links_on_replica.
 --
+-- A job that becomes a dead letter keeps its rows. The dead letter then has that job as a
+-- dependency that is met (_is_letter_link); the ack of a real dependency is never recorded. The
+-- job's rows are deleted with that row, and a replay gives the job its old id again.
+--
 -- A row with job_id = 0 is a tombstone. It records that on_id died or was cancelled while an
 -- uncommitted producer may have depended on it. _record_link_outcome writes it, _flag_linked reads
 -- it, and _repair_job_links deletes it.
@@ -2347,6 +2351,19 @@ return lane_id >> 16;
 
 comment on function _queue_of is 'Private: returns the id of the queue that a lane belongs to.';
 
+-- _cancelled_by: returns the child or dependency whose failure cancelled a job, or null. The
+-- argument is the column of done_job.
+--
+-- Locks:  none.
+-- Raises: nothing, even for an invalid value from an import.
+create or replace function _cancelled_by(restore_data jsonb)
+returns bigint
+language sql
+immutable
+return substring(restore_data ->> 'failed_job_id' from '^[0-9]{1,18}$')::bigint;
+
+comment on function _cancelled_by is 'Private: returns the child or dependency whose failure cancelled a job, or null. The argument is the column of done_job.';
+
 -- _cleanup_item: returns the dedup key and group slot to release for a job, or null.
 --
 -- Locks:  none.
@@ -2539,6 +2556,18 @@ end
 $$;
 
 comment on function _is_in_wait is 'Private: returns whether a job has an open wait that it has not left by an ack.';
+
+-- _is_letter_link: returns whether a row of link leads from a dead letter to the job that died.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _is_letter_link(child boolean, outcome text)
+returns boolean
+language sql
+immutable
+return not child and outcome is not distinct from 'acked';
+
+comment on function _is_letter_link is 'Private: returns whether a row of link leads from a dead letter to the job that died.';
 
 -- _turn_parked_group: returns job.turn for a job that is parked until its group has a free slot.
 --
@@ -3802,49 +3831,6 @@ end
 $$;
 
 comment on function _check_batch_keys is 'Private: validates the dedup options and group keys of a batch.';
-
--- _check_dead_letter: rejects a dead letter that its original queue cannot accept.
---
--- Locks:  none.
--- Raises: JQ001 if the queue was dropped; JQ007 if the payload exceeds its current max_payload;
---         22023 if headers is not an object. DETAIL names the dead letter.
-create or replace function _check_dead_letter(
-  letter_id bigint,
-  queue text,
-  payload jsonb,
-  headers jsonb
-)
-returns void
-language plpgsql
-stable
-set search_path from current
-as $$
-declare
-  detail text;
-  hint text;
-begin
-  -- Avoid the subtransaction for a valid dead letter.
-  if exists (
-    select
-    from queue q
-    where q.name = _check_dead_letter.queue collate "C"
-      and q.current
-      and _is_valid_job(payload, headers, 0, null, null, q.max_payload, _now()))
-  then
-    return;
-  end if;
-  begin
-    perform _check_job(_find_queue(queue), payload, headers, 0, null, null);
-  exception when others then
-    get stacked diagnostics detail = pg_exception_detail, hint = pg_exception_hint;
-    raise exception '%', sqlerrm
-      using errcode = sqlstate, hint = hint,
-        detail = concat_ws(': ', format('letter %s', letter_id), nullif(detail, ''));
-  end;
-end
-$$;
-
-comment on function _check_dead_letter is 'Private: rejects a dead letter that its original queue cannot accept.';
 
 -- _check_dedup: rejects invalid or conflicting dedup options.
 --
@@ -9579,6 +9565,7 @@ comment on function _defer_link_flag is 'Private: schedules _flag_linked for a j
 --
 -- Locks:  the link rows (SKIP LOCKED, because a transaction that ends a child may hold one).
 -- Raises: nothing.
+-- Notes:  For a dead letter, it also deletes the links of the job that died.
 create or replace function _delete_links(ids bigint[])
 returns void
 language plpgsql
@@ -9590,9 +9577,15 @@ set enable_bitmapscan = off
 set jit = off
 as $$
 begin
-  delete from link l
-  where l.ctid = any (array(
-    select x.ctid from link x where x.job_id = any (ids) for update skip locked));
+  while ids is not null loop
+    with deleted as (
+      delete from link l
+      where l.ctid = any (array(
+        select x.ctid from link x where x.job_id = any (ids) for update skip locked))
+      returning l.on_id, l.child, l.outcome
+    )
+    select array_agg(d.on_id) into ids from deleted d where _is_letter_link(d.child, d.outcome);
+  end loop;
 end
 $$;
 
@@ -9626,6 +9619,35 @@ $$;
 
 comment on function _failed_dependency is 'Private: returns a dead or cancelled job that prevents this job from running, or null.';
 
+-- _failure_of: describes how a child or dependency of a job has failed.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  If _cancel_dependent cancelled it, its link already describes the job that failed first.
+create or replace function _failure_of(job_id bigint, failed_id bigint)
+returns text
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  return (
+    select case
+      when l.outcome = 'cancelled' then coalesce(l.error, format('job %s was cancelled', failed_id))
+      else concat_ws(': ', format('job %s died', failed_id),
+        coalesce(l.error, (select d.reason from dead_job d where d.id = failed_id)))
+    end
+    from link l
+    where l.job_id = _failure_of.job_id and -l.on_id = -failed_id);
+end
+$$;
+
+comment on function _failure_of is 'Private: describes how a child or dependency of a job has failed.';
+
 -- _flag_linked: sets job.linked, so that claims evaluate the jobs and settling updates their links.
 --
 -- Locks:  the job rows, in id order; as _park_dependents and _unpark_dependents.
@@ -9649,7 +9671,8 @@ declare
   waiting constant bigint[] := array(
     select u.id
     from unnest(alive) u (id)
-    where exists (select from link l where l.job_id = u.id offset 0)
+    where exists (
+      select from link l where l.job_id = u.id and not _is_letter_link(l.child, l.outcome) offset 0)
     order by u.id);
   gone constant bigint[] := array(select unnest(ids) except select unnest(alive));
 begin
@@ -10975,7 +10998,7 @@ $comment$;
 
 -- _apply_on_dead: cancels or holds jobs with a failed child or dependency, according to on_dead.
 --
--- Locks:  the job rows (SKIP LOCKED); as _finish_jobs.
+-- Locks:  the job rows (SKIP LOCKED); as _cancel_dependent.
 -- Raises: nothing.
 -- Notes:  Applies only after all of a job's prerequisites have ended, because until then a dead one
 --         may still be redriven. A held job is suspended, with the failed job in waits_for. It
@@ -11014,14 +11037,54 @@ begin
       perform _unpark_group_jobs(array[_cleanup_item(
         dependent.id, dependent.lane_id, null, dependent.group_key, dependent.awaited)]);
     else
-      delete from job j where j.id = dependent.id;
-      perform _finish_jobs(array[dependent], 'cancelled');
+      perform _cancel_dependent(dependent, failed_id);
     end if;
   end loop;
 end
 $$;
 
 comment on function _apply_on_dead is 'Private: cancels or holds jobs with a failed child or dependency, according to on_dead.';
+
+-- _cancel_dependent: cancels a locked job because a child or dependency has failed.
+--
+-- Locks:  as _clean_up_jobs.
+-- Raises: nothing.
+-- Notes:  Nobody asked for this cancellation, so history keeps the job at least as long as a dead
+--         job, together with the cause. Its links stay for restore_job, until _repair_job_links
+--         finds that the history has expired.
+create or replace function _cancel_dependent(dependent job, failed_id bigint)
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+  cause constant text := _failure_of(dependent.id, failed_id);
+  ended done_job;
+begin
+  delete from job j where j.id = dependent.id;
+  perform _clean_up_jobs('cancelled',
+    array[_cleanup_item(
+      dependent.id, dependent.lane_id, dependent.dedup_key, dependent.group_key,
+      dependent.awaited)],
+    null, array[dependent.id], errors => array[cause]);
+  select * into ended from _history_row(dependent, 'cancelled', null, clock);
+  ended.keep_until := greatest(ended.keep_until, clock + coalesce(
+    _own_keep_dead(dependent.id, dependent.redrives),
+    (select q.keep_dead from queue q where q.id = ended.queue_id and q.current),
+    (select q.keep_dead from queue q where q.version = dependent.settings)));
+  ended.restore_data := ended.restore_data
+    || jsonb_build_object('failed_job_id', failed_id, 'cause', cause);
+  insert into done_job values (ended.*);
+end
+$$;
+
+comment on function _cancel_dependent is 'Private: cancels a locked job because a child or dependency has failed.';
 
 -- _clean_up_jobs: updates the links, dedup keys and groups of jobs that were just deleted.
 --
@@ -11368,7 +11431,8 @@ comment on function _forward_side_rows is 'Private: passes the side rows of a de
 -- (shift 1), or those of a dead letter to its replay (shift -1).
 --
 -- Locks:  the rows without sweep_at, which no sweep locks while their job is stored.
--- Raises: nothing.
+-- Raises: a warning above READ COMMITTED, where it cannot see a signal that was committed after the
+--         snapshot. A signal does not change the job's row, so PostgreSQL reports no conflict.
 -- Notes:  Those rows are moved, which does not rewrite their values. The others are copied, because
 --         moving them could wait for a sweep.
 --         A replay also gets the signals that were sent to the dead letter, unless a wait of the
@@ -11386,6 +11450,10 @@ as $$
 begin
   if not exists (select from job_step s where s.job_id = old_id) then
     return;
+  elsif current_setting('transaction_isolation') <> 'read committed' then
+    raise warning 'signals sent to job % since this transaction began are not passed to job %',
+      old_id, new_id
+      using hint = 'Create and replay dead letters at READ COMMITTED.';
   end if;
   update job_step s
   set job_id = new_id, depth = s.depth + shift
@@ -11407,13 +11475,102 @@ $$;
 
 comment on function _forward_steps is 'Private: passes the steps, waits and signals of a deleted job to its dead letter (shift 1), or those of a dead letter to its replay (shift -1).';
 
+-- _keep_links_for_replay: links new dead letters to those of their jobs that have a parent,
+-- children, dependencies or dependents. old_ids parallels letter_ids.
+--
+-- Locks:  the dead letters, which the caller has just inserted.
+-- Raises: nothing.
+-- Notes:  Call it after _record_link_outcome, whose tombstone stands for uncommitted dependents.
+create or replace function _keep_links_for_replay(letter_ids bigint[], old_ids bigint[])
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  with added as (
+    insert into link (job_id, on_id, child, outcome)
+    select u.letter_id, u.old_id, false, 'acked'
+    from unnest(letter_ids, old_ids) u (letter_id, old_id)
+    where exists (select from link l where l.job_id = u.old_id offset 0)
+      or exists (select from link l where l.on_id = u.old_id and l.on_id > 0 offset 0)
+    returning job_id
+  )
+  update job j set linked = true, children = 0
+  where j.id = any (array(select a.job_id from added a));
+end
+$$;
+
+comment on function _keep_links_for_replay is 'Private: links new dead letters to those of their jobs that have a parent, children, dependencies or dependents. old_ids parallels letter_ids.';
+
+-- _letter_payload: returns the payload of the dead letter of a job.
+--
+-- Locks:  none.
+-- Raises: 54000 or 54001 if the payload and headers do not fit. jsonb is limited to 256 MB, and
+--         building a value needs more stack than parsing it.
+-- Notes:  restore_data has the settings that applied to the job, including those of its queue,
+--         because an import changes the ids of queue versions. _read_dead_letter reads them.
+create or replace function _letter_payload(j job, reason text, error text, dead_at timestamptz)
+returns jsonb
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  origin queue;
+begin
+  select * into origin from queue q where q.version = j.settings;
+  return jsonb_build_object(
+    'schema', 'pgq_sql.dead-letter.v1',
+    'queue', origin.name,
+    'job_id', j.id,
+    'attempt', j.attempt,
+    'payload', j.payload,
+    'headers', j.headers,
+    'group_key', j.group_key,
+    'reason', reason,
+    'error', error,
+    'dead_at', dead_at,
+    'restore_data', jsonb_strip_nulls(jsonb_build_object(
+      'priority', _priority_of(j.lane_id),
+      'enqueued_at', j.enqueued_at,
+      'token', j.token,
+      'redrives', j.redrives,
+      'on_dead', j.on_dead,
+      'keep_done', j.keep_done,
+      'expires_in', coalesce(j.expires_in, origin.expires_in),
+      'max_attempts', coalesce(j.max_attempts, origin.max_attempts),
+      'visibility_timeout', coalesce(j.visibility_timeout, origin.visibility_timeout),
+      'retry_backoff', coalesce(j.retry_backoff, origin.retry_backoff),
+      'retry_factor', coalesce(j.retry_factor, origin.retry_factor)::numeric,
+      'retry_delay', coalesce(j.retry_delay, origin.retry_delay),
+      'retry_max_delay', coalesce(j.retry_max_delay, origin.retry_max_delay),
+      'retry_jitter', coalesce(j.retry_jitter, origin.retry_jitter))))
+  || jsonb_strip_nulls(jsonb_build_object('options', nullif(jsonb_strip_nulls(jsonb_build_object(
+    'keep_done',
+      case when j.keep_done is distinct from origin.keep_done then coalesce(j.keep_done, '0') end,
+    'keep_dead', _own_keep_dead(j.id, j.redrives),
+    'max_run_time', (
+      select l.max_run_time from run_limit l where l.job_id = j.id and l.token = 0))), '{}')));
+end
+$$;
+
+comment on function _letter_payload is 'Private: returns the payload of the dead letter of a job.';
+
 -- _move_to_dead: replaces jobs with dead letters or dead_job rows and returns their number. A job
 -- becomes a dead letter if its queue's dead-letter queue is in dlq_ids.
 --
 -- Locks:  the rows of descendants (SKIP LOCKED); as _clean_up_jobs. The caller has locked the job
 --         rows.
--- Raises: 54000 or 54001 if the payload and headers do not fit into a dead letter. jsonb is limited
---         to 256 MB, and building a value needs more stack than parsing it.
+-- Raises: as _letter_payload.
 -- Notes:  errors parallels ids, which must then ascend. A null element keeps the last error.
 --         Descendants are dead-lettered too, and their links are kept for redrive. A locked
 --         descendant may still finish; otherwise _repair_job_links dead-letters it.
@@ -11439,7 +11596,6 @@ declare
   gone bigint[];
   last_errors text[];
   sought boolean[];
-  forwarded bigint[];
   flagged bigint[];
   letter_ids bigint[];
   old_ids bigint[];
@@ -11450,7 +11606,8 @@ begin
   where j.id = any (ids) and j.lease_until is not null;
   with removed as (
     delete from job j where j.id = any (ids)
-    returning j.*, coalesce(left(errors[width_bucket(j.id, ids)], 8192), j.last_error) as error, (
+    returning j.*, j as whole,
+      coalesce(left(errors[width_bucket(j.id, ids)], 8192), j.last_error) as error, (
       select q.dead_letter_queue_id
       from queue q
       where q.id = _queue_of(j.lane_id)
@@ -11467,25 +11624,7 @@ begin
     )
     select _lane_id(r.dlq_id), clock, clock, q.version, case when q.grouped then _turn_queued() end,
       case when q.grouped then '' end, clock + q.expires_in, q.keep_done,
-      jsonb_build_object(
-        'schema', 'pgq_sql.dead-letter.v1',
-        'queue', (select o.name from queue o where o.version = r.settings),
-        'job_id', r.id,
-        'attempt', r.attempt,
-        'payload', r.payload,
-        'headers', r.headers,
-        'group_key', r.group_key,
-        'reason', _move_to_dead.reason,
-        'error', r.error,
-        'dead_at', clock)
-      || jsonb_strip_nulls(jsonb_build_object('options', nullif(jsonb_strip_nulls(
-        jsonb_build_object(
-          'keep_done', (
-            select coalesce(r.keep_done, '0') from queue o
-            where o.version = r.settings and o.keep_done is distinct from r.keep_done),
-          'keep_dead', _own_keep_dead(r.id, r.redrives),
-          'max_run_time', (
-            select l.max_run_time from run_limit l where l.job_id = r.id and l.token = 0))), '{}')))
+      _letter_payload(r.whole, _move_to_dead.reason, r.error, clock)
     from removed r
     cross join lateral (
       select v.version, v.expires_in, v.keep_done,
@@ -11517,7 +11656,6 @@ begin
     array_agg(r.id order by r.id),
     array_agg(r.error order by r.id),
     array_agg(num_nonnulls(r.keep_done, r.dedup_key) > 0 order by r.id),
-    array_agg(r.id) filter (where r.dlq_id is not null and r.linked),
     array_agg(r.id) filter (where r.dlq_id is null and r.redrives is not null),
     array_agg(_cleanup_item(
         r.id, r.lane_id, r.dedup_key,
@@ -11525,7 +11663,7 @@ begin
       filter (where r.dedup_key is not null or r.awaited),
     array(select l.id from letters l order by l.id),
     array(select l.old_id from letters l order by l.id)
-  into gone, last_errors, sought, forwarded, flagged, items, letter_ids, old_ids
+  into gone, last_errors, sought, flagged, items, letter_ids, old_ids
   from removed r;
   if flagged is not null then
     perform _schedule_dead_purges(flagged);
@@ -11537,7 +11675,10 @@ begin
       perform _link_dead_letter(old_ids[i], letter_ids[i], reason);
     end if;
   end loop;
-  perform _clean_up_jobs('dead', items, forwarded, gone, errors => last_errors);
+  perform _clean_up_jobs('dead', items, null, gone, errors => last_errors);
+  if letter_ids <> '{}' then
+    perform _keep_links_for_replay(letter_ids, old_ids);
+  end if;
   if cardinality(subtree) > cardinality(gone) then
     perform _dead_letter_jobs(array(
       select j.id from job j where j.id = any (subtree) order by j.id for update skip locked
@@ -13952,8 +14093,9 @@ comment on function child_results is $comment$
 Returns the outcomes of a job's children, one row per child in id order.
 
 `outcome` is `acked`, `dead` or `cancelled`, or null while the child is live. `result` comes from
-the child's ack, and `error` is set if the child died. Returns no rows if the job has no children or
-has ended. The rows of a dead parent are kept for `redrive`, but not if it becomes a dead letter.
+the child's ack, and `error` is set if the child died or `on_dead` cancelled it. Returns no rows if
+the job has no children or has ended. The rows remain while the parent is dead, or is kept after
+`on_dead` has cancelled it.
 
 Arguments:
   job_id: The parent.
@@ -18388,13 +18530,90 @@ Example:
   -- signalled | rejected | "too late"
 $comment$;
 
--- _dead_tree_ids: returns the given dead jobs and the dead members of their trees. Each tree starts
--- at the highest dead ancestor.
+-- _can_replay: returns whether a payload is that of a dead letter and has the keys that a replay
+-- needs.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _can_replay(payload jsonb)
+returns boolean
+language sql
+immutable
+return payload ->> 'schema' = 'pgq_sql.dead-letter.v1'
+  and jsonb_typeof(payload -> 'queue') = 'string'
+  and payload ? 'payload';
+
+comment on function _can_replay is 'Private: returns whether a payload is that of a dead letter and has the keys that a replay needs.';
+
+-- _clear_side_rows: deletes the errors, steps and options that remain of a deleted job.
+--
+-- Locks:  those rows, beginning with the ones by which sweeps find them.
+-- Raises: nothing.
+-- Notes:  Unlike _delete_side_rows, it waits for a sweep. That sweep could otherwise delete the
+--         rows that the job gets when it returns with the same id.
+create or replace function _clear_side_rows(job_id bigint)
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_variable
+begin
+  perform from job_error e where e.job_id = job_id and e.number = 1 for update;
+  delete from job_error e where e.job_id = job_id;
+  perform from job_step s where s.job_id = job_id and s.sweep_at is not null for update;
+  delete from job_step s where s.job_id = job_id;
+  delete from job_wait w where w.job_id = job_id;
+  perform _reset_side_rows(array[job_id], options => true);
+end
+$$;
+
+comment on function _clear_side_rows is 'Private: deletes the errors, steps and options that remain of a deleted job.';
+
+-- _dead_member: finds a dead member of a tree. stored_id is job_id for a dead job, and otherwise
+-- the id of the job's dead letter.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  A claimed dead letter is omitted, because its worker is dealing with the failure.
+create or replace function _dead_member(job_id bigint)
+returns table (stored_id bigint, parent_id bigint)
+language plpgsql
+stable
+rows 1
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  return query select d.id, d.parent_id from dead_job d where d.id = _dead_member.job_id;
+  if found then
+    return;
+  end if;
+  return query
+  select l.job_id, _linked_parent(l.on_id)
+  from link l
+  cross join lateral (select from job j where j.id = l.job_id and j.lease_until is null offset 0) j
+  where l.on_id = _dead_member.job_id and l.on_id > 0 and _is_letter_link(l.child, l.outcome);
+end
+$$;
+
+comment on function _dead_member is 'Private: finds a dead member of a tree. stored_id is job_id for a dead job, and otherwise the id of the job''s dead letter.';
+
+-- _dead_tree_ids: returns the given dead jobs and dead letters, and those of the other dead members
+-- of their trees. Each tree starts at the highest dead ancestor.
 --
 -- Locks:  none.
 -- Raises: nothing.
 -- Notes:  If orphans is true, the given ids come first. Otherwise the ids are sorted, and a tree is
---         omitted if its top job has a parent that no longer exists.
+--         omitted if it starts at a dead job whose parent no longer exists. A dead letter needs no
+--         parent, so a given one is always returned with its descendants.
 create or replace function _dead_tree_ids(ids bigint[], orphans boolean)
 returns bigint[]
 language plpgsql
@@ -18408,43 +18627,90 @@ set enable_mergejoin = off
 set jit = off
 as $$
 declare
+  letters constant bigint[] := array(select j.id from job j where j.id = any (ids));
+  letter_jobs constant bigint[] :=
+    array_remove(array(select _job_of_letter(u.id) from unnest(letters) u (id)), null);
   members bigint[];
 begin
-  if not exists (
+  if letter_jobs = '{}' and not exists (
     select from dead_job d where d.id = any (ids) and num_nonnulls(d.linked, d.parent_id) > 0)
   then
     return ids;
   end if;
   members := array(
-    with recursive up (id, parent_id) as (
-      select d.id, d.parent_id from dead_job d where d.id = any (ids)
+    with recursive up (id, stored_id, parent_id) as (
+      select u.id, m.* from unnest(ids || letter_jobs) u (id), _dead_member(u.id) m
       union
-      select d.id, d.parent_id
+      select u.parent_id, m.* from up u, _dead_member(u.parent_id) m
+    ), down (id, stored_id) as (
+      select u.id, u.stored_id
       from up u
-      cross join lateral (
-        select x.id, x.parent_id from dead_job x where x.id = u.parent_id offset 0
-      ) d
-    ), down (id) as (
-      select u.id
-      from up u
-      where not exists (select from dead_job d where d.id = u.parent_id offset 0)
-        and (orphans or u.parent_id is null
-          or exists (select from job j where j.id = u.parent_id offset 0))
+      where u.id in (select unnest(letter_jobs))
+        or not exists (select from _dead_member(u.parent_id))
+          and (orphans or u.parent_id is null or u.stored_id <> u.id
+            or exists (select from job j where j.id = u.parent_id offset 0))
       union
-      select d.id
+      select l.on_id, m.stored_id
       from down t
       cross join lateral (
-        select x.on_id from link x where x.job_id = t.id and x.child offset 0
+        select x.on_id from link x where x.job_id = t.id and x.child and x.outcome = 'dead' offset 0
       ) l
-      cross join lateral (select x.id from dead_job x where x.id = l.on_id offset 0) d
+      cross join _dead_member(l.on_id) m
     )
-    select d.id from down d order by d.id);
+    select d.stored_id from down d union select unnest(letters) order by 1);
   return case when orphans then ids || array(select unnest(members) except select unnest(ids))
     else members end;
 end
 $$;
 
-comment on function _dead_tree_ids is 'Private: returns the given dead jobs and the dead members of their trees. Each tree starts at the highest dead ancestor.';
+comment on function _dead_tree_ids is 'Private: returns the given dead jobs and dead letters, and those of the other dead members of their trees. Each tree starts at the highest dead ancestor.';
+
+-- _job_of_letter: returns the id of the job that a dead letter describes, or null if that job has
+-- no links.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  The id in the payload is not used, because an import does not change it.
+create or replace function _job_of_letter(letter_id bigint)
+returns bigint
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  return (
+    select l.on_id from link l
+    where l.job_id = letter_id and _is_letter_link(l.child, l.outcome)
+    limit 1);
+end
+$$;
+
+comment on function _job_of_letter is 'Private: returns the id of the job that a dead letter describes, or null if that job has no links.';
+
+-- _linked_parent: returns the id of the job that has a link to this child, or null.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _linked_parent(child_id bigint)
+returns bigint
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  return (select l.job_id from link l where l.on_id = child_id and l.on_id > 0 and l.child limit 1);
+end
+$$;
+
+comment on function _linked_parent is 'Private: returns the id of the job that has a link to this child, or null.';
 
 -- _lock_dead_jobs: locks the given dead jobs, or the oldest n of a queue, and returns sorted ids.
 --
@@ -18514,10 +18780,40 @@ $$;
 
 comment on function _lock_dead_jobs is 'Private: locks the given dead jobs, or the oldest n of a queue, and returns sorted ids.';
 
--- _lock_dead_trees: extends locked dead jobs to their whole trees and returns sorted ids. Omits
--- trees that cannot be redriven completely.
+-- _lock_dead_members: locks those of the given dead jobs and dead letters that exist and are not
+-- claimed, and returns their sorted ids.
 --
--- Locks:  rows of dead_job, skipping those that a concurrent redrive has locked.
+-- Locks:  rows of dead_job and then rows of job, each in id order.
+-- Raises: nothing.
+create or replace function _lock_dead_members(ids bigint[])
+returns bigint[]
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  locked bigint[] := array(
+    select d.id from dead_job d where d.id = any (ids) order by d.id for update);
+begin
+  locked := locked || array(
+    select j.id from job j
+    where j.id = any (ids) and j.lease_until is null
+    order by j.id
+    for update);
+  return array(select unnest(locked) order by 1);
+end
+$$;
+
+comment on function _lock_dead_members is 'Private: locks those of the given dead jobs and dead letters that exist and are not claimed, and returns their sorted ids.';
+
+-- _lock_dead_trees: extends locked dead jobs and dead letters to their whole trees and returns
+-- sorted ids. Omits trees that cannot be redriven completely.
+--
+-- Locks:  rows of dead_job and job, skipping those that another transaction has locked.
 -- Raises: nothing.
 create or replace function _lock_dead_trees(ids bigint[])
 returns bigint[]
@@ -18536,21 +18832,273 @@ begin
   if members = ids then
     return ids;
   end if;
-  locked := array(
-    select d.id from dead_job d where d.id = any (members) order by d.id for update skip locked);
+  locked := array(select d.id from dead_job d where d.id = any (members) for update skip locked)
+    || array(
+      select j.id from job j
+      where j.id = any (members) and j.lease_until is null
+      for update skip locked);
   return array(
-    select d.id
-    from dead_job d
-    where d.id = any (locked)
-      and coalesce(d.tree_id, d.id) <> all (array(
-        select coalesce(x.tree_id, x.id)
-        from dead_job x
-        where x.id = any (array(select unnest(members) except select unnest(locked)))))
-    order by d.id);
+    select unnest(locked)
+    except
+    select unnest(_dead_tree_ids(
+      array(select unnest(members) except select unnest(locked)), orphans => true))
+    order by 1);
 end
 $$;
 
-comment on function _lock_dead_trees is 'Private: extends locked dead jobs to their whole trees and returns sorted ids. Omits trees that cannot be redriven completely.';
+comment on function _lock_dead_trees is 'Private: extends locked dead jobs and dead letters to their whole trees and returns sorted ids. Omits trees that cannot be redriven completely.';
+
+-- _read_dead_letter: returns the dead job that a dead letter describes. Its id is null unless the
+-- job has links.
+--
+-- Locks:  none.
+-- Raises: JQ001 if the job's queue was dropped; JQ007 if the payload exceeds its current
+--         max_payload; 22023 for invalid values. DETAIL names the dead letter.
+-- Notes:  Any producer can enqueue a job that looks like a dead letter, so all values are checked.
+--         The job gets the queue's current version, and its own values where that version differs.
+--         A dead letter from before release 0004 has no restore_data, and gets the current values.
+create or replace function _read_dead_letter(letter_id bigint)
+returns dead_job
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  letter constant jsonb := (select j.payload from job j where j.id = letter_id);
+  origin queue;
+  saved record;
+  dead dead_job;
+  detail text;
+  hint text;
+begin
+  origin := _find_queue(letter ->> 'queue');
+  if letter ? 'options' then
+    origin := _apply_job_options(origin, letter -> 'options');
+  end if;
+  select * into saved
+  from jsonb_to_record(letter -> 'restore_data') r (
+    priority integer, enqueued_at timestamptz, token bigint, redrives integer, on_dead text,
+    keep_done interval, expires_in interval, max_attempts integer, visibility_timeout interval,
+    retry_backoff text, retry_factor double precision, retry_delay interval,
+    retry_max_delay interval, retry_jitter numrange);
+  dead.payload := letter -> 'payload';
+  dead.headers := nullif(letter -> 'headers', 'null');
+  dead.priority := coalesce(saved.priority, 0);
+  perform _check_job(origin, dead.payload, dead.headers, dead.priority, null, saved.enqueued_at);
+  perform _check_run_options(
+    saved.max_attempts, saved.visibility_timeout, saved.expires_in, saved.retry_backoff,
+    saved.retry_factor, saved.retry_delay, saved.retry_max_delay, saved.retry_jitter);
+  perform _check_choice('on_dead', saved.on_dead, '{run,cancel,hold}');
+
+  if letter ? 'restore_data' and saved.expires_in is null and origin.expires_in is not null then
+    -- A job has no value of its own for "never", so it needs a version without an expiry.
+    select q.* into origin
+    from (select * from queue v where v.id = origin.id offset 0) q
+    order by q.expires_in is null desc, q.version desc
+    limit 1;
+  end if;
+  dead.id := _job_of_letter(letter_id);
+  -- A higher epoch is that of another installation, from which the dead letter was imported.
+  dead.token := case
+    when dead.id is not null and saved.token >> 32 <= coalesce(pg_sequence_last_value('epoch'), 0)
+    then _set_started(saved.token, false) else 0 end;
+  dead.queue_id := origin.id;
+  dead.settings := origin.version;
+  dead.group_key := coalesce(
+    letter ->> 'group_key', case when _policy_serializes(origin.policy) then '' end);
+  dead.error := left(letter ->> 'error', 8192);
+  dead.enqueued_at := coalesce(saved.enqueued_at, _now());
+  dead.redrives := case when saved.redrives between 0 and 1e9 then saved.redrives end;
+  dead.on_dead := saved.on_dead;
+  dead.keep_done := case when letter ? 'restore_data'
+    then nullif(_duration_option(letter -> 'restore_data', 'keep_done', forever => true), '0')
+    else origin.keep_done end;
+  dead.expires_in := _fixed_interval(saved.expires_in);
+  dead.max_attempts := nullif(saved.max_attempts, origin.max_attempts);
+  dead.visibility_timeout :=
+    nullif(_fixed_interval(saved.visibility_timeout), origin.visibility_timeout);
+  dead.retry_backoff := nullif(saved.retry_backoff, origin.retry_backoff);
+  dead.retry_factor := nullif(saved.retry_factor, origin.retry_factor);
+  dead.retry_delay := nullif(_fixed_interval(saved.retry_delay), origin.retry_delay);
+  dead.retry_max_delay := nullif(_fixed_interval(saved.retry_max_delay), origin.retry_max_delay);
+  dead.retry_jitter := nullif(saved.retry_jitter, origin.retry_jitter);
+  return dead;
+exception
+  when invalid_parameter_value or sqlstate 'JQ000' then
+    get stacked diagnostics detail = pg_exception_detail, hint = pg_exception_hint;
+    raise exception '%', sqlerrm
+      using errcode = sqlstate, hint = hint,
+        detail = concat_ws(': ', format('letter %s', letter_id), nullif(detail, ''));
+  when data_exception then
+    raise exception 'restore_data has an invalid value'
+      using errcode = '22023', detail = format('letter %s', letter_id);
+end
+$$;
+
+comment on function _read_dead_letter is 'Private: returns the dead job that a dead letter describes. Its id is null unless the job has links.';
+
+-- _redrive_jobs: returns locked dead jobs, and the jobs of locked dead letters, to their queues. It
+-- returns a row for each dead letter. In a dry run, job_id is null if the job would get a new id.
+--
+-- Locks:  as _unwrap_dead_letter, _register_producer, _reset_side_rows and _restore_links.
+-- Raises: as _read_dead_letter; JQ001 if a job's queue was dropped; JQ003 if a job's parent has
+--         ended.
+-- Notes:  A dead letter first becomes a dead job, so that both return in the same state. A queue
+--         policy rejects neither; the job waits in its group instead.
+create or replace function _redrive_jobs(ids bigint[], dry_run boolean)
+returns table (letter_id bigint, queue text, job_id bigint)
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_column
+declare
+  letters constant bigint[] := array(
+    select u.id from unnest(ids) with ordinality u (id, place)
+    where exists (select from job j where j.id = u.id offset 0)
+    order by u.place);
+  members constant bigint[] := array(select d.id from dead_job d where d.id = any (ids))
+    || array_remove(array(select _job_of_letter(u.id) from unnest(letters) u (id)), null);
+  options jsonb;
+  with_options bigint[] := '{}'::bigint[];
+  all_options jsonb[] := '{}'::jsonb[];
+  orphan_id bigint;
+  lane bigint;
+  ordered boolean;
+  linked boolean;
+  stamp timestamptz := _now();
+begin
+  select x.id into orphan_id
+  from (select d.id, d.queue_id from dead_job d where d.id = any (ids) offset 0) x
+  where not exists (select from queue q where q.id = x.queue_id and q.current offset 0)
+  order by x.id
+  limit 1;
+  if found then
+    raise exception 'cannot redrive a job whose queue was dropped'
+      using errcode = 'JQ001',
+        detail = format('job %s', orphan_id),
+        hint = 'Discard it, or enqueue its payload into another queue.';
+  end if;
+
+  foreach letter_id in array letters loop
+    select j.payload ->> 'queue', j.payload -> 'options' into queue, options
+    from job j where j.id = letter_id;
+    if dry_run then
+      job_id := (_read_dead_letter(letter_id)).id;
+    else
+      job_id := _unwrap_dead_letter(letter_id, members);
+      ids := array_append(ids, job_id);
+    end if;
+    if options is not null then
+      with_options := array_append(with_options, job_id);
+      all_options := array_append(all_options, options);
+    end if;
+    return next;
+  end loop;
+  if dry_run then
+    return;
+  end if;
+
+  for lane, ordered, linked in
+    select _lane_id(d.queue_id, d.priority), bool_or(d.group_key is not null),
+      coalesce(bool_or(d.linked), false)
+    from dead_job d where d.id = any (ids) group by 1 order by 1
+  loop
+    stamp := _register_producer(lane);
+    perform _add_lane(lane, ordered, linked);
+  end loop;
+  with removed as (
+    delete from dead_job d where d.id = any (ids)
+    returning _job_of_dead(d) as dead, d.queue_id, d.settings, d.group_key, d.blocks
+  ), unblocked as (
+    insert into passed_over (queue_id, group_key)
+    select distinct r.queue_id, r.group_key from removed r where r.blocks
+  )
+  insert into job overriding system value
+  select j.*
+  from removed r
+  cross join _reenter_job(r.dead, 'redrive', stamp,
+    (select q.expires_in from queue q where q.version = r.settings)) j;
+  perform _reset_side_rows(ids, options => false);
+  if exists (select from job j where j.id = any (ids) and num_nonnulls(j.linked, j.parent_id) > 0)
+  then
+    perform _restore_links(ids);
+  end if;
+  perform _notify_job_queues(ids);
+  perform _store_job_options(array[u.id], u.options)
+  from unnest(with_options, all_options) u (id, options);
+end
+$$;
+
+comment on function _redrive_jobs is 'Private: returns locked dead jobs, and the jobs of locked dead letters, to their queues. It returns a row for each dead letter. In a dry run, job_id is null if the job would get a new id.';
+
+-- _unwrap_dead_letter: replaces a locked dead letter with a row of dead_job, and returns its id.
+-- `members` has the ids of the jobs that are redriven together with it.
+--
+-- Locks:  the job's live parent FOR KEY SHARE; as _clear_side_rows and _clean_up_jobs.
+-- Raises: as _read_dead_letter.
+-- Notes:  A job with links gets its old id, so that its parent sees its children in the same order
+--         and its dependents still wait for it. If its parent has ended, it continues without one.
+--         The dead letter leaves no history, and the job goes to the end of its group.
+create or replace function _unwrap_dead_letter(letter_id bigint, members bigint[])
+returns bigint
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  dead dead_job := _read_dead_letter(letter_id);
+  has_links constant boolean := dead.id is not null;
+  ended record;
+begin
+  if has_links then
+    delete from link l where l.job_id = letter_id and -l.on_id = -dead.id;
+    perform _clear_side_rows(dead.id);
+    dead.linked := true;
+    dead.parent_id := _linked_parent(dead.id);
+    if dead.parent_id <> all (members) then
+      dead.parent_id := (select j.id from job j where j.id = dead.parent_id for key share);
+    end if;
+  else
+    dead.id := _next_job_id();
+  end if;
+  dead.run_at := _now();
+  dead.dead_at := dead.run_at;
+  dead.reason := 'failed';
+  dead.attempt := 0;
+  dead.blocks := false;
+  insert into dead_job values (dead.*);
+
+  delete from job j
+  where j.id = letter_id
+  returning j.linked or j.parent_id is not null or _pending_link_flags() is not null as linked,
+    _cleanup_item(j.id, j.lane_id, j.dedup_key, j.group_key, j.awaited) as item
+  into ended;
+  if ended.linked or (ended.item).job_id > 0 then
+    perform _clean_up_jobs('acked', array[ended.item], array[letter_id], array[letter_id]);
+  end if;
+  perform _forward_side_rows(letter_id, dead.id, replay => true);
+  if has_links then
+    -- The dead letter's errors would make get_result report the job as dead once it has ended.
+    perform _clear_side_rows(letter_id);
+  end if;
+  return dead.id;
+end
+$$;
+
+comment on function _unwrap_dead_letter is 'Private: replaces a locked dead letter with a row of dead_job, and returns its id. `members` has the ids of the jobs that are redriven together with it.';
 
 -- blocked_groups: returns the dead jobs that block their group.
 --
@@ -18648,9 +19196,8 @@ $comment$;
 
 -- redrive: returns dead jobs to their queues with the same ids and no attempts used.
 --
--- Locks:  as _lock_dead_jobs, _register_producer, _reset_side_rows and _restore_links.
--- Raises: as _lock_dead_jobs; 22023 if dry_run is null; JQ001 if a job's queue was dropped; JQ003
---         if a job's parent has ended.
+-- Locks:  as _lock_dead_members, _lock_dead_jobs and _redrive_jobs.
+-- Raises: as _lock_dead_jobs and _redrive_jobs; 22023 if dry_run is null.
 -- Notes:  Naming any member of a tree redrives all its dead members. When a whole queue is
 --         redriven, trees whose parent has ended are skipped.
 create or replace function redrive(
@@ -18671,65 +19218,27 @@ set jit = off
 as $$
 #variable_conflict use_column
 declare
-  wanted constant bigint[] := _dead_tree_ids(dead_ids, orphans => true);
+  members bigint[];
   ids bigint[];
-  orphan_id bigint;
-  lane bigint;
-  ordered boolean;
-  linked boolean;
-  stamp timestamptz := _now();
 begin
   perform _check_caller('redrive');
   if dry_run is null then
     raise exception 'dry_run must not be null' using errcode = '22023';
   end if;
-  ids := _lock_dead_jobs(wanted, queue, n);
-  if queue is not null then
+  members := _lock_dead_members(_dead_tree_ids(orphans => true,
+    ids => array(select d.id from dead_job d where d.id = any (dead_ids))));
+  ids := _lock_dead_jobs(dead_ids, queue, n);
+  if queue is null then
+    ids := dead_ids || array(select unnest(members) except select unnest(dead_ids) order by 1);
+  else
     ids := _lock_dead_trees(ids);
   end if;
-  select x.id into orphan_id
-  from (select d.id, d.queue_id from dead_job d where d.id = any (ids) offset 0) x
-  where not exists (select from queue q where q.id = x.queue_id and q.current offset 0)
-  order by x.id
-  limit 1;
-  if found then
-    raise exception 'cannot redrive a job whose queue was dropped'
-      using errcode = 'JQ001',
-        detail = format('job %s', orphan_id),
-        hint = 'Discard it, or enqueue its payload into another queue.';
-  end if;
-
-  if not dry_run then
-    for lane, ordered, linked in
-      select _lane_id(d.queue_id, d.priority), bool_or(d.group_key is not null),
-        coalesce(bool_or(d.linked), false)
-      from dead_job d where d.id = any (ids) group by 1 order by 1
-    loop
-      stamp := _register_producer(lane);
-      perform _add_lane(lane, ordered, linked);
-    end loop;
-    with removed as (
-      delete from dead_job d where d.id = any (ids)
-      returning _job_of_dead(d) as dead, d.queue_id, d.settings, d.group_key, d.blocks
-    ), unblocked as (
-      insert into passed_over (queue_id, group_key)
-      select distinct r.queue_id, r.group_key from removed r where r.blocks
-    )
-    insert into job overriding system value
-    select j.*
-    from removed r
-    cross join _reenter_job(r.dead, 'redrive', stamp,
-      (select q.expires_in from queue q where q.version = r.settings)) j;
-    perform _reset_side_rows(ids, options => false);
-    if exists (select from job j where j.id = any (ids) and num_nonnulls(j.linked, j.parent_id) > 0)
-    then
-      perform _restore_links(ids);
-    end if;
-    perform _notify_job_queues(ids);
-  end if;
   return query
-  select u.ordinal, u.id, 'redriven'
-  from unnest(coalesce(wanted, ids)) with ordinality u(id, ordinal);
+  with letters as materialized (select * from _redrive_jobs(ids, dry_run))
+  select u.ordinal, coalesce(l.job_id, u.id), 'redriven'
+  from unnest(ids) with ordinality u (id, ordinal)
+  full join letters l on l.letter_id = u.id
+  order by u.ordinal;
 end
 $$;
 
@@ -18737,8 +19246,8 @@ comment on function redrive is $comment$
 Returns dead jobs to their queues.
 
 Pass exactly one of `dead_ids` and `queue`. Each job keeps its id, restarts its attempts, increments
-`redrives` and loses its dedup key. The other dead members of its tree are redriven with it. The
-call is atomic.
+`redrives` and loses its dedup key. The other dead members of its tree are redriven with it, also
+from dead-letter queues. The call is atomic.
 
 Returns one row per job: `ordinal` (from 1), `job_id` and the outcome `redriven`.
 
@@ -18758,13 +19267,9 @@ $comment$;
 
 -- redrive_queue: replays the dead letters of a dead-letter queue into their original queues.
 --
--- Locks:  the dead letters, skipping locked rows; as _insert_job and _clean_up_jobs.
--- Raises: JQ001 no such queue; 22023 for nulls and n < 0; as _check_dead_letter, also in a dry run.
--- Notes:  Takes ready dead letters in run order and ignores other jobs. The new job has the
---         original payload, headers, group and `options`, and otherwise the queue's current
---         settings; a dead letter stores no other argument of enqueue.
---         The dead letter leaves no history.
---         As in redrive, a queue policy does not reject the job, which waits in its group instead.
+-- Locks:  the dead letters, skipping locked rows; as _lock_dead_trees and _redrive_jobs.
+-- Raises: JQ001 no such queue; 22023 for nulls and n < 0; as _redrive_jobs, also in a dry run.
+-- Notes:  Takes ready dead letters in run order and ignores other jobs.
 create or replace function redrive_queue(
   dead_letter_queue text,
   n integer default null,
@@ -18784,13 +19289,8 @@ as $$
 declare
   target constant queue := _find_queue(dead_letter_queue);
   clock constant timestamptz := _now();
-  letter record;
-  origin queue;
-  request job_request;
-  group_key text;
-  payload jsonb;
-  headers jsonb;
-  ended record;
+  selected bigint[];
+  members bigint[];
 begin
   perform _check_caller('redrive_queue');
   if dry_run is null then
@@ -18800,9 +19300,8 @@ begin
     raise exception 'n must not be negative'
       using errcode = '22023', detail = format('n = %s', n);
   end if;
-  ordinal := 0;
-  for letter in
-    select x.id, x.payload
+  selected := array(
+    select x.id
     from (
       select distinct l.id
       from lane l
@@ -18810,69 +19309,50 @@ begin
       order by l.id desc
     ) lane
     cross join lateral (
-      select j.id, j.payload
+      select j.id
       from job j
       where j.lane_id = lane.id
         and j.lane_id > 0
         and j.run_at <= clock
         and j.lease_until is null
-        and j.payload ->> 'schema' = 'pgq_sql.dead-letter.v1'
-        and jsonb_typeof(j.payload -> 'queue') = 'string'
-        and j.payload ? 'payload'
+        and _can_replay(j.payload)
       order by j.run_at, j.id
       limit n
       for update skip locked
     ) x
-    limit n
-  loop
-    ordinal := ordinal + 1;
-    letter_id := letter.id;
-    queue := letter.payload ->> 'queue';
-    job_id := null;
-    payload := letter.payload -> 'payload';
-    headers := nullif(letter.payload -> 'headers', 'null');
-    perform _check_dead_letter(letter.id, queue, payload, headers);
-    origin := _find_queue(queue);
-    if letter.payload ? 'options' then
-      origin := _apply_job_options(origin, letter.payload -> 'options');
-    end if;
-    if not dry_run then
-      delete from job j
-      where j.id = letter.id
-      returning j.linked or j.parent_id is not null or _pending_link_flags() is not null as linked,
-        _cleanup_item(j.id, j.lane_id, j.dedup_key, j.group_key, j.awaited) as item
-      into ended;
-      if ended.linked or (ended.item).job_id > 0 then
-        perform _clean_up_jobs('acked', array[ended.item], array[letter.id], array[letter.id]);
-      end if;
-      group_key := coalesce(
-        letter.payload ->> 'group_key', case when _policy_serializes(origin.policy) then '' end);
-      request.payload := payload;
-      request.priority := 0;
-      request.group_key := group_key;
-      request.headers := headers;
-      job_id := (_insert_job(origin, request)).job_id;
-      perform _store_job_options(array[job_id], letter.payload -> 'options');
-      perform _forward_side_rows(letter.id, job_id, replay => true);
-    end if;
-    return next;
-  end loop;
+    limit n);
+  members := _lock_dead_trees(selected);
+  members := array(
+    select m.id
+    from unnest(members) m (id)
+    full join unnest(selected) with ordinality s (id, place) on s.id = m.id
+    where m.id is not null
+    order by s.place, m.id);
+  return query
+  select r.ordinality, r.letter_id, r.queue, case when not dry_run then r.job_id end
+  from _redrive_jobs(members, dry_run) with ordinality r;
 end
 $$;
 
 comment on function redrive_queue is $comment$
 Replays the ready dead letters of a dead-letter queue.
 
-Each becomes a new job in its original queue, with the steps, waits and signals of the dead job and
-the signals sent to the dead letter. The new job goes to the end of its group, and has no parent,
-children or child results. The call is atomic. If a dead letter causes an error, the error's DETAIL
-names it.
+Each job returns as after `redrive`, with its settings, steps and signals, and together with the
+other dead members of its tree. It also gets the signals that were sent to the dead letter, and goes
+to the end of its group. It gets a new id, unless it has a parent, children, dependencies or
+dependents. A job whose parent has ended continues without one.
 
-Returns one row per dead letter: `ordinal` (from 1), `letter_id`, `queue` and the new `job_id`.
+A dead letter from before release 0004 has only the job's payload, headers, group and `options`. Its
+job gets the current settings of the queue.
+
+The call is atomic. If a dead letter causes an error, the error's DETAIL names it. To select dead
+letters by a filter, use the action `replay` of `change_jobs`.
+
+Returns one row per dead letter: `ordinal` (from 1), `letter_id`, `queue` and `job_id`.
 
 Arguments:
   dead_letter_queue: The queue that holds the dead letters.
-  n: How many to replay, in run order. At least 0. Null means all.
+  n: How many to select, in run order. At least 0. Null means all.
   dry_run: Whether to return the rows without changing anything. `job_id` is then null.
 
 Errors: JQ001, JQ007, 22023.
@@ -19035,8 +19515,9 @@ comment on function _ids_to_lock is 'Private: returns the live jobs, and optiona
 --
 -- Locks:  as _register_producer, _reset_side_rows and _restore_links.
 -- Raises: as _restore_links.
--- Notes:  Cancelling deleted the links to the job's prerequisites, so a job that had any is
---         suspended instead of running before them.
+-- Notes:  A job that had prerequisites is suspended, because only _cancel_dependent keeps the links
+--         to them. If one of those is still failed, the job must not be cancelled again, so it
+--         continues as a held job does after resume.
 create or replace function _insert_restored_job(ended done_job)
 returns text
 language plpgsql
@@ -19049,6 +19530,7 @@ set jit = off
 as $$
 declare
   suspended constant boolean := ended.restore_data ? 'had_prerequisites';
+  has_links constant boolean := exists (select from link l where l.job_id = ended.id);
   restored job := _job_of_done(ended);
   settings queue;
 begin
@@ -19058,15 +19540,20 @@ begin
   restored := _reenter_job(
     restored, 'restore', _register_producer(restored.lane_id), settings.expires_in);
   perform _reset_side_rows(array[ended.id], options => false);
-  perform _add_lane(restored.lane_id, ordered => restored.group_key is not null);
+  perform _add_lane(restored.lane_id, restored.group_key is not null, has_links);
   -- Release 0001 stored no restore_data.
-  restored.keep_done := coalesce(restored.keep_done, settings.keep_done);
+  if ended.restore_data is null then
+    restored.keep_done := settings.keep_done;
+  end if;
+  if _failed_dependency(restored.id, restored.on_dead) is not null then
+    restored.on_dead := 'run';
+  end if;
   if suspended then
     restored.resume_at := restored.run_at;
     restored.run_at := 'infinity';
   end if;
   insert into job overriding system value values (restored.*);
-  if ended.parent_id is not null
+  if has_links or ended.parent_id is not null
     or exists (select from link l where l.on_id = ended.id and l.on_id > 0)
   then
     perform _restore_links(array[ended.id]);
@@ -19876,8 +20363,9 @@ comment on function restore_job is $comment$
 Returns a cancelled job from `done_jobs` to its queue.
 
 The job has the same id, settings and dedup key, and no attempts used. The function returns
-`restored`, or `suspended` if the job had children or unmet dependencies. Such a job no longer waits
-for them, so it runs only after `resume`.
+`restored`, or `suspended` if the job had children or unmet dependencies. Such a job runs only after
+`resume`. If `on_dead` cancelled it, it then waits for those that are live, and ignores those that
+had failed when it was restored. Otherwise it no longer waits for them.
 
 The other results change nothing: `duplicate` if another job holds the dedup key; `live`, `dead` or
 `done` if the job is not cancelled; and `gone` if it is not stored.
@@ -21188,7 +21676,12 @@ begin
   end if;
   return query
   select a.state, a.state <> 'done' or a.result is not null, a.result, a.reason,
-    case when a.state = 'dead' then a.last_error end, null::bigint
+    case a.state
+      when 'dead' then a.last_error
+      when 'cancelled' then (
+        select d.restore_data ->> 'cause' from done_job d where d.id = a.job_id limit 1)
+    end,
+    null::bigint
   from get_job(get_result.job_id) a;
   if found then
     return;
@@ -21212,7 +21705,8 @@ Returns whether and how a job has ended, or no row if it is not stored.
 
 `state` is `live`, `done`, `cancelled` or `dead`. A done job has `result`, and a dead job has
 `reason` and `error`. A job that went to a dead-letter queue is dead, and has `reason` and
-`letter_id` while its dead letter is stored.
+`letter_id` while its dead letter is stored. If `on_dead` has cancelled a job, its `error` names the
+job that failed and that job's error.
 
 `kept` is false for a live job without `keep_done`, whose result will be discarded, and for a done
 job that was acked without a result.
@@ -23368,7 +23862,7 @@ $$;
 comment on function _required_privileges is 'Private: returns the privileges that the recorded capabilities call for.';
 
 -- _action_filter: validates an action and its filter. Returns the filter, restricted to the states
--- that the action applies to.
+-- that the action applies to, and for a replay to dead letters.
 --
 -- Locks:  none.
 -- Raises: as _check_job_filter; 22023 for an unknown action, an empty filter or another state.
@@ -23386,6 +23880,7 @@ declare
     "suspend": ["ready", "scheduled", "waiting"],
     "resume": ["suspended"],
     "redrive": ["dead"],
+    "replay": ["ready"],
     "discard": ["dead"]
   }'::jsonb;
 begin
@@ -23399,11 +23894,15 @@ begin
     raise exception 'cannot % jobs in state %', action, filter -> 'state'
       using errcode = '22023', hint = format('Valid states are: %s.', states -> action);
   end if;
+  if action = 'replay' then
+    filter := filter || jsonb_build_object('payload_has',
+      '{"schema": "pgq_sql.dead-letter.v1"}' || coalesce(filter -> 'payload_has', '{}'));
+  end if;
   return jsonb_build_object('state', states -> action) || filter;
 end
 $$;
 
-comment on function _action_filter is 'Private: validates an action and its filter. Returns the filter, restricted to the states that the action applies to.';
+comment on function _action_filter is 'Private: validates an action and its filter. Returns the filter, restricted to the states that the action applies to, and for a replay to dead letters.';
 
 -- _cancel_batch: cancels those of the given jobs that still match a filter, with their descendants.
 --
@@ -23456,13 +23955,14 @@ $$;
 
 comment on function _cancel_batch is 'Private: cancels those of the given jobs that still match a filter, with their descendants.';
 
--- _change_dead_batch: redrives or discards those of the given jobs that still match a filter.
+-- _change_dead_batch: redrives, replays or discards those of the given dead jobs or dead letters
+-- that still match a filter.
 --
--- Locks:  rows of dead_job in id order; for a redrive, their live parents, so that none ends; as
---         redrive and discard_dead. None in a dry run.
+-- Locks:  as _lock_dead_members; unless it discards, the live parents, so that none ends; as
+--         _redrive_jobs and discard_dead. None in a dry run.
 -- Raises: during the call, JQ001 if a queue is dropped, and JQ003 if a parent dies and is removed.
--- Notes:  A tree that redrive would reject gets an outcome instead, so that it cannot keep the
---         caller from reaching later jobs.
+-- Notes:  A tree that _redrive_jobs would reject gets an outcome instead, so that it cannot keep
+--         the caller from reaching later jobs.
 create or replace function _change_dead_batch(
   action text,
   filter jsonb,
@@ -23481,12 +23981,16 @@ as $$
 declare
   selected bigint[] := ids;
   members bigint[];
-  dropped bigint[];
+  rejected bigint[];
 begin
+  if action = 'replay' then
+    selected := array(select j.id from job j where j.id = any (ids) and _can_replay(j.payload));
+  end if;
   if not dry_run then
-    members := case action when 'redrive' then _dead_tree_ids(ids, orphans => true) else ids end;
-    members := array(select d.id from dead_job d where d.id = any (members) order by 1 for update);
-    selected := _still_matching(filter, array(select unnest(ids) intersect select unnest(members)));
+    members := _lock_dead_members(
+      case action when 'discard' then ids else _dead_tree_ids(selected, orphans => true) end);
+    selected := _still_matching(
+      filter, array(select unnest(selected) intersect select unnest(members)));
   end if;
   if action = 'discard' then
     if not dry_run then
@@ -23503,19 +24007,28 @@ begin
   members := _dead_tree_ids(selected, orphans => false);
   return query
   select o.id, 'parent ended' from (select unnest(selected) except select unnest(members)) o (id);
-  dropped := _dead_tree_ids(orphans => true, ids => array(
-    select x.id
-    from (select d.id, d.queue_id from dead_job d where d.id = any (members) offset 0) x
-    where not exists (select from queue q where q.id = x.queue_id and q.current offset 0)));
-  members := array(select unnest(members) except select unnest(dropped) order by 1);
+  for outcome, rejected in
+    select x.obstacle, array_agg(x.id)
+    from (select u.id, _redrive_obstacle(u.id) as obstacle from unnest(members) u (id) offset 0) x
+    where x.obstacle is not null
+    group by 1
+    order by 1
+  loop
+    rejected := array(
+      select unnest(_dead_tree_ids(rejected, orphans => true)) intersect select unnest(members));
+    members := array(select unnest(members) except select unnest(rejected) order by 1);
+    return query select unnest(rejected), outcome;
+  end loop;
   if not dry_run then
-    members := array(select r.job_id from redrive(members) r);
+    members := _lock_dead_members(members);
+    perform _redrive_jobs(members, dry_run => false);
   end if;
-  return query select unnest(members), 'redriven' union all select unnest(dropped), 'queue dropped';
+  return query
+  select unnest(members), case action when 'replay' then 'replayed' else 'redriven' end;
 end
 $$;
 
-comment on function _change_dead_batch is 'Private: redrives or discards those of the given jobs that still match a filter.';
+comment on function _change_dead_batch is 'Private: redrives, replays or discards those of the given dead jobs or dead letters that still match a filter.';
 
 -- _change_live_batch: promotes, suspends or resumes those of the given jobs that still match a
 -- filter.
@@ -23587,6 +24100,42 @@ end
 $$;
 
 comment on function _filter_run_time is 'Private: returns the time that the key new_run_at or new_delay of a filter specifies.';
+
+-- _redrive_obstacle: returns why a dead job or dead letter cannot return to its queue, as an
+-- outcome of change_jobs. It returns null if it can.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _redrive_obstacle(id bigint)
+returns text
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  has_queue boolean;
+begin
+  select exists (select from queue q where q.id = d.queue_id and q.current offset 0) into has_queue
+  from dead_job d where d.id = _redrive_obstacle.id;
+  if found then
+    return case when not has_queue then 'queue dropped' end;
+  end if;
+  begin
+    perform _read_dead_letter(id);
+    return null;
+  exception
+    when sqlstate 'JQ001' then return 'queue dropped';
+    when sqlstate 'JQ007' then return 'too large';
+    when sqlstate '22023' or sqlstate 'JQ000' then return 'invalid';
+  end;
+end
+$$;
+
+comment on function _redrive_obstacle is 'Private: returns why a dead job or dead letter cannot return to its queue, as an outcome of change_jobs. It returns null if it can.';
 
 -- _reschedule_batch: reschedules those of the given jobs that still match a filter.
 --
@@ -23710,7 +24259,7 @@ begin
     select * from _reschedule_batch(selection, ids, dry_run, new_run_at) where action = 'reschedule'
     union all
     select * from _change_dead_batch(action, selection, ids, dry_run)
-    where action in ('redrive', 'discard')
+    where action in ('redrive', 'replay', 'discard')
   ) c (id, result) using (id)
   order by id;
 end
@@ -23726,7 +24275,8 @@ To continue, commit and pass `next_cursor` as `cursor`, until it is null or ther
 enqueued after the first batch are not selected.
 
 Arguments:
-  action: `cancel`, `promote`, `reschedule`, `suspend`, `resume`, `redrive` or `discard`.
+  action: `cancel`, `promote`, `reschedule`, `suspend`, `resume`, `redrive`, `discard`, or `replay`
+    for dead letters.
   filter: A JSON object as in `find_jobs`, which must not be empty. For `reschedule`, add the key
     `new_run_at` or `new_delay`.
   cursor: The `next_cursor` of the previous batch, or null for the first. The cursor `AFTER:LAST`
@@ -24007,9 +24557,12 @@ begin
   end loop;
   if failed_id is not null then
     return query select 'failed dependency',
-      format('job %s did not succeed, so %s', failed_id, case on_dead
-        when 'hold' then 'this job is held until it is resumed or that job is redriven'
-        else 'a claim will cancel this job' end),
+      format('job %s did not succeed, so %s (%s)', failed_id,
+        case on_dead
+          when 'hold' then 'this job is held until it is resumed or that job is redriven'
+          else 'a claim will cancel this job'
+        end,
+        split_part(_failure_of(job_id, failed_id), e'\n', 1)),
       failed_id, null::timestamptz;
   elsif scanned > 1000 then
     return query select 'unchecked',
@@ -24079,7 +24632,15 @@ begin
     raise exception 'job_id must not be null' using errcode = '22023';
   end if;
   select * into subject from job j where j.id = explain_job.job_id;
-  if not found or subject.lease_until > clock then
+  if not found then
+    return query
+    select 'failed dependency',
+      'the job was cancelled because ' || split_part(d.restore_data ->> 'cause', e'\n', 1),
+      _cancelled_by(d.restore_data), null::timestamptz
+    from done_job d
+    where d.id = explain_job.job_id and d.keep_until > clock and d.restore_data ? 'cause';
+    return;
+  elsif subject.lease_until > clock then
     return;
   end if;
   select * into target from queue q where q.id = _queue_of(subject.lane_id) and q.current;
@@ -24164,7 +24725,8 @@ $$;
 comment on function explain_job is $comment$
 Returns the reasons why a job is not running, most important first.
 
-Returns no rows if the job is running, has ended or does not exist.
+Returns no rows if the job is running, has ended or does not exist. A job that `on_dead` has
+cancelled has the reason `failed dependency`.
 
 `reason` is `queue dropped`, `expired`, `paused`, `suspended`, `lease expired`, `children`,
 `dependency`, `failed dependency`, `unchecked`, `wait`, `scheduled`, `backoff`, `suspect`,
@@ -24223,6 +24785,7 @@ begin
           select l.job_id, l.on_id, l.child, row_number() over (order by l.job_id) as rank
           from link l
           where l.on_id = nodes[i] and l.on_id > 0 and l.job_id <> _tombstone()
+            and not _is_letter_link(l.child, l.outcome)
           order by l.job_id
           limit n
         )
@@ -24231,6 +24794,7 @@ begin
           select l.job_id, l.on_id, l.child, row_number() over (order by -l.on_id)
           from link l
           where l.job_id = nodes[i] and l.job_id <> _tombstone()
+            and not _is_letter_link(l.child, l.outcome)
           order by -l.on_id
           limit n
         )
@@ -24252,7 +24816,7 @@ comment on function job_links is $comment$
 Returns the links of the tree and the dependencies around a job, nearest first.
 
 In each row, `waits_for` is a child or a dependency of `job_id`, as `kind` says, and may have ended.
-A link is kept until its `job_id` is done, cancelled or removed.
+A link is kept until its `job_id` is done or removed, or a call cancels it.
 
 Arguments:
   job_id: The job to start from.
@@ -25025,7 +25589,9 @@ begin
     r.enqueued_at, r.attempt, r.max_attempts, r.worker, r.expires_at, r.redrives, r.dedup_key,
     r.group_key, r.last_error, r.done_at, r.keep_until,
     -- Only an export by release 0002 has this key. The start does not follow from it here.
-    r.restore_data - 'lease_end', r.headers,
+    r.restore_data - '{lease_end,failed_job_id}'::text[] || jsonb_strip_nulls(jsonb_build_object(
+      'failed_job_id', _imported_id(_cancelled_by(r.restore_data)))),
+    r.headers,
     l.fields -> 'progress', l.fields -> 'payload', l.fields -> 'result'
   from import_line l, jsonb_populate_record(null::done_job, l.fields) r,
     _imported_id(r.settings, 'settings') v (version)
@@ -25541,12 +26107,19 @@ begin
     offset 0) w on true
   order by s.job_id, s.depth, s.is_signal, s.name;
 
+  -- A dead letter brings the links of the job that died.
   return query
+  with recursive waiting (id) as (
+    select x.id from _exported_jobs(queue_ids, clock) x where x.outcome is distinct from 'acked'
+    union
+    select l.on_id
+    from waiting w, lateral (select * from link k where k.job_id = w.id offset 0) l
+    where _is_letter_link(l.child, l.outcome)
+  )
   select (_to_record('link', null, to_jsonb(l) - 'at_commit')
     || _json_field('result', l.result))::text
-  from _exported_jobs(queue_ids, clock) x
-  cross join lateral (select * from link k where k.job_id = x.id offset 0) l
-  where x.outcome is null
+  from waiting w
+  cross join lateral (select * from link k where k.job_id = w.id offset 0) l
   order by l.job_id, l.on_id;
 
   return query
@@ -27049,7 +27622,12 @@ begin
     where w.id is not null
   )
   select
-    array_agg(w.id) filter (where j.id is null and d.id is null),
+    array_agg(w.id) filter (where j.id is null and d.id is null
+      and not exists (select from _stored_job(w.id, clock) s where s.state = 'cancelled' offset 0)
+      and not exists (
+        select from link l
+        where l.on_id = w.id and l.on_id > 0 and _is_letter_link(l.child, l.outcome)
+        offset 0)),
     array_agg(j.waits_for) filter (where j.turn = _turn_parked_dependency() and o.id is null),
     array_agg(d.id) filter (where d.dead_at > clock - interval '1 day')
   into gone, awaited, parents

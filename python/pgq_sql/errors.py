@@ -130,7 +130,10 @@ class JobFailed(PgqError):
 
 
 class JobCancelled(JobFailed):
-    """The awaited job was cancelled."""
+    """The awaited job was cancelled.
+
+    If `on_dead` cancelled it, `error` names the job that failed and has that job's error.
+    """
 
 
 class ResultNotKept(PgqError):

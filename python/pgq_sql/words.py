@@ -11,7 +11,7 @@ DeadGroup: TypeAlias = Literal["skip", "block"]
 DedupMode: TypeAlias = Literal["ignore", "replace", "debounce"]
 GroupOrder: TypeAlias = Literal["fifo", "round_robin"]
 JobAction: TypeAlias = Literal[
-    "cancel", "promote", "reschedule", "suspend", "resume", "redrive", "discard"
+    "cancel", "promote", "reschedule", "suspend", "resume", "redrive", "replay", "discard"
 ]
 Misfire: TypeAlias = Literal["skip", "one", "all"]
 Overlap: TypeAlias = Literal["allow", "skip"]

@@ -9,6 +9,10 @@
 -- suffice: a concurrent ack would wait for it and then proceed with the unchanged row.
 -- The trigger does not fire in a replica session; see _flag_links_on_replica.
 --
+-- A job that becomes a dead letter keeps its rows. The dead letter then has that job as a
+-- dependency that is met (_is_letter_link); the ack of a real dependency is never recorded. The
+-- job's rows are deleted with that row, and a replay gives the job its old id again.
+--
 -- A row with job_id = 0 is a tombstone. It records that on_id died or was cancelled while an
 -- uncommitted producer may have depended on it. _record_link_outcome writes it, _flag_linked reads
 -- it, and _repair_job_links deletes it.

@@ -23,7 +23,7 @@ select is((select count(*) from dead_jobs), 0::bigint, 'it is not in dead_jobs')
 select is_empty($$ select * from get_job((select job_id from held)) $$, 'get_job does not find it');
 select is((select ack(job_id, token) from held), 'gone', 'ack returns gone');
 select results_eq(
-  $$ select payload - 'dead_at' from jobs where queue = 'letters' $$,
+  $$ select payload - 'dead_at' - 'restore_data' from jobs where queue = 'letters' $$,
   $$ select jsonb_build_object(
        'schema', 'pgq_sql.dead-letter.v1', 'queue', 'q', 'job_id', job_id, 'attempt', 2,
        'payload', jsonb '{"a": [1, null]}', 'headers', jsonb '{"h": 1}',
@@ -207,9 +207,9 @@ select redrive_queue('letters');
 select results_eq(
   $$ select payload, headers, priority, attempt, max_attempts, state, last_error, dedup_key is null
      from jobs where queue = 'q' order by headers is null $$,
-  $$ values (jsonb 'null', jsonb '{"h": 2}', 0, 0, 8, 'ready', null::text, true),
-       ('{"deep": {"er": []}}', null, 0, 0, 8, 'ready', null, true) $$,
-  'a replayed job has its payload, headers and the current settings');
+  $$ values (jsonb 'null', jsonb '{"h": 2}', 5, 0, 1, 'ready', 'failed', true),
+       ('{"deep": {"er": []}}', null, 0, 0, 2, 'ready', 'failed', true) $$,
+  'a replayed job has its payload, headers and the settings of its enqueue');
 select cancel(job_id) from jobs;
 
 -- A replay is atomic.

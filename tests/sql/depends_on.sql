@@ -75,8 +75,9 @@ select is(pg_temp.take() || pg_temp.settle('ack', 'b'), 'backed', 'the last depe
 select is(pg_temp.take(), 'run', 'on_dead = run runs the job');
 select is(pg_temp.take(), '', 'no other dependent runs');
 select is(
-  pg_temp.states(), 'a:dead run:running hold:suspended',
+  pg_temp.states(), 'a:dead null:cancelled run:running cancel:cancelled hold:suspended then:cancelled',
   'hold suspends; cancel is the default and cascades');
+select discard_done(job_id) from done_jobs;
 select is(
   (select last_error from jobs where payload = '"hold"'),
   format('job %s did not succeed', pg_temp.id('a')), 'last_error names the failed dependency');

@@ -197,7 +197,8 @@ select is(
   (select string_agg(concat(payload #>> '{}', ':', state, ':', last_error), ' ' order by job_id)
     from jobs where payload <> '"run"'),
   format('hold:suspended:job %s did not succeed', pg_temp.id('hold1')),
-  'hold suspends and cancel deletes the parent');
+  'hold suspends and cancel ends the parent');
+select discard_done(pg_temp.id('cancel'));
 select redrive(array[pg_temp.id('hold1')]);
 select is(pg_temp.states() ~ 'hold:ready|hold:waiting', true,
   'redriving the child releases the hold');
@@ -314,7 +315,7 @@ select drop_queue('r', force => true);
 select is(pg_temp.take_tree() || pg_temp.settle('ack', 'p'), 'p:1acked',
   'drop_queue also unblocks the parent');
 
--- A dead letter is reported to its parent but keeps no links.
+-- A dead letter is reported to its parent, and keeps its links until it ends.
 select create_queue('letters');
 select create_queue('s', dead_letter_queue => 'letters', max_attempts => 1);
 select pg_temp.put('p', queue => 's');
@@ -326,9 +327,9 @@ select is((select error from child_results(pg_temp.id('p'))), 'oh', 'child_resul
 select pg_temp.put('b', 'p');
 select is(pg_temp.settle('dead_letter', 'p'), 'dead', 'a parent becomes a dead letter');
 select is(pg_temp.states() ~ 'b:dead', true, 'its child is dead');
-select is_empty('table link', 'no links remain');
 select discard_dead(queue => 'q');
 select purge_queue('letters');
+select is_empty('table link', 'no links remain');
 
 -- A transaction that created no links acks several children.
 select pg_temp.put('p');

@@ -9,5 +9,6 @@ ACTION_OUTCOMES: dict[JobAction, str] = {
     "suspend": "suspended",
     "resume": "resumed",
     "redrive": "redriven",
+    "replay": "replayed",
     "discard": "discarded",
 }

@@ -63,6 +63,14 @@ class Pauses:
         return min(max(elapsed / 4, MIN_PAUSE), MAX_PAUSE, self._timeout - elapsed)
 
 
+def cancellation(job_id: int, cause: str | None) -> JobCancelled:
+    """Return the exception for a cancelled job. `cause` is set if `on_dead` cancelled it."""
+    message = f"job {job_id} was cancelled"
+    if cause:
+        message += " because " + cause.partition("\n")[0]
+    return JobCancelled(message, job_id=job_id, reason="cancelled", error=cause)
+
+
 def result_of(job_id: int, found: JobResult | None) -> Any:
     """Return the result of a done job, or raise the exception that explains why there is none."""
     if found is None:
@@ -78,7 +86,7 @@ def result_of(job_id: int, found: JobResult | None) -> Any:
     if found.state == "done":
         return found.result
     if found.state == "cancelled":
-        raise JobCancelled(f"job {job_id} was cancelled", job_id=job_id, reason="cancelled")
+        raise cancellation(job_id, found.error)
     parts = f"job {job_id} is dead", found.reason, (found.error or "").partition("\n")[0]
     raise JobFailed(
         ": ".join(filter(None, parts)),

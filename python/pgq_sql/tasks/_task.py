@@ -27,7 +27,8 @@ from .._db._caller_transaction import AsyncJoinable, Joinable
 from .._db._capabilities import requires
 from ..client import AsyncClient, Client
 from ..client._internal import autocommitting
-from ..errors import InvalidArgument, InvalidState, JobCancelled, JobFailed, ResultNotKept
+from ..client._waiting import cancellation
+from ..errors import InvalidArgument, InvalidState, JobFailed, ResultNotKept
 from ..models import Child, JobResult
 from ..trees import Tree
 from ..words import Signalled
@@ -397,7 +398,7 @@ def _require_acked(child: Child) -> None:
             f"job {job_id} has not finished", hint="Read its result in the parent's next run."
         )
     if child.outcome == "cancelled":
-        raise JobCancelled(f"job {job_id} was cancelled", job_id=job_id, reason="cancelled")
+        raise cancellation(job_id, child.error)
     if child.outcome == "dead":
         message = f"job {job_id} is dead"
         if first_line := (child.error or "").partition("\n")[0]:

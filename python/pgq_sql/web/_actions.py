@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 from datetime import UTC, datetime
 
@@ -54,6 +54,14 @@ JOB_ACTIONS = {
         "redriven",
         ("dead",),
         "A redriven job restarts its attempts, as do the other dead jobs of its tree.",
+    ),
+    "replay": JobAction(
+        "replayed",
+        ("ready",),
+        "The job of a dead letter returns to its queue and restarts its attempts, as do the other"
+        " dead jobs of its tree. If it died before schema release 0004, it returns without its"
+        " own settings and its tree.",
+        release="0004",
     ),
     "cancel": JobAction(
         "cancelled",
@@ -120,8 +128,9 @@ def preview(request: Request, name: str, job: Row) -> list[Outcome]:
     return outcomes_of(change_jobs(request, None, **values))
 
 
-def offered(request: Request, states: Iterable[str]) -> dict[str, JobAction]:
-    """Return the actions that the user can apply to jobs in any of these states."""
+def offered(request: Request, states: Iterable[str], jobs: Sequence[Row]) -> dict[str, JobAction]:
+    """Return the actions for any of these states. A replay needs a dead letter in `jobs`."""
+    has_letter = any(job["is_letter"] for job in jobs)
     present = set(states)
     return {
         name: action
@@ -129,20 +138,21 @@ def offered(request: Request, states: Iterable[str]) -> dict[str, JobAction]:
         if "change matching jobs" in request.state.allowed
         and request.state.access.release >= action.release
         and present.intersection(action.states)
+        and (has_letter or name != "replay")
     }
 
 
-def offered_for_rows(request: Request, jobs: Iterable[Row]) -> dict[str, JobAction]:
+def offered_for_rows(request: Request, jobs: Sequence[Row]) -> dict[str, JobAction]:
     """Return the actions that the user can apply to a selection of these jobs."""
     can_select = "change selected jobs" in request.state.allowed
-    return offered(request, (job["state"] for job in jobs)) if can_select else {}
+    return offered(request, (job["state"] for job in jobs), jobs) if can_select else {}
 
 
 def offered_for_job(request: Request, job: Row) -> dict[str, tuple[str, bool]]:
     """Map the path segment of each possible action to its label and whether it asks first."""
     found, allowed = {}, request.state.allowed
     has_children = False
-    for name, action in offered(request, [job["state"]]).items():
+    for name, action in offered(request, [job["state"]], [job]).items():
         outcomes = [outcome for outcome, _ in preview(request, name, job)]
         has_children |= "has children" in outcomes
         if count := outcomes.count(action.success):

@@ -72,7 +72,7 @@ def _about(job: Row) -> Row:
 def _result_for(job: Row, outcomes: Sequence[Outcome], **logged: str) -> Result:
     """Return to the job's page, unless the job may have been deleted."""
     subject = {"job": job["job_id"], "queue": job["queue"], **logged}
-    if any(outcome in ("cancelled", "discarded", "gone") for outcome, _ in outcomes):
+    if any(outcome in ("cancelled", "discarded", "replayed", "gone") for outcome, _ in outcomes):
         return Result(subject, outcomes, "/jobs", {"queue": job["queue"]})
     return Result(subject, outcomes, f"/jobs/{job['job_id']}")
 
@@ -178,7 +178,9 @@ def ask_selected(request: Request) -> Response:
     outcomes = _change_ids(request, name, ids, None, True)
     outcomes += _omitted(request, name, ids, outcomes)
     subject = {"selected": ", ".join(f"#{job_id}" for job_id in ids) or "no rows"}
-    added = sum(outcome == "redriven" and job_id not in ids for outcome, job_id in outcomes)
+    added = sum(
+        outcome in ("redriven", "replayed") and job_id not in ids for outcome, job_id in outcomes
+    )
     notes = [f"The count includes {added:,} more of the same trees."] if added else []
     return ask_about_jobs(request, name, outcomes, subject, url(request, "/jobs", **listing), notes)
 
@@ -229,7 +231,8 @@ def ask_letters(request: Request) -> Response:
     outcomes = [("redriven", row.letter_id) for row in rows]
     notes = [_MORE] if len(rows) == BATCH else []
     subject = {"dead-letter queue": queue}
-    return ask_about_jobs(request, "redrive", outcomes, subject, url(request, "/dead"), notes)
+    back, effect = url(request, "/dead"), JOB_ACTIONS["replay"].effect
+    return ask_about_jobs(request, "redrive", outcomes, subject, back, notes, effect=effect)
 
 
 def letters(request: Request) -> Result:

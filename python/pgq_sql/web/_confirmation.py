@@ -60,6 +60,8 @@ def ask_about_jobs(
     subject: Mapping[str, object],
     back: str,
     notes: Sequence[str] = (),
+    *,
+    effect: str = "",
 ) -> Response:
     """Return a confirmation page for the outcomes of a dry run."""
     action = JOB_ACTIONS[name]
@@ -73,7 +75,7 @@ def ask_about_jobs(
         subject,
         back,
         button=button if ids else None,
-        effect=action.effect,
+        effect=effect or action.effect,
         warning=action.warning,
         needs_time=action.needs_time,
         notes=[*messages(skipped), *notes],

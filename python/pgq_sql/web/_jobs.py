@@ -36,9 +36,10 @@ from ._render import redirect, render
 
 _JSON_COLUMNS = ("payload", "headers", "progress", "result", "details")
 _PREVIEW = 200
+_IS_LETTER = "payload ->> 'schema' = 'pgq_sql.dead-letter.v1'"
 _TASK = f"""left(case
   when jsonb_typeof(headers -> 'task') = 'string' then headers ->> 'task'
-  when payload ->> 'schema' = 'pgq_sql.dead-letter.v1'
+  when {_IS_LETTER}
     and jsonb_typeof(payload -> 'headers' -> 'task') = 'string' then payload -> 'headers' ->> 'task'
   end, {MAX_SHOWN + 1})"""
 _DEAD_PER_QUEUE = 100
@@ -62,6 +63,7 @@ def _columns(request: Request, function: str, length: int = _format.MAX_JSON) ->
     ]
     if "headers" in FUNCTIONS[function].columns:
         columns.append(f"{'null::text' if request.state.hide_payloads else _TASK} as task")
+        columns.append(f"{_IS_LETTER} as is_letter")
     return columns
 
 
@@ -104,7 +106,7 @@ def search(request: Request) -> Response:
         task_names=_task_names(request, given.get("queue"), jobs),
         total=f"{count} jobs" if count.more else _format.jobs(count.value),
         row_actions=offered_for_rows(request, jobs),
-        actions=offered(request, states) if given else {},
+        actions=offered(request, states, jobs) if given else {},
     )
 
 

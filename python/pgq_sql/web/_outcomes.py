@@ -27,6 +27,8 @@ _REASONS = {
     "has children": "its unfinished children must be cancelled with it",
     "parent ended": "the parent has ended",
     "queue dropped": "the queue was dropped",
+    "too large": "the payload exceeds the max_payload of its queue",
+    "invalid": "not a valid dead letter",
     "skipped": "no longer matching",
     "unconfirmed": "not part of the confirmation",
     "gone": "already ended",

@@ -1,5 +1,5 @@
 -- _action_filter: validates an action and its filter. Returns the filter, restricted to the states
--- that the action applies to.
+-- that the action applies to, and for a replay to dead letters.
 --
 -- Locks:  none.
 -- Raises: as _check_job_filter; 22023 for an unknown action, an empty filter or another state.
@@ -17,6 +17,7 @@ declare
     "suspend": ["ready", "scheduled", "waiting"],
     "resume": ["suspended"],
     "redrive": ["dead"],
+    "replay": ["ready"],
     "discard": ["dead"]
   }'::jsonb;
 begin
@@ -29,6 +30,10 @@ begin
   if not (states -> action) @> (filter -> 'state') then
     raise exception 'cannot % jobs in state %', action, filter -> 'state'
       using errcode = '22023', hint = format('Valid states are: %s.', states -> action);
+  end if;
+  if action = 'replay' then
+    filter := filter || jsonb_build_object('payload_has',
+      '{"schema": "pgq_sql.dead-letter.v1"}' || coalesce(filter -> 'payload_has', '{}'));
   end if;
   return jsonb_build_object('state', states -> action) || filter;
 end

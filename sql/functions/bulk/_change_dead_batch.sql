@@ -1,10 +1,11 @@
--- _change_dead_batch: redrives or discards those of the given jobs that still match a filter.
+-- _change_dead_batch: redrives, replays or discards those of the given dead jobs or dead letters
+-- that still match a filter.
 --
--- Locks:  rows of dead_job in id order; for a redrive, their live parents, so that none ends; as
---         redrive and discard_dead. None in a dry run.
+-- Locks:  as _lock_dead_members; unless it discards, the live parents, so that none ends; as
+--         _redrive_jobs and discard_dead. None in a dry run.
 -- Raises: during the call, JQ001 if a queue is dropped, and JQ003 if a parent dies and is removed.
--- Notes:  A tree that redrive would reject gets an outcome instead, so that it cannot keep the
---         caller from reaching later jobs.
+-- Notes:  A tree that _redrive_jobs would reject gets an outcome instead, so that it cannot keep
+--         the caller from reaching later jobs.
 create or replace function _change_dead_batch(
   action text,
   filter jsonb,
@@ -23,12 +24,16 @@ as $$
 declare
   selected bigint[] := ids;
   members bigint[];
-  dropped bigint[];
+  rejected bigint[];
 begin
+  if action = 'replay' then
+    selected := array(select j.id from job j where j.id = any (ids) and _can_replay(j.payload));
+  end if;
   if not dry_run then
-    members := case action when 'redrive' then _dead_tree_ids(ids, orphans => true) else ids end;
-    members := array(select d.id from dead_job d where d.id = any (members) order by 1 for update);
-    selected := _still_matching(filter, array(select unnest(ids) intersect select unnest(members)));
+    members := _lock_dead_members(
+      case action when 'discard' then ids else _dead_tree_ids(selected, orphans => true) end);
+    selected := _still_matching(
+      filter, array(select unnest(selected) intersect select unnest(members)));
   end if;
   if action = 'discard' then
     if not dry_run then
@@ -45,14 +50,23 @@ begin
   members := _dead_tree_ids(selected, orphans => false);
   return query
   select o.id, 'parent ended' from (select unnest(selected) except select unnest(members)) o (id);
-  dropped := _dead_tree_ids(orphans => true, ids => array(
-    select x.id
-    from (select d.id, d.queue_id from dead_job d where d.id = any (members) offset 0) x
-    where not exists (select from queue q where q.id = x.queue_id and q.current offset 0)));
-  members := array(select unnest(members) except select unnest(dropped) order by 1);
+  for outcome, rejected in
+    select x.obstacle, array_agg(x.id)
+    from (select u.id, _redrive_obstacle(u.id) as obstacle from unnest(members) u (id) offset 0) x
+    where x.obstacle is not null
+    group by 1
+    order by 1
+  loop
+    rejected := array(
+      select unnest(_dead_tree_ids(rejected, orphans => true)) intersect select unnest(members));
+    members := array(select unnest(members) except select unnest(rejected) order by 1);
+    return query select unnest(rejected), outcome;
+  end loop;
   if not dry_run then
-    members := array(select r.job_id from redrive(members) r);
+    members := _lock_dead_members(members);
+    perform _redrive_jobs(members, dry_run => false);
   end if;
-  return query select unnest(members), 'redriven' union all select unnest(dropped), 'queue dropped';
+  return query
+  select unnest(members), case action when 'replay' then 'replayed' else 'redriven' end;
 end
 $$;

@@ -66,7 +66,7 @@ begin
     select * from _reschedule_batch(selection, ids, dry_run, new_run_at) where action = 'reschedule'
     union all
     select * from _change_dead_batch(action, selection, ids, dry_run)
-    where action in ('redrive', 'discard')
+    where action in ('redrive', 'replay', 'discard')
   ) c (id, result) using (id)
   order by id;
 end
@@ -82,7 +82,8 @@ To continue, commit and pass `next_cursor` as `cursor`, until it is null or ther
 enqueued after the first batch are not selected.
 
 Arguments:
-  action: `cancel`, `promote`, `reschedule`, `suspend`, `resume`, `redrive` or `discard`.
+  action: `cancel`, `promote`, `reschedule`, `suspend`, `resume`, `redrive`, `discard`, or `replay`
+    for dead letters.
   filter: A JSON object as in `find_jobs`, which must not be empty. For `reschedule`, add the key
     `new_run_at` or `new_delay`.
   cursor: The `next_cursor` of the previous batch, or null for the first. The cursor `AFTER:LAST`

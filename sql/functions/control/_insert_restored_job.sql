@@ -2,8 +2,9 @@
 --
 -- Locks:  as _register_producer, _reset_side_rows and _restore_links.
 -- Raises: as _restore_links.
--- Notes:  Cancelling deleted the links to the job's prerequisites, so a job that had any is
---         suspended instead of running before them.
+-- Notes:  A job that had prerequisites is suspended, because only _cancel_dependent keeps the links
+--         to them. If one of those is still failed, the job must not be cancelled again, so it
+--         continues as a held job does after resume.
 create or replace function _insert_restored_job(ended done_job)
 returns text
 language plpgsql
@@ -16,6 +17,7 @@ set jit = off
 as $$
 declare
   suspended constant boolean := ended.restore_data ? 'had_prerequisites';
+  has_links constant boolean := exists (select from link l where l.job_id = ended.id);
   restored job := _job_of_done(ended);
   settings queue;
 begin
@@ -25,15 +27,20 @@ begin
   restored := _reenter_job(
     restored, 'restore', _register_producer(restored.lane_id), settings.expires_in);
   perform _reset_side_rows(array[ended.id], options => false);
-  perform _add_lane(restored.lane_id, ordered => restored.group_key is not null);
+  perform _add_lane(restored.lane_id, restored.group_key is not null, has_links);
   -- Release 0001 stored no restore_data.
-  restored.keep_done := coalesce(restored.keep_done, settings.keep_done);
+  if ended.restore_data is null then
+    restored.keep_done := settings.keep_done;
+  end if;
+  if _failed_dependency(restored.id, restored.on_dead) is not null then
+    restored.on_dead := 'run';
+  end if;
   if suspended then
     restored.resume_at := restored.run_at;
     restored.run_at := 'infinity';
   end if;
   insert into job overriding system value values (restored.*);
-  if ended.parent_id is not null
+  if has_links or ended.parent_id is not null
     or exists (select from link l where l.on_id = ended.id and l.on_id > 0)
   then
     perform _restore_links(array[ended.id]);

@@ -1,7 +1,7 @@
--- _lock_dead_trees: extends locked dead jobs to their whole trees and returns sorted ids. Omits
--- trees that cannot be redriven completely.
+-- _lock_dead_trees: extends locked dead jobs and dead letters to their whole trees and returns
+-- sorted ids. Omits trees that cannot be redriven completely.
 --
--- Locks:  rows of dead_job, skipping those that a concurrent redrive has locked.
+-- Locks:  rows of dead_job and job, skipping those that another transaction has locked.
 -- Raises: nothing.
 create or replace function _lock_dead_trees(ids bigint[])
 returns bigint[]
@@ -20,16 +20,16 @@ begin
   if members = ids then
     return ids;
   end if;
-  locked := array(
-    select d.id from dead_job d where d.id = any (members) order by d.id for update skip locked);
+  locked := array(select d.id from dead_job d where d.id = any (members) for update skip locked)
+    || array(
+      select j.id from job j
+      where j.id = any (members) and j.lease_until is null
+      for update skip locked);
   return array(
-    select d.id
-    from dead_job d
-    where d.id = any (locked)
-      and coalesce(d.tree_id, d.id) <> all (array(
-        select coalesce(x.tree_id, x.id)
-        from dead_job x
-        where x.id = any (array(select unnest(members) except select unnest(locked)))))
-    order by d.id);
+    select unnest(locked)
+    except
+    select unnest(_dead_tree_ids(
+      array(select unnest(members) except select unnest(locked)), orphans => true))
+    order by 1);
 end
 $$;

@@ -1,12 +1,8 @@
 -- redrive_queue: replays the dead letters of a dead-letter queue into their original queues.
 --
--- Locks:  the dead letters, skipping locked rows; as _insert_job and _clean_up_jobs.
--- Raises: JQ001 no such queue; 22023 for nulls and n < 0; as _check_dead_letter, also in a dry run.
--- Notes:  Takes ready dead letters in run order and ignores other jobs. The new job has the
---         original payload, headers, group and `options`, and otherwise the queue's current
---         settings; a dead letter stores no other argument of enqueue.
---         The dead letter leaves no history.
---         As in redrive, a queue policy does not reject the job, which waits in its group instead.
+-- Locks:  the dead letters, skipping locked rows; as _lock_dead_trees and _redrive_jobs.
+-- Raises: JQ001 no such queue; 22023 for nulls and n < 0; as _redrive_jobs, also in a dry run.
+-- Notes:  Takes ready dead letters in run order and ignores other jobs.
 create or replace function redrive_queue(
   dead_letter_queue text,
   n integer default null,
@@ -26,13 +22,8 @@ as $$
 declare
   target constant queue := _find_queue(dead_letter_queue);
   clock constant timestamptz := _now();
-  letter record;
-  origin queue;
-  request job_request;
-  group_key text;
-  payload jsonb;
-  headers jsonb;
-  ended record;
+  selected bigint[];
+  members bigint[];
 begin
   perform _check_caller('redrive_queue');
   if dry_run is null then
@@ -42,9 +33,8 @@ begin
     raise exception 'n must not be negative'
       using errcode = '22023', detail = format('n = %s', n);
   end if;
-  ordinal := 0;
-  for letter in
-    select x.id, x.payload
+  selected := array(
+    select x.id
     from (
       select distinct l.id
       from lane l
@@ -52,69 +42,50 @@ begin
       order by l.id desc
     ) lane
     cross join lateral (
-      select j.id, j.payload
+      select j.id
       from job j
       where j.lane_id = lane.id
         and j.lane_id > 0
         and j.run_at <= clock
         and j.lease_until is null
-        and j.payload ->> 'schema' = 'pgq_sql.dead-letter.v1'
-        and jsonb_typeof(j.payload -> 'queue') = 'string'
-        and j.payload ? 'payload'
+        and _can_replay(j.payload)
       order by j.run_at, j.id
       limit n
       for update skip locked
     ) x
-    limit n
-  loop
-    ordinal := ordinal + 1;
-    letter_id := letter.id;
-    queue := letter.payload ->> 'queue';
-    job_id := null;
-    payload := letter.payload -> 'payload';
-    headers := nullif(letter.payload -> 'headers', 'null');
-    perform _check_dead_letter(letter.id, queue, payload, headers);
-    origin := _find_queue(queue);
-    if letter.payload ? 'options' then
-      origin := _apply_job_options(origin, letter.payload -> 'options');
-    end if;
-    if not dry_run then
-      delete from job j
-      where j.id = letter.id
-      returning j.linked or j.parent_id is not null or _pending_link_flags() is not null as linked,
-        _cleanup_item(j.id, j.lane_id, j.dedup_key, j.group_key, j.awaited) as item
-      into ended;
-      if ended.linked or (ended.item).job_id > 0 then
-        perform _clean_up_jobs('acked', array[ended.item], array[letter.id], array[letter.id]);
-      end if;
-      group_key := coalesce(
-        letter.payload ->> 'group_key', case when _policy_serializes(origin.policy) then '' end);
-      request.payload := payload;
-      request.priority := 0;
-      request.group_key := group_key;
-      request.headers := headers;
-      job_id := (_insert_job(origin, request)).job_id;
-      perform _store_job_options(array[job_id], letter.payload -> 'options');
-      perform _forward_side_rows(letter.id, job_id, replay => true);
-    end if;
-    return next;
-  end loop;
+    limit n);
+  members := _lock_dead_trees(selected);
+  members := array(
+    select m.id
+    from unnest(members) m (id)
+    full join unnest(selected) with ordinality s (id, place) on s.id = m.id
+    where m.id is not null
+    order by s.place, m.id);
+  return query
+  select r.ordinality, r.letter_id, r.queue, case when not dry_run then r.job_id end
+  from _redrive_jobs(members, dry_run) with ordinality r;
 end
 $$;
 
 comment on function redrive_queue is $comment$
 Replays the ready dead letters of a dead-letter queue.
 
-Each becomes a new job in its original queue, with the steps, waits and signals of the dead job and
-the signals sent to the dead letter. The new job goes to the end of its group, and has no parent,
-children or child results. The call is atomic. If a dead letter causes an error, the error's DETAIL
-names it.
+Each job returns as after `redrive`, with its settings, steps and signals, and together with the
+other dead members of its tree. It also gets the signals that were sent to the dead letter, and goes
+to the end of its group. It gets a new id, unless it has a parent, children, dependencies or
+dependents. A job whose parent has ended continues without one.
 
-Returns one row per dead letter: `ordinal` (from 1), `letter_id`, `queue` and the new `job_id`.
+A dead letter from before release 0004 has only the job's payload, headers, group and `options`. Its
+job gets the current settings of the queue.
+
+The call is atomic. If a dead letter causes an error, the error's DETAIL names it. To select dead
+letters by a filter, use the action `replay` of `change_jobs`.
+
+Returns one row per dead letter: `ordinal` (from 1), `letter_id`, `queue` and `job_id`.
 
 Arguments:
   dead_letter_queue: The queue that holds the dead letters.
-  n: How many to replay, in run order. At least 0. Null means all.
+  n: How many to select, in run order. At least 0. Null means all.
   dry_run: Whether to return the rows without changing anything. `job_id` is then null.
 
 Errors: JQ001, JQ007, 22023.

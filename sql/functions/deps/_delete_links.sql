@@ -2,6 +2,7 @@
 --
 -- Locks:  the link rows (SKIP LOCKED, because a transaction that ends a child may hold one).
 -- Raises: nothing.
+-- Notes:  For a dead letter, it also deletes the links of the job that died.
 create or replace function _delete_links(ids bigint[])
 returns void
 language plpgsql
@@ -13,8 +14,14 @@ set enable_bitmapscan = off
 set jit = off
 as $$
 begin
-  delete from link l
-  where l.ctid = any (array(
-    select x.ctid from link x where x.job_id = any (ids) for update skip locked));
+  while ids is not null loop
+    with deleted as (
+      delete from link l
+      where l.ctid = any (array(
+        select x.ctid from link x where x.job_id = any (ids) for update skip locked))
+      returning l.on_id, l.child, l.outcome
+    )
+    select array_agg(d.on_id) into ids from deleted d where _is_letter_link(d.child, d.outcome);
+  end loop;
 end
 $$;

@@ -21,7 +21,8 @@ declare
   waiting constant bigint[] := array(
     select u.id
     from unnest(alive) u (id)
-    where exists (select from link l where l.job_id = u.id offset 0)
+    where exists (
+      select from link l where l.job_id = u.id and not _is_letter_link(l.child, l.outcome) offset 0)
     order by u.id);
   gone constant bigint[] := array(select unnest(ids) except select unnest(alive));
 begin

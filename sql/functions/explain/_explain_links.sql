@@ -39,9 +39,12 @@ begin
   end loop;
   if failed_id is not null then
     return query select 'failed dependency',
-      format('job %s did not succeed, so %s', failed_id, case on_dead
-        when 'hold' then 'this job is held until it is resumed or that job is redriven'
-        else 'a claim will cancel this job' end),
+      format('job %s did not succeed, so %s (%s)', failed_id,
+        case on_dead
+          when 'hold' then 'this job is held until it is resumed or that job is redriven'
+          else 'a claim will cancel this job'
+        end,
+        split_part(_failure_of(job_id, failed_id), e'\n', 1)),
       failed_id, null::timestamptz;
   elsif scanned > 1000 then
     return query select 'unchecked',

@@ -28,7 +28,15 @@ begin
     raise exception 'job_id must not be null' using errcode = '22023';
   end if;
   select * into subject from job j where j.id = explain_job.job_id;
-  if not found or subject.lease_until > clock then
+  if not found then
+    return query
+    select 'failed dependency',
+      'the job was cancelled because ' || split_part(d.restore_data ->> 'cause', e'\n', 1),
+      _cancelled_by(d.restore_data), null::timestamptz
+    from done_job d
+    where d.id = explain_job.job_id and d.keep_until > clock and d.restore_data ? 'cause';
+    return;
+  elsif subject.lease_until > clock then
     return;
   end if;
   select * into target from queue q where q.id = _queue_of(subject.lane_id) and q.current;
@@ -113,7 +121,8 @@ $$;
 comment on function explain_job is $comment$
 Returns the reasons why a job is not running, most important first.
 
-Returns no rows if the job is running, has ended or does not exist.
+Returns no rows if the job is running, has ended or does not exist. A job that `on_dead` has
+cancelled has the reason `failed dependency`.
 
 `reason` is `queue dropped`, `expired`, `paused`, `suspended`, `lease expired`, `children`,
 `dependency`, `failed dependency`, `unchecked`, `wait`, `scheduled`, `backoff`, `suspect`,

@@ -34,6 +34,7 @@ begin
           select l.job_id, l.on_id, l.child, row_number() over (order by l.job_id) as rank
           from link l
           where l.on_id = nodes[i] and l.on_id > 0 and l.job_id <> _tombstone()
+            and not _is_letter_link(l.child, l.outcome)
           order by l.job_id
           limit n
         )
@@ -42,6 +43,7 @@ begin
           select l.job_id, l.on_id, l.child, row_number() over (order by -l.on_id)
           from link l
           where l.job_id = nodes[i] and l.job_id <> _tombstone()
+            and not _is_letter_link(l.child, l.outcome)
           order by -l.on_id
           limit n
         )
@@ -63,7 +65,7 @@ comment on function job_links is $comment$
 Returns the links of the tree and the dependencies around a job, nearest first.
 
 In each row, `waits_for` is a child or a dependency of `job_id`, as `kind` says, and may have ended.
-A link is kept until its `job_id` is done, cancelled or removed.
+A link is kept until its `job_id` is done or removed, or a call cancels it.
 
 Arguments:
   job_id: The job to start from.

@@ -1,6 +1,6 @@
 -- _apply_on_dead: cancels or holds jobs with a failed child or dependency, according to on_dead.
 --
--- Locks:  the job rows (SKIP LOCKED); as _finish_jobs.
+-- Locks:  the job rows (SKIP LOCKED); as _cancel_dependent.
 -- Raises: nothing.
 -- Notes:  Applies only after all of a job's prerequisites have ended, because until then a dead one
 --         may still be redriven. A held job is suspended, with the failed job in waits_for. It
@@ -39,8 +39,7 @@ begin
       perform _unpark_group_jobs(array[_cleanup_item(
         dependent.id, dependent.lane_id, null, dependent.group_key, dependent.awaited)]);
     else
-      delete from job j where j.id = dependent.id;
-      perform _finish_jobs(array[dependent], 'cancelled');
+      perform _cancel_dependent(dependent, failed_id);
     end if;
   end loop;
 end

@@ -2,7 +2,8 @@
 -- (shift 1), or those of a dead letter to its replay (shift -1).
 --
 -- Locks:  the rows without sweep_at, which no sweep locks while their job is stored.
--- Raises: nothing.
+-- Raises: a warning above READ COMMITTED, where it cannot see a signal that was committed after the
+--         snapshot. A signal does not change the job's row, so PostgreSQL reports no conflict.
 -- Notes:  Those rows are moved, which does not rewrite their values. The others are copied, because
 --         moving them could wait for a sweep.
 --         A replay also gets the signals that were sent to the dead letter, unless a wait of the
@@ -20,6 +21,10 @@ as $$
 begin
   if not exists (select from job_step s where s.job_id = old_id) then
     return;
+  elsif current_setting('transaction_isolation') <> 'read committed' then
+    raise warning 'signals sent to job % since this transaction began are not passed to job %',
+      old_id, new_id
+      using hint = 'Create and replay dead letters at READ COMMITTED.';
   end if;
   update job_step s
   set job_id = new_id, depth = s.depth + shift

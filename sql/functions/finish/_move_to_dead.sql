@@ -3,8 +3,7 @@
 --
 -- Locks:  the rows of descendants (SKIP LOCKED); as _clean_up_jobs. The caller has locked the job
 --         rows.
--- Raises: 54000 or 54001 if the payload and headers do not fit into a dead letter. jsonb is limited
---         to 256 MB, and building a value needs more stack than parsing it.
+-- Raises: as _letter_payload.
 -- Notes:  errors parallels ids, which must then ascend. A null element keeps the last error.
 --         Descendants are dead-lettered too, and their links are kept for redrive. A locked
 --         descendant may still finish; otherwise _repair_job_links dead-letters it.
@@ -30,7 +29,6 @@ declare
   gone bigint[];
   last_errors text[];
   sought boolean[];
-  forwarded bigint[];
   flagged bigint[];
   letter_ids bigint[];
   old_ids bigint[];
@@ -41,7 +39,8 @@ begin
   where j.id = any (ids) and j.lease_until is not null;
   with removed as (
     delete from job j where j.id = any (ids)
-    returning j.*, coalesce(left(errors[width_bucket(j.id, ids)], 8192), j.last_error) as error, (
+    returning j.*, j as whole,
+      coalesce(left(errors[width_bucket(j.id, ids)], 8192), j.last_error) as error, (
       select q.dead_letter_queue_id
       from queue q
       where q.id = _queue_of(j.lane_id)
@@ -58,25 +57,7 @@ begin
     )
     select _lane_id(r.dlq_id), clock, clock, q.version, case when q.grouped then _turn_queued() end,
       case when q.grouped then '' end, clock + q.expires_in, q.keep_done,
-      jsonb_build_object(
-        'schema', 'pgq_sql.dead-letter.v1',
-        'queue', (select o.name from queue o where o.version = r.settings),
-        'job_id', r.id,
-        'attempt', r.attempt,
-        'payload', r.payload,
-        'headers', r.headers,
-        'group_key', r.group_key,
-        'reason', _move_to_dead.reason,
-        'error', r.error,
-        'dead_at', clock)
-      || jsonb_strip_nulls(jsonb_build_object('options', nullif(jsonb_strip_nulls(
-        jsonb_build_object(
-          'keep_done', (
-            select coalesce(r.keep_done, '0') from queue o
-            where o.version = r.settings and o.keep_done is distinct from r.keep_done),
-          'keep_dead', _own_keep_dead(r.id, r.redrives),
-          'max_run_time', (
-            select l.max_run_time from run_limit l where l.job_id = r.id and l.token = 0))), '{}')))
+      _letter_payload(r.whole, _move_to_dead.reason, r.error, clock)
     from removed r
     cross join lateral (
       select v.version, v.expires_in, v.keep_done,
@@ -108,7 +89,6 @@ begin
     array_agg(r.id order by r.id),
     array_agg(r.error order by r.id),
     array_agg(num_nonnulls(r.keep_done, r.dedup_key) > 0 order by r.id),
-    array_agg(r.id) filter (where r.dlq_id is not null and r.linked),
     array_agg(r.id) filter (where r.dlq_id is null and r.redrives is not null),
     array_agg(_cleanup_item(
         r.id, r.lane_id, r.dedup_key,
@@ -116,7 +96,7 @@ begin
       filter (where r.dedup_key is not null or r.awaited),
     array(select l.id from letters l order by l.id),
     array(select l.old_id from letters l order by l.id)
-  into gone, last_errors, sought, forwarded, flagged, items, letter_ids, old_ids
+  into gone, last_errors, sought, flagged, items, letter_ids, old_ids
   from removed r;
   if flagged is not null then
     perform _schedule_dead_purges(flagged);
@@ -128,7 +108,10 @@ begin
       perform _link_dead_letter(old_ids[i], letter_ids[i], reason);
     end if;
   end loop;
-  perform _clean_up_jobs('dead', items, forwarded, gone, errors => last_errors);
+  perform _clean_up_jobs('dead', items, null, gone, errors => last_errors);
+  if letter_ids <> '{}' then
+    perform _keep_links_for_replay(letter_ids, old_ids);
+  end if;
   if cardinality(subtree) > cardinality(gone) then
     perform _dead_letter_jobs(array(
       select j.id from job j where j.id = any (subtree) order by j.id for update skip locked

@@ -23,7 +23,12 @@ begin
   end if;
   return query
   select a.state, a.state <> 'done' or a.result is not null, a.result, a.reason,
-    case when a.state = 'dead' then a.last_error end, null::bigint
+    case a.state
+      when 'dead' then a.last_error
+      when 'cancelled' then (
+        select d.restore_data ->> 'cause' from done_job d where d.id = a.job_id limit 1)
+    end,
+    null::bigint
   from get_job(get_result.job_id) a;
   if found then
     return;
@@ -47,7 +52,8 @@ Returns whether and how a job has ended, or no row if it is not stored.
 
 `state` is `live`, `done`, `cancelled` or `dead`. A done job has `result`, and a dead job has
 `reason` and `error`. A job that went to a dead-letter queue is dead, and has `reason` and
-`letter_id` while its dead letter is stored.
+`letter_id` while its dead letter is stored. If `on_dead` has cancelled a job, its `error` names the
+job that failed and that job's error.
 
 `kept` is false for a live job without `keep_done`, whose result will be discarded, and for a done
 job that was acked without a result.

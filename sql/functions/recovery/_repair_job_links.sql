@@ -59,7 +59,12 @@ begin
     where w.id is not null
   )
   select
-    array_agg(w.id) filter (where j.id is null and d.id is null),
+    array_agg(w.id) filter (where j.id is null and d.id is null
+      and not exists (select from _stored_job(w.id, clock) s where s.state = 'cancelled' offset 0)
+      and not exists (
+        select from link l
+        where l.on_id = w.id and l.on_id > 0 and _is_letter_link(l.child, l.outcome)
+        offset 0)),
     array_agg(j.waits_for) filter (where j.turn = _turn_parked_dependency() and o.id is null),
     array_agg(d.id) filter (where d.dead_at > clock - interval '1 day')
   into gone, awaited, parents

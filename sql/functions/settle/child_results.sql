@@ -32,8 +32,9 @@ comment on function child_results is $comment$
 Returns the outcomes of a job's children, one row per child in id order.
 
 `outcome` is `acked`, `dead` or `cancelled`, or null while the child is live. `result` comes from
-the child's ack, and `error` is set if the child died. Returns no rows if the job has no children or
-has ended. The rows of a dead parent are kept for `redrive`, but not if it becomes a dead letter.
+the child's ack, and `error` is set if the child died or `on_dead` cancelled it. Returns no rows if
+the job has no children or has ended. The rows remain while the parent is dead, or is kept after
+`on_dead` has cancelled it.
 
 Arguments:
   job_id: The parent.

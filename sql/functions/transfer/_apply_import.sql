@@ -62,7 +62,9 @@ begin
     r.enqueued_at, r.attempt, r.max_attempts, r.worker, r.expires_at, r.redrives, r.dedup_key,
     r.group_key, r.last_error, r.done_at, r.keep_until,
     -- Only an export by release 0002 has this key. The start does not follow from it here.
-    r.restore_data - 'lease_end', r.headers,
+    r.restore_data - '{lease_end,failed_job_id}'::text[] || jsonb_strip_nulls(jsonb_build_object(
+      'failed_job_id', _imported_id(_cancelled_by(r.restore_data)))),
+    r.headers,
     l.fields -> 'progress', l.fields -> 'payload', l.fields -> 'result'
   from import_line l, jsonb_populate_record(null::done_job, l.fields) r,
     _imported_id(r.settings, 'settings') v (version)

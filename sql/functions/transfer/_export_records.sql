@@ -178,12 +178,19 @@ begin
     offset 0) w on true
   order by s.job_id, s.depth, s.is_signal, s.name;
 
+  -- A dead letter brings the links of the job that died.
   return query
+  with recursive waiting (id) as (
+    select x.id from _exported_jobs(queue_ids, clock) x where x.outcome is distinct from 'acked'
+    union
+    select l.on_id
+    from waiting w, lateral (select * from link k where k.job_id = w.id offset 0) l
+    where _is_letter_link(l.child, l.outcome)
+  )
   select (_to_record('link', null, to_jsonb(l) - 'at_commit')
     || _json_field('result', l.result))::text
-  from _exported_jobs(queue_ids, clock) x
-  cross join lateral (select * from link k where k.job_id = x.id offset 0) l
-  where x.outcome is null
+  from waiting w
+  cross join lateral (select * from link k where k.job_id = w.id offset 0) l
   order by l.job_id, l.on_id;
 
   return query

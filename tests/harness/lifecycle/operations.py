@@ -283,7 +283,6 @@ def redrive(cell, how, by_filter=False, copy=False):
         export_and_import(cell)
     if cell.letter():
         assert len(cell.client.redrive_queue(cell.letters)) == 1
-        cell.expected.enqueued_at = cell.now
     elif by_filter:
         assert cell.client.change_jobs("redrive", {"queue": cell.q})
     else:

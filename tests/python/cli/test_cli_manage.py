@@ -41,7 +41,6 @@ def dead_jobs(client, *payloads):
         "redrive 1 --queue mails",
         "redrive 1 -n 1",
         "redrive 1 --letters mails",
-        "redrive --queue mails --letters mails",
         "redrive --letters mails -n -1",
         "redrive 1x",
         "redrive --queue mails -n -1",
@@ -187,6 +186,23 @@ def test_failed_batch_rolls_back_earlier_batches(monkeypatch, database, client):
     assert "too late" in result.err
     assert calls == [2, 2, 1]
     assert {job.state for job in client.list_jobs()} == {"dead"}
+
+
+def test_redrive_letters_by_filter(database, client):
+    client.create_queue("sms", dead_letter_queue="idle")
+    client.alter_queue("mails", dead_letter_queue="idle")
+    for queue in ("mails", "sms"):
+        for error in ("timeout", "refused"):
+            client.dead_letter_job(client.enqueue(queue, error).job_id, error)
+
+    def run(*arguments):
+        return pgq_json(database, "redrive", "--letters", "idle", *arguments)
+
+    assert run("--error-has", "timeout", "--dry-run") == {"replayed": 2}
+    assert run("--error-has", "timeout", "--queue", "sms") == {"replayed": 1}
+    assert [job.payload for job in client.list_jobs(queue="sms")] == ["timeout"]
+    assert run("--queue", "mails") == {"replayed": 2}
+    assert len(client.list_jobs(queue="idle")) == 1
 
 
 def test_redrive_letters(monkeypatch, database, client):

@@ -63,6 +63,17 @@ def test_failures(client):
         client.wait(job.job_id)
 
 
+def test_a_cancellation_names_the_dependency_that_failed(client):
+    first = client.enqueue("q").job_id
+    second = client.enqueue("q", depends_on=[first]).job_id
+    client.dead_letter_job(first, "bad\ntrace")
+    assert client.claim("q", "w") == []
+    with pytest.raises(JobCancelled, match=f"cancelled because job {first} died: bad") as raised:
+        client.wait(second)
+    assert raised.value.reason == "cancelled"
+    assert raised.value.error == f"job {first} died: bad\ntrace"
+
+
 def test_a_result_that_is_not_kept(client):
     job = client.enqueue("q")
     with pytest.raises(ResultNotKept, match="will not be kept"):

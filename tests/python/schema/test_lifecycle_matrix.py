@@ -93,9 +93,7 @@ def check_views(cell, expected):
             assert job.run_at == expected.retry_due
         return
     assert (job.ended_at, job.lease_until, job.worker) == (None, None, None)
-    assert job.redrives == (
-        expected.fate == "redriven" and "dead_letter_queue" not in cell.settings
-    )
+    assert job.redrives == (expected.fate == "redriven")
     if expected.run_at is None:
         assert job.enqueued_at <= job.run_at <= cell.now
     else:

@@ -63,7 +63,7 @@ EXTRA_BOUNDS = {
     "redrive": {"lane_id": ("(id = ",)},
     "redrive of a queue": {"dead_job_dead_at": ("(queue_id = ",), "lane_id": ("(id = ",)},
     "reprioritize": {"lane_id": ("(id = ",)},
-    "redrive_queue": {"job_claim": ("(lane_id = ", "(run_at <= ")},
+    "redrive_queue": {"job_claim": ("(lane_id = ", "(run_at <= "), "lane_id": ("(id = ",)},
     # A sweep steps through lanes, queues, groups and parents.
     "sweep": {
         "job_line": ("((lane_id >> 16) = ",),

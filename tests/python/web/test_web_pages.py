@@ -1,5 +1,6 @@
 """The content of the dashboard's pages, and the effect of its forms."""
 
+import html
 import re
 from datetime import timedelta
 
@@ -125,6 +126,31 @@ def test_dead_letters_can_be_redriven(web, client):
     fail(client)
     assert [submit(web, question, "Redrive 1 job").status_code for _ in range(2)] == [200, 409]
     assert [client.queue_stats(name).ready for name in ("q", "letters")] == [1, 1]
+
+
+def test_the_dead_letters_with_one_error_can_be_replayed(web, client):
+    def follow(page, path):
+        return web.get(html.unescape(re.search(f'href="({path}[^"]*)"', page.text)[1]))
+
+    client.create_queue("letters")
+    client.alter_queue("q", dead_letter_queue="letters")
+    for error in ("timeout", "timeout", "refused"):
+        client.dead_letter_job(client.enqueue("q", error).job_id, error)
+    similar = follow(web.get("/dead"), r"/jobs\?queue=letters")
+    assert submit(web, follow(similar, "/matching/replay"), "Replay 2 jobs").status_code == 200
+    assert [job.payload for job in client.list_jobs(queue="q")] == ["timeout"] * 2
+    assert "replay" not in web.get("/jobs?queue=q").text
+    (letter,) = client.list_jobs(queue="letters")
+    assert f"/jobs/{letter.job_id}/replay" in web.get(f"/jobs/{letter.job_id}").text
+
+
+def test_a_cancelled_dependent_shows_the_cause(web, client):
+    client.enqueue("q", depends_on=[client.enqueue("q").job_id])
+    fail(client)
+    client.claim("q", "w")
+    page = web.get("/jobs/2").text
+    assert "Why was this job cancelled?" in page
+    assert "job 1 died: broken" in page
 
 
 @pytest.mark.parametrize("web", [{"hide_payloads": True}], indirect=True)

@@ -9,6 +9,7 @@ import typer
 
 from ...client import Client
 from ...client._internal import database_of
+from ...filters import JobFilter
 from ...models import Letter, Outcome
 from .._command import Invocation, Result, command
 from .._input.filters import A_FILTER, FilterWithoutState, check_selection
@@ -51,9 +52,11 @@ def redrive(
     dry_run: DryRun = False,
 ) -> Result:
     """Requeue dead jobs and reset their attempts."""
-    check_selection(
-        {"ids": dead_ids, "--letters": letters, A_FILTER: job_filter}, {"-n": n is not None}
-    )
+    ways = {"ids": dead_ids, "--letters": letters, A_FILTER: None if letters else job_filter}
+    check_selection(ways, {"-n": n is not None})
+    if letters and job_filter:
+        selection = _letter_filter(letters, job_filter)
+        return change_matching(ctx, "replay", selection, dry_run=dry_run, n=n)
     if letters is not None:
         return _replay(ctx, letters, n, dry_run)
     client, queue = ctx.client, job_filter.get("queue")
@@ -90,6 +93,15 @@ def _redrive_queue(
     others = set(selected) - {item.job_id for item in results}
     missing = len(selected) - len(results)
     return results, skipped.left_dead(client, "redrive", queue, others, missing)
+
+
+def _letter_filter(letters: str, job_filter: JobFilter) -> JobFilter:
+    """Return a filter for a dead-letter queue. `--queue` names the queue in which the jobs died."""
+    selection: JobFilter = {**job_filter, "queue": letters}
+    origin, contents = job_filter.get("queue", letters), job_filter.get("payload_has", {})
+    if origin != letters and isinstance(contents, dict):
+        selection["payload_has"] = {**contents, "queue": origin}
+    return selection
 
 
 def _replay(ctx: Invocation, letters: str, n: int | None, dry_run: bool) -> Result:

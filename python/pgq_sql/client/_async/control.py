@@ -274,7 +274,7 @@ class Controlling(BaseClient):
         dry_run: bool = False,
         conn: AsyncJoinable | None = None,
     ) -> list[Letter]:
-        """Replay a dead-letter queue atomically, creating new jobs in the original queues."""
+        """Return the jobs of a queue's ready dead letters to their original queues, atomically."""
         rows = await self._rows(
             conn, "redrive_queue", dead_letter_queue=dead_letter_queue, n=n, dry_run=dry_run
         )

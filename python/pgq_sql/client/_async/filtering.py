@@ -59,7 +59,8 @@ class Filtering(BaseClient):
         empty. With `cascade`, cancel includes descendants that do not match. The result includes
         the jobs that were skipped: `changed` is false, and `outcome` is the reason.
 
-        The action reschedule requires either `run_at` or `delay`, and schema release 0003.
+        The action reschedule requires either `run_at` or `delay`, and schema release 0003. The
+        action replay selects dead letters, and requires release 0004.
         """
         rows = await self._rows(
             conn,

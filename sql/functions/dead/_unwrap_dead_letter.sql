@@ -1,0 +1,57 @@
+-- _unwrap_dead_letter: replaces a locked dead letter with a row of dead_job, and returns its id.
+-- `members` has the ids of the jobs that are redriven together with it.
+--
+-- Locks:  the job's live parent FOR KEY SHARE; as _clear_side_rows and _clean_up_jobs.
+-- Raises: as _read_dead_letter.
+-- Notes:  A job with links gets its old id, so that its parent sees its children in the same order
+--         and its dependents still wait for it. If its parent has ended, it continues without one.
+--         The dead letter leaves no history, and the job goes to the end of its group.
+create or replace function _unwrap_dead_letter(letter_id bigint, members bigint[])
+returns bigint
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  dead dead_job := _read_dead_letter(letter_id);
+  has_links constant boolean := dead.id is not null;
+  ended record;
+begin
+  if has_links then
+    delete from link l where l.job_id = letter_id and -l.on_id = -dead.id;
+    perform _clear_side_rows(dead.id);
+    dead.linked := true;
+    dead.parent_id := _linked_parent(dead.id);
+    if dead.parent_id <> all (members) then
+      dead.parent_id := (select j.id from job j where j.id = dead.parent_id for key share);
+    end if;
+  else
+    dead.id := _next_job_id();
+  end if;
+  dead.run_at := _now();
+  dead.dead_at := dead.run_at;
+  dead.reason := 'failed';
+  dead.attempt := 0;
+  dead.blocks := false;
+  insert into dead_job values (dead.*);
+
+  delete from job j
+  where j.id = letter_id
+  returning j.linked or j.parent_id is not null or _pending_link_flags() is not null as linked,
+    _cleanup_item(j.id, j.lane_id, j.dedup_key, j.group_key, j.awaited) as item
+  into ended;
+  if ended.linked or (ended.item).job_id > 0 then
+    perform _clean_up_jobs('acked', array[ended.item], array[letter_id], array[letter_id]);
+  end if;
+  perform _forward_side_rows(letter_id, dead.id, replay => true);
+  if has_links then
+    -- The dead letter's errors would make get_result report the job as dead once it has ended.
+    perform _clear_side_rows(letter_id);
+  end if;
+  return dead.id;
+end
+$$;

@@ -1,0 +1,38 @@
+-- _cancel_dependent: cancels a locked job because a child or dependency has failed.
+--
+-- Locks:  as _clean_up_jobs.
+-- Raises: nothing.
+-- Notes:  Nobody asked for this cancellation, so history keeps the job at least as long as a dead
+--         job, together with the cause. Its links stay for restore_job, until _repair_job_links
+--         finds that the history has expired.
+create or replace function _cancel_dependent(dependent job, failed_id bigint)
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+  cause constant text := _failure_of(dependent.id, failed_id);
+  ended done_job;
+begin
+  delete from job j where j.id = dependent.id;
+  perform _clean_up_jobs('cancelled',
+    array[_cleanup_item(
+      dependent.id, dependent.lane_id, dependent.dedup_key, dependent.group_key,
+      dependent.awaited)],
+    null, array[dependent.id], errors => array[cause]);
+  select * into ended from _history_row(dependent, 'cancelled', null, clock);
+  ended.keep_until := greatest(ended.keep_until, clock + coalesce(
+    _own_keep_dead(dependent.id, dependent.redrives),
+    (select q.keep_dead from queue q where q.id = ended.queue_id and q.current),
+    (select q.keep_dead from queue q where q.version = dependent.settings)));
+  ended.restore_data := ended.restore_data
+    || jsonb_build_object('failed_job_id', failed_id, 'cause', cause);
+  insert into done_job values (ended.*);
+end
+$$;
