@@ -3,7 +3,8 @@
 --
 -- Locks:  as the functions that it calls, which skip locked rows.
 -- Raises: nothing.
--- Notes:  A dead job that blocks its group is never purged.
+-- Notes:  A dead job that blocks its group is never purged. A dropped queue has no groups, so
+--         up to n of its dead jobs are unblocked first.
 create or replace function _purge_dead_jobs(target queue, n integer)
 returns bigint
 language plpgsql
@@ -20,6 +21,9 @@ declare
     then clock - target.keep_dead else '-infinity' end;
   purged bigint := 0::bigint;
 begin
+  if not target.current then
+    perform _unblock_dead_jobs(target.id, least(n, (_budget_left('dead')).n));
+  end if;
   if exists (select from dead_purge p where p.queue_id = target.id and p.purge_at < clock) then
     purged := _purge_by_own_retention(target.id, least(n, (_budget_left('dead')).n));
   end if;
