@@ -33,7 +33,7 @@ begin
   delete from dedup d
   where d.queue_id = target_id and d.key = dedup_key collate "C"
   returning d.* into released;
-  return coalesce(released.until > _now(), exists (select from job j where j.id = released.job_id));
+  return coalesce(released.until > _now(), _can_run(released.job_id));
 end
 $$;
 

@@ -5,7 +5,8 @@
 --         lock all its keys in order first.
 -- Raises: 40001 above READ COMMITTED if the key was reserved after the snapshot.
 -- Notes:  After reserving, the caller inserts the job and calls _assign_key. The row of a deleted
---         job is reused unless its window is open.
+--         job is reused unless its window is open. So is that of a job that can no longer run,
+--         except with to_replace, because a replacement lets the job run again.
 --         The function reads before it inserts, because an insert visits every dead version of the
 --         key. If another transaction may be finishing the holder, the insert waits for it. A
 --         windowed call that finds a window does not wait.
@@ -27,6 +28,7 @@ as $$
 declare
   waited boolean := false;
   existing record;
+  held boolean;
 begin
   loop
     select * into existing from _key_row(queue_id, key);
@@ -40,8 +42,12 @@ begin
         continue when not found;
         exit when existing.job_id = _no_job();
       end if;
-      if coalesce(existing.until > _now(), exists (select from job j where j.id = existing.job_id))
-      then
+      held := existing.until > _now();
+      if held is null then
+        held := case when to_replace then exists (select from job j where j.id = existing.job_id)
+          else _can_run(existing.job_id) end;
+      end if;
+      if held then
         return existing.job_id;
       end if;
       update dedup d set job_id = _no_job()

@@ -6,6 +6,7 @@
 -- Notes:  `replaced` is the deleted row of the job to replace, and `holder` the existing job.
 --         Unless the outcome is existing, the caller inserts a job and calls _assign_key.
 --         Under the policies short and stately, a key becomes free when its job is first claimed.
+--         _reserve_key leaves it to this function to free the key of their jobs that cannot run.
 --         While a window is open, a claimed job keeps the key under every policy and mode.
 create or replace function _resolve_key(
   target queue,
@@ -27,7 +28,7 @@ begin
   loop
     holder := _reserve_key(target.id, dedup_key, replaces or frees_on_claim, windowed);
     exit when holder is null;
-    if not (frees_on_claim and _was_claimed(holder)) then
+    if not (frees_on_claim and (_was_claimed(holder) or not (replaces or _can_run(holder)))) then
       if not replaces then
         outcome := 'existing';
         return;

@@ -1,5 +1,5 @@
--- _transfer_key: takes a dedup key from a running job and reserves it for a new job. Returns false
--- if the job or key no longer exists, and null if the key's window is open.
+-- _transfer_key: takes a dedup key from a live job and reserves it for a new job. Returns false if
+-- the job or key no longer exists, and null if the key's window is open.
 --
 -- Locks:  the key's row. Other producers of the key wait; the running job does not, because
 --         _release_keys skips the row.

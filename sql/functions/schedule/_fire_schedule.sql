@@ -17,8 +17,7 @@ set jit = off
 as $$
 declare
   due schedule := locked;
-  blocked boolean := due.overlap = 'skip'
-    and exists (select from job j where j.id = due.last_job_id);
+  blocked boolean := due.overlap = 'skip' and _can_run(due.last_job_id);
   tick timestamptz := due.tick_at;
   following timestamptz;
   result record;

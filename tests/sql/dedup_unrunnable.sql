@@ -1,0 +1,113 @@
+-- A job that can no longer run holds no dedup key or policy slot, however the next job is enqueued.
+begin;
+set local search_path = pgq_sql, tap, public;
+\ir support/frozen_clock.sql
+\ir support/helpers.sql
+select plan(161);
+
+create function pg_temp.pass(duration interval) returns void language sql as $$
+  select pg_temp.at((_now() + duration)::text)
+$$;
+
+-- Creates a queue with the job "old", which holds the key k and cannot run for the given cause.
+create function pg_temp.queue_with(cause text, policy text default 'standard')
+returns text language plpgsql as $$
+declare
+  name constant text := 'q' || (select count(*) from queue);
+  first bigint;
+begin
+  perform create_queue(name, policy => policy, max_attempts => 1 + (cause = 'lost lease')::integer);
+  if cause = 'dependency' then
+    perform create_queue(name || '.first');
+    first := (enqueue(name || '.first')).job_id;
+  end if;
+  perform enqueue(name, '"old"', dedup_key => 'k', depends_on => array_remove(array[first], null),
+    expires_in => case when cause like 'expired%' then interval '1 s' end);
+  perform claim(name, 'w') where cause in ('expired running', 'last lease', 'lost lease');
+  perform dead_letter_job(first) where first is not null;
+  perform pg_temp.pass(case when cause like '%lease' then '31 s' else '1 s' end::interval);
+  return name;
+end
+$$;
+
+-- Enqueues "new" with the key k, and returns what the queue then runs.
+create function pg_temp.runs(queue text, call text) returns text language plpgsql as $$
+begin
+  execute call using queue;
+  perform sweep();
+  return pg_temp.take(queue);
+end
+$$;
+
+select create_queue('outbox');
+select is(pg_temp.runs(pg_temp.queue_with(cause, policy), call), 'new',
+  concat_ws(', ', cause, policy, way))
+from unnest('{expired,expired running,last lease,dependency}'::text[]) cause,
+  unnest('{standard,short,singleton,stately,exclusive}'::text[]) policy,
+  (values
+    ('enqueue', $$ select enqueue($1, '"new"', dedup_key => 'k') $$),
+    ('external id', $$
+      select enqueue($1, '"new"', dedup_key => 'k', options => '{"external_id": "x"}') $$),
+    ('batch', $$ select enqueue_many($1, array['"new"'::jsonb], dedup_keys => '{k}') $$),
+    ('tree', $$
+      select enqueue_tree(jsonb_build_object('queue', $1, 'payload', 'new', 'dedup_key', 'k')) $$),
+    ('publish', $$ select subscribe($1, $1), publish($1, '"new"', dedup_key => 'k') $$),
+    ('outbox', $$
+      select deliver_outbox($1, array_agg(p.payload))
+      from enqueue_outbox('outbox', $1, '"new"', options => '{"dedup_key": "k"}') sent,
+        pop('outbox', (sent > 0)::integer) p $$),
+    ('schedule', $$
+      select schedule($1, $1, cron => '0 0 29 2 *', payload => '"new"', dedup_key => 'k'),
+        run_schedule($1) $$)
+  ) w (way, call);
+
+select is(
+  pg_temp.runs(pg_temp.queue_with(cause, 'exclusive'), format(
+    $$ select enqueue($1, '"new"', dedup_key => 'k', %s) $$, arguments)),
+  'new', concat_ws(', ', cause, arguments))
+from unnest('{expired,expired running,last lease,dependency}'::text[]) cause,
+  unnest(array['dedup_mode => ''replace''', 'dedup_mode => ''debounce'', dedup_for => ''0''',
+    'dedup_for => ''1 h''']) arguments;
+
+-- release_dedup_key agrees with enqueue.
+create temp table prepared as
+select cause, pg_temp.queue_with(cause) as queue
+from unnest('{expired,expired running,last lease,dependency,lost lease}'::text[]) cause;
+select results_eq(
+  $$ select cause from prepared where release_dedup_key(queue, 'k') $$, $$ values ('lost lease') $$,
+  'only the job that has an attempt left held its key');
+
+select pg_temp.queue_with('expired') as q \gset
+select (enqueue(:'q', '"new"', dedup_key => 'k')).job_id as id \gset
+select count(*) from sweep();
+select is((select reason from dead_jobs where queue = :'q'), 'expired', 'the old job dies');
+select is((enqueue(:'q', dedup_key => 'k')).job_id, :id::bigint, 'the new job keeps the key');
+select is((enqueue(pg_temp.queue_with('expired'), dedup_key => 'k', dedup_mode => 'replace')).outcome,
+  'replaced', 'an expired job can still be replaced');
+
+select create_queue('q');
+select enqueue('q', dedup_key => 'window', dedup_for => '1 h', expires_in => '1 s');
+select (enqueue('q')).job_id as first \gset
+select enqueue('q', dedup_key => 'held', depends_on => array[:first], on_dead => 'hold');
+select dead_letter_job(:first);
+select pg_temp.pass('1 s');
+select is((enqueue('q', dedup_key => 'window')).outcome, 'existing', 'a window outlasts its job');
+select is((enqueue('q', dedup_key => 'held')).outcome, 'existing', 'a held job can run later');
+
+-- An import does not need the key of an expired job.
+select pg_temp.queue_with('expired') as q \gset
+create temp table file as select array(select export_jobs(array[:'q'])) as lines;
+select (enqueue(:'q', '"new"', dedup_key => 'k')).job_id as id \gset
+select count(*) from import_jobs((select lines from file));
+select is((select job_id from dedup_keys where queue = :'q'), :id::bigint, 'the holder keeps it');
+
+-- An expired job does not make its schedule skip a tick.
+select create_queue('ticks');
+select schedule('tick', 'ticks', every => '1 min', overlap => 'skip', expires_in => '1 s');
+select pg_temp.pass('1 min');
+select is((_fire_due_schedules(10)).enqueued, 1::bigint, 'the first tick');
+select pg_temp.pass('1 min');
+select is((_fire_due_schedules(10)).enqueued, 1::bigint, 'the next tick, before any sweep');
+
+select * from finish();
+rollback;
