@@ -2351,6 +2351,51 @@ return lane_id >> 16;
 
 comment on function _queue_of is 'Private: returns the id of the queue that a lane belongs to.';
 
+-- _can_run: returns whether a job is live and can still run. Only such a job absorbs new work.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  A job cannot run if it has expired, if the lease of its last attempt has expired, or if a
+--         failed prerequisite cancels it. It stays in table job until a sweep or claim ends it.
+--         A job has at most 1000 dependencies, which are older than its children, so the first 1000
+--         links suffice unless on_dead also applies to the children.
+create or replace function _can_run(job_id bigint)
+returns boolean
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+  subject record;
+begin
+  select j.expires_at, j.lease_until, j.attempt, j.max_attempts, j.settings, j.linked, j.on_dead
+  into subject
+  from job j where j.id = _can_run.job_id;
+  if not found or subject.expires_at <= clock then
+    return false;
+  elsif subject.lease_until <= clock then
+    return subject.attempt < coalesce(subject.max_attempts,
+      (select q.max_attempts from queue q where q.version = subject.settings));
+  elsif subject.linked and subject.lease_until is null then
+    return not exists (
+      select
+      from (
+        select k.child, k.outcome from link k where k.job_id = _can_run.job_id
+        order by k.on_id limit 1000
+      ) l
+      where l.outcome <> 'acked' and coalesce(subject.on_dead = 'cancel', not l.child));
+  end if;
+  return true;
+end
+$$;
+
+comment on function _can_run is 'Private: returns whether a job is live and can still run. Only such a job absorbs new work.';
+
 -- _cancelled_by: returns the child or dependency whose failure cancelled a job, or null. The
 -- argument is the column of done_job.
 --
@@ -2983,6 +3028,26 @@ end
 $$;
 
 comment on function _lock_queue_table is 'Private: serializes transactions that create, alter or drop queues.';
+
+-- _max_retry_delay: returns the limit on retry delays, given the retry_delay and retry_max_delay of
+-- a job, which may be null, and the settings of its queue.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  A queue's limit of 5 minutes is the default, which does not shorten retry_delay.
+create or replace function _max_retry_delay(
+  own_delay interval,
+  own_max_delay interval,
+  queue_delay interval,
+  queue_max_delay interval
+)
+returns interval
+language sql
+immutable
+return coalesce(own_max_delay, greatest(queue_max_delay,
+  case when queue_max_delay = '5 min' then coalesce(own_delay, queue_delay) end));
+
+comment on function _max_retry_delay is 'Private: returns the limit on retry delays, given the retry_delay and retry_max_delay of a job, which may be null, and the settings of its queue.';
 
 -- _policy_frees_key_on_claim: returns whether a queue policy frees a key when its job is claimed.
 --
@@ -4315,6 +4380,38 @@ return '{attempt, child_results, dedup_aligned, dedup_offset, external_id, keep_
   last_error, max_run_time, suspended}'::text[];
 
 comment on function _job_option_names is 'Private: returns the keys that the `options` of a job may have.';
+
+-- _warn_of_capped_delay: warns if a call's retry_delay and retry_max_delay, or one of them and the
+-- queue's other setting, conflict.
+--
+-- Locks:  none.
+-- Raises: the warning 01JQ1.
+-- Notes:  Nobody has set a queue's retry_delay of 500 ms, so a lower limit is no conflict.
+create or replace function _warn_of_capped_delay(
+  target queue,
+  retry_delay interval,
+  retry_max_delay interval
+)
+returns void
+language plpgsql
+stable
+set search_path from current
+as $$
+declare
+  delay constant interval := coalesce(retry_delay, nullif(target.retry_delay, '500 ms'));
+  cap constant interval := _max_retry_delay(
+    retry_delay, retry_max_delay, target.retry_delay, target.retry_max_delay);
+begin
+  if delay > cap and num_nonnulls(retry_delay, retry_max_delay) > 0 then
+    raise warning 'retry_max_delay (%) shortens retry_delay (%)', cap, delay
+      using errcode = '01JQ1',
+        detail = format('queue "%s"', target.name),
+        hint = 'Raise retry_max_delay, or lower retry_delay.';
+  end if;
+end
+$$;
+
+comment on function _warn_of_capped_delay is 'Private: warns if a call''s retry_delay and retry_max_delay, or one of them and the queue''s other setting, conflict.';
 
 -- _is_valid_external_id: returns whether a JSON value is a string of 1 to 1000 bytes.
 --
@@ -8956,7 +9053,8 @@ comment on function _reserve_external_id is 'Private: reserves an external id an
 --         lock all its keys in order first.
 -- Raises: 40001 above READ COMMITTED if the key was reserved after the snapshot.
 -- Notes:  After reserving, the caller inserts the job and calls _assign_key. The row of a deleted
---         job is reused unless its window is open.
+--         job is reused unless its window is open. So is that of a job that can no longer run,
+--         except with to_replace, because a replacement lets the job run again.
 --         The function reads before it inserts, because an insert visits every dead version of the
 --         key. If another transaction may be finishing the holder, the insert waits for it. A
 --         windowed call that finds a window does not wait.
@@ -8978,6 +9076,7 @@ as $$
 declare
   waited boolean := false;
   existing record;
+  held boolean;
 begin
   loop
     select * into existing from _key_row(queue_id, key);
@@ -8991,8 +9090,12 @@ begin
         continue when not found;
         exit when existing.job_id = _no_job();
       end if;
-      if coalesce(existing.until > _now(), exists (select from job j where j.id = existing.job_id))
-      then
+      held := existing.until > _now();
+      if held is null then
+        held := case when to_replace then exists (select from job j where j.id = existing.job_id)
+          else _can_run(existing.job_id) end;
+      end if;
+      if held then
         return existing.job_id;
       end if;
       update dedup d set job_id = _no_job()
@@ -9052,7 +9155,7 @@ comment on function _reserve_keys is 'Private: reserves the dedup keys of a batc
 -- the job. If it was waiting, it is due now instead of at the deadline of the wait.
 --
 -- Locks:  those rows, for which it can wait for a sweep; as _register_producer.
--- Raises: nothing.
+-- Raises: the warning 01JQ1 if no wait has taken one of the signals.
 -- Notes:  No flag on the job saves the lookup, because a signal does not change the job's row.
 create or replace function _reset_steps(replaced job)
 returns job
@@ -9066,12 +9169,21 @@ set jit = off
 as $$
 declare
   waiting boolean;
+  unused bigint;
   stamp timestamptz;
 begin
-  select bool_or(s.signal is not null and s.outcome is null) into waiting
+  select bool_or(s.signal is not null and s.outcome is null),
+    count(*) filter (where s.is_signal and s.outcome is null)
+  into waiting, unused
   from job_step s where s.job_id = replaced.id;
   if waiting is null then
     return replaced;
+  end if;
+  if unused > 0 then
+    raise warning 'the replacement deleted signals that the job had not received'
+      using errcode = '01JQ1',
+        detail = format('job %s, signals: %s', replaced.id, unused),
+        hint = 'Send them again if they also apply to the new payload.';
   end if;
   delete from job_step s where s.job_id = replaced.id;
   delete from job_wait w where w.job_id = replaced.id;
@@ -9096,6 +9208,7 @@ comment on function _reset_steps is 'Private: deletes the steps, waits and signa
 -- Notes:  `replaced` is the deleted row of the job to replace, and `holder` the existing job.
 --         Unless the outcome is existing, the caller inserts a job and calls _assign_key.
 --         Under the policies short and stately, a key becomes free when its job is first claimed.
+--         _reserve_key leaves it to this function to free the key of their jobs that cannot run.
 --         While a window is open, a claimed job keeps the key under every policy and mode.
 create or replace function _resolve_key(
   target queue,
@@ -9117,7 +9230,7 @@ begin
   loop
     holder := _reserve_key(target.id, dedup_key, replaces or frees_on_claim, windowed);
     exit when holder is null;
-    if not (frees_on_claim and _was_claimed(holder)) then
+    if not (frees_on_claim and (_was_claimed(holder) or not (replaces or _can_run(holder)))) then
       if not replaces then
         outcome := 'existing';
         return;
@@ -9326,8 +9439,8 @@ $$;
 
 comment on function _take_new_external_id is 'Private: assigns an external id that has no row to a new job id and returns that id. Otherwise returns null; the caller then uses _reserve_external_id.';
 
--- _transfer_key: takes a dedup key from a running job and reserves it for a new job. Returns false
--- if the job or key no longer exists, and null if the key's window is open.
+-- _transfer_key: takes a dedup key from a live job and reserves it for a new job. Returns false if
+-- the job or key no longer exists, and null if the key's window is open.
 --
 -- Locks:  the key's row. Other producers of the key wait; the running job does not, because
 --         _release_keys skips the row.
@@ -9360,7 +9473,7 @@ begin
 end
 $$;
 
-comment on function _transfer_key is 'Private: takes a dedup key from a running job and reserves it for a new job. Returns false if the job or key no longer exists, and null if the key''s window is open.';
+comment on function _transfer_key is 'Private: takes a dedup key from a live job and reserves it for a new job. Returns false if the job or key no longer exists, and null if the key''s window is open.';
 
 -- _was_claimed: returns whether a job is running or has started.
 --
@@ -12222,7 +12335,7 @@ comment on function _insert_batch is 'Private: inserts a nonempty batch of jobs 
 -- Raises: as _resolve_key and _link_new_jobs.
 -- Notes:  A replaced job keeps its id and stays suspended if it was. It keeps its position unless
 --         it has expired or gets a run time or another priority. If that position is in the past,
---         expires_in counts from now.
+--         expires_in counts from now. The backoff of a failed job ends, as its attempts restart.
 --         debounce is a replacement that sets the run time. In the other modes, dedup_for opens a
 --         window; see table dedup.
 --         Repeated replacements from a trigger are deferred; see table replacement. A call can
@@ -12327,7 +12440,8 @@ begin
   elsif replaced.lane_id = lane and num_nonnulls(r.delay, r.run_at) = 0
     and (replaced.expires_at <= clock) is not true
   then
-    run_at := coalesce(replaced.resume_at, replaced.run_at);
+    run_at := least(coalesce(replaced.resume_at, replaced.run_at),
+      case when replaced.attempt > 0 and _has_started(replaced.token) then clock end);
   else
     run_at := _run_time(clock, r.delay, r.run_at);
   end if;
@@ -12871,6 +12985,9 @@ begin
         on_dead) > 0
     then
       request := _checked_request(request);
+      if num_nonnulls(retry_delay, retry_max_delay) > 0 then
+        perform _warn_of_capped_delay(target, retry_delay, retry_max_delay);
+      end if;
     end if;
     if target.policy <> 'standard' then
       keys := _apply_policy(target, dedup_mode, dedup_for, dedup_key, group_key);
@@ -12935,9 +13052,12 @@ selects the queue's setting.
 
 If a live job of the queue holds `dedup_key`, `dedup_mode` decides what happens:
 
-* `ignore` keeps that job and returns `existing`.
+* `ignore` keeps that job and returns `existing`. Outside a `dedup_for` window, it inserts the new
+  job if the old one can no longer run: it has expired, has lost the lease of its last attempt, or
+  is to be cancelled by `on_dead`.
 * `replace` overwrites that job. A running job is not replaced, nor is one whose expired lease has
-  not been swept. In those cases the new job is inserted and takes over the key.
+  not been swept. In those cases the new job is inserted and takes over the key. The call warns if
+  it deletes signals that the job has not received.
 * `debounce` replaces the job and runs it `dedup_for` after the last call, or at most
   `dedup_max_wait` after the first. It requires `dedup_for`, and rejects `delay` and `run_at`.
 
@@ -12953,7 +13073,8 @@ Arguments:
   retry_backoff: How the retry delay grows: `fixed`, `linear` or `exponential`.
   retry_factor: The multiplier of exponential backoff, from 1 to 1000.
   retry_delay: The delay before the first retry.
-  retry_max_delay: The longest retry delay, before jitter is applied.
+  retry_max_delay: The longest retry delay, before jitter is applied. If it is below `retry_delay`,
+    the call warns.
   retry_jitter: The range, within 0 to 10, of a random factor for each retry delay.
   group_key: 1 to 1000 bytes. Jobs with the same key run in order, `group_limit` at a time. A queue
     with a policy rejects it.
@@ -13151,6 +13272,9 @@ begin
     end if;
   end if;
   if cardinality(payloads) > 0 then
+    if num_nonnulls(retry_delay, retry_max_delay) > 0 then
+      perform _warn_of_capped_delay(target, retry_delay, retry_max_delay);
+    end if;
     ids := _insert_batch(target, shared, payloads, priorities, delays, run_ats, headers, groups);
     if num_nonnulls(parent_id, depends_on, on_dead) > 0 then
       perform _apply_job_replacement(parent_id) where parent_id is not null;
@@ -13264,7 +13388,9 @@ begin
     group_key => queue || ' ' || hashtextextended(
       coalesce(a.group_key, case when a.dedup_mode <> 'ignore' then a.dedup_key end), 0),
     max_attempts => 2147483647,
-    retry_max_delay => least(source.retry_max_delay, interval '1 minute'))).job_id;
+    retry_max_delay => least(
+      _max_retry_delay(null, null, source.retry_delay, source.retry_max_delay),
+      greatest(source.retry_delay, '1 minute')))).job_id;
 end
 $$;
 
@@ -14708,7 +14834,7 @@ begin
           coalesce(j.retry_backoff, q.retry_backoff),
           coalesce(j.retry_factor, q.retry_factor),
           coalesce(j.retry_delay, q.retry_delay),
-          coalesce(j.retry_max_delay, q.retry_max_delay),
+          _max_retry_delay(j.retry_delay, j.retry_max_delay, q.retry_delay, q.retry_max_delay),
           coalesce(j.retry_jitter, q.retry_jitter))),
       lease_until = null,
       resume_at = case when j.group_key is not null then coalesce(j.resume_at, j.run_at) end,
@@ -14931,7 +15057,8 @@ comment on function _purge_by_queue_retention is 'Private: examines up to n jobs
 --
 -- Locks:  as the functions that it calls, which skip locked rows.
 -- Raises: nothing.
--- Notes:  A dead job that blocks its group is never purged.
+-- Notes:  A dead job that blocks its group is never purged. A dropped queue has no groups, so
+--         up to n of its dead jobs are unblocked first.
 create or replace function _purge_dead_jobs(target queue, n integer)
 returns bigint
 language plpgsql
@@ -14948,6 +15075,9 @@ declare
     then clock - target.keep_dead else '-infinity' end;
   purged bigint := 0::bigint;
 begin
+  if not target.current then
+    perform _unblock_dead_jobs(target.id, least(n, (_budget_left('dead')).n));
+  end if;
   if exists (select from dead_purge p where p.queue_id = target.id and p.purge_at < clock) then
     purged := _purge_by_own_retention(target.id, least(n, (_budget_left('dead')).n));
   end if;
@@ -15089,6 +15219,41 @@ $$;
 
 comment on function _recheck_dead_jobs is 'Private: examines up to n jobs in the finite ranges of dead_scan, deletes those without their own keep_dead, and returns their number.';
 
+-- _unblock_dead_jobs: starts the retention of up to n dead jobs that blocked a group of a dropped
+-- queue.
+--
+-- Locks:  the dead_job rows (SKIP LOCKED).
+-- Raises: nothing.
+-- Notes:  Sweeps do this instead of drop_queue, because a job can die during the drop or be
+--         imported after it, and because releases before 0004 left such rows.
+create or replace function _unblock_dead_jobs(queue_id bigint, n integer)
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  ids constant bigint[] := array(
+    select d.id from dead_job d
+    where d.queue_id = _unblock_dead_jobs.queue_id and d.blocks
+    order by d.group_key
+    limit n
+    for update skip locked);
+begin
+  if cardinality(ids) > 0 then
+    update dead_job d set blocks = false where d.id = any (ids);
+    perform _start_dead_retention(ids);
+    perform _spend_budget('dead', cardinality(ids));
+  end if;
+end
+$$;
+
+comment on function _unblock_dead_jobs is 'Private: starts the retention of up to n dead jobs that blocked a group of a dropped queue.';
+
 -- queues: queues and their current settings.
 create or replace view queues as
 select
@@ -15125,7 +15290,8 @@ comment on column queues.visibility_timeout is 'Lease duration.';
 comment on column queues.retry_backoff is 'Backoff type: fixed, linear or exponential.';
 comment on column queues.retry_factor is 'Growth factor of exponential backoff.';
 comment on column queues.retry_delay is 'Delay before the first retry.';
-comment on column queues.retry_max_delay is 'Maximum retry delay before jitter.';
+comment on column queues.retry_max_delay is
+  'Maximum retry delay before jitter. The default of 5 minutes does not shorten retry_delay.';
 comment on column queues.retry_jitter is 'Range of the uniform random factor on retry delays.';
 comment on column queues.expires_in is
   'Time after its run time at which an unfinished job expires; null for no expiry.';
@@ -15264,7 +15430,8 @@ join queue q on q.id = d.queue_id and q.current
 cross join (select _now() as clock offset 0) c
 where coalesce(d.until > c.clock, exists (select from job j where j.id = d.job_id));
 
-comment on view dedup_keys is 'Dedup keys that are currently held.';
+comment on view dedup_keys is
+  'Dedup keys of live jobs and open windows. A job that can no longer run is listed until it ends.';
 comment on column dedup_keys.queue is 'Queue name.';
 comment on column dedup_keys.dedup_key is
   'Dedup key. Under a queue policy, jobs without a key share the empty key.';
@@ -15410,7 +15577,8 @@ comment on column jobs.visibility_timeout is 'Lease duration.';
 comment on column jobs.retry_backoff is 'Backoff type: fixed, linear or exponential.';
 comment on column jobs.retry_factor is 'Growth factor of exponential backoff.';
 comment on column jobs.retry_delay is 'Delay before the first retry.';
-comment on column jobs.retry_max_delay is 'Maximum retry delay before jitter.';
+comment on column jobs.retry_max_delay is
+  'Maximum retry delay before jitter. The default of 5 minutes does not shorten retry_delay.';
 comment on column jobs.retry_jitter is 'Range of the random factor applied to retry delays.';
 comment on column jobs.keep_done is 'Retention period after a job is done; 0 keeps no history.';
 comment on column jobs.dedup_key is 'Dedup key, which a newer job may now hold.';
@@ -16015,8 +16183,7 @@ set jit = off
 as $$
 declare
   due schedule := locked;
-  blocked boolean := due.overlap = 'skip'
-    and exists (select from job j where j.id = due.last_job_id);
+  blocked boolean := due.overlap = 'skip' and _can_run(due.last_job_id);
   tick timestamptz := due.tick_at;
   following timestamptz;
   result record;
@@ -16781,6 +16948,7 @@ begin
   perform _check_times(cron, every, timezone);
   perform _check_run_options(max_attempts, visibility_timeout, expires_in, retry_backoff,
     retry_factor, retry_delay, retry_max_delay, retry_jitter);
+  perform _warn_of_capped_delay(target, retry_delay, retry_max_delay);
   perform _check_job(
     target, payload, _tick_headers(headers, name, clock), coalesce(priority, 0), null, null);
   perform _check_group(group_key);
@@ -20143,7 +20311,7 @@ begin
   delete from dedup d
   where d.queue_id = target_id and d.key = dedup_key collate "C"
   returning d.* into released;
-  return coalesce(released.until > _now(), exists (select from job j where j.id = released.job_id));
+  return coalesce(released.until > _now(), _can_run(released.job_id));
 end
 $$;
 
@@ -20730,6 +20898,32 @@ $$;
 
 comment on function _check_queue_options is 'Private: validates `options` of create_queue and alter_queue.';
 
+-- _limit_retry_delay: returns the new settings of a queue, and warns if the given retry_delay or
+-- retry_max_delay conflicts with them.
+--
+-- Locks:  none.
+-- Raises: as _warn_of_capped_delay.
+-- Notes:  Once stored, a limit of 5 minutes counts as the default and yields to retry_delay. If the
+--         caller gave that limit, retry_delay is lowered to it, which results in the same delays.
+create or replace function _limit_retry_delay(settings queue, given queue)
+returns queue
+language plpgsql
+stable
+set search_path from current
+as $$
+begin
+  perform _warn_of_capped_delay(settings, given.retry_delay, given.retry_max_delay);
+  if given.retry_max_delay < _max_retry_delay(
+    null, null, settings.retry_delay, settings.retry_max_delay)
+  then
+    settings.retry_delay := settings.retry_max_delay;
+  end if;
+  return settings;
+end
+$$;
+
+comment on function _limit_retry_delay is 'Private: returns the new settings of a queue, and warns if the given retry_delay or retry_max_delay conflicts with them.';
+
 -- _queue_option_names: returns the keys that `options` of create_queue and alter_queue may have.
 --
 -- Locks:  none.
@@ -20937,7 +21131,8 @@ begin
     keep_dead, given.dead_letter_queue_id, policy, max_running, rate_limit, rate_interval,
     group_limit, dead_group, notify, max_payload, given.paused, given.created_at
   into given;
-  updated := _apply_queue_settings(before, given, dead_letter_queue, reset);
+  updated := _limit_retry_delay(
+    _apply_queue_settings(before, given, dead_letter_queue, reset), given);
   options_changed := _set_queue_options(before.id, options, reset);
   if options_changed and (options ?| '{group_rate_limit,group_rate_interval}'
     or reset && '{group_rate_limit,group_rate_interval}')
@@ -21072,6 +21267,7 @@ begin
   created.name := queue;
   created.paused := false;
   created.created_at := _now();
+  created := _limit_retry_delay(created, given);
   insert into queue overriding system value values (created.*)
   on conflict (name) where current do nothing;
   if not found then
@@ -21099,7 +21295,9 @@ Arguments:
     `exponential`.
   retry_factor: The growth factor of exponential backoff, 1 to 1000. Null means 2.
   retry_delay: The delay before the first retry. Null means 500 ms.
-  retry_max_delay: The longest retry delay, before jitter. Null means 5 min.
+  retry_max_delay: The longest retry delay, before jitter. Null means 5 min or the `retry_delay` of
+    the job, whichever is longer. A value below `retry_delay` applies, with a warning. An explicit
+    5 min lowers a longer `retry_delay` of the queue, and then counts as null.
   retry_jitter: The range of a random factor on each retry delay, within `[0,10]`. Null means
     `[0.8,1.2]`.
   expires_in: How long after its run time an unfinished job expires. Null means never.
@@ -21943,9 +22141,10 @@ declare
   low constant double precision := lower(target.retry_jitter)::double precision;
   high constant double precision := upper(target.retry_jitter)::double precision;
   ceiling constant double precision := least(date_part('epoch', target.expires_in), 9007199254.74);
+  cap constant interval := _max_retry_delay(null, null, target.retry_delay, target.retry_max_delay);
   last_delay constant interval := _backoff(
-    greatest(retries, 1), target.retry_backoff, target.retry_factor, target.retry_delay,
-    target.retry_max_delay, '[1,1]');
+    greatest(retries, 1), target.retry_backoff, target.retry_factor, target.retry_delay, cap,
+    '[1,1]');
   counted integer := 0;
   step integer;
   delay interval;
@@ -21955,7 +22154,7 @@ begin
     step := least(greatest(counted / 500, 1), retries - counted);
     delay := _backoff(
       counted + (step + 1) / 2, target.retry_backoff, target.retry_factor, target.retry_delay,
-      target.retry_max_delay, '[1,1]');
+      cap, '[1,1]');
     if delay = last_delay then
       step := retries - counted;
     end if;
@@ -26333,7 +26532,7 @@ comment on function _import_groups is 'Private: applies the pauses, own limits a
 --
 -- Locks:  as _reserve_key, by key.
 -- Raises: JQ004 if another job holds the key of a live job.
--- Notes:  The window of a job that has ended is skipped if its key is in use.
+-- Notes:  A key that is in use is skipped if its job has ended or expired.
 --         A live job takes over the window that its original has left. Such a window survives a
 --         purge if the job was redriven, or if a producer had the key locked.
 create or replace function _import_keys()
@@ -26343,16 +26542,20 @@ volatile
 set search_path from current
 as $$
 declare
+  clock constant timestamptz := _now();
   wanted record;
   holder bigint;
 begin
   for wanted in
     select l.line, r.key, r.job_id as old_id,
       r.job_id in (select j.id from import_line j where j.type = 'job') as live,
+      r.job_id in (
+        select j.id from import_line j
+        where j.type = 'job' and (j.fields ->> 'expires_at')::timestamptz <= clock) as expired,
       _imported_id(r.job_id) as job_id, r.until,
       (select q.id from queue q where q.name = l.fields ->> 'queue' and q.current) as queue_id,
       case when r.until is not null
-        then date_trunc('minute', greatest(r.until, _now())) + interval '2 min' end as sweep_at
+        then date_trunc('minute', greatest(r.until, clock)) + interval '2 min' end as sweep_at
     from import_line l, jsonb_populate_record(null::dedup, l.fields) r
     where l.type = 'dedup_key'
     order by queue_id, r.key
@@ -26368,7 +26571,7 @@ begin
       and not exists (select from job j where j.id = wanted.old_id);
     continue when found;
     holder := _reserve_key(wanted.queue_id, wanted.key, to_replace => false, windowed => false);
-    continue when holder is not null and not wanted.live;
+    continue when holder is not null and (wanted.expired or not wanted.live);
     if holder is not null then
       raise exception 'line %: job % already holds the dedup key', wanted.line, holder
         using errcode = 'JQ004', hint = 'Import again when the key is free.';
@@ -26832,6 +27035,7 @@ declare
   required text[];
   batch import_line[];
   cause text;
+  omitted text;
 begin
   perform _check_caller('import_jobs');
   perform _check_options(options);
@@ -26872,7 +27076,17 @@ begin
   insert into import_line select * from unnest(batch);
   perform set_config(counter, case when kind = 'end' then '' else number::text end, true);
   if kind = 'end' then
+    select string_agg(format('%s: %s', k.name, o.value), ', ' order by k.name) into omitted
+    from import_line l, unnest('{schedules,subscriptions}'::text[]) k (name),
+      jsonb_path_query(l.fields -> 'omitted' -> k.name, 'strict $ ? (@ > 0)') o (value)
+    where l.type = 'end';
     return query select * from _apply_import();
+    if omitted is not null then
+      raise warning 'an export has no schedules or subscriptions'
+        using errcode = '01JQ1',
+          detail = format('omitted %s', omitted),
+          hint = 'Create those that this database lacks with schedule and subscribe.';
+    end if;
   end if;
 end
 $$;
@@ -26885,7 +27099,8 @@ their groups. A dead, done or claimed job is skipped if its queue still has it, 
 `purge_queue`.
 
 The call with the last line returns a count for each record type, for `existing_queue`, for
-`released_job` and, if jobs were skipped, for `existing_job`. Other calls return no rows.
+`released_job` and, if jobs were skipped, for `existing_job`. Other calls return no rows. The call
+warns if the exported queues had schedules or subscriptions, which an export omits.
 
 Arguments:
   lines: The next lines of the export, in order. They can be divided among any number of calls in
@@ -27843,7 +28058,8 @@ begin
         select _backoff(
           j.attempt, coalesce(j.retry_backoff, q.retry_backoff),
           coalesce(j.retry_factor, q.retry_factor), coalesce(j.retry_delay, q.retry_delay),
-          coalesce(j.retry_max_delay, q.retry_max_delay), coalesce(j.retry_jitter, q.retry_jitter))
+          _max_retry_delay(j.retry_delay, j.retry_max_delay, q.retry_delay, q.retry_max_delay),
+          coalesce(j.retry_jitter, q.retry_jitter))
         from queue q where q.version = j.settings) else '0' end,
       lease_until = null, worker = null,
       turn = case when j.turn is null then null

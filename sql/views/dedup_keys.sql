@@ -6,7 +6,8 @@ join queue q on q.id = d.queue_id and q.current
 cross join (select _now() as clock offset 0) c
 where coalesce(d.until > c.clock, exists (select from job j where j.id = d.job_id));
 
-comment on view dedup_keys is 'Dedup keys that are currently held.';
+comment on view dedup_keys is
+  'Dedup keys of live jobs and open windows. A job that can no longer run is listed until it ends.';
 comment on column dedup_keys.queue is 'Queue name.';
 comment on column dedup_keys.dedup_key is
   'Dedup key. Under a queue policy, jobs without a key share the empty key.';

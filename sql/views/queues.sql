@@ -34,7 +34,8 @@ comment on column queues.visibility_timeout is 'Lease duration.';
 comment on column queues.retry_backoff is 'Backoff type: fixed, linear or exponential.';
 comment on column queues.retry_factor is 'Growth factor of exponential backoff.';
 comment on column queues.retry_delay is 'Delay before the first retry.';
-comment on column queues.retry_max_delay is 'Maximum retry delay before jitter.';
+comment on column queues.retry_max_delay is
+  'Maximum retry delay before jitter. The default of 5 minutes does not shorten retry_delay.';
 comment on column queues.retry_jitter is 'Range of the uniform random factor on retry delays.';
 comment on column queues.expires_in is
   'Time after its run time at which an unfinished job expires; null for no expiry.';

@@ -374,6 +374,43 @@ return payload ->> 'schema' = 'pgq_sql.dead-letter.v1'
 
 comment on function _can_replay is 'Private: returns whether a payload is that of a dead letter and has the keys that a replay needs.';
 
+create or replace function _can_run(job_id bigint)
+returns boolean
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+  subject record;
+begin
+  select j.expires_at, j.lease_until, j.attempt, j.max_attempts, j.settings, j.linked, j.on_dead
+  into subject
+  from job j where j.id = _can_run.job_id;
+  if not found or subject.expires_at <= clock then
+    return false;
+  elsif subject.lease_until <= clock then
+    return subject.attempt < coalesce(subject.max_attempts,
+      (select q.max_attempts from queue q where q.version = subject.settings));
+  elsif subject.linked and subject.lease_until is null then
+    return not exists (
+      select
+      from (
+        select k.child, k.outcome from link k where k.job_id = _can_run.job_id
+        order by k.on_id limit 1000
+      ) l
+      where l.outcome <> 'acked' and coalesce(subject.on_dead = 'cancel', not l.child));
+  end if;
+  return true;
+end
+$$;
+
+comment on function _can_run is 'Private: returns whether a job is live and can still run. Only such a job absorbs new work.';
+
 create or replace function _cancel_dependent(dependent job, failed_id bigint)
 returns void
 language plpgsql
@@ -1705,6 +1742,56 @@ begin
 end
 $$;
 
+create or replace function _fire_schedule(locked schedule, until timestamptz, n integer)
+returns bigint
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  due schedule := locked;
+  blocked boolean := due.overlap = 'skip' and _can_run(due.last_job_id);
+  tick timestamptz := due.tick_at;
+  following timestamptz;
+  result record;
+  enqueued bigint := 0::bigint;
+begin
+  if tick < until - due.misfire_window then
+    tick := _next_tick(
+      due.times, due.every, due.timezone, until - due.misfire_window - interval '1 microsecond');
+  end if;
+  while tick <= until and enqueued < n loop
+    following := _next_tick(due.times, due.every, due.timezone, tick);
+    if following <= until and (due.misfire <> 'all' or blocked) then
+      tick := _latest_tick(due.times, due.every, due.timezone, following, until);
+      following := _next_tick(due.times, due.every, due.timezone, tick);
+    end if;
+    if not blocked then
+      result := _enqueue_tick(due, tick);
+    end if;
+    if blocked or result.outcome = 'existing' then
+      due.last_skip_at := tick;
+      blocked := true;
+    else
+      due.last_run_at := tick;
+      due.last_job_id := result.job_id;
+      enqueued := enqueued + 1;
+      blocked := due.overlap = 'skip';
+    end if;
+    tick := following;
+  end loop;
+  update schedule s
+  set tick_at = tick, due_at = tick, last_run_at = due.last_run_at,
+    last_job_id = due.last_job_id, last_skip_at = due.last_skip_at, last_error = null
+  where s.name = due.name;
+  return enqueued;
+end
+$$;
+
 create or replace function _first_signal(job_id bigint, signals text[])
 returns text
 language plpgsql
@@ -1873,6 +1960,54 @@ $$;
 
 comment on function _ids_to_lock is 'Private: returns the live jobs, and optionally their descendants, in the order of _subtree_ids.';
 
+create or replace function _import_keys()
+returns void
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  clock constant timestamptz := _now();
+  wanted record;
+  holder bigint;
+begin
+  for wanted in
+    select l.line, r.key, r.job_id as old_id,
+      r.job_id in (select j.id from import_line j where j.type = 'job') as live,
+      r.job_id in (
+        select j.id from import_line j
+        where j.type = 'job' and (j.fields ->> 'expires_at')::timestamptz <= clock) as expired,
+      _imported_id(r.job_id) as job_id, r.until,
+      (select q.id from queue q where q.name = l.fields ->> 'queue' and q.current) as queue_id,
+      case when r.until is not null
+        then date_trunc('minute', greatest(r.until, clock)) + interval '2 min' end as sweep_at
+    from import_line l, jsonb_populate_record(null::dedup, l.fields) r
+    where l.type = 'dedup_key'
+    order by queue_id, r.key
+  loop
+    insert into dedup (queue_id, key, job_id, until, sweep_at)
+    values (wanted.queue_id, wanted.key, wanted.job_id, wanted.until, wanted.sweep_at)
+    on conflict do nothing;
+    continue when found;
+    update dedup d
+    set job_id = wanted.job_id
+    where d.queue_id = wanted.queue_id and d.key = wanted.key
+      and wanted.live and d.job_id = wanted.old_id and d.until = wanted.until
+      and not exists (select from job j where j.id = wanted.old_id);
+    continue when found;
+    holder := _reserve_key(wanted.queue_id, wanted.key, to_replace => false, windowed => false);
+    continue when holder is not null and (wanted.expired or not wanted.live);
+    if holder is not null then
+      raise exception 'line %: job % already holds the dedup key', wanted.line, holder
+        using errcode = 'JQ004', hint = 'Import again when the key is free.';
+    end if;
+    update dedup d
+    set job_id = wanted.job_id, until = wanted.until, sweep_at = wanted.sweep_at
+    where d.queue_id = wanted.queue_id and d.key = wanted.key;
+  end loop;
+end
+$$;
+
 create or replace function _import_schedules(exported jsonb)
 returns void
 language plpgsql
@@ -1919,6 +2054,159 @@ begin
   set last_job_id = (
     select max(j.job_id) from jobs j where j.queue = s.queue and j.headers ->> 'schedule' = s.name)
   where s.name = any (names);
+end
+$$;
+
+create or replace function _insert_job(
+  target queue,
+  r job_request,
+  out job_id bigint,
+  out outcome text
+)
+language plpgsql
+volatile
+set search_path from current
+as $$
+#variable_conflict use_variable
+declare
+  window_for interval;
+  timing text;
+  previous record;
+  resolved record;
+  taken_id bigint;
+  lane bigint;
+  clock timestamptz;
+  since timestamptz;
+  run_at timestamptz;
+  replaced job;
+  waited boolean;
+  suspended boolean;
+begin
+  outcome := 'inserted';
+  if r.dedup_key is not null then
+    window_for := case when r.dedup_mode = 'debounce' then null else r.dedup_for end;
+    if r.dedup_mode <> 'ignore' then
+      if pg_trigger_depth() > 0 and num_nonnulls(r.parent_id, r.depends_on, window_for) = 0 then
+        timing := case when r.dedup_mode = 'debounce' then 'debounce'
+          when num_nonnulls(r.delay, r.run_at) > 0 then 'explicit' else 'priority ' || r.priority
+          end || coalesce(' keep ' || target.keep_done, '');
+      end if;
+      previous := _last_replacement(target.id, r.dedup_key);
+      if previous.calls >= 100 and previous.timing = timing then
+        job_id := previous.job_id;
+        outcome := 'replaced';
+        insert into replacement (
+          queue_id, key, calls, job_id, job_row, timing, settings, payload, priority, delay, run_at,
+          max_attempts, visibility_timeout, expires_in, retry_backoff, retry_factor, retry_delay,
+          retry_max_delay, retry_jitter, group_key, dedup_mode, dedup_for, dedup_max_wait, on_dead,
+          headers, keep_done)
+        values (
+          target.id, r.dedup_key, previous.calls + 1, job_id, previous.job_row, timing,
+          target.version, r.payload, r.priority, r.delay, r.run_at, r.max_attempts,
+          r.visibility_timeout, r.expires_in, r.retry_backoff, r.retry_factor, r.retry_delay,
+          r.retry_max_delay, r.retry_jitter, r.group_key, r.dedup_mode, r.dedup_for,
+          r.dedup_max_wait, r.on_dead, r.headers, target.keep_done);
+        return;
+      elsif previous.deferred then
+        perform _apply_replacement(target.id, r.dedup_key);
+      end if;
+    end if;
+
+    if window_for is null then
+      taken_id := _take_free_key(target.id, r.dedup_key);
+    end if;
+    if taken_id is null then
+      resolved := _resolve_key(target, r.dedup_key, coalesce(r.dedup_mode <> 'ignore', false),
+        windowed => window_for is not null);
+      outcome := resolved.outcome;
+      if outcome = 'existing' then
+        job_id := resolved.holder;
+        return;
+      end if;
+      replaced := resolved.replaced;
+      -- The earlier producer may be waiting for the result, so the job's own retention stays.
+      if replaced.keep_done > coalesce(target.keep_done, '0') then
+        target.keep_done := coalesce(
+          nullif(replaced.keep_done,
+            (select q.keep_done from queue q where q.version = replaced.settings)),
+          target.keep_done);
+      end if;
+    end if;
+  end if;
+
+  lane := _lane_id(target.id, r.priority);
+  clock := _producer_clock(lane);
+  if r.priority <> 0 or r.group_key is not null then
+    perform _add_lane(lane, ordered => r.group_key is not null);
+  end if;
+  since := clock;
+  if outcome = 'replaced' then
+    -- A job that was parked or claimed keeps its group position in resume_at, but needs a run_at
+    -- that is not behind the watermark.
+    waited := replaced.turn <> _turn_queued();
+    suspended := replaced.run_at = 'infinity' and waited is not true;
+    if r.dedup_mode = 'debounce' and replaced.attempt = 0 then
+      since := replaced.enqueued_at;
+    end if;
+  end if;
+  if r.dedup_mode = 'debounce' then
+    run_at := _debounce_run_at(
+      clock, _fixed_interval(r.dedup_for), since + _fixed_interval(r.dedup_max_wait),
+      case when replaced.lane_id = lane then coalesce(replaced.resume_at, replaced.run_at) end);
+  elsif replaced.lane_id = lane and num_nonnulls(r.delay, r.run_at) = 0
+    and (replaced.expires_at <= clock) is not true
+  then
+    run_at := least(coalesce(replaced.resume_at, replaced.run_at),
+      case when replaced.attempt > 0 and _has_started(replaced.token) then clock end);
+  else
+    run_at := _run_time(clock, r.delay, r.run_at);
+  end if;
+  if replaced.token > 0 then
+    -- A job that has started goes first in its group, which is right only at its old position.
+    if r.group_key is not null and (r.group_key, run_at)
+      is distinct from (replaced.group_key, coalesce(replaced.resume_at, replaced.run_at))
+    then
+      replaced.token := _set_started(replaced.token, false);
+    end if;
+  end if;
+  insert into job (
+    id, lane_id, run_at, resume_at, enqueued_at, settings, turn, token, expires_at, expires_in,
+    keep_done, dedup_key, group_key, max_attempts, visibility_timeout, retry_backoff,
+    retry_factor, retry_delay, retry_max_delay, retry_jitter, headers, payload
+  )
+  overriding system value
+  values (
+    coalesce(taken_id, replaced.id, nextval('job_id_seq')), lane,
+    case when suspended then 'infinity' when waited then greatest(run_at, clock) else run_at end,
+    case when suspended or waited and r.group_key is not null then run_at end,
+    since, target.version,
+    case when r.group_key is null then null when waited then _turn_unparked() else _turn_queued()
+    end,
+    coalesce(replaced.token, 0),
+    greatest(run_at, clock) + coalesce(r.expires_in, target.expires_in), r.expires_in,
+    target.keep_done, r.dedup_key, r.group_key, r.max_attempts, r.visibility_timeout,
+    r.retry_backoff, r.retry_factor, r.retry_delay, r.retry_max_delay, r.retry_jitter, r.headers,
+    r.payload
+  )
+  returning id into job_id;
+  if r.dedup_key is not null and taken_id is null then
+    perform _assign_key(target.id, r.dedup_key, job_id, since, window_for);
+  end if;
+  if num_nonnulls(replaced.linked, replaced.parent_id, r.parent_id, r.depends_on, r.on_dead) > 0
+  then
+    perform _apply_job_replacement(r.parent_id) where r.parent_id is not null;
+    perform _link_new_jobs(array[job_id], r.parent_id, r.depends_on, r.on_dead, replaced);
+  end if;
+  if replaced.awaited then
+    perform _unpark_group_jobs(array[
+      _cleanup_item(replaced.id, lane, null, replaced.group_key, true)]);
+  end if;
+  if timing is not null and outcome = 'replaced' then
+    perform _record_replacement(job_id, coalesce(previous.calls, 0) + 1, timing);
+  end if;
+  if run_at < clock + interval '1 minute' and not _no_idle_consumer(target.id) then
+    perform _notify_if_idle(target.id);
+  end if;
 end
 $$;
 
@@ -2243,6 +2531,25 @@ $$;
 
 comment on function _letter_payload is 'Private: returns the payload of the dead letter of a job.';
 
+create or replace function _limit_retry_delay(settings queue, given queue)
+returns queue
+language plpgsql
+stable
+set search_path from current
+as $$
+begin
+  perform _warn_of_capped_delay(settings, given.retry_delay, given.retry_max_delay);
+  if given.retry_max_delay < _max_retry_delay(
+    null, null, settings.retry_delay, settings.retry_max_delay)
+  then
+    settings.retry_delay := settings.retry_max_delay;
+  end if;
+  return settings;
+end
+$$;
+
+comment on function _limit_retry_delay is 'Private: returns the new settings of a queue, and warns if the given retry_delay or retry_max_delay conflicts with them.';
+
 create or replace function _link_new_jobs(
   ids bigint[],
   parent_id bigint,
@@ -2441,6 +2748,20 @@ end
 $$;
 
 comment on function _make_due is 'Private: returns the run_at and resume_at with which a job is due at a new time.';
+
+create or replace function _max_retry_delay(
+  own_delay interval,
+  own_max_delay interval,
+  queue_delay interval,
+  queue_max_delay interval
+)
+returns interval
+language sql
+immutable
+return coalesce(own_max_delay, greatest(queue_max_delay,
+  case when queue_max_delay = '5 min' then coalesce(own_delay, queue_delay) end));
+
+comment on function _max_retry_delay is 'Private: returns the limit on retry delays, given the retry_delay and retry_max_delay of a job, which may be null, and the settings of its queue.';
 
 create or replace function _move_to_dead(
   ids bigint[],
@@ -2780,6 +3101,38 @@ end
 $$;
 
 comment on function _publish_each is 'Private: enqueues a published job in one queue after the other, and returns their number.';
+
+create or replace function _purge_dead_jobs(target queue, n integer)
+returns bigint
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+  cutoff constant timestamptz := case when target.keep_dead < _longest_duration()
+    then clock - target.keep_dead else '-infinity' end;
+  purged bigint := 0::bigint;
+begin
+  if not target.current then
+    perform _unblock_dead_jobs(target.id, least(n, (_budget_left('dead')).n));
+  end if;
+  if exists (select from dead_purge p where p.queue_id = target.id and p.purge_at < clock) then
+    purged := _purge_by_own_retention(target.id, least(n, (_budget_left('dead')).n));
+  end if;
+  purged := purged + _purge_by_queue_retention(
+    target.id, cutoff, least(n - purged, (_budget_left('dead')).n)::integer);
+  if exists (select from dead_scan s where s.queue_id = target.id) then
+    purged := purged + _recheck_dead_jobs(
+      target.id, cutoff, least(n - purged, (_budget_left('dead')).n)::integer);
+  end if;
+  return purged;
+end
+$$;
 
 create or replace function _read_dead_letter(letter_id bigint)
 returns dead_job
@@ -3292,6 +3645,60 @@ begin
 end
 $$;
 
+create or replace function _reserve_key(
+  queue_id bigint,
+  key text,
+  to_replace boolean,
+  windowed boolean
+)
+returns bigint
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  waited boolean := false;
+  existing record;
+  held boolean;
+begin
+  loop
+    select * into existing from _key_row(queue_id, key);
+    if found and (
+      waited or not existing.touched or existing.job_id = _no_job()
+      or windowed and existing.until is not null)
+    then
+      if to_replace or existing.job_id = _no_job() then
+        perform from dedup d where d.ctid = existing.row_id and d.job_id = existing.job_id
+        for update;
+        continue when not found;
+        exit when existing.job_id = _no_job();
+      end if;
+      held := existing.until > _now();
+      if held is null then
+        held := case when to_replace then exists (select from job j where j.id = existing.job_id)
+          else _can_run(existing.job_id) end;
+      end if;
+      if held then
+        return existing.job_id;
+      end if;
+      update dedup d set job_id = _no_job()
+      where d.ctid = existing.row_id and d.job_id = existing.job_id;
+    else
+      insert into dedup (queue_id, key, job_id)
+      values (_reserve_key.queue_id, _reserve_key.key, _no_job())
+      on conflict do nothing;
+      waited := true;
+    end if;
+    exit when found;
+  end loop;
+  return null;
+end
+$$;
+
 create or replace function _reset_steps(replaced job)
 returns job
 language plpgsql
@@ -3304,12 +3711,21 @@ set jit = off
 as $$
 declare
   waiting boolean;
+  unused bigint;
   stamp timestamptz;
 begin
-  select bool_or(s.signal is not null and s.outcome is null) into waiting
+  select bool_or(s.signal is not null and s.outcome is null),
+    count(*) filter (where s.is_signal and s.outcome is null)
+  into waiting, unused
   from job_step s where s.job_id = replaced.id;
   if waiting is null then
     return replaced;
+  end if;
+  if unused > 0 then
+    raise warning 'the replacement deleted signals that the job had not received'
+      using errcode = '01JQ1',
+        detail = format('job %s, signals: %s', replaced.id, unused),
+        hint = 'Send them again if they also apply to the new payload.';
   end if;
   delete from job_step s where s.job_id = replaced.id;
   delete from job_wait w where w.job_id = replaced.id;
@@ -3321,6 +3737,48 @@ begin
     end if;
   end if;
   return replaced;
+end
+$$;
+
+create or replace function _resolve_key(
+  target queue,
+  dedup_key text,
+  replaces boolean,
+  windowed boolean,
+  out outcome text,
+  out holder bigint,
+  out replaced job
+)
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  frees_on_claim boolean := _policy_frees_key_on_claim(target.policy);
+  transferred boolean;
+begin
+  loop
+    holder := _reserve_key(target.id, dedup_key, replaces or frees_on_claim, windowed);
+    exit when holder is null;
+    if not (frees_on_claim and (_was_claimed(holder) or not (replaces or _can_run(holder)))) then
+      if not replaces then
+        outcome := 'existing';
+        return;
+      end if;
+      replaced := _delete_for_replace(holder);
+      if replaced.id is not null then
+        outcome := 'replaced';
+        return;
+      end if;
+    end if;
+    transferred := _transfer_key(target.id, dedup_key, holder);
+    exit when transferred;
+    if transferred is null then
+      replaces := false;
+      frees_on_claim := false;
+    end if;
+  end loop;
+  outcome := 'inserted';
 end
 $$;
 
@@ -3563,6 +4021,143 @@ begin
 end
 $$;
 
+create or replace function _sweep_lane(
+  lane_id bigint,
+  n integer,
+  whole boolean,
+  out recovered bigint,
+  out exhausted bigint,
+  out late bigint
+)
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_column
+declare
+  clock constant timestamptz := _now();
+  last mark;
+  failed bigint[];
+  errors text[];
+  overdue bigint[];
+  out_of_attempts bigint[];
+  lost bigint[];
+  late_ids bigint[];
+  horizon timestamptz;
+begin
+  select m.busy, coalesce(m.head, q.created_at) as head, coalesce(m.head_id, 0) as head_id,
+    coalesce(m.tail, q.created_at) as tail, coalesce(m.tail_id, 0) as tail_id
+  into last.busy, last.head, last.head_id, last.tail, last.tail_id
+  from (
+    select case when min(v.created_at) <= clock then min(v.created_at) else '-infinity' end
+      as created_at
+    from queue v where v.id = _queue_of(_sweep_lane.lane_id)
+  ) q
+  left join _watermark(_sweep_lane.lane_id) m on m.head <= clock + interval '1 second';
+  horizon := _producer_horizon(lane_id, last.tail);
+  if whole then
+    last.tail := '-infinity';
+  end if;
+
+  select
+    array_agg(x.id order by x.id) filter (where x.claimed),
+    array_agg(x.id order by x.id) filter (where x.out_of_attempts),
+    array_agg(x.id) filter (where x.claimed and not x.out_of_attempts),
+    array_agg(x.id) filter (where not x.claimed)
+  into failed, out_of_attempts, lost, late_ids
+  from (
+    select l.id, l.lease_until is not null as claimed,
+      l.lease_until is not null and l.attempt >= coalesce(
+        l.max_attempts,
+        (select q.max_attempts from queue q where q.version = l.settings)) as out_of_attempts
+    from (
+      select * from (
+        select locked.*
+        from (
+          select j.id, j.run_at, j.expires_at
+          from job j
+          where j.lane_id = _sweep_lane.lane_id
+            and j.lane_id > 0
+            and (j.run_at, j.id) >= (last.tail, last.tail_id)
+            and (j.run_at, j.id) < (last.head, last.head_id)
+            and (j.lease_until is null or j.lease_until <= clock)
+          order by j.run_at, j.id
+          limit n::bigint + _max_expired_run()
+        ) seen
+        cross join lateral (
+          select j.id, j.lease_until, j.attempt, j.max_attempts, j.settings
+          from job j
+          where j.id = seen.id
+            and j.run_at = seen.run_at
+            and (j.lease_until is null or j.lease_until <= clock)
+          for update of j skip locked
+        ) locked
+        where seen.expires_at is null or seen.expires_at > clock
+        limit n
+      ) below
+      union all
+      select * from (
+        select j.id, j.lease_until, j.attempt, j.max_attempts, j.settings
+        from job j
+        where j.id = any (_expired_leases_past_head(
+            _sweep_lane.lane_id, last.head, last.head_id, case when whole then n else 100 end))
+          and j.lease_until <= clock
+        for update of j skip locked
+      ) above
+    ) l
+  ) x;
+
+  if out_of_attempts is not null then
+    out_of_attempts := _jobs_within_budget('leases', out_of_attempts);
+    failed := nullif(array(select unnest(lost || out_of_attempts) order by 1), '{}');
+  end if;
+  if failed is not null then
+    errors := _expiry_errors(failed);
+    overdue := array(
+      select u.id from unnest(failed, errors) u (id, error) where u.error <> _expiry_error());
+    perform _record_errors(failed, errors);
+  end if;
+  exhausted := case when out_of_attempts is null then 0 else _dead_letter_jobs(
+    out_of_attempts, 'max attempts exceeded', _expiry_errors(out_of_attempts)
+  ) end;
+  recovered := coalesce(cardinality(lost), 0)::bigint;
+  late := coalesce(cardinality(late_ids), 0)::bigint;
+  if recovered > 0 then
+    perform _record_suspects(array(select unnest(lost) except select unnest(overdue)));
+  end if;
+  if recovered + late > 0 then
+    perform _register_producer(lane_id);
+    update job j
+    set run_at = _now() + case when j.id = any (overdue) then (
+        select _backoff(
+          j.attempt, coalesce(j.retry_backoff, q.retry_backoff),
+          coalesce(j.retry_factor, q.retry_factor), coalesce(j.retry_delay, q.retry_delay),
+          _max_retry_delay(j.retry_delay, j.retry_max_delay, q.retry_delay, q.retry_max_delay),
+          coalesce(j.retry_jitter, q.retry_jitter))
+        from queue q where q.version = j.settings) else '0' end,
+      lease_until = null, worker = null,
+      turn = case when j.turn is null then null
+        when j.turn = _turn_holds_slot() or j.lease_until is not null then _turn_holds_slot()
+        else _turn_unparked() end,
+      resume_at = case when j.group_key is not null
+          or j.turn <> _turn_holds_slot() and j.lease_until is null
+        then coalesce(j.resume_at, j.run_at) end,
+      awaited = j.awaited or j.turn is not null,
+      last_error = case when j.lease_until is null then j.last_error
+        else errors[width_bucket(j.id, failed)] end
+    where j.id = any (lost || late_ids);
+  end if;
+
+  -- test point: sweep tail
+  perform _advance_tail(lane_id, last, horizon, clock,
+    exhausted + recovered + late >= n or (_budget_left('leases')).n = 0);
+end
+$$;
+
 create or replace function _sweep_run_limits(n integer)
 returns boolean
 language plpgsql
@@ -3656,6 +4251,8 @@ return case when j.run_at > clock and j.run_at < 'infinity' and j.resume_at is n
 
 comment on function _time_to_resume is 'Private: returns the resume_at of a job that is being suspended, held or parked on a prerequisite. The caller sets its run_at to infinity.';
 
+comment on function _transfer_key is 'Private: takes a dedup key from a live job and reserves it for a new job. Returns false if the job or key no longer exists, and null if the key''s window is open.';
+
 create or replace function _tree_node()
 returns text
 language sql
@@ -3688,6 +4285,34 @@ end
 $$;
 
 comment on function _try_lock_jobs is 'Private: locks jobs without a subtransaction if it can, and returns whether it locked all.';
+
+create or replace function _unblock_dead_jobs(queue_id bigint, n integer)
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  ids constant bigint[] := array(
+    select d.id from dead_job d
+    where d.queue_id = _unblock_dead_jobs.queue_id and d.blocks
+    order by d.group_key
+    limit n
+    for update skip locked);
+begin
+  if cardinality(ids) > 0 then
+    update dead_job d set blocks = false where d.id = any (ids);
+    perform _start_dead_retention(ids);
+    perform _spend_budget('dead', cardinality(ids));
+  end if;
+end
+$$;
+
+comment on function _unblock_dead_jobs is 'Private: starts the retention of up to n dead jobs that blocked a group of a dropped queue.';
 
 create or replace function _unpark_for_claim(queue_id bigint)
 returns boolean
@@ -3899,6 +4524,108 @@ begin
     where j.id = job_id and coalesce(nullif(j.run_at, 'infinity'), j.resume_at) > stamp;
     perform _notify_if_idle(_queue_of(lane));
   end if;
+end
+$$;
+
+create or replace function _warn_of_capped_delay(
+  target queue,
+  retry_delay interval,
+  retry_max_delay interval
+)
+returns void
+language plpgsql
+stable
+set search_path from current
+as $$
+declare
+  delay constant interval := coalesce(retry_delay, nullif(target.retry_delay, '500 ms'));
+  cap constant interval := _max_retry_delay(
+    retry_delay, retry_max_delay, target.retry_delay, target.retry_max_delay);
+begin
+  if delay > cap and num_nonnulls(retry_delay, retry_max_delay) > 0 then
+    raise warning 'retry_max_delay (%) shortens retry_delay (%)', cap, delay
+      using errcode = '01JQ1',
+        detail = format('queue "%s"', target.name),
+        hint = 'Raise retry_max_delay, or lower retry_delay.';
+  end if;
+end
+$$;
+
+comment on function _warn_of_capped_delay is 'Private: warns if a call''s retry_delay and retry_max_delay, or one of them and the queue''s other setting, conflict.';
+
+create or replace function alter_queue(
+  queue text,
+  max_attempts integer default null,
+  visibility_timeout interval default null,
+  retry_backoff text default null,
+  retry_factor double precision default null,
+  retry_delay interval default null,
+  retry_max_delay interval default null,
+  retry_jitter numrange default null,
+  expires_in interval default null,
+  keep_done interval default null,
+  keep_dead interval default null,
+  dead_letter_queue text default null,
+  policy text default null,
+  max_running integer default null,
+  rate_limit integer default null,
+  rate_interval interval default null,
+  group_limit integer default null,
+  dead_group text default null,
+  notify boolean default null,
+  max_payload integer default null,
+  reset text[] default '{}',
+  options jsonb default '{}'
+)
+returns boolean
+language plpgsql
+volatile
+security definer
+set search_path from current
+as $$
+#variable_conflict use_variable
+declare
+  before queue;
+  given queue;
+  updated queue;
+  options_changed boolean;
+begin
+  perform _check_caller('alter_queue');
+  perform _lock_queue_table(linking => dead_letter_queue is not null);
+  before := _find_queue(queue);
+  perform _check_queue_options(options);
+  select given.version, given.id, given.current, given.name, max_attempts, visibility_timeout,
+    retry_backoff, retry_factor, retry_delay, retry_max_delay, retry_jitter, expires_in, keep_done,
+    keep_dead, given.dead_letter_queue_id, policy, max_running, rate_limit, rate_interval,
+    group_limit, dead_group, notify, max_payload, given.paused, given.created_at
+  into given;
+  updated := _limit_retry_delay(
+    _apply_queue_settings(before, given, dead_letter_queue, reset), given);
+  options_changed := _set_queue_options(before.id, options, reset);
+  if options_changed and (options ?| '{group_rate_limit,group_rate_interval}'
+    or reset && '{group_rate_limit,group_rate_interval}')
+  then
+    perform _wake_groups(before, null);
+  end if;
+  if updated is not distinct from before then
+    return options_changed;
+  end if;
+  update queue q set current = false where q.version = before.version;
+  updated.version := nextval(pg_get_serial_sequence('queue', 'version'));
+  updated.created_at := _now();
+  insert into queue overriding system value values (updated.*);
+  if (updated.max_running, updated.rate_limit, updated.rate_interval)
+    is distinct from (before.max_running, before.rate_limit, before.rate_interval)
+  then
+    -- The next claim recomputes the usage.
+    delete from throttle t where t.queue_id = updated.id;
+  end if;
+  if updated.group_limit > before.group_limit then
+    -- Later claims unpark any jobs beyond the first batch.
+    perform _defer_group_unparks(updated);
+    perform _retry_unparks(updated.id, 1000);
+  end if;
+  return true;
 end
 $$;
 
@@ -4164,6 +4891,130 @@ begin
 end
 $$;
 
+create or replace function create_queue(
+  queue text,
+  max_attempts integer default null,
+  visibility_timeout interval default null,
+  retry_backoff text default null,
+  retry_factor double precision default null,
+  retry_delay interval default null,
+  retry_max_delay interval default null,
+  retry_jitter numrange default null,
+  expires_in interval default null,
+  keep_done interval default null,
+  keep_dead interval default null,
+  dead_letter_queue text default null,
+  policy text default null,
+  max_running integer default null,
+  rate_limit integer default null,
+  rate_interval interval default null,
+  group_limit integer default null,
+  dead_group text default null,
+  notify boolean default null,
+  max_payload integer default null,
+  options jsonb default '{}'
+)
+returns boolean
+language plpgsql
+volatile
+security definer
+set search_path from current
+as $$
+#variable_conflict use_variable
+declare
+  given queue;
+  created queue;
+begin
+  perform _check_caller('create_queue');
+  perform _check_queue_name(queue);
+  perform _check_queue_options(options);
+  select given.version, given.id, given.current, given.name, max_attempts, visibility_timeout,
+    retry_backoff, retry_factor, retry_delay, retry_max_delay, retry_jitter, expires_in, keep_done,
+    keep_dead, given.dead_letter_queue_id, policy, max_running, rate_limit, rate_interval,
+    group_limit, dead_group, notify, max_payload, given.paused, given.created_at
+  into given;
+  created := _apply_queue_settings(null, given, dead_letter_queue, '{}');
+  if exists (select from queue q where q.name = create_queue.queue collate "C" and q.current) then
+    return false;
+  end if;
+  perform _lock_queue_table(linking => dead_letter_queue is not null);
+  if dead_letter_queue is not null then
+    -- It may have been dropped before the lock was granted.
+    created.dead_letter_queue_id := (_find_queue(dead_letter_queue)).id;
+  end if;
+  created.version := nextval(pg_get_serial_sequence('queue', 'version'));
+  created.id := nextval(pg_get_serial_sequence('queue', 'id'));
+  created.current := true;
+  created.name := queue;
+  created.paused := false;
+  created.created_at := _now();
+  created := _limit_retry_delay(created, given);
+  insert into queue overriding system value values (created.*)
+  on conflict (name) where current do nothing;
+  if not found then
+    return false;
+  end if;
+  insert into lane (id) values (_lane_id(created.id));
+  perform _set_queue_options(created.id, options, '{}');
+  return true;
+end
+$$;
+
+comment on function create_queue is $comment$
+Creates a queue if it does not exist.
+
+Returns false and changes nothing if the queue exists. A null setting takes the default that its
+description names. Intervals are 0 to 9007199254740 ms.
+
+Arguments:
+  queue: The name, 1 to 100 ASCII letters, digits or the characters `_ - . : /`. It must not start
+    with `pgq.`.
+  max_attempts: The maximum number of attempts of a job, including the first. At least 1. Null means
+    5.
+  visibility_timeout: The duration of a lease, at least 1 ms. Null means 30 s.
+  retry_backoff: How retry delays grow: `fixed`, `linear` or `exponential`. Null means
+    `exponential`.
+  retry_factor: The growth factor of exponential backoff, 1 to 1000. Null means 2.
+  retry_delay: The delay before the first retry. Null means 500 ms.
+  retry_max_delay: The longest retry delay, before jitter. Null means 5 min or the `retry_delay` of
+    the job, whichever is longer. A value below `retry_delay` applies, with a warning. An explicit
+    5 min lowers a longer `retry_delay` of the queue, and then counts as null.
+  retry_jitter: The range of a random factor on each retry delay, within `[0,10]`. Null means
+    `[0.8,1.2]`.
+  expires_in: How long after its run time an unfinished job expires. Null means never.
+  keep_done: How long done and cancelled jobs are kept. Null means 0, which keeps none.
+  keep_dead: How long dead jobs are kept. Null means 14 days.
+  dead_letter_queue: An existing queue that receives the dead jobs. If null, they go to `dead_jobs`.
+  policy: The limit on jobs per dedup key: `standard`, `short`, `singleton`, `stately` or
+    `exclusive`, as the view `queues` describes them. Null means `standard`.
+  max_running: The maximum number of running jobs, 1 to 10000. Null means no limit.
+  rate_limit: The maximum number of attempts that start in any `rate_interval`, 1 to 10000. Null
+    means no limit.
+  rate_interval: The window of `rate_limit`, at least 1 ms. Null means 1 s.
+  group_limit: The maximum number of running jobs per group, 1 to 10000 or `unlimited()`. Null means
+    1.
+  dead_group: What a dead job does to its group: `skip` runs the next job, and `block` stops the
+    group. `block` is not allowed with a `dead_letter_queue`. Null means `skip`.
+  notify: Whether idle consumers are notified of new jobs. Null means true.
+  max_payload: The maximum size of a payload as JSON text, 1 to 268435455 bytes. Null means 1048576.
+  options: A JSON object with any of the keys below. The view `queue_options` shows them.
+
+Options:
+  group_order: `fifo` (the default) makes claims prefer the oldest job. `round_robin` makes them
+    visit the groups of a priority in turn.
+  group_rate_limit: The maximum number of attempts of one group that start in any
+    `group_rate_interval`, 1 to 1000000 or `unlimited()`. The default is no limit.
+  group_rate_interval: The window of `group_rate_limit`, at least 1 ms. The default is 1 s.
+  max_backlog: The number of ready jobs above which `doctor` reports the queue, 0 to 1000000000.
+  max_run_time: The longest duration of an attempt, at least 1 ms. The default is no limit.
+
+Errors: JQ001, JQ005, 22023; 25001 if `dead_letter_queue` is given above READ COMMITTED.
+
+Example:
+  select pgq_sql.create_queue('reports', max_attempts => 10, options => '{"max_backlog": 1000}');
+  -- t
+$comment$;
+
 create or replace function declare_schedules(
   application text,
   schedules jsonb[],
@@ -4370,6 +5221,437 @@ Example:
     'shop', array['{"name": "digest", "queue": "emails", "cron": "@daily"}'::jsonb]);
   -- digest | created
 $comment$;
+
+create or replace function enqueue(
+  queue text,
+  payload jsonb default '{}',
+  priority integer default 0,
+  delay interval default null,
+  run_at timestamptz default null,
+  max_attempts integer default null,
+  visibility_timeout interval default null,
+  expires_in interval default null,
+  retry_backoff text default null,
+  retry_factor double precision default null,
+  retry_delay interval default null,
+  retry_max_delay interval default null,
+  retry_jitter numrange default null,
+  group_key text default null,
+  dedup_key text default null,
+  dedup_mode text default null,
+  dedup_for interval default null,
+  dedup_max_wait interval default null,
+  parent_id bigint default null,
+  depends_on bigint[] default null,
+  on_dead text default null,
+  headers jsonb default null,
+  options jsonb default '{}',
+  out job_id bigint,
+  out outcome text
+)
+language plpgsql
+volatile
+security definer
+set search_path from current
+as $$
+#variable_conflict use_variable
+declare
+  target queue;
+  valid boolean; -- False if an optional argument is invalid, otherwise true or null.
+  request job_request; -- Stays null for a job without further arguments.
+  keys record;
+  plain boolean; -- False if the job needs _insert_job, otherwise true or null.
+  lane bigint;
+  clock timestamptz;
+  result record;
+begin
+  select * into target from queue q where q.name = enqueue.queue collate "C" and q.current;
+  if headers is not null then
+    valid := _is_valid_headers(headers, target.max_payload);
+  end if;
+  if priority is distinct from 0 then
+    priority := coalesce(priority, 0);
+    valid := valid and _is_valid_priority(priority);
+  end if;
+  if delay is not null then
+    valid := valid and _is_valid_duration(delay);
+  end if;
+  if run_at is not null then
+    valid := valid and _is_valid_run_at(run_at, _now());
+  end if;
+  if not valid or _fits(payload, target.max_payload) is not true then
+    target := _find_queue(queue);
+    perform _check_job(target, payload, headers, priority, delay, run_at);
+  end if;
+
+  if target.policy <> 'standard' or options <> '{}'
+    or num_nonnulls(max_attempts, visibility_timeout, expires_in, retry_backoff, retry_factor,
+      retry_delay, retry_max_delay, retry_jitter, group_key, dedup_key, dedup_mode, dedup_for,
+      dedup_max_wait, parent_id, depends_on, on_dead) > 0
+  then
+    request := row(
+      payload, priority, delay, run_at, max_attempts, visibility_timeout, expires_in, retry_backoff,
+      retry_factor, retry_delay, retry_max_delay, retry_jitter, group_key, dedup_key, dedup_mode,
+      dedup_for, dedup_max_wait, parent_id, depends_on, on_dead, headers, options)::job_request;
+    if options <> '{}' then
+      target := _apply_job_options(target, options);
+      plain := options - '{keep_done,external_id}'::text[] = '{}';
+    end if;
+    if not (plain and max_attempts > 0 and _is_valid_key(dedup_key) and _is_valid_key(group_key))
+      or num_nonnulls(visibility_timeout, expires_in, retry_backoff, retry_factor, retry_delay,
+        retry_max_delay, retry_jitter, dedup_mode, dedup_for, dedup_max_wait, depends_on,
+        on_dead) > 0
+    then
+      request := _checked_request(request);
+      if num_nonnulls(retry_delay, retry_max_delay) > 0 then
+        perform _warn_of_capped_delay(target, retry_delay, retry_max_delay);
+      end if;
+    end if;
+    if target.policy <> 'standard' then
+      keys := _apply_policy(target, dedup_mode, dedup_for, dedup_key, group_key);
+      request.dedup_key := keys.dedup_key;
+      request.group_key := keys.group_key;
+    end if;
+    plain := (plain and dedup_mode <> 'replace') is not false
+      and num_nonnulls(request.group_key, dedup_for, parent_id, depends_on, on_dead) = 0;
+    if plain and options ->> 'external_id' is not null then
+      job_id := case when request.dedup_key is null
+        then _take_new_external_id(target.id, options ->> 'external_id') end;
+      plain := job_id is not null;
+    elsif plain and request.dedup_key is not null then
+      job_id := _take_free_key(target.id, request.dedup_key);
+      plain := job_id is not null;
+    end if;
+    if not plain then
+      if options - 'keep_done' <> '{}' then
+        result := _insert_job_with_options(target, request);
+      else
+        result := _insert_job(target, request);
+      end if;
+      job_id := result.job_id;
+      outcome := result.outcome;
+      return;
+    end if;
+  end if;
+
+  lane := _lane_id(target.id, priority);
+  clock := _producer_clock(lane);
+  if priority <> 0 then
+    perform _add_lane(lane);
+  end if;
+  run_at := _run_time(clock, delay, run_at);
+  insert into job (
+    id, lane_id, run_at, enqueued_at, settings, expires_at, expires_in, keep_done, dedup_key,
+    max_attempts, visibility_timeout, retry_backoff, retry_factor, retry_delay, retry_max_delay,
+    retry_jitter, headers, payload
+  )
+  overriding system value
+  values (
+    coalesce(job_id, nextval('job_id_seq')), lane, run_at, clock, target.version,
+    run_at + coalesce(request.expires_in, target.expires_in), request.expires_in, target.keep_done,
+    request.dedup_key, max_attempts, request.visibility_timeout, retry_backoff, retry_factor,
+    request.retry_delay, request.retry_max_delay, retry_jitter, headers, payload
+  )
+  returning id, 'inserted' into job_id, outcome;
+  if not _no_idle_consumer(target.id) then
+    if run_at < clock + interval '1 minute' then
+      perform _notify_if_idle(target.id);
+    end if;
+  end if;
+end
+$$;
+
+comment on function enqueue is $comment$
+Adds one job to a queue in the caller's transaction.
+
+Returns the job's id and an outcome: `inserted`, `existing` or `replaced`. Intervals range from 0 to
+9007199254740 ms (about 285 years). For the arguments from `max_attempts` to `retry_jitter`, null
+selects the queue's setting.
+
+If a live job of the queue holds `dedup_key`, `dedup_mode` decides what happens:
+
+* `ignore` keeps that job and returns `existing`. Outside a `dedup_for` window, it inserts the new
+  job if the old one can no longer run: it has expired, has lost the lease of its last attempt, or
+  is to be cancelled by `on_dead`.
+* `replace` overwrites that job. A running job is not replaced, nor is one whose expired lease has
+  not been swept. In those cases the new job is inserted and takes over the key. The call warns if
+  it deletes signals that the job has not received.
+* `debounce` replaces the job and runs it `dedup_for` after the last call, or at most
+  `dedup_max_wait` after the first. It requires `dedup_for`, and rejects `delay` and `run_at`.
+
+Arguments:
+  queue: The name of the queue.
+  payload: Any JSON value of up to the queue's `max_payload` bytes. It must not be SQL null.
+  priority: From -32768 to 32767. Higher runs first.
+  delay: How long from now the job is due. It takes precedence over `run_at`.
+  run_at: When the job is due. Null or a past time means now.
+  max_attempts: How many times the job may run, at least 1.
+  visibility_timeout: The length of the job's leases, at least 1 ms.
+  expires_in: How long after its run time the job expires.
+  retry_backoff: How the retry delay grows: `fixed`, `linear` or `exponential`.
+  retry_factor: The multiplier of exponential backoff, from 1 to 1000.
+  retry_delay: The delay before the first retry.
+  retry_max_delay: The longest retry delay, before jitter is applied. If it is below `retry_delay`,
+    the call warns.
+  retry_jitter: The range, within 0 to 10, of a random factor for each retry delay.
+  group_key: 1 to 1000 bytes. Jobs with the same key run in order, `group_limit` at a time. A queue
+    with a policy rejects it.
+  dedup_key: 1 to 1000 bytes. It identifies duplicates within the queue. The next three arguments
+    require it.
+  dedup_mode: `ignore`, `replace` or `debounce`. Null means `ignore`.
+  dedup_for: How long the key is held. Null holds it for the life of the job.
+  dedup_max_wait: With `debounce`, the longest wait after the first call. Null means no limit.
+  parent_id: A live job that runs after its children have ended. A running job may add children, and
+    then runs again after them.
+  depends_on: Up to 1000 live jobs that must finish first.
+  on_dead: What happens to this job if a child or dependency dies or is cancelled: `run`, `cancel`
+    or `hold`. Null means `run` for children and `cancel` for dependencies.
+  headers: A JSON object of up to `max_payload` bytes.
+  options: A JSON object with any of the keys below. A duration is a string such as `"1 hour"`.
+
+Options:
+  external_id: A string of 1 to 1000 bytes that names the job within its queue while the job is
+    stored. A call that repeats it returns `existing`.
+  keep_done: Overrides the queue's `keep_done`. A replacement does not shorten it.
+  keep_dead: Overrides the queue's `keep_dead`.
+  max_run_time: Overrides the queue's limit on the duration of an attempt. At least 1 ms.
+  dedup_aligned: If true, the key is held until the next multiple of `dedup_for`, counted from the
+    Unix epoch plus `dedup_offset`. It cannot be combined with `debounce`.
+  dedup_offset: Shifts the windows of `dedup_aligned`. It must be shorter than `dedup_for`.
+  suspended: If true, the job starts suspended.
+  attempt: The number of attempts that the job has already used, from 0 to 1000000.
+  last_error: The initial error text.
+  child_results: Children that have already ended, as an array of objects with `outcome` (`acked`,
+    `dead` or `cancelled`) and optionally `result` and `error`.
+
+Errors: JQ001, JQ003 (no such live job), JQ004 (dependency cycle), JQ005, JQ007, 22023; 40001 above
+READ COMMITTED if a concurrent transaction took the key.
+
+Example:
+  select outcome from pgq_sql.enqueue(
+    queue => 'emails', payload => '{"to": "eve@example.com"}',
+    delay => '10 minutes', dedup_key => 'welcome:eve');
+  -- inserted
+  select outcome from pgq_sql.enqueue(queue => 'emails', dedup_key => 'welcome:eve');
+  -- existing
+$comment$;
+
+create or replace function enqueue_many(
+  queue text,
+  payloads jsonb[],
+  priorities integer[] default null,
+  delays interval[] default null,
+  run_ats timestamptz[] default null,
+  headers jsonb[] default null,
+  max_attempts integer default null,
+  visibility_timeout interval default null,
+  expires_in interval default null,
+  retry_backoff text default null,
+  retry_factor double precision default null,
+  retry_delay interval default null,
+  retry_max_delay interval default null,
+  retry_jitter numrange default null,
+  group_keys text[] default null,
+  dedup_keys text[] default null,
+  dedup_mode text default null,
+  dedup_for interval default null,
+  dedup_max_wait interval default null,
+  parent_id bigint default null,
+  depends_on bigint[] default null,
+  on_dead text default null,
+  options jsonb default '{}'
+)
+returns table (ordinal bigint, job_id bigint, outcome text)
+language plpgsql
+volatile
+security definer
+set search_path from current
+as $$
+#variable_conflict use_column
+declare
+  target queue;
+  items jsonb;
+  keys text[];
+  groups text[];
+  shared job_request;
+  holders bigint[];
+  new_items bigint[];
+  ids bigint[];
+begin
+  target := _find_queue(queue);
+  if target.policy = 'standard' and options = '{}'
+    and array_ndims(payloads) = 1 and array_lower(payloads, 1) = 1
+    and num_nonnulls(priorities, delays, run_ats, headers, max_attempts, visibility_timeout,
+      expires_in, retry_backoff, retry_factor, retry_delay, retry_max_delay, retry_jitter,
+      group_keys, dedup_keys, dedup_mode, dedup_for, dedup_max_wait, parent_id, depends_on,
+      on_dead) = 0
+  then
+    ids := _insert_plain_batch(target, payloads);
+    return query select generate_series(1, cardinality(ids)::bigint), unnest(ids), 'inserted';
+    return;
+  end if;
+
+  if payloads is null then
+    raise exception 'payloads must not be null' using errcode = '22023';
+  end if;
+  if num_nonnulls(headers, priorities, delays, run_ats, group_keys, dedup_keys) > 0
+    or array_ndims(payloads) <> 1
+    or array_lower(payloads, 1) <> 1
+  then
+    perform _check_arrays(
+      '{payloads,headers,priorities,delays,run_ats,group_keys,dedup_keys}',
+      array[
+        _array_bounds(payloads), _array_bounds(headers), _array_bounds(priorities),
+        _array_bounds(delays), _array_bounds(run_ats), _array_bounds(group_keys),
+        _array_bounds(dedup_keys)]);
+  end if;
+  if options <> '{}' or num_nonnulls(max_attempts, visibility_timeout, expires_in, retry_backoff,
+    retry_factor, retry_delay, retry_max_delay, retry_jitter) > 0
+  then
+    perform _check_run_options(max_attempts, visibility_timeout, expires_in, retry_backoff,
+      retry_factor, retry_delay, retry_max_delay, retry_jitter);
+    if options <> '{}' then
+      if options -> 'items' is not null then
+        items := nullif(options -> 'items', 'null');
+        options := options - 'items';
+      end if;
+      target := _apply_job_options(target, options);
+      if options ->> 'external_id' is not null then
+        raise exception 'external_id cannot apply to a whole batch'
+          using errcode = '22023', hint = 'Give each job its own in items.';
+      elsif (items is null or dedup_keys is null) and options ?| '{dedup_aligned,dedup_offset}' then
+        perform _check_alignment(options, dedup_mode, dedup_for);
+        items := coalesce(items, to_jsonb(array_fill(null::jsonb, array[cardinality(payloads)])));
+      end if;
+    end if;
+  end if;
+  if num_nonnulls(dedup_keys, dedup_mode, dedup_for, dedup_max_wait, group_keys, depends_on,
+    on_dead) > 0
+  then
+    if items is not null and num_nonnulls(variadic dedup_keys) > 0 then
+      -- _apply_item checks the dedup options after each item has overridden them.
+      perform _check_batch_keys(dedup_keys, null, null, null, null, null, group_keys);
+    else
+      perform _check_batch_keys(dedup_keys, dedup_mode, dedup_for, dedup_max_wait, delays, run_ats,
+        group_keys);
+    end if;
+    perform _check_links(depends_on, on_dead);
+  end if;
+  if cardinality(payloads) = 0 and items is null then
+    return;
+  end if;
+  keys := dedup_keys;
+  groups := group_keys;
+  if target.policy <> 'standard' then
+    select array_agg(p.dedup_key order by u.ordinal), array_agg(p.group_key order by u.ordinal)
+    into keys, groups
+    from generate_series(1, cardinality(payloads)) u (ordinal)
+    cross join lateral _apply_policy(
+      target, dedup_mode, dedup_for, dedup_keys[u.ordinal], group_keys[u.ordinal]) p;
+  end if;
+  shared := row(null, null, null, null, max_attempts, visibility_timeout, expires_in, retry_backoff,
+    retry_factor, retry_delay, retry_max_delay, retry_jitter, null, null, dedup_mode, dedup_for,
+    dedup_max_wait, parent_id, depends_on, on_dead, null, options)::job_request;
+  if items is not null or num_nonnulls(variadic keys) > 0 then
+    -- Validate now: duplicates never reach the insert.
+    perform _check_jobs(target, payloads, headers, priorities, delays, run_ats);
+
+    -- Items, and keys with replacement, a window or a policy, require one enqueue per job.
+    if items is not null or dedup_mode <> 'ignore' or dedup_for is not null
+      or target.policy <> 'standard'
+    then
+      return query
+      select * from _enqueue_each(target, _batch_requests(
+        shared, items, payloads, priorities, delays, run_ats, headers, group_keys, dedup_keys),
+        keys);
+      return;
+    end if;
+
+    -- Otherwise drop the duplicates, insert the rest together, then add their links and keys.
+    select array_agg(r.holder order by r.item),
+      coalesce(array_agg(r.item order by r.item) filter (where r.is_new), '{}')
+    into holders, new_items
+    from _reserve_keys(target.id, keys, replacing => false, windowed => false) r;
+    payloads := _array_select(payloads, new_items);
+    priorities := _array_select(priorities, new_items);
+    delays := _array_select(delays, new_items);
+    run_ats := _array_select(run_ats, new_items);
+    headers := _array_select(headers, new_items);
+    groups := _array_select(groups, new_items);
+    -- The queue may have been altered or dropped during the wait for a key. As in enqueue, the
+    -- policy from the start of the call still applies.
+    target := _find_queue(queue);
+    if options <> '{}' then
+      target := _apply_job_options(target, options);
+    end if;
+  end if;
+  if cardinality(payloads) > 0 then
+    if num_nonnulls(retry_delay, retry_max_delay) > 0 then
+      perform _warn_of_capped_delay(target, retry_delay, retry_max_delay);
+    end if;
+    ids := _insert_batch(target, shared, payloads, priorities, delays, run_ats, headers, groups);
+    if num_nonnulls(parent_id, depends_on, on_dead) > 0 then
+      perform _apply_job_replacement(parent_id) where parent_id is not null;
+      perform _link_new_jobs(ids, parent_id, depends_on, on_dead);
+    end if;
+    if options <> '{}' then
+      perform _store_job_options(ids, options);
+    end if;
+  end if;
+  if new_items is null then
+    return query select generate_series(1, cardinality(ids)::bigint), unnest(ids), 'inserted';
+  else
+    return query
+    select * from _assign_keys(target.id, coalesce(ids, '{}'), keys, holders, new_items);
+  end if;
+end
+$$;
+
+create or replace function enqueue_outbox(
+  outbox text,
+  queue text,
+  payload jsonb default '{}',
+  headers jsonb default null,
+  options jsonb default '{}'
+)
+returns bigint
+language plpgsql
+volatile
+security definer
+set search_path from current
+as $$
+#variable_conflict use_variable
+declare
+  source constant queue := _find_queue(outbox);
+  a job_request;
+begin
+  if source.policy <> 'standard' then
+    raise exception 'an outbox must have the policy standard'
+      using errcode = 'JQ004', detail = format('queue "%s"', outbox);
+  end if;
+  perform _check_queue_name(queue);
+  options := coalesce(options, '{}');
+  a := _outbox_request(payload, headers, options);
+  perform _check_job(source, payload, headers, coalesce(a.priority, 0), a.delay, a.run_at);
+  if options <> '{}' then
+    perform _apply_job_options(source, a.options), _checked_request(a);
+    options := options - 'delay'
+      || jsonb_strip_nulls(jsonb_build_object('run_at', coalesce(_now() + a.delay, a.run_at)));
+  end if;
+  return (enqueue(
+    outbox,
+    jsonb_build_object(
+      'id', gen_random_uuid(), 'payload', payload, 'headers', headers, 'options', options),
+    a.priority,
+    headers => jsonb_build_object('queue', queue),
+    group_key => queue || ' ' || hashtextextended(
+      coalesce(a.group_key, case when a.dedup_mode <> 'ignore' then a.dedup_key end), 0),
+    max_attempts => 2147483647,
+    retry_max_delay => least(
+      _max_retry_delay(null, null, source.retry_delay, source.retry_max_delay),
+      greatest(source.retry_delay, '1 minute')))).job_id;
+end
+$$;
 
 create or replace function enqueue_tree(
   tree jsonb,
@@ -4802,6 +6084,107 @@ Example:
   select pgq_sql.wait_for_any(job_id => 1, token => 1, name => 'review', signals => '{yes,no}');
   select name, outcome, cardinality(signals) from pgq_sql.get_waits(job_id => 1);
   -- review | waiting | 2
+$comment$;
+
+create or replace function import_jobs(lines text[], options jsonb default '{}')
+returns table (item text, count bigint)
+language plpgsql
+volatile
+security definer
+set search_path from current
+set timezone = 'UTC'
+set enable_seqscan = off
+set jit = off
+as $$
+declare
+  counter constant text := _setting_name('import');
+  number bigint := coalesce(nullif(current_setting(counter, true), '')::bigint, 0);
+  kind text := (select l.type from import_line l where l.type = 'header');
+  line text;
+  parsed jsonb;
+  known text[];
+  required text[];
+  batch import_line[];
+  cause text;
+  omitted text;
+begin
+  perform _check_caller('import_jobs');
+  perform _check_options(options);
+  perform _require_read_committed('import_jobs');
+  if lines is null then
+    raise exception 'lines must not be null' using errcode = '22023';
+  end if;
+  begin
+    foreach line in array lines loop
+      number := number + 1;
+      continue when coalesce(ltrim(line, E' \t\r\n'), '') = '';
+      parsed := line::jsonb;
+      if kind is null and not parsed @> '{"type": "header", "format": "pgq_sql.export"}' then
+        raise exception 'expected the header of a pgq_sql export' using errcode = '22023';
+      elsif kind is null and parsed -> 'version' <> '1' then
+        raise exception 'unsupported format version; this schema reads version 1'
+          using errcode = '22023';
+      elsif kind = 'end' or kind is not null and parsed ->> 'type' = 'header' then
+        raise exception 'the input must contain exactly one export' using errcode = '22023';
+      elsif kind is distinct from parsed ->> 'type' then
+        kind := coalesce(parsed ->> 'type', '');
+        select f.known, f.required into known, required from _record_fields(kind) f;
+      end if;
+      parsed := parsed - 'type';
+      perform _check_record(kind, parsed, known, required);
+      batch := batch || (
+        number, kind, case when kind <> 'queue' then parsed ->> 'id' end, parsed)::import_line;
+    end loop;
+  exception when data_exception or program_limit_exceeded then
+    get stacked diagnostics cause = pg_exception_detail;
+    -- The detail of a JSON syntax error can quote a payload.
+    raise exception 'line %: %', number, left(sqlerrm, 300)
+      using errcode = '22023',
+        detail = case when sqlstate = '22P02' and cause <> ''
+          then 'each line must be one complete JSON object' else cause end;
+  end;
+  set constraints import_committed deferred;
+  insert into import_line select * from unnest(batch);
+  perform set_config(counter, case when kind = 'end' then '' else number::text end, true);
+  if kind = 'end' then
+    select string_agg(format('%s: %s', k.name, o.value), ', ' order by k.name) into omitted
+    from import_line l, unnest('{schedules,subscriptions}'::text[]) k (name),
+      jsonb_path_query(l.fields -> 'omitted' -> k.name, 'strict $ ? (@ > 0)') o (value)
+    where l.type = 'end';
+    return query select * from _apply_import();
+    if omitted is not null then
+      raise warning 'an export has no schedules or subscriptions'
+        using errcode = '01JQ1',
+          detail = format('omitted %s', omitted),
+          hint = 'Create those that this database lacks with schedule and subscribe.';
+    end if;
+  end if;
+end
+$$;
+
+comment on function import_jobs is $comment$
+Imports the lines of `export_jobs`.
+
+Jobs get new ids. Missing queues are created, and existing queues keep their settings and those of
+their groups. A dead, done or claimed job is skipped if its queue still has it, as after
+`purge_queue`.
+
+The call with the last line returns a count for each record type, for `existing_queue`, for
+`released_job` and, if jobs were skipped, for `existing_job`. Other calls return no rows. The call
+warns if the exported queues had schedules or subscriptions, which an export omits.
+
+Arguments:
+  lines: The next lines of the export, in order. They can be divided among any number of calls in
+    one transaction, which cannot commit without the last line.
+  options: Reserved. Any key raises JQ005.
+
+Errors: 22023, which names the invalid line; JQ004 if the dedup key or external id of a live job is
+in use, or a queue has another policy; JQ005; 25001 above READ COMMITTED.
+
+Example:
+  create temporary table backup as select array(select pgq_sql.export_jobs()) as lines;
+  select pgq_sql.purge_queue('emails');
+  select * from pgq_sql.import_jobs(lines => (select lines from backup));
 $comment$;
 
 create or replace function job_links(job_id bigint, n integer default 100)
@@ -5264,6 +6647,39 @@ Example:
   -- 1 | emails
 $comment$;
 
+create or replace function release_dedup_key(queue text, dedup_key text)
+returns boolean
+language plpgsql
+volatile
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  target_id bigint;
+  released dedup;
+begin
+  perform _check_caller('release_dedup_key');
+  target_id := (_find_queue(queue)).id;
+  if dedup_key is null then
+    raise exception 'dedup_key must not be null' using errcode = '22023';
+  end if;
+  -- This transaction's earlier replacements apply to the old holder, and its later ones do not.
+  perform _apply_replacement(target_id, dedup_key);
+  update replacement r
+  set job_row = null
+  where r.ctid = (select l.row_id from _last_replacement(target_id, dedup_key) l);
+
+  delete from dedup d
+  where d.queue_id = target_id and d.key = dedup_key collate "C"
+  returning d.* into released;
+  return coalesce(released.until > _now(), _can_run(released.job_id));
+end
+$$;
+
 create or replace function release_many(
   job_ids bigint[],
   tokens bigint[],
@@ -5476,7 +6892,7 @@ begin
           coalesce(j.retry_backoff, q.retry_backoff),
           coalesce(j.retry_factor, q.retry_factor),
           coalesce(j.retry_delay, q.retry_delay),
-          coalesce(j.retry_max_delay, q.retry_max_delay),
+          _max_retry_delay(j.retry_delay, j.retry_max_delay, q.retry_delay, q.retry_max_delay),
           coalesce(j.retry_jitter, q.retry_jitter))),
       lease_until = null,
       resume_at = case when j.group_key is not null then coalesce(j.resume_at, j.run_at) end,
@@ -5511,6 +6927,46 @@ begin
       else _lost_or_gone(u.job_id)
     end
   from unnest(job_ids) with ordinality u(job_id, ordinal);
+end
+$$;
+
+create or replace function retry_window(queue text)
+returns table (shortest interval, mean interval, longest interval)
+language plpgsql
+stable
+security definer
+set search_path from current
+as $$
+declare
+  target constant queue := _find_queue(retry_window.queue);
+  retries constant integer := target.max_attempts - 1;
+  low constant double precision := lower(target.retry_jitter)::double precision;
+  high constant double precision := upper(target.retry_jitter)::double precision;
+  ceiling constant double precision := least(date_part('epoch', target.expires_in), 9007199254.74);
+  cap constant interval := _max_retry_delay(null, null, target.retry_delay, target.retry_max_delay);
+  last_delay constant interval := _backoff(
+    greatest(retries, 1), target.retry_backoff, target.retry_factor, target.retry_delay, cap,
+    '[1,1]');
+  counted integer := 0;
+  step integer;
+  delay interval;
+  seconds double precision := 0::double precision;
+begin
+  while counted < retries loop
+    step := least(greatest(counted / 500, 1), retries - counted);
+    delay := _backoff(
+      counted + (step + 1) / 2, target.retry_backoff, target.retry_factor, target.retry_delay,
+      cap, '[1,1]');
+    if delay = last_delay then
+      step := retries - counted;
+    end if;
+    seconds := seconds + step * date_part('epoch', delay);
+    counted := counted + step;
+  end loop;
+  return query
+  select make_interval(secs => least(seconds * low, ceiling)),
+    make_interval(secs => least(seconds * (low + high) / 2, ceiling)),
+    make_interval(secs => least(seconds * high, ceiling));
 end
 $$;
 
@@ -5556,6 +7012,7 @@ begin
   perform _check_times(cron, every, timezone);
   perform _check_run_options(max_attempts, visibility_timeout, expires_in, retry_backoff,
     retry_factor, retry_delay, retry_max_delay, retry_jitter);
+  perform _warn_of_capped_delay(target, retry_delay, retry_max_delay);
   perform _check_job(
     target, payload, _tick_headers(headers, name, clock), coalesce(priority, 0), null, null);
   perform _check_group(group_key);
@@ -6047,6 +7504,9 @@ comment on table job_wait is 'Further properties of the waits in job_step.';
 comment on table pruned_pause is
   'Pauses of pruned schedules. Inserted by declare_schedules, deleted by schedule and unschedule.';
 
+comment on view dedup_keys is
+  'Dedup keys of live jobs and open windows. A job that can no longer run is listed until it ends.';
+
 comment on column job_wait.abandoned is
   'Whether the job was acked with the wait open, and has not returned to it.';
 
@@ -6061,9 +7521,15 @@ comment on column job_wait.signals is
 
 comment on column job_wait.sleep is 'Whether the wait is a sleep.';
 
+comment on column jobs.retry_max_delay is
+  'Maximum retry delay before jitter. The default of 5 minutes does not shorten retry_delay.';
+
 comment on column pruned_pause.queue is 'Name of its queue. The row moves with that queue.';
 
 comment on column pruned_pause.schedule is 'Name of the schedule.';
+
+comment on column queues.retry_max_delay is
+  'Maximum retry delay before jitter. The default of 5 minutes does not shorten retry_delay.';
 
 comment on function _check_dead_letter is null;
 

@@ -2,7 +2,8 @@
 
 do $$
 begin
-  perform _lock_for_migration('{{job, comment}, {access_grant, share row exclusive},
+  perform _lock_for_migration('{{queues, comment}, {jobs, comment}, {dedup_keys, comment},
+    {job, comment}, {access_grant, share row exclusive},
     {import_line, share row exclusive}}');
 end $$;
 

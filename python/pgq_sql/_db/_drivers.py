@@ -12,6 +12,7 @@ from functools import lru_cache
 from typing import Any, TypeAlias
 
 from ._records import ARGUMENT_OR_PERCENT, Texts
+from ._server_warnings import logging_warnings
 
 Fetch: TypeAlias = Callable[[str, Texts], Sequence[Any]]
 """Runs a statement that has psycopg placeholders and returns its rows."""
@@ -29,7 +30,7 @@ def through_cursor(cursor: Callable[[], Any]) -> Fetch:
     """Return a fetch function for psycopg2, or for Django with any driver."""
 
     def fetch(text: str, values: Texts) -> Sequence[Any]:
-        with cursor() as opened:
+        with cursor() as opened, logging_warnings(opened.connection):
             opened.execute(*_in_style("pyformat", text, values))
             rows: Sequence[Any] = opened.fetchall()
             return rows
@@ -43,7 +44,8 @@ def through_sqlalchemy(conn: Any) -> Fetch:
     def fetch(text: str, values: Texts) -> Sequence[Any]:
         connection = conn.connection() if _is_session(conn) else conn
         call = _in_style(_style(connection.dialect), text, values)
-        rows: Sequence[Any] = connection.exec_driver_sql(*call).all()
+        with logging_warnings(connection.connection.driver_connection):
+            rows: Sequence[Any] = connection.exec_driver_sql(*call).all()
         return rows
 
     return fetch
@@ -55,7 +57,8 @@ def through_async_sqlalchemy(conn: Any) -> AsyncFetch:
     async def fetch(text: str, values: Texts) -> Sequence[Any]:
         connection = await conn.connection() if _is_session(conn) else conn
         call = _in_style(_style(connection.dialect), text, values)
-        rows: Sequence[Any] = (await connection.exec_driver_sql(*call)).all()
+        with logging_warnings((await connection.get_raw_connection()).driver_connection):
+            rows: Sequence[Any] = (await connection.exec_driver_sql(*call)).all()
         return rows
 
     return fetch

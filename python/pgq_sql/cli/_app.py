@@ -13,11 +13,12 @@ from typing import Annotated, Any, NoReturn, cast, get_args
 import psycopg
 import typer
 
+from .._db._server_warnings import show_warning
 from .._schema import _install
 from ..errors import PgqError
 from ._command import CONNECTION_OPTIONS
 from ._host import Host, current_host
-from ._output.messages import FAILED, UNREACHABLE, USAGE, fail, format_error, is_unreachable
+from ._output.messages import FAILED, UNREACHABLE, USAGE, fail, format_error, is_unreachable, warn
 from ._output.values import single_line, truncate
 from ._syntax import Command, Group
 
@@ -216,7 +217,7 @@ _UsageError = cast("type[typer.BadParameter]", typer.BadParameter.__base__)
 
 def run(arguments: Sequence[str] | None, host: Host | None) -> NoReturn:
     """Run a command, by default that in `sys.argv`, and raise SystemExit with its status."""
-    token = current_host.set(host)
+    token, shown = current_host.set(host), show_warning.set(warn)
     try:
         # In standalone mode, typer would print errors in multi-line boxes.
         sys.exit(app(arguments, host.name if host else None, standalone_mode=False))
@@ -240,3 +241,4 @@ def run(arguments: Sequence[str] | None, host: Host | None) -> NoReturn:
         fail(format_error(error), USAGE if isinstance(error, _install.UnknownRelease) else FAILED)
     finally:
         current_host.reset(token)
+        show_warning.reset(shown)

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping
 from contextlib import contextmanager
+from datetime import timedelta
 from graphlib import CycleError, TopologicalSorter
 from typing import Any, TypeAlias
 
@@ -37,10 +38,19 @@ def creation_order(
         if dead_letter_queue := settings.get(name, {}).get("dead_letter_queue"):
             order.add(name, dead_letter_queue)
     try:
-        return {name: {**defaults, **settings.get(name, {})} for name in order.static_order()}
+        return {name: _merged(defaults, settings.get(name, {})) for name in order.static_order()}
     except CycleError as error:
         cycle = ", ".join(error.args[1][1:])
         raise InvalidArgument(f"dead-letter queues form a cycle: {cycle}") from None
+
+
+def _merged(defaults: Mapping[str, Any], given: Mapping[str, Any]) -> dict[str, Any]:
+    merged = {**defaults, **given}
+    # As in SQL, a default limit does not shorten the delay.
+    delay, limit = given.get("retry_delay"), defaults.get("retry_max_delay")
+    if isinstance(delay, timedelta) and limit is not None and "retry_max_delay" not in given:
+        merged["retry_max_delay"] = max(delay, limit)
+    return merged
 
 
 def may_not_create(queue: str) -> NotAllowed:

@@ -93,9 +93,14 @@ class MoveShard:
 
     @contextmanager
     def export(self, queues: list[str]) -> Iterator[Iterator[str]]:
-        """Stream the lines of an export."""
+        """Stream the lines of an export, without the count of what the move copies separately."""
         with self.conn.cursor("pgq_move") as cursor:
-            cursor.execute("select export_jobs(%s)", [queues])
+            cursor.execute(
+                """select case when starts_with(line, '{"type": "end"')
+                  then (line::jsonb || '{"omitted": {}}')::text else line end
+                from export_jobs(%s) line""",
+                [queues],
+            )
             yield (line for (line,) in cursor)
 
     def subscriptions(self, queues: list[str]) -> list[tuple[str, str]]:

@@ -19,9 +19,10 @@ declare
   low constant double precision := lower(target.retry_jitter)::double precision;
   high constant double precision := upper(target.retry_jitter)::double precision;
   ceiling constant double precision := least(date_part('epoch', target.expires_in), 9007199254.74);
+  cap constant interval := _max_retry_delay(null, null, target.retry_delay, target.retry_max_delay);
   last_delay constant interval := _backoff(
-    greatest(retries, 1), target.retry_backoff, target.retry_factor, target.retry_delay,
-    target.retry_max_delay, '[1,1]');
+    greatest(retries, 1), target.retry_backoff, target.retry_factor, target.retry_delay, cap,
+    '[1,1]');
   counted integer := 0;
   step integer;
   delay interval;
@@ -31,7 +32,7 @@ begin
     step := least(greatest(counted / 500, 1), retries - counted);
     delay := _backoff(
       counted + (step + 1) / 2, target.retry_backoff, target.retry_factor, target.retry_delay,
-      target.retry_max_delay, '[1,1]');
+      cap, '[1,1]');
     if delay = last_delay then
       step := retries - counted;
     end if;

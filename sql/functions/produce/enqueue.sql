@@ -89,6 +89,9 @@ begin
         on_dead) > 0
     then
       request := _checked_request(request);
+      if num_nonnulls(retry_delay, retry_max_delay) > 0 then
+        perform _warn_of_capped_delay(target, retry_delay, retry_max_delay);
+      end if;
     end if;
     if target.policy <> 'standard' then
       keys := _apply_policy(target, dedup_mode, dedup_for, dedup_key, group_key);
@@ -153,9 +156,12 @@ selects the queue's setting.
 
 If a live job of the queue holds `dedup_key`, `dedup_mode` decides what happens:
 
-* `ignore` keeps that job and returns `existing`.
+* `ignore` keeps that job and returns `existing`. Outside a `dedup_for` window, it inserts the new
+  job if the old one can no longer run: it has expired, has lost the lease of its last attempt, or
+  is to be cancelled by `on_dead`.
 * `replace` overwrites that job. A running job is not replaced, nor is one whose expired lease has
-  not been swept. In those cases the new job is inserted and takes over the key.
+  not been swept. In those cases the new job is inserted and takes over the key. The call warns if
+  it deletes signals that the job has not received.
 * `debounce` replaces the job and runs it `dedup_for` after the last call, or at most
   `dedup_max_wait` after the first. It requires `dedup_for`, and rejects `delay` and `run_at`.
 
@@ -171,7 +177,8 @@ Arguments:
   retry_backoff: How the retry delay grows: `fixed`, `linear` or `exponential`.
   retry_factor: The multiplier of exponential backoff, from 1 to 1000.
   retry_delay: The delay before the first retry.
-  retry_max_delay: The longest retry delay, before jitter is applied.
+  retry_max_delay: The longest retry delay, before jitter is applied. If it is below `retry_delay`,
+    the call warns.
   retry_jitter: The range, within 0 to 10, of a random factor for each retry delay.
   group_key: 1 to 1000 bytes. Jobs with the same key run in order, `group_limit` at a time. A queue
     with a policy rejects it.

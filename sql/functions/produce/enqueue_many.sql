@@ -152,6 +152,9 @@ begin
     end if;
   end if;
   if cardinality(payloads) > 0 then
+    if num_nonnulls(retry_delay, retry_max_delay) > 0 then
+      perform _warn_of_capped_delay(target, retry_delay, retry_max_delay);
+    end if;
     ids := _insert_batch(target, shared, payloads, priorities, delays, run_ats, headers, groups);
     if num_nonnulls(parent_id, depends_on, on_dead) > 0 then
       perform _apply_job_replacement(parent_id) where parent_id is not null;

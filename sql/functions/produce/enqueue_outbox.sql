@@ -46,7 +46,9 @@ begin
     group_key => queue || ' ' || hashtextextended(
       coalesce(a.group_key, case when a.dedup_mode <> 'ignore' then a.dedup_key end), 0),
     max_attempts => 2147483647,
-    retry_max_delay => least(source.retry_max_delay, interval '1 minute'))).job_id;
+    retry_max_delay => least(
+      _max_retry_delay(null, null, source.retry_delay, source.retry_max_delay),
+      greatest(source.retry_delay, '1 minute')))).job_id;
 end
 $$;
 

@@ -49,7 +49,8 @@ begin
     keep_dead, given.dead_letter_queue_id, policy, max_running, rate_limit, rate_interval,
     group_limit, dead_group, notify, max_payload, given.paused, given.created_at
   into given;
-  updated := _apply_queue_settings(before, given, dead_letter_queue, reset);
+  updated := _limit_retry_delay(
+    _apply_queue_settings(before, given, dead_letter_queue, reset), given);
   options_changed := _set_queue_options(before.id, options, reset);
   if options_changed and (options ?| '{group_rate_limit,group_rate_interval}'
     or reset && '{group_rate_limit,group_rate_interval}')

@@ -61,6 +61,7 @@ begin
   created.name := queue;
   created.paused := false;
   created.created_at := _now();
+  created := _limit_retry_delay(created, given);
   insert into queue overriding system value values (created.*)
   on conflict (name) where current do nothing;
   if not found then
@@ -88,7 +89,9 @@ Arguments:
     `exponential`.
   retry_factor: The growth factor of exponential backoff, 1 to 1000. Null means 2.
   retry_delay: The delay before the first retry. Null means 500 ms.
-  retry_max_delay: The longest retry delay, before jitter. Null means 5 min.
+  retry_max_delay: The longest retry delay, before jitter. Null means 5 min or the `retry_delay` of
+    the job, whichever is longer. A value below `retry_delay` applies, with a warning. An explicit
+    5 min lowers a longer `retry_delay` of the queue, and then counts as null.
   retry_jitter: The range of a random factor on each retry delay, within `[0,10]`. Null means
     `[0.8,1.2]`.
   expires_in: How long after its run time an unfinished job expires. Null means never.

@@ -24,6 +24,7 @@ declare
   required text[];
   batch import_line[];
   cause text;
+  omitted text;
 begin
   perform _check_caller('import_jobs');
   perform _check_options(options);
@@ -64,7 +65,17 @@ begin
   insert into import_line select * from unnest(batch);
   perform set_config(counter, case when kind = 'end' then '' else number::text end, true);
   if kind = 'end' then
+    select string_agg(format('%s: %s', k.name, o.value), ', ' order by k.name) into omitted
+    from import_line l, unnest('{schedules,subscriptions}'::text[]) k (name),
+      jsonb_path_query(l.fields -> 'omitted' -> k.name, 'strict $ ? (@ > 0)') o (value)
+    where l.type = 'end';
     return query select * from _apply_import();
+    if omitted is not null then
+      raise warning 'an export has no schedules or subscriptions'
+        using errcode = '01JQ1',
+          detail = format('omitted %s', omitted),
+          hint = 'Create those that this database lacks with schedule and subscribe.';
+    end if;
   end if;
 end
 $$;
@@ -77,7 +88,8 @@ their groups. A dead, done or claimed job is skipped if its queue still has it, 
 `purge_queue`.
 
 The call with the last line returns a count for each record type, for `existing_queue`, for
-`released_job` and, if jobs were skipped, for `existing_job`. Other calls return no rows.
+`released_job` and, if jobs were skipped, for `existing_job`. Other calls return no rows. The call
+warns if the exported queues had schedules or subscriptions, which an export omits.
 
 Arguments:
   lines: The next lines of the export, in order. They can be divided among any number of calls in

@@ -154,6 +154,14 @@ def test_a_copy_has_the_jobs_own_keep_dead(client, database, keep_dead):
     assert client.get_keep_dead(2) == keep_dead
 
 
+def test_a_copy_keeps_a_long_retry_delay(client, database):
+    client.enqueue("q", retry_delay=timedelta(hours=1))
+    with opened(database, auth=lambda _: True) as web:
+        submit(web, web.get("/jobs/1/copy"), "Enqueue a copy")
+    copy = client.get_job(2)
+    assert copy.retry_delay == copy.retry_max_delay == timedelta(hours=1)
+
+
 def test_a_copy_needs_the_producer_capability(client, role):
     dsn = role()
     client.enqueue("q")

@@ -2,6 +2,7 @@
 
 import logging
 
+from ..._db._server_warnings import show_warning
 from ...worker._internal import django_is_ready
 
 FORMAT = "%(asctime)s %(levelname)s %(name)s: %(message)s"
@@ -12,6 +13,7 @@ def configure_logging(level: str, *, is_given: bool = False) -> None:
 
     Django always configures logging, so with Django this only adds what `LOGGING` leaves out.
     """
+    show_warning.set(None)
     level = level.upper()
     if not django_is_ready():
         logging.basicConfig(level=level, format=FORMAT)

@@ -19,6 +19,7 @@ from psycopg.pq import TransactionStatus
 from ..._db import _fork
 from ..._db._conninfo import AnyConnection, AsyncPool, options_for_dsn, with_defaults
 from ..._db._psycopg_private import pool_callback, share_prepared_statements
+from ..._db._server_warnings import log_warning
 from ...errors import VersionMismatch
 from .._variants import async_evaluated
 from .isolation import inspect_session, set_session_default
@@ -56,6 +57,7 @@ class OwnConnection(AsyncConnection[Any]):
         conn = cls(origin.pgconn)
         conn._origin = origin  # it must live as long as the session
         share_prepared_statements(origin, conn)
+        conn.add_notice_handler(log_warning)
         return conn
 
 

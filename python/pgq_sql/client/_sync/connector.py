@@ -18,6 +18,7 @@ from psycopg.pq import TransactionStatus
 from ..._db import _fork
 from ..._db._conninfo import AnyConnection, Pool, options_for_dsn, with_defaults
 from ..._db._psycopg_private import pool_callback, share_prepared_statements
+from ..._db._server_warnings import log_warning
 from ...errors import VersionMismatch
 from .._variants import evaluated
 from .isolation import inspect_session, set_session_default
@@ -55,6 +56,7 @@ class OwnConnection(Connection[Any]):
         conn = cls(origin.pgconn)
         conn._origin = origin  # it must live as long as the session
         share_prepared_statements(origin, conn)
+        conn.add_notice_handler(log_warning)
         return conn
 
 

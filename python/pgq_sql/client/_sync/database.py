@@ -5,7 +5,7 @@ from __future__ import annotations
 import copy
 import weakref
 from collections.abc import Callable, Iterator, Mapping
-from contextlib import AbstractContextManager, contextmanager, suppress
+from contextlib import AbstractContextManager, contextmanager, nullcontext, suppress
 from dataclasses import replace
 from typing import Any, Self, TypeAlias
 
@@ -19,6 +19,7 @@ from ..._db._conninfo import Pool, with_address, with_defaults
 from ..._db._diagnostics import escaped, may_need_escaping
 from ..._db._loaders import loaders
 from ..._db._records import Reader, as_records, is_utf8, server_encoding
+from ..._db._server_warnings import logging_warnings
 from ..._db._sessions import REFUSALS, Sessions, may_repeat
 from ..._db._statements import Statements, Values
 from ...errors import Closed, InvalidState, from_database, translated
@@ -355,11 +356,12 @@ class Database:
             raise converted from error
 
     def _send(self, conn: Connection[Any], text: bytes, values: Values) -> Cursor[Row]:
-        if is_utf8(conn):
-            return self._cursor(conn).execute(*with_literals(text, values), binary=True)
-        statement, arguments = as_records(text, escaped(values, server_encoding(conn)))
-        cursor = Cursor(conn, row_factory=self.reader.row_maker)
-        return cursor.execute(statement.encode(_codec(conn)), arguments, binary=True)
+        with nullcontext() if isinstance(conn, OwnConnection) else logging_warnings(conn):
+            if is_utf8(conn):
+                return self._cursor(conn).execute(*with_literals(text, values), binary=True)
+            statement, arguments = as_records(text, escaped(values, server_encoding(conn)))
+            cursor = Cursor(conn, row_factory=self.reader.row_maker)
+            return cursor.execute(statement.encode(_codec(conn)), arguments, binary=True)
 
     def _cursor(self, conn: Connection[Any]) -> Cursor[Row]:
         # conn.cursor() would use the caller's cursor and row factories.

@@ -1,0 +1,61 @@
+"""The client and the CLI show the warnings of the queue's functions."""
+
+from datetime import timedelta
+
+import pytest
+
+from pgq_sql._db import _server_warnings
+from support.cli import pgq
+from support.drivers import DRIVERS, KINDS
+
+CONFLICT = {"retry_delay": timedelta(hours=1), "retry_max_delay": timedelta(minutes=1)}
+CAPPED = (
+    'retry_max_delay (00:01:00) shortens retry_delay (01:00:00): queue "q".'
+    " Raise retry_max_delay, or lower retry_delay."
+)
+
+
+@pytest.fixture
+def logged(caplog, monkeypatch):
+    """Returns the client's warnings. The period in which they are not repeated never ends."""
+    monkeypatch.setattr(_server_warnings, "REPEAT_AFTER", float("inf"))
+    _server_warnings._log_once.cache_clear()
+    return lambda: [one.message for one in caplog.records if one.name == "pgq_sql.client"]
+
+
+def test_a_repeated_warning_is_logged_once(client, logged):
+    client.enqueue("q", **CONFLICT)
+    client.enqueue("q", **CONFLICT)
+    assert logged() == [CAPPED]
+
+
+@pytest.mark.parametrize("driver", DRIVERS)
+def test_connection_of_the_caller(client, database, logged, driver):
+    with KINDS[driver](database) as app:
+        app.call("enqueue", "q", **CONFLICT)
+    other_driver = any(name in driver for name in ("psycopg2", "asyncpg", "pg8000"))
+    assert logged() == ([] if other_driver else [CAPPED])
+
+
+def test_cli(client, database):
+    result = pgq(database, "alter", "q", "--retry-delay", "1h", "--retry-max-delay", "1m")
+    assert result.err == f"pgq: warning: {CAPPED}\n"
+
+
+def test_replacement_that_deletes_a_signal(client, logged):
+    job = client.enqueue("q", dedup_key="k")
+    client.enqueue("q", dedup_key="k", dedup_mode="replace")
+    assert logged() == []
+    client.signal(job.job_id, "approved")
+    client.enqueue("q", dedup_key="k", dedup_mode="replace")
+    (warning,) = logged()
+    assert f"signals that the job had not received: job {job.job_id}, signals: 1." in warning
+
+
+def test_import_without_subscriptions(client, logged):
+    client.import_jobs(list(client.export_jobs()))
+    assert logged() == []
+    client.subscribe("orders.#", "q")
+    client.import_jobs(list(client.export_jobs()))
+    (warning,) = logged()
+    assert "an export has no schedules or subscriptions: omitted subscriptions: 1." in warning
