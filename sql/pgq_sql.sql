@@ -11665,7 +11665,8 @@ begin
       'retry_backoff', coalesce(j.retry_backoff, origin.retry_backoff),
       'retry_factor', coalesce(j.retry_factor, origin.retry_factor)::numeric,
       'retry_delay', coalesce(j.retry_delay, origin.retry_delay),
-      'retry_max_delay', coalesce(j.retry_max_delay, origin.retry_max_delay),
+      'retry_max_delay', _max_retry_delay(
+        j.retry_delay, j.retry_max_delay, origin.retry_delay, origin.retry_max_delay),
       'retry_jitter', coalesce(j.retry_jitter, origin.retry_jitter))))
   || jsonb_strip_nulls(jsonb_build_object('options', nullif(jsonb_strip_nulls(jsonb_build_object(
     'keep_done',
@@ -19092,7 +19093,8 @@ begin
   dead.retry_backoff := nullif(saved.retry_backoff, origin.retry_backoff);
   dead.retry_factor := nullif(saved.retry_factor, origin.retry_factor);
   dead.retry_delay := nullif(_fixed_interval(saved.retry_delay), origin.retry_delay);
-  dead.retry_max_delay := nullif(_fixed_interval(saved.retry_max_delay), origin.retry_max_delay);
+  dead.retry_max_delay := nullif(_fixed_interval(saved.retry_max_delay),
+    _max_retry_delay(dead.retry_delay, null, origin.retry_delay, origin.retry_max_delay));
   dead.retry_jitter := nullif(saved.retry_jitter, origin.retry_jitter);
   return dead;
 exception

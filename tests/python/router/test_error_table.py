@@ -40,6 +40,13 @@ def cluster(router_server, server, template):
         yield started
 
 
+def test_a_warning_passes_through_the_router(cluster, caplog):
+    cluster.place("capped", 1)
+    with Client(cluster.dsn) as client:
+        client.alter_queue("capped", retry_delay=timedelta(hours=1), retry_max_delay=timedelta(0))
+    assert "shortens retry_delay (01:00:00)" in caplog.text
+
+
 @pytest.mark.parametrize("routed", [False, True])
 def test_sqlstate_selects_the_documented_class(cluster, routed):
     assert INVALID_JOB | {"2200H"} < TABLE.keys()

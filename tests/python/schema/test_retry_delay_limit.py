@@ -76,6 +76,16 @@ def test_job(client, conn, warned, way, queue, job, delay):
     assert first_delay(conn) == delay
 
 
+@pytest.mark.parametrize(("limit", "delay"), [(None, HOUR), (5 * MINUTE, 5 * MINUTE)])
+@pytest.mark.usefixtures("warned")
+def test_dead_letter(client, conn, limit, delay):
+    client.create_queue("r", dead_letter_queue="q", retry_jitter=(1, 1), conn=conn)
+    client.enqueue("r", **LONG, retry_max_delay=limit, conn=conn)
+    conn.execute("select pgq_sql.dead_letter(job_id, token) from pgq_sql.claim('r', 'w')")
+    conn.execute("select pgq_sql.redrive_queue('q')")
+    assert first_delay(conn) == delay
+
+
 def test_outbox(client, conn, warned):
     client.create_queue("r", **LONG, retry_jitter=(1, 1), conn=conn)
     conn.execute("select pgq_sql.enqueue_outbox('r', 'q')")
