@@ -47,18 +47,26 @@ begin
     return _move_to_dead(ids, reason, errors, dlq_ids);
   end if;
 
-  begin
+  -- An exception block uses a subtransaction, so ordinary jobs avoid it.
+  if not exists (
+    select from job j
+    where j.id = any (ids) and not (_is_small_json(j.payload) and _is_small_json(j.headers)))
+  then
     moved := _move_to_dead(ids, reason, errors, dlq_ids);
-  exception when program_limit_exceeded then
-    -- The error does not identify the oversized job, so retry each job separately.
-    if cardinality(ids) = 1 then
-      return _move_to_dead(ids, reason, errors, array[]::bigint[]);
-    end if;
-    for i in 1..cardinality(ids) loop
-      moved := moved + _dead_letter_jobs(ids[i:i], reason, errors[i:i]);
-    end loop;
-    return moved;
-  end;
+  else
+    begin
+      moved := _move_to_dead(ids, reason, errors, dlq_ids);
+    exception when program_limit_exceeded then
+      -- The error does not identify the oversized job, so retry each job separately.
+      if cardinality(ids) = 1 then
+        return _move_to_dead(ids, reason, errors, array[]::bigint[]);
+      end if;
+      for i in 1..cardinality(ids) loop
+        moved := moved + _dead_letter_jobs(ids[i:i], reason, errors[i:i]);
+      end loop;
+      return moved;
+    end;
+  end if;
   foreach dlq_id in array dlq_ids loop
     perform _notify_if_idle(dlq_id);
   end loop;

@@ -325,3 +325,21 @@ def test_cancels_in_opposite_orders_report_a_deadlock(stage):
     wait_for_lock(stage.conn, one.info.backend_pid)
 
     assert {run_step(other, "cancel(1)"), call.end()} == {"40P01", "cancelled"}
+
+
+def test_cancel_of_many_trees_waits_for_a_locked_child(stage):
+    """After its first trees, a transaction tries the locks without a subtransaction."""
+    stage.select(*children_running)
+    worker, canceller = stage.session(), stage.session()
+    with canceller.transaction():
+        for _ in range(10):
+            canceller.execute(
+                "select cancel_tree(job_id) from enqueue_tree(%s) where ordinal = 1",
+                ['{"queue": "q", "children": [{}]}'],
+            )
+        with worker.transaction():
+            worker.execute("select enqueue('q', parent_id => 3)")
+            call = Call(canceller, "select cancel_tree(1)")
+            wait_for_lock(stage.conn, canceller.info.backend_pid)
+        assert call.end() == 4
+    assert stage.job_states() == NONE
