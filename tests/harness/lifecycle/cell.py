@@ -77,6 +77,9 @@ class Expected:
     rescheduled: bool = False
     waited: bool = False
     """The job has waited for a signal, which frees its slot in a group with several."""
+    had_child: bool = False
+    """An operation gave the job a child, which has finished."""
+    parked_on_child: bool = False
     cleared: bool = False
     """restart_attempts was called, so the job is no longer a suspect."""
     retry_due: datetime | None = None
@@ -84,8 +87,8 @@ class Expected:
 
     @property
     def left_its_position(self):
-        """A rescheduled job joins its group again, unless it holds a slot."""
-        return self.rescheduled and not self.claims
+        """A new parent or a rescheduled job joins its group again, unless it has started."""
+        return (self.parked_on_child or self.rescheduled) and not self.claims
 
     @property
     def live(self):
@@ -186,6 +189,18 @@ class Cell:
         """Let every retry become due. Return the payloads of each claim, as in "ab c"."""
         self.advance(MINUTE)
         return " ".join(map("".join, iter(self.run_round, [])))
+
+    def payloads_before(self, time):
+        """Return the payloads of all jobs that can run just before a time, and change nothing."""
+        conn, payloads = self.shards.conns[self.shard], []
+        query = """
+            select c.payload, pgq_sql.ack(c.job_id, c.token)
+            from unnest(%s::text[]) q, pgq_sql.claim(q, 'worker', 10) c"""
+        with conn.transaction(force_rollback=True):
+            conn.execute("update clock.reading set now = %s", [time - timedelta(microseconds=1)])
+            while jobs := self.rows(query, self.queues):
+                payloads += [job.payload for job in jobs]
+        return payloads
 
     def end_jobs(self):
         """Cancel the live jobs and discard the dead ones."""

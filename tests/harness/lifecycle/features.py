@@ -20,6 +20,7 @@ class Feature:
     """The payloads that claim_group returns after the job."""
     waits = False
     """The job waits for a signal."""
+    in_backoff = False
 
     def __init__(self, queue=None, **job):
         self.queue, self.job = queue or {}, job
@@ -82,6 +83,36 @@ class Scheduled(Feature):
             assert (cell.run_rounds(), cell.state()) == ("a", "scheduled")
 
 
+class Delayed(Feature):
+    """The job has run, and is due again in a day. It keeps that time, and starts then."""
+
+    def __init__(self, how, queue=None, **job):
+        super().__init__(queue, **job)
+        self.how, self.in_backoff = how, how == "retry"
+
+    def after_enqueue(self, cell):
+        client, expected = cell.client, cell.expected
+        (job,) = client.claim(cell.q, "worker")
+        if self.how == "retry":
+            assert client.retry(job.job_id, job.token, "failure", delay=DAY) == "retried"
+            expected.attempt, expected.failed_at = 1, [cell.now]
+        elif self.how == "release":
+            assert client.release(job.job_id, job.token, delay=DAY) == "released"
+        else:
+            assert client.release(job.job_id, job.token) == "released"
+            assert client.reschedule(job.job_id, delay=DAY) == "rescheduled"
+        expected.run_at = cell.now + DAY
+
+    def before_claim(self, cell):
+        assert cell.client.promote(cell.job().job_id) == "promoted"
+        cell.expected.run_at = cell.now
+
+    def check(self, cell, expected):
+        if expected.live:
+            cell.advance(max(expected.run_at or cell.now, cell.now) - cell.now)
+        assert cell.run_round() == ["x"] * expected.live
+
+
 class Expiring(Feature):
     """The deadline restarts with the job, and otherwise stays."""
 
@@ -114,7 +145,8 @@ class InitialState(Feature):
         if expected.live:
             job_id = cell.job().job_id
             if expected.fate != "restored":
-                assert [each.result for each in cell.client.child_results(job_id)] == [7]
+                results = [each.result for each in cell.client.child_results(job_id)]
+                assert results == [7] + ["result"] * expected.had_child
             if expected.fate == "restored" or not (expected.claims or expected.fate == "redriven"):
                 assert cell.run_rounds() == ""
                 assert cell.client.resume(job_id) == "resumed"
@@ -141,6 +173,11 @@ class Group(Feature):
         return "x" * expected.live + "abc"
 
     def check(self, cell, expected):
+        if expected.parked_on_child and expected.claims:
+            # The job gave up its slot after it had started, so it can run at any position.
+            order = cell.run_rounds().replace(" ", "")
+            assert (order.count("x"), order.replace("x", "")) == (1, "abc")
+            return
         order = self.order(expected)
         rounds = [order[start : start + self.limit] for start in range(0, len(order), self.limit)]
         assert list(map(sorted, cell.run_rounds().split())) == list(map(sorted, rounds))
@@ -561,6 +598,12 @@ FEATURES = {
     ),
     "run_at": Scheduled(run_at=datetime(2200, 1, 1, tzinfo=UTC)),
     "delay in a group": Scheduled(delay=DAY, group_key="g"),
+    "backoff": Delayed("retry"),
+    "backoff in a group": Delayed("retry", group_key="g"),
+    "backoff in a group of 3": Delayed("retry", {"group_limit": 3}, group_key="g"),
+    "released with a delay": Delayed("release"),
+    "released with a delay in a group": Delayed("release", group_key="g"),
+    "rescheduled in a group": Delayed("reschedule", group_key="g"),
     "job expiry": Expiring(expires_in=HOUR),
     "queue expiry": Expiring({"expires_in": HOUR}),
     "initial state": InitialState(

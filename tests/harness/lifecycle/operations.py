@@ -159,6 +159,20 @@ def suspend_and_resume(cell):
         cell.expected.run_at = cell.expected.run_at if cell.expected.run_at > cell.now else None
 
 
+@operation("add child", "enqueue")
+@operation("add child and retry", "enqueue", slow=True, retried=True)
+def add_child(cell, retried=False):
+    """Give the job a child, and let the child finish."""
+    if retried:
+        retry(cell, "one")
+    cell.client.enqueue(cell.letters, "child", parent_id=cell.job().job_id)
+    cell.expected.had_child = True
+    cell.expected.parked_on_child = cell.job().waits_for is not None
+    assert cell.run_round(cell.letters) == ["child"]
+    if cell.expected.run_at <= cell.now:
+        cell.expected.run_at = None
+
+
 @operation("pause_group", "pause_group resume_group", slow=True, limits=False)
 @operation("set_group_limits", "set_group_limits", slow=True, limits=True)
 def hold_group(cell, limits):
@@ -306,7 +320,8 @@ def replace(cell):
         return
     if cell.feature.due(cell.now) > cell.now:
         cell.expected.run_at = cell.feature.due(cell.now)
-    if cell.feature.waits:  # The holder of a group's slot keeps its position.
+    if cell.feature.waits or cell.feature.in_backoff:
+        # The job is due at once. The holder of a group's slot keeps its position.
         cell.expected.run_at = cell.expected.enqueued_at if "group_key" in options else cell.now
     if options["dedup_mode"] == "replace":
         cell.expected.enqueued_at = cell.now

@@ -100,6 +100,12 @@ def check_views(cell, expected):
         assert job.run_at == expected.run_at
 
 
+def check_delay(cell, expected):
+    """Guarantee 7: the job does not start early, even after all other jobs have run."""
+    if expected.live and expected.run_at and expected.run_at > cell.now:
+        assert "x" not in cell.payloads_before(expected.run_at)
+
+
 def cells():
     for operation, row in OPERATIONS.items():
         for feature in FEATURES:
@@ -117,6 +123,7 @@ def test_cell(request, shards, operation, feature):
         cell.start()
         operation.apply(cell)
         check_views(cell, cell.expected)
+        check_delay(cell, cell.expected)
         feature.check(cell, cell.expected)
         cell.end_jobs()
         cell.advance(3 * DAY)
