@@ -2013,6 +2013,22 @@ return make_interval(secs => date_part('epoch', duration));
 
 comment on function _fixed_interval is 'Private: converts a duration to hours, minutes and seconds.';
 
+-- _is_small_json: returns true only if a stored JSON value can become part of another without
+-- exceeding the size of jsonb or the stack. It returns null for null.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  No compression method shrinks a value more than 256 times. The number of opening brackets
+--         is an upper bound of the depth.
+create or replace function _is_small_json(value jsonb)
+returns boolean
+language sql
+stable
+return case when pg_column_size(value) > 100000 then false
+  else length(value::text) - length(translate(value::text, '[{', '')) < 1000 end;
+
+comment on function _is_small_json is 'Private: returns true only if a stored JSON value can become part of another without exceeding the size of jsonb or the stack. It returns null for null.';
+
 -- _json_bytes: returns the approximate size of a stored JSON value, before compression.
 --
 -- Locks:  none.
@@ -8810,6 +8826,35 @@ $$;
 
 comment on function _forward_external_ids is 'Private: makes the external ids of a deleted job name the job that succeeds it.';
 
+-- _inherit_delay: gives a replacement without a run time the delay of the slot holder it replaced.
+--
+-- Locks:  the job's row, which the caller has inserted.
+-- Raises: nothing.
+-- Notes:  A slot holder has a due time apart from the position that _insert_job has copied. In the
+--         same group, the replacement also keeps the slot, so that no later job starts first.
+create or replace function _inherit_delay(replaced job, expires_in interval, clock timestamptz)
+returns void
+language plpgsql
+volatile
+set search_path from current
+set enable_seqscan = off
+set jit = off
+as $$
+declare
+  due constant timestamptz := _own_run_at(replaced);
+begin
+  update job j
+  set run_at = due,
+    resume_at = case when j.group_key = replaced.group_key then j.resume_at end,
+    turn = case when j.group_key = replaced.group_key then _turn_holds_slot()
+      when j.group_key is not null then _turn_queued() end,
+    expires_at = due + _inherit_delay.expires_in
+  where j.id = replaced.id and due > clock;
+end
+$$;
+
+comment on function _inherit_delay is 'Private: gives a replacement without a run time the delay of the slot holder it replaced.';
+
 -- _jobs_with_external_id: returns the jobs of all queues that an external id names or has named.
 --
 -- Locks:  none.
@@ -11308,18 +11353,26 @@ begin
     return _move_to_dead(ids, reason, errors, dlq_ids);
   end if;
 
-  begin
+  -- An exception block uses a subtransaction, so ordinary jobs avoid it.
+  if not exists (
+    select from job j
+    where j.id = any (ids) and not (_is_small_json(j.payload) and _is_small_json(j.headers)))
+  then
     moved := _move_to_dead(ids, reason, errors, dlq_ids);
-  exception when program_limit_exceeded then
-    -- The error does not identify the oversized job, so retry each job separately.
-    if cardinality(ids) = 1 then
-      return _move_to_dead(ids, reason, errors, array[]::bigint[]);
-    end if;
-    for i in 1..cardinality(ids) loop
-      moved := moved + _dead_letter_jobs(ids[i:i], reason, errors[i:i]);
-    end loop;
-    return moved;
-  end;
+  else
+    begin
+      moved := _move_to_dead(ids, reason, errors, dlq_ids);
+    exception when program_limit_exceeded then
+      -- The error does not identify the oversized job, so retry each job separately.
+      if cardinality(ids) = 1 then
+        return _move_to_dead(ids, reason, errors, array[]::bigint[]);
+      end if;
+      for i in 1..cardinality(ids) loop
+        moved := moved + _dead_letter_jobs(ids[i:i], reason, errors[i:i]);
+      end loop;
+      return moved;
+    end;
+  end if;
   foreach dlq_id in array dlq_ids loop
     perform _notify_if_idle(dlq_id);
   end loop;
@@ -12476,6 +12529,12 @@ begin
   returning id into job_id;
   if r.dedup_key is not null and taken_id is null then
     perform _assign_key(target.id, r.dedup_key, job_id, since, window_for);
+    if replaced.turn = _turn_holds_slot() and replaced.attempt = 0 and replaced.lane_id = lane
+      and r.dedup_mode = 'replace' and num_nonnulls(r.delay, r.run_at) = 0
+      and (replaced.expires_at <= clock) is not true
+    then
+      perform _inherit_delay(replaced, coalesce(r.expires_in, target.expires_in), clock);
+    end if;
   end if;
   if num_nonnulls(replaced.linked, replaced.parent_id, r.parent_id, r.depends_on, r.on_dead) > 0
   then
@@ -12642,7 +12701,7 @@ comment on function _outbox_request is 'Private: returns the request that the ar
 -- queue's policy. The caller has applied _apply_job_options.
 --
 -- Locks:  none.
--- Raises: JQ007 payload or headers too large; 22023 invalid argument.
+-- Raises: JQ007 payload or headers too large; 22023 invalid argument; as _warn_of_capped_delay.
 create or replace function _prepare_request(target queue, request job_request)
 returns job_request
 language plpgsql
@@ -12656,6 +12715,9 @@ begin
   perform _check_job(
     target, request.payload, request.headers, request.priority, request.delay, request.run_at);
   request := _checked_request(request);
+  if num_nonnulls(request.retry_delay, request.retry_max_delay) > 0 then
+    perform _warn_of_capped_delay(target, request.retry_delay, request.retry_max_delay);
+  end if;
   if target.policy <> 'standard' then
     keys := _apply_policy(
       target, request.dedup_mode, request.dedup_for, request.dedup_key, request.group_key);

@@ -585,6 +585,73 @@ $$;
 
 comment on function _clear_side_rows is 'Private: deletes the errors, steps and options that remain of a deleted job.';
 
+create or replace function _dead_letter_jobs(ids bigint[], reason text, errors text[] default null)
+returns bigint
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_column
+declare
+  dlq_ids bigint[] := array[]::bigint[];
+  dlq_id bigint;
+  moved bigint := 0::bigint;
+begin
+  for dlq_id in
+    select distinct x.dlq_id
+    from (
+      select (
+        select q.dead_letter_queue_id from queue q where q.id = _queue_of(j.lane_id) and q.current
+      ) as dlq_id
+      from job j where j.id = any (ids)
+    ) x
+    where x.dlq_id is not null
+    order by 1
+  loop
+    perform _register_producer(_lane_id(dlq_id));
+    if exists (
+      select from queue q
+      where q.id = dlq_id and q.current and q.policy not in ('standard', 'short'))
+    then
+      perform _add_lane(_lane_id(dlq_id), ordered => true);
+    end if;
+    dlq_ids := dlq_ids || dlq_id;
+  end loop;
+  if cardinality(dlq_ids) = 0 then
+    return _move_to_dead(ids, reason, errors, dlq_ids);
+  end if;
+
+  -- An exception block uses a subtransaction, so ordinary jobs avoid it.
+  if not exists (
+    select from job j
+    where j.id = any (ids) and not (_is_small_json(j.payload) and _is_small_json(j.headers)))
+  then
+    moved := _move_to_dead(ids, reason, errors, dlq_ids);
+  else
+    begin
+      moved := _move_to_dead(ids, reason, errors, dlq_ids);
+    exception when program_limit_exceeded then
+      -- The error does not identify the oversized job, so retry each job separately.
+      if cardinality(ids) = 1 then
+        return _move_to_dead(ids, reason, errors, array[]::bigint[]);
+      end if;
+      for i in 1..cardinality(ids) loop
+        moved := moved + _dead_letter_jobs(ids[i:i], reason, errors[i:i]);
+      end loop;
+      return moved;
+    end;
+  end if;
+  foreach dlq_id in array dlq_ids loop
+    perform _notify_if_idle(dlq_id);
+  end loop;
+  return moved;
+end
+$$;
+
 create or replace function _dead_member(job_id bigint)
 returns table (stored_id bigint, parent_id bigint)
 language plpgsql
@@ -2057,6 +2124,29 @@ begin
 end
 $$;
 
+create or replace function _inherit_delay(replaced job, expires_in interval, clock timestamptz)
+returns void
+language plpgsql
+volatile
+set search_path from current
+set enable_seqscan = off
+set jit = off
+as $$
+declare
+  due constant timestamptz := _own_run_at(replaced);
+begin
+  update job j
+  set run_at = due,
+    resume_at = case when j.group_key = replaced.group_key then j.resume_at end,
+    turn = case when j.group_key = replaced.group_key then _turn_holds_slot()
+      when j.group_key is not null then _turn_queued() end,
+    expires_at = due + _inherit_delay.expires_in
+  where j.id = replaced.id and due > clock;
+end
+$$;
+
+comment on function _inherit_delay is 'Private: gives a replacement without a run time the delay of the slot holder it replaced.';
+
 create or replace function _insert_job(
   target queue,
   r job_request,
@@ -2191,6 +2281,12 @@ begin
   returning id into job_id;
   if r.dedup_key is not null and taken_id is null then
     perform _assign_key(target.id, r.dedup_key, job_id, since, window_for);
+    if replaced.turn = _turn_holds_slot() and replaced.attempt = 0 and replaced.lane_id = lane
+      and r.dedup_mode = 'replace' and num_nonnulls(r.delay, r.run_at) = 0
+      and (replaced.expires_at <= clock) is not true
+    then
+      perform _inherit_delay(replaced, coalesce(r.expires_in, target.expires_in), clock);
+    end if;
   end if;
   if num_nonnulls(replaced.linked, replaced.parent_id, r.parent_id, r.depends_on, r.on_dead) > 0
   then
@@ -2433,6 +2529,15 @@ immutable
 return not child and outcome is not distinct from 'acked';
 
 comment on function _is_letter_link is 'Private: returns whether a row of link leads from a dead letter to the job that died.';
+
+create or replace function _is_small_json(value jsonb)
+returns boolean
+language sql
+stable
+return case when pg_column_size(value) > 100000 then false
+  else length(value::text) - length(translate(value::text, '[{', '')) < 1000 end;
+
+comment on function _is_small_json is 'Private: returns true only if a stored JSON value can become part of another without exceeding the size of jsonb or the stack. It returns null for null.';
 
 create or replace function _job_of_letter(letter_id bigint)
 returns bigint
@@ -3055,6 +3160,9 @@ begin
   perform _check_job(
     target, request.payload, request.headers, request.priority, request.delay, request.run_at);
   request := _checked_request(request);
+  if num_nonnulls(request.retry_delay, request.retry_max_delay) > 0 then
+    perform _warn_of_capped_delay(target, request.retry_delay, request.retry_max_delay);
+  end if;
   if target.policy <> 'standard' then
     keys := _apply_policy(
       target, request.dedup_mode, request.dedup_for, request.dedup_key, request.group_key);

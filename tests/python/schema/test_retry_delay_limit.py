@@ -53,7 +53,7 @@ def test_queue(client, conn, warned, created, altered, delay, limit, warnings):
     assert warned == ["01JQ1"] * warnings
 
 
-@pytest.mark.parametrize("way", ["enqueue", "enqueue_many", "schedule"])
+@pytest.mark.parametrize("way", ["enqueue", "enqueue_many", "enqueue_tree", "schedule"])
 @pytest.mark.parametrize(
     ("queue", "job", "delay"),
     [
@@ -68,6 +68,8 @@ def test_job(client, conn, warned, way, queue, job, delay):
     client.create_queue("r", **queue, retry_jitter=(1, 1), conn=conn)
     if way == "schedule":
         client.schedule("s", "r", every=HOUR, **job, conn=conn)
+    elif way == "enqueue_tree":
+        client.enqueue_tree({"queue": "r", **job}, conn=conn)
     else:
         getattr(client, way)("r", [1], **job, conn=conn)
     assert warned == ["01JQ1"] * (delay < HOUR)
