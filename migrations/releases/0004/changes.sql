@@ -3823,6 +3823,7 @@ declare
   waiting boolean;
   unused bigint;
   stamp timestamptz;
+  times record;
 begin
   select bool_or(s.signal is not null and s.outcome is null),
     count(*) filter (where s.is_signal and s.outcome is null)
@@ -3842,8 +3843,9 @@ begin
   if waiting then
     stamp := _register_producer(replaced.lane_id);
     if coalesce(nullif(replaced.run_at, 'infinity'), replaced.resume_at) > stamp then
-      select * into replaced.run_at, replaced.resume_at
-      from _make_due(replaced.run_at, replaced.resume_at, stamp);
+      times := _make_due(replaced.run_at, replaced.resume_at, stamp);
+      replaced.run_at := times.run_at;
+      replaced.resume_at := times.resume_at;
     end if;
   end if;
   return replaced;
@@ -3907,6 +3909,7 @@ declare
   due constant timestamptz := greatest(wanted, stamp);
   old_position constant timestamptz := coalesce(subject.resume_at, subject.run_at);
   lifetime interval;
+  times record;
   items loose_end[];
 begin
   if due = stamp and coalesce(nullif(subject.run_at, 'infinity'), subject.resume_at) <= stamp then
@@ -3933,8 +3936,9 @@ begin
     subject.turn := _turn_queued();
     subject.awaited := null;
   end if;
-  select * into subject.run_at, subject.resume_at
-  from _make_due(subject.run_at, subject.resume_at, due);
+  times := _make_due(subject.run_at, subject.resume_at, due);
+  subject.run_at := times.run_at;
+  subject.resume_at := times.resume_at;
   update job j
   set run_at = subject.run_at,
     resume_at = subject.resume_at,

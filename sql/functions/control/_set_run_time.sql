@@ -24,6 +24,7 @@ declare
   due constant timestamptz := greatest(wanted, stamp);
   old_position constant timestamptz := coalesce(subject.resume_at, subject.run_at);
   lifetime interval;
+  times record;
   items loose_end[];
 begin
   if due = stamp and coalesce(nullif(subject.run_at, 'infinity'), subject.resume_at) <= stamp then
@@ -50,8 +51,9 @@ begin
     subject.turn := _turn_queued();
     subject.awaited := null;
   end if;
-  select * into subject.run_at, subject.resume_at
-  from _make_due(subject.run_at, subject.resume_at, due);
+  times := _make_due(subject.run_at, subject.resume_at, due);
+  subject.run_at := times.run_at;
+  subject.resume_at := times.resume_at;
   update job j
   set run_at = subject.run_at,
     resume_at = subject.resume_at,

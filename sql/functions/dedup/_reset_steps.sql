@@ -18,6 +18,7 @@ declare
   waiting boolean;
   unused bigint;
   stamp timestamptz;
+  times record;
 begin
   select bool_or(s.signal is not null and s.outcome is null),
     count(*) filter (where s.is_signal and s.outcome is null)
@@ -37,8 +38,9 @@ begin
   if waiting then
     stamp := _register_producer(replaced.lane_id);
     if coalesce(nullif(replaced.run_at, 'infinity'), replaced.resume_at) > stamp then
-      select * into replaced.run_at, replaced.resume_at
-      from _make_due(replaced.run_at, replaced.resume_at, stamp);
+      times := _make_due(replaced.run_at, replaced.resume_at, stamp);
+      replaced.run_at := times.run_at;
+      replaced.resume_at := times.resume_at;
     end if;
   end if;
   return replaced;
