@@ -4,7 +4,7 @@
 -- Raises: nothing.
 -- Notes:  The result is an estimate; _next_in_groups decides under the group lock. The first test
 --         is a cheap one for the usual reasons. The row is tested under the group lock, because
---         another claim would skip the locked job and could start a later one.
+--         another claim would take the group for blocked.
 create or replace function _group_can_start(target queue, key text, tail timestamptz)
 returns boolean
 language plpgsql
@@ -39,7 +39,7 @@ begin
     if pg_try_advisory_xact_lock(_group_lock_key(target.id, key)) then
       clock := _now();
       can_start := '{}' <> _try_lock_ready(
-        _next_in_groups(target, array[key], '{10}', tail, clock, null), 1, clock);
+        (_next_in_groups(target, array[key], '{10}', tail, clock, null))[:1], 1, clock);
     end if;
     -- Only a rollback releases the locks.
     raise exception 'the test of the group has ended' using errcode = 'JQ004';

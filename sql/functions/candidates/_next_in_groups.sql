@@ -6,11 +6,12 @@
 --         group.
 --         Jobs that have run before come first, because other jobs may wait for them. The rest
 --         follow in group order. The following jobs occupy a slot but are not returned:
---         * a slot holder that is not due, or a job unparked after `clock`;
---         * a job parked for a slot, or one whose dependencies are not evaluated;
+--         * a slot holder that is not due;
 --         * an expired job, if its death will block the group.
---         If `shares` is not null, it limits the number of jobs from each group. Parked jobs count
---         towards the share, so that later jobs cannot use up the rate of their group.
+--         A job that is parked for a slot, was unparked for a time after `clock`, or has
+--         unevaluated dependencies `stops` its group: neither it nor a later job is returned. A row
+--         lock can leave a job in these states while later jobs are ready.
+--         If `shares` is not null, it limits the number of jobs from each group.
 --         If `run` is not null, a group with a free slot returns a batch of that size, in which
 --         null stands for a job that cannot run yet.
 --         A group with unlimited slots can have many holders. Only those that have been due
@@ -63,13 +64,15 @@ declare
     cross join lateral (
       select first.ctid, first.ready
       from (
-        select l.ctid, l.ready, l.parked
+        select l.ctid, l.ready,
+          bool_or(l.stops) over (order by l.begun desc, l.due, l.id rows unbounded preceding)
+            as stopped
         from (
           (
             select j.ctid, j.id, _has_started(j.token) as begun,
               coalesce(j.resume_at, j.run_at) as due,
               j.run_at <= clock and not _needs_evaluation(j.linked, j.children) as ready,
-              false as parked
+              false as stops
             from job j
             where j.ctid = any (slots.waiting)
           )
@@ -77,7 +80,7 @@ declare
           (
             select j.ctid, j.id, _has_started(j.token), coalesce(j.resume_at, j.run_at) as due,
               not _needs_evaluation(j.linked, j.children) and (j.expires_at <= clock) is not true,
-              false
+              _needs_evaluation(j.linked, j.children)
             from job j
             where _queue_of(j.lane_id) = target.id
               and j.group_key = g.key
@@ -95,7 +98,7 @@ declare
               j.run_at <= clock
                 and not _needs_evaluation(j.linked, j.children)
                 and (j.expires_at <= clock) is not true,
-              false
+              j.run_at > clock or _needs_evaluation(j.linked, j.children)
             from job j
             where _queue_of(j.lane_id) = target.id
               and j.group_key = g.key
@@ -120,7 +123,7 @@ declare
         order by l.begun desc, l.due, l.id
         limit case when slots.free > 0 then coalesce(run, slots.free) else 0 end
       ) first
-      where first.ready or first.parked or run is not null
+      where not first.stopped and (first.ready or run is not null)
       limit g.share
     ) heads);
 begin

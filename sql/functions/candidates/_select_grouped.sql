@@ -1,12 +1,14 @@
 -- _select_grouped: selects the jobs that one round of _claim_grouped should try to lease.
 --
--- Locks:  as _scan_lanes or _rotate_candidates, _evaluate_deps and _choose_batch.
+-- Locks:  as _scan_lanes or _rotate_candidates, _evaluate_deps, _try_lock_in_order and
+--         _choose_batch.
 -- Raises: nothing.
 -- Notes:  1. Scan the queue in claim order and lock groups until there are n candidates.
 --         2. Evaluate dependencies.
 --         3. Select the next jobs of each group, in a snapshot taken under the group locks.
---         4. For claim_group (`together`), replace the candidates with one batch.
---         5. Under max_bytes, keep only the first candidates.
+--         4. If a group can have several candidates, lock them in order.
+--         5. For claim_group (`together`), replace the candidates with one batch.
+--         6. Under max_bytes, keep only the first candidates.
 --         Under round robin, _rotate_candidates replaces steps 1 to 3 of the first round. It also
 --         does so in a round for which the caller passes `rotate`. A batch of ungrouped jobs for
 --         claim_group is left to the next round.
@@ -48,6 +50,7 @@ declare
   within record;
   several boolean := target.group_limit > 1;
   shares integer[];
+  grouped tid[];
   ungrouped bigint[];
   tail timestamptz;
 begin
@@ -56,7 +59,9 @@ begin
     front := _rotate_candidates(target, case when together then 1 else n end, linked, limited);
     free := '{}';
     candidates := front.candidates;
+    grouped := candidates;
     states := front.states;
+    several := several or limited;
     more := true;
     clock := _now();
     tail := case when together then _queue_tail(target.id, clock) end;
@@ -92,10 +97,16 @@ begin
     end if;
     if round > 2 or several then
       -- A widened scan or a group with several slots can yield more than n candidates.
+      grouped := candidates;
       candidates := _order_candidates(free, candidates, not several);
       ungrouped := free;
       free := '{}';
     end if;
+  end if;
+  if several and cardinality(grouped) > 1 then
+    -- test point: lock candidates in order
+    candidates := _try_lock_in_order(
+      candidates, grouped, case when together then 1 else n end, clock);
   end if;
   if together and cardinality(candidates) > 0 then
     candidates := _choose_batch(target, candidates, ungrouped, n, tail, clock);

@@ -2,7 +2,7 @@
 -- dependency records processed plus the number of group jobs unparked.
 --
 -- Locks:  the passed_over rows (SKIP LOCKED); as _unpark_deferred_dependents and
---         _unpark_group_jobs.
+--         _recheck_groups.
 -- Raises: nothing.
 -- Notes:  A job that is still locked is recorded again.
 create or replace function _retry_unparks(queue_id bigint, n integer)
@@ -16,7 +16,7 @@ set enable_bitmapscan = off
 set jit = off
 as $$
 declare
-  items loose_end[];
+  keys text[];
   dependency_records constant bigint := _unpark_deferred_dependents(queue_id, n);
 begin
   with taken as (
@@ -29,9 +29,10 @@ begin
       for update skip locked))
     returning p.group_key
   )
-  select array_agg(_slot_item(_retry_unparks.queue_id, t.group_key)) into items
+  select array_agg(t.group_key) into keys
   from taken t
   where t.group_key is not null;
-  return dependency_records + case when items is null then 0 else _unpark_group_jobs(items) end;
+  return dependency_records
+    + case when keys is null then 0 else _recheck_groups(queue_id, keys) end;
 end
 $$;

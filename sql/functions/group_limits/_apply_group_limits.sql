@@ -78,7 +78,7 @@ begin
       changed := true;
       crowded := crowded or _has_queued_jobs(target.id, key, clock);
     elsif key = any (started) then
-      -- The limits may be changing. A later claim holds the unparked job.
+      -- The limits may have been lifted since the claim read them.
       free := free || _slot_item(target.id, key);
     end if;
   end loop;

@@ -1,9 +1,7 @@
 -- resume_group: ends the pause of a group.
 --
--- Locks:  the queue's lock of group limits; the group's row in group_setting; as _wake_groups.
+-- Locks:  as _lock_limits; the group's row in group_setting; as _wake_groups.
 -- Raises: JQ001 no such queue; 22023 for invalid arguments; 25001 above READ COMMITTED.
--- Notes:  The row is locked second, because a claim's transaction that has the first lock may go on
---         to call pause_group.
 create or replace function resume_group(queue text, group_key text)
 returns boolean
 language plpgsql
@@ -16,9 +14,8 @@ declare
 begin
   perform _check_caller('resume_group');
   perform _require_read_committed('resume_group');
-  target := _find_queue(queue);
+  target := _lock_limits(queue, lifting => true, with_table => false);
   perform _require_group_key(group_key);
-  perform pg_advisory_xact_lock(_group_limits_lock_key(target.id));
   update group_setting s
   set paused_until = _now()
   where s.queue_id = target.id

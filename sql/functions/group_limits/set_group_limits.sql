@@ -1,6 +1,6 @@
 -- set_group_limits: replaces the limits of one group.
 --
--- Locks:  as _lock_queue_table, so that the queue's policy cannot change; then as resume_group.
+-- Locks:  as resume_group, and table queue, so that the queue is not dropped.
 -- Raises: JQ001 no such queue; 22023 for invalid arguments; 25001 above READ COMMITTED.
 -- Notes:  A row without limits gets a paused_until in the past, so that a sweep deletes it.
 create or replace function set_group_limits(
@@ -23,8 +23,7 @@ declare
 begin
   perform _check_caller('set_group_limits');
   perform _require_read_committed('set_group_limits');
-  perform _lock_queue_table();
-  target := _find_queue(queue);
+  target := _lock_limits(queue, lifting => true, with_table => true);
   perform _require_group_key(group_key);
   perform _check_group_limit('group_limit', group_limit, 10000);
   perform _check_group_limit('rate_limit', rate_limit, 1000000);
@@ -37,7 +36,6 @@ begin
     target.id, group_key, group_limit, rate_limit, _fixed_interval(rate_interval),
     null::timestamptz);
 
-  perform pg_advisory_xact_lock(_group_limits_lock_key(target.id));
   if num_nonnulls(group_limit, rate_limit, rate_interval) = 0 then
     update group_setting s
     set group_limit = null, rate_limit = null, rate_interval = null,

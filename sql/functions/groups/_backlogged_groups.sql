@@ -3,8 +3,8 @@
 -- Locks:  none.
 -- Raises: nothing.
 -- Notes:  Reads the next n unclaimed jobs of each lane. A group qualifies if it has more of them
---         than slots, or has a slot holder, a blocking dead job or parked jobs. `large` means that
---         at least 100 of the jobs belong to it.
+--         than slots, is `large`, or has a slot holder, a blocking dead job or parked jobs. `large`
+--         means that at least 100 of the jobs belong to it.
 create or replace function _backlogged_groups(
   target queue,
   n integer,
@@ -45,6 +45,7 @@ begin
     order by max(r.lane_id) desc, min(r.run_at)
   ) g
   where g.ready > target.group_limit
+    or g.ready >= 100
     or exists (
       select from job h
       where _queue_of(h.lane_id) = target.id

@@ -1,11 +1,10 @@
--- _group_limits_lock_key: returns the key of the advisory lock that keeps _hold_group and
--- _wake_groups of one queue apart.
+-- _group_limits_lock_key: returns the key of a queue's parking lock. Claims share it while they park
+-- or postpone the jobs of groups. A change that can lift a limit takes it exclusively.
 --
 -- Locks:  none.
 -- Raises: nothing.
--- Notes:  No group has the empty key.
 create or replace function _group_limits_lock_key(queue_id bigint)
 returns bigint
 language sql
 stable
-return _group_lock_key(queue_id, '');
+return queue_id # ('group_setting'::regclass::bigint << 31);

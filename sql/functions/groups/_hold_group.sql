@@ -1,8 +1,8 @@
 -- _hold_group: takes the due jobs of a paused or exhausted group out of the claims' scan, and
 -- returns whether there were any. It parks up to n queued jobs.
 --
--- Locks:  tries the queue's lock of group limits, shared; the job rows (SKIP LOCKED); as
---         _register_job_lanes. The caller holds the group lock.
+-- Locks:  as _try_share_limits; the job rows (SKIP LOCKED); as _register_job_lanes. The caller
+--         holds the group lock.
 -- Raises: nothing.
 -- Notes:  The passing of time unparks nothing. One job therefore stays in its lane, postponed until
 --         the group can continue, and the others are parked behind it. It is flagged as awaited, so
@@ -21,6 +21,7 @@ set enable_bitmapscan = off
 set jit = off
 as $$
 declare
+  changing boolean;
   clock timestamptz;
   tail timestamptz;
   limits record;
@@ -32,9 +33,7 @@ declare
   until timestamptz;
 begin
   -- test point: hold group lock
-  if not pg_try_advisory_xact_lock_shared(_group_limits_lock_key(target.id)) then
-    return false;
-  end if;
+  changing := not _try_share_limits(target.id);
   clock := _now();
   tail := _queue_tail(target.id, clock);
   select l.slots, l.held_until into limits
@@ -104,6 +103,9 @@ begin
     perform _notify_if_idle(target.id);
   elsif not parked then
     return false;
+  end if;
+  if changing then
+    insert into passed_over (queue_id, group_key) values (target.id, key);
   end if;
   perform _record_progress(target.id);
   return true;

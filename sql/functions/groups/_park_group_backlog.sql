@@ -1,15 +1,17 @@
 -- _park_group_backlog: parks the due jobs of groups without a free slot, so that claims skip them.
 -- It handles up to n queued jobs per group and returns whether it parked or unparked any job.
 --
--- Locks:  the rows of slot holders and blocking dead jobs (SKIP LOCKED); as _park_group_jobs,
---         _hold_group and _unpark_group_jobs. It tests the group locks, and keeps at most 16.
+-- Locks:  the rows of slot holders and blocking dead jobs (SKIP LOCKED); as _try_share_limits,
+--         _first_job_is_locked, _park_group_jobs, _hold_group and _unpark_group_jobs. It tests the
+--         group locks, and keeps at most 16.
 -- Raises: nothing.
 -- Notes:  A job may be parked only if some later transaction is certain to unpark it. For each
 --         backlogged group:
 --         0. If the group is paused or exhausted, call _hold_group instead of the other steps.
 --         1. If a dead job blocks the group, lock that row and continue with step 5.
 --         2. If slots are free, unpark jobs instead. The limit was raised, or an earlier unpark
---            skipped a locked row.
+--            skipped a locked row. But if a row lock on the first job stops a large backlog,
+--            record the group in passed_over and continue with step 5.
 --         3. Lock the slot holders and set awaited. A transaction that deletes one waits for this
 --            one and then sees the parked jobs. The flag is rewritten even if it is set, so that a
 --            deleter with an older snapshot fails with 40001 instead of missing them.
@@ -17,7 +19,7 @@
 --         5. Park the jobs. These include excess holders, which remain when a batch from
 --            claim_group is retried or released.
 --         The rows locked in step 1 or 3 keep the group full, so no claim can assign a slot. The
---         group lock is needed only if a holder may be ending or there are excess holders.
+--         group lock is needed only if the group may not be full or has excess holders.
 create or replace function _park_group_backlog(target queue, n integer)
 returns boolean
 language plpgsql
@@ -31,6 +33,9 @@ as $$
 declare
   clock constant timestamptz := _now();
   tail constant timestamptz := _queue_tail(target.id, clock);
+  keys text[];
+  are_large boolean[];
+  changing boolean;
   slots integer;
   held boolean;
   changed boolean := false;
@@ -45,10 +50,21 @@ declare
   locks_left integer := max_locks;
   free loose_end[] := array[]::loose_end[];
 begin
+  select array_agg(g.group_key), array_agg(g.large) into keys, are_large
+  from _backlogged_groups(target, n, tail, clock) g;
+  if keys is null then
+    return false;
+  end if;
+  -- test point: park backlog lock
+  changing := not _try_share_limits(target.id);
+  select * into target from queue q where q.id = target.id and q.current;
+  if not found then
+    return false;
+  end if;
   for backlog_key, large, slots, held in
-    select g.group_key, g.large, l.slots, l.held_until is not null
-    from _backlogged_groups(target, n, tail, clock) g
-    cross join lateral _group_limits(target, g.group_key, clock) l
+    select g.key, g.is_large, l.slots, l.held_until is not null
+    from unnest(keys, are_large) g (key, is_large)
+    cross join lateral _group_limits(target, g.key, clock) l
   loop
     lock_key := _group_lock_key(target.id, backlog_key);
     continue when not _lock_is_free(lock_key);
@@ -76,11 +92,17 @@ begin
     for share skip locked;
     if found then
       excess := _slot_holders(target.id, backlog_key, clock);
-    else
-      if cardinality(holders) < slots then
+    elsif cardinality(holders) < slots then
+      if not (large and locks_left > 0
+        and _first_job_is_locked(target.id, backlog_key, tail, clock))
+      then
         free := free || _slot_item(target.id, backlog_key);
         continue;
       end if;
+      continue when not pg_try_advisory_xact_lock(lock_key);
+      locks_left := locks_left - 1;
+      insert into passed_over (queue_id, group_key) values (target.id, backlog_key);
+    else
       -- test point: flag slot holders
       update job j
       set awaited = true
@@ -105,6 +127,9 @@ begin
     continue when not _lock_is_free(lock_key);
     if _park_group_jobs(target, backlog_key, excess, n, tail, clock) then
       changed := true;
+      if changing then
+        insert into passed_over (queue_id, group_key) values (target.id, backlog_key);
+      end if;
     end if;
   end loop;
   if cardinality(free) > 0 and _unpark_group_jobs(free) > 0 then

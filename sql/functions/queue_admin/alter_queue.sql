@@ -1,6 +1,6 @@
 -- alter_queue: changes the settings of a queue by adding a new version of them.
 --
--- Locks:  as _lock_queue_table.
+-- Locks:  as _lock_limits and _wake_groups; the rows of throttle (SKIP LOCKED).
 -- Raises: JQ001 no such queue; as _apply_queue_settings; JQ005 unknown option; 25001 if
 --         dead_letter_queue is given above READ COMMITTED.
 create or replace function alter_queue(
@@ -39,10 +39,16 @@ declare
   given queue;
   updated queue;
   options_changed boolean;
+  sets_group_rate constant boolean := options ?| '{group_rate_limit,group_rate_interval}'
+    or reset && '{group_rate_limit,group_rate_interval}';
 begin
   perform _check_caller('alter_queue');
-  perform _lock_queue_table(linking => dead_letter_queue is not null);
-  before := _find_queue(queue);
+  before := _lock_limits(queue,
+    lifting => sets_group_rate or exists (
+      select from queue q
+      where q.name = queue collate "C" and q.current and q.group_limit < group_limit),
+    with_table => true,
+    linking => dead_letter_queue is not null);
   perform _check_queue_options(options);
   select given.version, given.id, given.current, given.name, max_attempts, visibility_timeout,
     retry_backoff, retry_factor, retry_delay, retry_max_delay, retry_jitter, expires_in, keep_done,
@@ -52,9 +58,7 @@ begin
   updated := _limit_retry_delay(
     _apply_queue_settings(before, given, dead_letter_queue, reset), given);
   options_changed := _set_queue_options(before.id, options, reset);
-  if options_changed and (options ?| '{group_rate_limit,group_rate_interval}'
-    or reset && '{group_rate_limit,group_rate_interval}')
-  then
+  if options_changed and sets_group_rate then
     perform _wake_groups(before, null);
   end if;
   if updated is not distinct from before then
@@ -67,12 +71,13 @@ begin
   if (updated.max_running, updated.rate_limit, updated.rate_interval)
     is distinct from (before.max_running, before.rate_limit, before.rate_interval)
   then
-    -- The next claim recomputes the usage.
-    delete from throttle t where t.queue_id = updated.id;
+    -- The next claim recomputes the usage. A locked row is being replaced by an open claim.
+    delete from throttle t where t.ctid = any (array(
+      select x.ctid from throttle x where x.queue_id = updated.id for update skip locked));
   end if;
   if updated.group_limit > before.group_limit then
     -- Later claims unpark any jobs beyond the first batch.
-    perform _defer_group_unparks(updated);
+    perform _wake_groups(updated, null);
     perform _retry_unparks(updated.id, 1000);
   end if;
   return true;

@@ -1,6 +1,6 @@
 -- pause_queue: stops claims from a queue until resume_queue.
 --
--- Locks:  as _lock_queue_table.
+-- Locks:  as _lock_limits.
 -- Raises: JQ001 no such queue; 22023 for null.
 -- Notes:  The pause survives restarts. A claim statement that began earlier may still return jobs.
 create or replace function pause_queue(queue text)
@@ -14,8 +14,7 @@ declare
   target queue;
 begin
   perform _check_caller('pause_queue');
-  perform _lock_queue_table();
-  target := _find_queue(queue);
+  target := _lock_limits(queue, lifting => false, with_table => true);
   update queue q set paused = true where q.version = target.version and not q.paused;
   return found;
 end

@@ -1,6 +1,6 @@
 -- resume_queue: resumes a paused queue.
 --
--- Locks:  as _lock_queue_table.
+-- Locks:  as _lock_limits.
 -- Raises: JQ001 no such queue; 22023 for null.
 create or replace function resume_queue(queue text)
 returns boolean
@@ -13,8 +13,7 @@ declare
   target queue;
 begin
   perform _check_caller('resume_queue');
-  perform _lock_queue_table();
-  target := _find_queue(queue);
+  target := _lock_limits(queue, lifting => false, with_table => true);
   update queue q set paused = false where q.version = target.version and q.paused;
   if not found then
     return false;

@@ -1,0 +1,118 @@
+"""A row lock on a job lets no later job of its group start first, and delays no other group."""
+
+import pytest
+
+from harness.races.interleaving import Stage, run_step
+from support.injection import BLOCK, blocked_call, inject, insert_at, redefine
+
+ENQUEUE = "enqueue('q', group_key => 'g')"
+ROUND_ROBIN = """alter_queue('q', options => '{"group_order": "round_robin"}')"""
+LIMITS = {
+    "one slot": "1",
+    "queue": "alter_queue('q', group_limit => 3)",
+    "unlimited": "alter_queue('q', group_limit => unlimited())",
+    "own": "set_group_limits('q', 'g', group_limit => 3)",
+}
+CLAIMS = {
+    "claim": "claim('q', 'w', 9)",
+    "claim one": "claim('q', 'w')",
+    "claim_group": "claim_group('q', 'w', 9)",
+    "max_bytes": "settle_and_claim('{q}', 'w', 9, max_bytes => 1000)",
+}
+CLAIM = CLAIMS["claim"]
+RECHECK = "_retry_unparks(1, 1000)"
+
+limits = pytest.mark.parametrize("limit", LIMITS.values(), ids=LIMITS)
+
+
+@pytest.fixture(scope="module", autouse=True)
+def _injected(opened: Stage) -> None:
+    block = f"if current_setting('test.blocks', true) = 'on' then {BLOCK} end if;"
+    point = insert_at("lock candidates in order", block)
+    inject(opened.conn, redefine("_maintain_queue", "return;"), point)
+
+
+def started(stage: Stage, claim: str = CLAIM) -> list[int]:
+    """Claims and acks until no job is left to start. Returns the jobs in the order of the claims."""
+    jobs = []
+    while batch := stage.select(f"array(select job_id from {claim} order by 1)"):
+        assert isinstance(batch, list), f"the claim raised {batch}"
+        stage.select("count(ack(id, token)) from job where lease_until is not null")
+        jobs += batch
+    return jobs
+
+
+@limits
+@pytest.mark.parametrize("claim", CLAIMS.values(), ids=CLAIMS)
+@pytest.mark.parametrize("order", ["1", ROUND_ROBIN], ids=["fifo", "round_robin"])
+@pytest.mark.parametrize("locked", [1, 2])
+def test_an_open_signal_stops_its_group_at_the_job(stage, limit, claim, order, locked):
+    stage.select(limit, order, *[ENQUEUE] * 4, "enqueue('q', group_key => 'h')", "enqueue('q')")
+    sender = stage.session()
+    with sender.transaction():
+        run_step(sender, f"signal({locked}, 'approved')")
+        assert sorted(started(stage, claim)) == [*range(1, locked), 5, 6]
+    stage.select(RECHECK)
+    assert started(stage, claim) == [*range(locked, 5)]
+
+
+@limits
+@pytest.mark.parametrize("claim", [CLAIM, CLAIMS["claim_group"]])
+@pytest.mark.parametrize("lock", ["signal(1, 'approved')", "suspend(1)"])
+@pytest.mark.parametrize("given", ["1", f"count(*) from {CLAIM}"], ids=["queued", "postponed"])
+def test_a_group_is_resumed_while_its_first_job_is_locked(stage, limit, claim, lock, given):
+    stage.select(limit, *[ENQUEUE] * 4, "pause_group('q', 'g')", given)
+    other = stage.session()
+    with other.transaction(force_rollback=True):
+        run_step(other, lock)
+        assert started(stage, claim) == []
+        assert stage.select("resume_group('q', 'g')") is True
+        assert started(stage, claim) == []
+    stage.select(RECHECK)
+    assert started(stage, claim) == [1, 2, 3, 4]
+
+
+@limits
+def test_a_locked_job_whose_children_have_ended_stops_its_group(stage, limit):
+    stage.select(limit, ENQUEUE, "enqueue('q', parent_id => 1)", "cancel(2)", ENQUEUE, ENQUEUE)
+    sender = stage.session()
+    with sender.transaction():
+        run_step(sender, "signal(1, 'approved')")
+        assert started(stage) == []
+    assert started(stage) == [1, 3, 4]
+
+
+def test_a_locked_parked_job_stops_its_group(stage):
+    stage.select(*[ENQUEUE] * 4, f"count(*) from {CLAIM}")
+    other = stage.session()
+    with other.transaction(force_rollback=True):
+        run_step(other, "suspend(2)")
+        assert stage.select(LIMITS["own"]) is True
+        assert started(stage) == []
+    assert stage.select(RECHECK, f"array(select job_id from {CLAIM} order by 1)") == [2, 3]
+
+
+def test_a_candidate_changes_before_the_claim_locks_it(stage):
+    stage.select(LIMITS["queue"], *[ENQUEUE] * 3, "enqueue('q')")
+    consumer = stage.session()
+    consumer.execute("set test.blocks = on")
+    step = f"select array(select job_id from {CLAIM})"
+    with blocked_call(stage.conn, consumer, step) as claim:
+        stage.select("reprioritize(1, 5)")
+    first = claim.end()
+    assert [job for job in sorted(first) + started(stage) if job != 4] == [1, 2, 3]
+
+
+@limits
+def test_the_backlog_behind_a_locked_job_hides_no_other_job(stage, limit):
+    keys = "group_keys => array_fill('g'::text, '{5500}')"
+    backlog = f"count(*) from enqueue_many('q', array_fill('1'::jsonb, '{{5500}}'), {keys})"
+    stage.select(limit, backlog, "enqueue('q', group_key => 'h')", "enqueue('q')")
+    claim = "array(select job_id from claim('q', 'w', 2))"
+    sender = stage.session()
+    with sender.transaction():
+        run_step(sender, "signal(1, 'approved')")
+        assert sorted(job for _ in range(3) for job in stage.select(claim)) == [5501, 5502]
+        stage.select(RECHECK)
+    assert stage.select("job_id from pop('q')") == 1
+    assert stage.select(RECHECK, "job_id from pop('q')") == 2
