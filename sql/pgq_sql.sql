@@ -1485,7 +1485,7 @@ comment on column group_sweep.group_key is 'The first group that the next sweep 
 -- group_setting: the pauses and the own limits of groups. Most groups have no row.
 --
 -- Claims only read these rows. A row remains for an hour after its pause, because claims unpark the
--- backlog of a group faster while its queue has a row here (_apply_group_limits).
+-- backlog of a group faster while its queue has a row here (_enforce_group_limits).
 create table group_setting (
   queue_id bigint not null,
   group_key text collate "C" not null,
@@ -1531,7 +1531,7 @@ create table group_throttle (
 create index group_throttle_sweep on group_throttle (counted_until)
 where isfinite(counted_until);
 
-comment on table group_throttle is 'Usage of the rates of groups. Written by _apply_group_limits.';
+comment on table group_throttle is 'Usage of group rates. Written by _enforce_group_limits.';
 comment on column group_throttle.queue_id is 'Id of the queue.';
 comment on column group_throttle.group_key is 'Key of the group.';
 comment on column group_throttle.counted_until is
@@ -3121,6 +3121,27 @@ end
 $$;
 
 comment on function _queue_ids is 'Private: returns the ids of the current queue and of the dropped queues that have a name.';
+
+-- _try_lock_queue_table: takes the lock of _lock_queue_table if it is free, and returns whether it
+-- did.
+--
+-- Locks:  tries table queue, held until the transaction ends.
+-- Raises: nothing.
+create or replace function _try_lock_queue_table()
+returns boolean
+language plpgsql
+volatile
+set search_path from current
+as $$
+begin
+  lock table queue in share row exclusive mode nowait;
+  return true;
+exception when lock_not_available then
+  return false;
+end
+$$;
+
+comment on function _try_lock_queue_table is 'Private: takes the lock of _lock_queue_table if it is free, and returns whether it did.';
 
 -- _epoch_lock_key: returns the key of the advisory lock that protects a change of the epoch.
 --
@@ -4902,6 +4923,19 @@ volatile
 return pg_try_advisory_lock(key) and pg_advisory_unlock(key);
 
 comment on function _lock_is_free is 'Private: returns whether no other session holds an advisory lock.';
+
+-- _lock_is_shareable: returns whether no other session holds or awaits an advisory lock in
+-- exclusive mode.
+--
+-- Locks:  tries the lock in shared mode and releases it at once.
+-- Raises: nothing.
+create or replace function _lock_is_shareable(key bigint)
+returns boolean
+language sql
+volatile
+return pg_try_advisory_lock_shared(key) and pg_advisory_unlock_shared(key);
+
+comment on function _lock_is_shareable is 'Private: returns whether no other session holds or awaits an advisory lock in exclusive mode.';
 
 -- _max_expired_run: the number of expired jobs that one scan of a lane may pass.
 --
@@ -7391,8 +7425,8 @@ comment on function _sweep_job_retentions is 'Private: checks up to n rows of jo
 -- Locks:  none.
 -- Raises: nothing.
 -- Notes:  Reads the next n unclaimed jobs of each lane. A group qualifies if it has more of them
---         than slots, or has a slot holder, a blocking dead job or parked jobs. `large` means that
---         at least 100 of the jobs belong to it.
+--         than slots, is `large`, or has a slot holder, a blocking dead job or parked jobs. `large`
+--         means that at least 100 of the jobs belong to it.
 create or replace function _backlogged_groups(
   target queue,
   n integer,
@@ -7433,6 +7467,7 @@ begin
     order by max(r.lane_id) desc, min(r.run_at)
   ) g
   where g.ready > target.group_limit
+    or g.ready >= 100
     or exists (
       select from job h
       where _queue_of(h.lane_id) = target.id
@@ -7620,6 +7655,72 @@ $$;
 
 comment on function _excess_slot_holders is 'Private: returns the slot holders beyond a group''s limit that can be parked.';
 
+-- _first_job_is_locked: returns whether another transaction has locked the job that a group must
+-- start next.
+--
+-- Locks:  tries the job's row. If that succeeds, the lock is held until the transaction ends.
+-- Raises: nothing.
+-- Notes:  A row whose xmax is 0 has never been locked, so the usual call locks nothing.
+create or replace function _first_job_is_locked(
+  queue_id bigint,
+  key text,
+  tail timestamptz,
+  clock timestamptz
+)
+returns boolean
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  first record;
+begin
+  select l.id, l.xmax into first
+  from (
+    (
+      select j.id, j.xmax, true as holds_slot, coalesce(j.resume_at, j.run_at) as due
+      from job j
+      where _queue_of(j.lane_id) = queue_id
+        and j.group_key = key
+        and j.turn = _turn_holds_slot()
+        and j.run_at between tail and clock
+        and j.lease_until is null
+      order by j.run_at
+      limit 250
+    )
+    union all
+    select x.id, x.xmax, false, x.due
+    from (values (_turn_queued(), tail), (_turn_unparked(), '-infinity'),
+      (_turn_parked_group(), '-infinity')) state (turn, since)
+    cross join lateral (
+      select j.id, j.xmax, coalesce(j.resume_at, j.run_at) as due
+      from job j
+      where _queue_of(j.lane_id) = queue_id
+        and j.group_key = key
+        and j.turn = state.turn
+        and j.turn <> _turn_holds_slot()
+        and coalesce(j.resume_at, j.run_at) between state.since and clock
+        and (j.run_at <= clock or j.turn = _turn_parked_group())
+      order by coalesce(j.resume_at, j.run_at), j.id
+      limit 1
+    ) x
+  ) l
+  order by l.holds_slot desc, l.due, l.id
+  limit 1;
+  if not found or first.xmax = '0'::xid then
+    return false;
+  end if;
+  perform from job j where j.id = first.id for update skip locked;
+  return not found;
+end
+$$;
+
+comment on function _first_job_is_locked is 'Private: returns whether another transaction has locked the job that a group must start next.';
+
 -- _free_slots: returns the number of a group's slots not taken by holders or due unparked jobs. It
 -- returns 0 while the group is paused, exhausted or blocked by a dead job.
 --
@@ -7774,6 +7875,19 @@ $$;
 
 comment on function _group_limits is 'Private: returns one row with the limits that apply to a group, and their usage at `clock`.';
 
+-- _group_limits_lock_key: returns the key of a queue's parking lock. Claims share it while they
+-- park or postpone jobs of groups. A change that can lift a limit takes it exclusively.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _group_limits_lock_key(queue_id bigint)
+returns bigint
+language sql
+stable
+return queue_id # ('group_setting'::regclass::bigint << 31);
+
+comment on function _group_limits_lock_key is 'Private: returns the key of a queue''s parking lock. Claims share it while they park or postpone jobs of groups. A change that can lift a limit takes it exclusively.';
+
 -- _group_lock_key: returns the key of the advisory lock under which a claim assigns a group's
 -- slots.
 --
@@ -7849,8 +7963,8 @@ comment on function _head_is_stalled is 'Private: returns whether an unclaimed j
 -- _hold_group: takes the due jobs of a paused or exhausted group out of the claims' scan, and
 -- returns whether there were any. It parks up to n queued jobs.
 --
--- Locks:  tries the queue's lock of group limits, shared; the job rows (SKIP LOCKED); as
---         _register_job_lanes. The caller holds the group lock.
+-- Locks:  as _try_share_limits; the job rows (SKIP LOCKED); as _register_job_lanes. The caller
+--         holds the group lock.
 -- Raises: nothing.
 -- Notes:  The passing of time unparks nothing. One job therefore stays in its lane, postponed until
 --         the group can continue, and the others are parked behind it. It is flagged as awaited, so
@@ -7869,6 +7983,7 @@ set enable_bitmapscan = off
 set jit = off
 as $$
 declare
+  changing boolean;
   clock timestamptz;
   tail timestamptz;
   limits record;
@@ -7880,9 +7995,7 @@ declare
   until timestamptz;
 begin
   -- test point: hold group lock
-  if not pg_try_advisory_xact_lock_shared(_group_limits_lock_key(target.id)) then
-    return false;
-  end if;
+  changing := not _try_share_limits(target.id);
   clock := _now();
   tail := _queue_tail(target.id, clock);
   select l.slots, l.held_until into limits
@@ -7953,6 +8066,9 @@ begin
   elsif not parked then
     return false;
   end if;
+  if changing then
+    insert into passed_over (queue_id, group_key) values (target.id, key);
+  end if;
   perform _record_progress(target.id);
   return true;
 end
@@ -7996,15 +8112,17 @@ comment on function _move_group_cursor is 'Private: records the last group that 
 -- _park_group_backlog: parks the due jobs of groups without a free slot, so that claims skip them.
 -- It handles up to n queued jobs per group and returns whether it parked or unparked any job.
 --
--- Locks:  the rows of slot holders and blocking dead jobs (SKIP LOCKED); as _park_group_jobs,
---         _hold_group and _unpark_group_jobs. It tests the group locks, and keeps at most 16.
+-- Locks:  the rows of slot holders and blocking dead jobs (SKIP LOCKED); as _try_share_limits,
+--         _first_job_is_locked, _park_group_jobs, _hold_group and _unpark_group_jobs. It tests the
+--         group locks, and keeps at most 16.
 -- Raises: nothing.
 -- Notes:  A job may be parked only if some later transaction is certain to unpark it. For each
 --         backlogged group:
 --         0. If the group is paused or exhausted, call _hold_group instead of the other steps.
 --         1. If a dead job blocks the group, lock that row and continue with step 5.
 --         2. If slots are free, unpark jobs instead. The limit was raised, or an earlier unpark
---            skipped a locked row.
+--            skipped a locked row. But if a row lock on the first job stops a large backlog,
+--            record the group in passed_over and continue with step 5.
 --         3. Lock the slot holders and set awaited. A transaction that deletes one waits for this
 --            one and then sees the parked jobs. The flag is rewritten even if it is set, so that a
 --            deleter with an older snapshot fails with 40001 instead of missing them.
@@ -8012,7 +8130,7 @@ comment on function _move_group_cursor is 'Private: records the last group that 
 --         5. Park the jobs. These include excess holders, which remain when a batch from
 --            claim_group is retried or released.
 --         The rows locked in step 1 or 3 keep the group full, so no claim can assign a slot. The
---         group lock is needed only if a holder may be ending or there are excess holders.
+--         group lock is needed only if the group may not be full or has excess holders.
 create or replace function _park_group_backlog(target queue, n integer)
 returns boolean
 language plpgsql
@@ -8026,6 +8144,9 @@ as $$
 declare
   clock constant timestamptz := _now();
   tail constant timestamptz := _queue_tail(target.id, clock);
+  keys text[];
+  are_large boolean[];
+  changing boolean;
   slots integer;
   held boolean;
   changed boolean := false;
@@ -8040,10 +8161,21 @@ declare
   locks_left integer := max_locks;
   free loose_end[] := array[]::loose_end[];
 begin
+  select array_agg(g.group_key), array_agg(g.large) into keys, are_large
+  from _backlogged_groups(target, n, tail, clock) g;
+  if keys is null then
+    return false;
+  end if;
+  -- test point: park backlog lock
+  changing := not _try_share_limits(target.id);
+  select * into target from queue q where q.id = target.id and q.current;
+  if not found then
+    return false;
+  end if;
   for backlog_key, large, slots, held in
-    select g.group_key, g.large, l.slots, l.held_until is not null
-    from _backlogged_groups(target, n, tail, clock) g
-    cross join lateral _group_limits(target, g.group_key, clock) l
+    select g.key, g.is_large, l.slots, l.held_until is not null
+    from unnest(keys, are_large) g (key, is_large)
+    cross join lateral _group_limits(target, g.key, clock) l
   loop
     lock_key := _group_lock_key(target.id, backlog_key);
     continue when not _lock_is_free(lock_key);
@@ -8071,11 +8203,17 @@ begin
     for share skip locked;
     if found then
       excess := _slot_holders(target.id, backlog_key, clock);
-    else
-      if cardinality(holders) < slots then
+    elsif cardinality(holders) < slots then
+      if not (large and locks_left > 0
+        and _first_job_is_locked(target.id, backlog_key, tail, clock))
+      then
         free := free || _slot_item(target.id, backlog_key);
         continue;
       end if;
+      continue when not pg_try_advisory_xact_lock(lock_key);
+      locks_left := locks_left - 1;
+      insert into passed_over (queue_id, group_key) values (target.id, backlog_key);
+    else
       -- test point: flag slot holders
       update job j
       set awaited = true
@@ -8100,6 +8238,9 @@ begin
     continue when not _lock_is_free(lock_key);
     if _park_group_jobs(target, backlog_key, excess, n, tail, clock) then
       changed := true;
+      if changing then
+        insert into passed_over (queue_id, group_key) values (target.id, backlog_key);
+      end if;
     end if;
   end loop;
   if cardinality(free) > 0 and _unpark_group_jobs(free) > 0 then
@@ -8543,19 +8684,36 @@ $$;
 
 comment on function _groups_below is 'Private: returns the next n groups with keys below `bound`, in descending order, and whether each has a free slot and a due job in the lane.';
 
--- _group_limits_lock_key: returns the key of the advisory lock that keeps _hold_group and
--- _wake_groups of one queue apart.
+-- _limits_lock_key_0003: returns the key that release 0003 uses for a queue's parking lock.
 --
 -- Locks:  none.
 -- Raises: nothing.
--- Notes:  No group has the empty key.
-create or replace function _group_limits_lock_key(queue_id bigint)
+-- Notes:  A transaction that began before the upgrade can still hold it. Claims also lock the group
+--         of keyless jobs with this key, so callers only test it and never keep it.
+create or replace function _limits_lock_key_0003(queue_id bigint)
 returns bigint
 language sql
 stable
 return _group_lock_key(queue_id, '');
 
-comment on function _group_limits_lock_key is 'Private: returns the key of the advisory lock that keeps _hold_group and _wake_groups of one queue apart.';
+comment on function _limits_lock_key_0003 is 'Private: returns the key that release 0003 uses for a queue''s parking lock.';
+
+-- _try_share_limits: keeps the limits of a queue from being lifted until the transaction ends.
+-- Returns false if another transaction may be lifting them.
+--
+-- Locks:  tries the queue's parking lock, shared.
+-- Raises: nothing.
+-- Notes:  The caller reads the limits in a later statement. If the result is false, it records each
+--         group whose jobs it parks or postpones in passed_over, because the change cannot see
+--         those jobs.
+create or replace function _try_share_limits(queue_id bigint)
+returns boolean
+language sql
+volatile
+return pg_try_advisory_xact_lock_shared(_group_limits_lock_key(queue_id))
+  and _lock_is_shareable(_limits_lock_key_0003(queue_id));
+
+comment on function _try_share_limits is 'Private: keeps the limits of a queue from being lifted until the transaction ends. Returns false if another transaction may be lifting them.';
 
 -- _align_window: ends the dedup window that a job has just opened at the next multiple of its
 -- length, counted from the Unix epoch plus `shift`.
@@ -10584,7 +10742,20 @@ $$;
 
 comment on function _unpark_waiting_jobs is 'Private: unparks up to n of the waiting jobs that are parked or held on an ended job, defers the others, and returns the number unparked. waiting must ascend.';
 
--- _apply_group_limits: updates the locked groups after a round of a claim has leased its jobs.
+-- _change_lock_key: returns the key of the advisory lock that serializes the pauses, resumes and
+-- changes of limits of a queue and its groups.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _change_lock_key(queue_id bigint)
+returns bigint
+language sql
+stable
+return queue_id # ('queue_option'::regclass::bigint << 31);
+
+comment on function _change_lock_key is 'Private: returns the key of the advisory lock that serializes the pauses, resumes and changes of limits of a queue and its groups.';
+
+-- _enforce_group_limits: updates the locked groups after a round of a claim has leased its jobs.
 -- `started` has the group of each attempt that began at `clock`.
 --
 -- Locks:  the previous rows of group_throttle (SKIP LOCKED); as _hold_group and
@@ -10597,15 +10768,15 @@ comment on function _unpark_waiting_jobs is 'Private: unparks up to n of the wai
 --         3. Unpark jobs of the others. After a hold, only one job of a group is in its lane, and
 --            the remaining slots must not wait until that job ends.
 --         A group whose only slot was just taken needs neither step 2 nor step 3.
---         `changed` means that another round may find more jobs, and `crowded` that a held group
---         has more due jobs than this call could park.
-create or replace function _apply_group_limits(
+--         `limits_moved_jobs` means that step 2 or 3 changed a job, so another round may find more.
+--         `backlog_hides_groups` means that a held group has more due jobs than this call parked.
+create or replace function _enforce_group_limits(
   target queue,
   states group_state[],
   started text[],
   clock timestamptz,
-  out changed boolean,
-  out crowded boolean
+  out limits_moved_jobs boolean,
+  out backlog_hides_groups boolean
 )
 language plpgsql
 volatile
@@ -10621,8 +10792,8 @@ declare
   free loose_end[];
   key text;
 begin
-  changed := false;
-  crowded := false;
+  limits_moved_jobs := false;
+  backlog_hides_groups := false;
   -- test point: record group starts
   with state as materialized (
     select l.*, cardinality(array_positions(coalesce(started, '{}'), l.group_key)) as n,
@@ -10661,20 +10832,20 @@ begin
   end if;
   foreach key in array coalesce(held, '{}') loop
     if _hold_group(target, key, greatest(1000 / cardinality(held), 20)) then
-      changed := true;
-      crowded := crowded or _has_queued_jobs(target.id, key, clock);
+      limits_moved_jobs := true;
+      backlog_hides_groups := backlog_hides_groups or _has_queued_jobs(target.id, key, clock);
     elsif key = any (started) then
-      -- The limits may be changing. A later claim holds the unparked job.
+      -- The limits may have been lifted since the claim read them.
       free := free || _slot_item(target.id, key);
     end if;
   end loop;
   if free is not null and _unpark_group_jobs(free) > 0 then
-    changed := true;
+    limits_moved_jobs := true;
   end if;
 end
 $$;
 
-comment on function _apply_group_limits is 'Private: updates the locked groups after a round of a claim has leased its jobs. `started` has the group of each attempt that began at `clock`.';
+comment on function _enforce_group_limits is 'Private: updates the locked groups after a round of a claim has leased its jobs. `started` has the group of each attempt that began at `clock`.';
 
 -- _has_group_limits: returns one row, which is true if a group of the queue may be paused, or have
 -- a rate or a group_limit of its own.
@@ -10753,6 +10924,64 @@ $$;
 
 comment on function _is_postponed is 'Private: returns one row, which is true if _hold_group set the job''s run_at.';
 
+-- _lock_limits: takes the locks for a pause, a resume or a change of limits, and returns the
+-- queue's settings under them. `lifting` means that the change can let parked jobs start.
+--
+-- Locks:  table queue if `with_table`; the queue's change lock; its parking lock if `lifting`. All
+--         are exclusive and held until the transaction ends.
+-- Raises: as _find_queue and _lock_queue_table.
+-- Notes:  Another transaction can hold any one of the locks, after create_queue, pause_group or
+--         claim, and go on to request the others. This function therefore waits for one lock and
+--         only tries the others. If one is taken, it releases all and waits for that one.
+--         Its blocks write nothing, so they use no subtransaction id.
+create or replace function _lock_limits(
+  queue text,
+  lifting boolean,
+  with_table boolean,
+  linking boolean default false
+)
+returns queue
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  target queue;
+  awaited_key bigint;
+  locked_id bigint;
+begin
+  loop
+    begin
+      if awaited_key is not null then
+        perform pg_advisory_xact_lock(awaited_key);
+      elsif with_table then
+        perform _lock_queue_table(linking);
+      end if;
+      locked_id := (_find_queue(queue)).id;
+      if with_table and not _try_lock_queue_table() then
+        awaited_key := null;
+      elsif not pg_try_advisory_xact_lock(_change_lock_key(locked_id)) then
+        awaited_key := _change_lock_key(locked_id);
+      elsif lifting and not pg_try_advisory_xact_lock(_group_limits_lock_key(locked_id)) then
+        awaited_key := _group_limits_lock_key(locked_id);
+      else
+        -- Read the settings again, now that no other transaction can change them.
+        target := _find_queue(queue);
+        if target.id = locked_id then
+          return target;
+        end if;
+      end if;
+      -- Only a rollback releases the locks.
+      raise exception 'a lock for the change is taken' using errcode = 'JQ004';
+    exception when sqlstate 'JQ004' then
+      null;
+    end;
+  end loop;
+end
+$$;
+
+comment on function _lock_limits is 'Private: takes the locks for a pause, a resume or a change of limits, and returns the queue''s settings under them. `lifting` means that the change can let parked jobs start.';
+
 -- _ready_in_lane: examines the first n due jobs of a lane that have no valid lease. It returns how
 -- many are ready and since when, and how many belong to a paused or exhausted group.
 --
@@ -10802,6 +11031,52 @@ end
 $$;
 
 comment on function _ready_in_lane is 'Private: examines the first n due jobs of a lane that have no valid lease. It returns how many are ready and since when, and how many belong to a paused or exhausted group.';
+
+-- _recheck_groups: wakes and unparks the jobs of groups whose rows the caller has just deleted from
+-- passed_over. Returns the number of jobs that it unparked.
+--
+-- Locks:  tests the queue's parking lock; as _wake_postponed_jobs and _unpark_group_jobs.
+-- Raises: nothing.
+-- Notes:  An open change of limits may have missed the jobs of these groups. Until it ends, each
+--         group is therefore recorded again, and continues as far as the committed limits allow.
+--         A change that takes the lock after the test sees the jobs itself.
+create or replace function _recheck_groups(queue_id bigint, keys text[])
+returns bigint
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  changing constant boolean := not (_lock_is_shareable(_group_limits_lock_key(queue_id))
+    and _lock_is_shareable(_limits_lock_key_0003(queue_id)));
+  clock constant timestamptz := _now();
+  groups constant text[] := array(select distinct k.key from unnest(keys) k (key));
+  target queue;
+begin
+  select * into target from queue q where q.id = _recheck_groups.queue_id and q.current;
+  if not found then
+    return 0::bigint;
+  end if;
+  perform _wake_postponed_jobs(target.id, g.key, (
+    select coalesce(l.held_until, clock) from _group_limits(target, g.key, clock) l))
+  from unnest(groups) g (key)
+  where exists (
+    select from postponed_job p
+    where p.queue_id = target.id and p.group_key = g.key and p.run_at > clock
+    offset 0);
+  if changing then
+    insert into passed_over (queue_id, group_key) select target.id, unnest(groups);
+    keys := array(select g.key from unnest(groups) g (key) where _free_slots(target, g.key) > 0);
+  end if;
+  return _unpark_group_jobs(array(select _slot_item(target.id, k.key) from unnest(keys) k (key)));
+end
+$$;
+
+comment on function _recheck_groups is 'Private: wakes and unparks the jobs of groups whose rows the caller has just deleted from passed_over. Returns the number of jobs that it unparked.';
 
 -- _require_group_key: rejects a null, empty or oversized group key.
 --
@@ -10882,15 +11157,15 @@ $$;
 
 comment on function _sweep_group_limits is 'Private: deletes up to n outdated rows each of group_throttle, postponed_job and group_setting, and returns whether more may be due.';
 
--- _wake_groups: makes the jobs that _hold_group has postponed due again, after a change of the
--- limits. If `key` is null, it does so for all groups of the queue.
+-- _wake_groups: lets the postponed and parked jobs of a group continue after a change of limits.
+-- If `key` is null, it does so for all groups of the queue.
 --
--- Locks:  the queue's lock of group limits, exclusive; the job rows, in id order; as
---         _register_job_lanes and _unpark_group_jobs.
+-- Locks:  the queue's parking lock, exclusive, which callers normally hold already; as
+--         _wake_postponed_jobs and _unpark_group_jobs.
 -- Raises: nothing.
--- Notes:  The lock waits for claims that have postponed jobs under the old limits, and no claim
---         postpones any until this transaction ends. The next claim holds a group again if it is
---         still paused or exhausted.
+-- Notes:  Every claim that has parked jobs under the old limits has ended, or has recorded their
+--         group in passed_over. The next claim holds a group again if it is still paused or
+--         exhausted.
 create or replace function _wake_groups(target queue, key text)
 returns void
 language plpgsql
@@ -10902,49 +11177,23 @@ set enable_bitmapscan = off
 set jit = off
 as $$
 declare
+  old_key constant bigint := _limits_lock_key_0003(target.id);
   clock timestamptz;
-  postponed postponed_job[];
-  ids bigint[];
-  stamp timestamptz;
+  woke boolean;
 begin
   -- test point: wake groups lock
   perform pg_advisory_xact_lock(_group_limits_lock_key(target.id));
+  -- Wait for claims of release 0003 that have postponed jobs. Only they keep the old key shared.
+  if not _lock_is_free(old_key) and _lock_is_shareable(old_key) then
+    perform pg_advisory_lock(old_key), pg_advisory_unlock(old_key);
+  end if;
   clock := _now();
-  if key is null then
-    postponed := array(
-      select p from postponed_job p where p.queue_id = target.id and p.run_at > clock);
-  else
-    postponed := array(
-      select p from postponed_job p
-      where p.queue_id = target.id and p.group_key = key and p.run_at > clock);
-  end if;
-  ids := array(
-    select j.id
-    from (select * from unnest(postponed) u order by u.job_id) p
-    cross join lateral (
-      select x.id from job x
-      where x.id = p.job_id and x.run_at = p.run_at and x.resume_at < x.run_at
-      for no key update
-    ) j);
-  -- While this call waited for a job, reschedule may have given it the same time.
-  ids := array(
-    select u.job_id
-    from unnest(postponed) u
-    where u.job_id = any (ids)
-      and exists (
-        select from postponed_job p
-        where p.queue_id = u.queue_id and p.group_key = u.group_key and p.run_at = u.run_at
-          and p.job_id = u.job_id
-        offset 0));
-  if ids <> '{}' then
-    stamp := _register_job_lanes(ids);
-    update job j set run_at = stamp where j.id = any (ids);
-  end if;
+  woke := _wake_postponed_jobs(target.id, key, clock);
   if key is null then
     perform _defer_group_unparks(target);
   elsif _free_slots(target, key) > 0
     -- A held group that was full has no postponed job. A claim must meet it to postpone one.
-    or ids = '{}' and (select l.held_until is not null from _group_limits(target, key, clock) l)
+    or not woke and (select l.held_until is not null from _group_limits(target, key, clock) l)
   then
     perform _unpark_group_jobs(array[_slot_item(target.id, key)]);
   end if;
@@ -10952,11 +11201,83 @@ begin
 end
 $$;
 
-comment on function _wake_groups is 'Private: makes the jobs that _hold_group has postponed due again, after a change of the limits. If `key` is null, it does so for all groups of the queue.';
+comment on function _wake_groups is 'Private: lets the postponed and parked jobs of a group continue after a change of limits. If `key` is null, it does so for all groups of the queue.';
+
+-- _wake_postponed_jobs: makes the jobs due that _hold_group has postponed beyond `after`. If `key`
+-- is null, it does so for all groups of the queue. Returns whether it found any.
+--
+-- Locks:  the job rows (SKIP LOCKED); as _register_job_lanes.
+-- Raises: nothing.
+-- Notes:  The group of a locked job is recorded in passed_over.
+create or replace function _wake_postponed_jobs(queue_id bigint, key text, after timestamptz)
+returns boolean
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_variable
+declare
+  postponed postponed_job[];
+  locked bigint[];
+  ids bigint[];
+  stamp timestamptz;
+begin
+  if key is null then
+    postponed := array(
+      select p from postponed_job p where p.queue_id = queue_id and p.run_at > after);
+  else
+    postponed := array(
+      select p from postponed_job p
+      where p.queue_id = queue_id and p.group_key = key and p.run_at > after);
+  end if;
+  if postponed = '{}' then
+    return false;
+  end if;
+  locked := array(
+    select j.id
+    from unnest(postponed) u
+    cross join lateral (
+      select x.id from job x
+      where x.id = u.job_id and x.run_at = u.run_at
+      for no key update skip locked
+    ) j);
+  -- Read postponed_job again, because reschedule may have given a job the same time meanwhile.
+  with waiting as (
+    select u.job_id, u.group_key, u.job_id = any (locked) as is_locked
+    from unnest(postponed) u
+    where exists (
+        select from job x
+        where x.id = u.job_id and x.run_at = u.run_at and x.resume_at < x.run_at
+        offset 0)
+      and exists (
+        select from postponed_job p
+        where p.queue_id = u.queue_id and p.group_key = u.group_key and p.run_at = u.run_at
+          and p.job_id = u.job_id
+        offset 0)
+  ), recorded as (
+    insert into passed_over
+    select distinct queue_id, w.group_key from waiting w where not w.is_locked
+  )
+  select array_agg(w.job_id) into ids from waiting w where w.is_locked;
+  if ids is null then
+    return false;
+  end if;
+  stamp := _register_job_lanes(ids);
+  update job j set run_at = stamp where j.id = any (ids);
+  perform _notify_if_idle(queue_id);
+  return true;
+end
+$$;
+
+comment on function _wake_postponed_jobs is 'Private: makes the jobs due that _hold_group has postponed beyond `after`. If `key` is null, it does so for all groups of the queue. Returns whether it found any.';
 
 -- pause_group: stops claims from one group, until a time or until resume_group.
 --
--- Locks:  the group's row in group_setting.
+-- Locks:  as _lock_limits; the group's row in group_setting.
 -- Raises: JQ001 no such queue; 22023 for invalid arguments.
 -- Notes:  It never shortens a pause, so a handler cannot end the pause of an operator.
 --         A claim statement that began earlier may still return jobs of the group.
@@ -10974,7 +11295,7 @@ set search_path from current
 as $$
 #variable_conflict use_column
 declare
-  target constant queue := _find_queue(queue);
+  target constant queue := _lock_limits(queue, lifting => false, with_table => false);
   clock constant timestamptz := _now();
 begin
   perform _require_group_key(pause_group.group_key);
@@ -11020,10 +11341,8 @@ $comment$;
 
 -- resume_group: ends the pause of a group.
 --
--- Locks:  the queue's lock of group limits; the group's row in group_setting; as _wake_groups.
+-- Locks:  as _lock_limits; the group's row in group_setting; as _wake_groups.
 -- Raises: JQ001 no such queue; 22023 for invalid arguments; 25001 above READ COMMITTED.
--- Notes:  The row is locked second, because a claim's transaction that has the first lock may go on
---         to call pause_group.
 create or replace function resume_group(queue text, group_key text)
 returns boolean
 language plpgsql
@@ -11036,9 +11355,8 @@ declare
 begin
   perform _check_caller('resume_group');
   perform _require_read_committed('resume_group');
-  target := _find_queue(queue);
+  target := _lock_limits(queue, lifting => true, with_table => false);
   perform _require_group_key(group_key);
-  perform pg_advisory_xact_lock(_group_limits_lock_key(target.id));
   update group_setting s
   set paused_until = _now()
   where s.queue_id = target.id
@@ -11071,7 +11389,7 @@ $comment$;
 
 -- set_group_limits: replaces the limits of one group.
 --
--- Locks:  as _lock_queue_table, so that the queue's policy cannot change; then as resume_group.
+-- Locks:  as resume_group, and table queue, so that the queue is not dropped.
 -- Raises: JQ001 no such queue; 22023 for invalid arguments; 25001 above READ COMMITTED.
 -- Notes:  A row without limits gets a paused_until in the past, so that a sweep deletes it.
 create or replace function set_group_limits(
@@ -11094,8 +11412,7 @@ declare
 begin
   perform _check_caller('set_group_limits');
   perform _require_read_committed('set_group_limits');
-  perform _lock_queue_table();
-  target := _find_queue(queue);
+  target := _lock_limits(queue, lifting => true, with_table => true);
   perform _require_group_key(group_key);
   perform _check_group_limit('group_limit', group_limit, 10000);
   perform _check_group_limit('rate_limit', rate_limit, 1000000);
@@ -11108,7 +11425,6 @@ begin
     target.id, group_key, group_limit, rate_limit, _fixed_interval(rate_interval),
     null::timestamptz);
 
-  perform pg_advisory_xact_lock(_group_limits_lock_key(target.id));
   if num_nonnulls(group_limit, rate_limit, rate_interval) = 0 then
     update group_setting s
     set group_limit = null, rate_limit = null, rate_interval = null,
@@ -11892,7 +12208,7 @@ comment on function _release_keys_and_slots is 'Private: releases the dedup keys
 -- dependency records processed plus the number of group jobs unparked.
 --
 -- Locks:  the passed_over rows (SKIP LOCKED); as _unpark_deferred_dependents and
---         _unpark_group_jobs.
+--         _recheck_groups.
 -- Raises: nothing.
 -- Notes:  A job that is still locked is recorded again.
 create or replace function _retry_unparks(queue_id bigint, n integer)
@@ -11906,7 +12222,7 @@ set enable_bitmapscan = off
 set jit = off
 as $$
 declare
-  items loose_end[];
+  keys text[];
   dependency_records constant bigint := _unpark_deferred_dependents(queue_id, n);
 begin
   with taken as (
@@ -11919,10 +12235,11 @@ begin
       for update skip locked))
     returning p.group_key
   )
-  select array_agg(_slot_item(_retry_unparks.queue_id, t.group_key)) into items
+  select array_agg(t.group_key) into keys
   from taken t
   where t.group_key is not null;
-  return dependency_records + case when items is null then 0 else _unpark_group_jobs(items) end;
+  return dependency_records
+    + case when keys is null then 0 else _recheck_groups(queue_id, keys) end;
 end
 $$;
 
@@ -21150,7 +21467,7 @@ comment on function _set_queue_options is 'Private: stores validated queue optio
 
 -- alter_queue: changes the settings of a queue by adding a new version of them.
 --
--- Locks:  as _lock_queue_table.
+-- Locks:  as _lock_limits and _wake_groups; the rows of throttle (SKIP LOCKED).
 -- Raises: JQ001 no such queue; as _apply_queue_settings; JQ005 unknown option; 25001 if
 --         dead_letter_queue is given above READ COMMITTED.
 create or replace function alter_queue(
@@ -21189,10 +21506,16 @@ declare
   given queue;
   updated queue;
   options_changed boolean;
+  sets_group_rate constant boolean := options ?| '{group_rate_limit,group_rate_interval}'
+    or reset && '{group_rate_limit,group_rate_interval}';
 begin
   perform _check_caller('alter_queue');
-  perform _lock_queue_table(linking => dead_letter_queue is not null);
-  before := _find_queue(queue);
+  before := _lock_limits(queue,
+    lifting => sets_group_rate or exists (
+      select from queue q
+      where q.name = queue collate "C" and q.current and q.group_limit < group_limit),
+    with_table => true,
+    linking => dead_letter_queue is not null);
   perform _check_queue_options(options);
   select given.version, given.id, given.current, given.name, max_attempts, visibility_timeout,
     retry_backoff, retry_factor, retry_delay, retry_max_delay, retry_jitter, expires_in, keep_done,
@@ -21202,9 +21525,7 @@ begin
   updated := _limit_retry_delay(
     _apply_queue_settings(before, given, dead_letter_queue, reset), given);
   options_changed := _set_queue_options(before.id, options, reset);
-  if options_changed and (options ?| '{group_rate_limit,group_rate_interval}'
-    or reset && '{group_rate_limit,group_rate_interval}')
-  then
+  if options_changed and sets_group_rate then
     perform _wake_groups(before, null);
   end if;
   if updated is not distinct from before then
@@ -21217,12 +21538,13 @@ begin
   if (updated.max_running, updated.rate_limit, updated.rate_interval)
     is distinct from (before.max_running, before.rate_limit, before.rate_interval)
   then
-    -- The next claim recomputes the usage.
-    delete from throttle t where t.queue_id = updated.id;
+    -- The next claim recomputes the usage. A locked row is being replaced by an open claim.
+    delete from throttle t where t.ctid = any (array(
+      select x.ctid from throttle x where x.queue_id = updated.id for update skip locked));
   end if;
   if updated.group_limit > before.group_limit then
     -- Later claims unpark any jobs beyond the first batch.
-    perform _defer_group_unparks(updated);
+    perform _wake_groups(updated, null);
     perform _retry_unparks(updated.id, 1000);
   end if;
   return true;
@@ -21486,7 +21808,7 @@ $comment$;
 
 -- pause_queue: stops claims from a queue until resume_queue.
 --
--- Locks:  as _lock_queue_table.
+-- Locks:  as _lock_limits.
 -- Raises: JQ001 no such queue; 22023 for null.
 -- Notes:  The pause survives restarts. A claim statement that began earlier may still return jobs.
 create or replace function pause_queue(queue text)
@@ -21500,8 +21822,7 @@ declare
   target queue;
 begin
   perform _check_caller('pause_queue');
-  perform _lock_queue_table();
-  target := _find_queue(queue);
+  target := _lock_limits(queue, lifting => false, with_table => true);
   update queue q set paused = true where q.version = target.version and not q.paused;
   return found;
 end
@@ -21558,7 +21879,7 @@ $comment$;
 
 -- resume_queue: resumes a paused queue.
 --
--- Locks:  as _lock_queue_table.
+-- Locks:  as _lock_limits.
 -- Raises: JQ001 no such queue; 22023 for null.
 create or replace function resume_queue(queue text)
 returns boolean
@@ -21571,8 +21892,7 @@ declare
   target queue;
 begin
   perform _check_caller('resume_queue');
-  perform _lock_queue_table();
-  target := _find_queue(queue);
+  target := _lock_limits(queue, lifting => false, with_table => true);
   update queue q set paused = false where q.version = target.version and q.paused;
   if not found then
     return false;
@@ -30079,7 +30399,7 @@ comment on function _first_in_groups is 'Private: returns the ctid of the next r
 -- Raises: nothing.
 -- Notes:  The result is an estimate; _next_in_groups decides under the group lock. The first test
 --         is a cheap one for the usual reasons. The row is tested under the group lock, because
---         another claim would skip the locked job and could start a later one.
+--         another claim would take the group for blocked.
 create or replace function _group_can_start(target queue, key text, tail timestamptz)
 returns boolean
 language plpgsql
@@ -30114,7 +30434,7 @@ begin
     if pg_try_advisory_xact_lock(_group_lock_key(target.id, key)) then
       clock := _now();
       can_start := '{}' <> _try_lock_ready(
-        _next_in_groups(target, array[key], '{10}', tail, clock, null), 1, clock);
+        (_next_in_groups(target, array[key], '{10}', tail, clock, null))[:1], 1, clock);
     end if;
     -- Only a rollback releases the locks.
     raise exception 'the test of the group has ended' using errcode = 'JQ004';
@@ -30238,11 +30558,12 @@ comment on function _lock_group_batch is 'Private: locks up to n consecutive run
 --         group.
 --         Jobs that have run before come first, because other jobs may wait for them. The rest
 --         follow in group order. The following jobs occupy a slot but are not returned:
---         * a slot holder that is not due, or a job unparked after `clock`;
---         * a job parked for a slot, or one whose dependencies are not evaluated;
+--         * a slot holder that is not due;
 --         * an expired job, if its death will block the group.
---         If `shares` is not null, it limits the number of jobs from each group. Parked jobs count
---         towards the share, so that later jobs cannot use up the rate of their group.
+--         A job that is parked for a slot, was unparked for a time after `clock`, or has
+--         unevaluated dependencies `stops` its group: neither it nor a later job is returned. A row
+--         lock can leave a job in these states while later jobs are ready.
+--         If `shares` is not null, it limits the number of jobs from each group.
 --         If `run` is not null, a group with a free slot returns a batch of that size, in which
 --         null stands for a job that cannot run yet.
 --         A group with unlimited slots can have many holders. Only those that have been due
@@ -30295,13 +30616,15 @@ declare
     cross join lateral (
       select first.ctid, first.ready
       from (
-        select l.ctid, l.ready, l.parked
+        select l.ctid, l.ready,
+          bool_or(l.stops) over (order by l.begun desc, l.due, l.id rows unbounded preceding)
+            as stopped
         from (
           (
             select j.ctid, j.id, _has_started(j.token) as begun,
               coalesce(j.resume_at, j.run_at) as due,
               j.run_at <= clock and not _needs_evaluation(j.linked, j.children) as ready,
-              false as parked
+              false as stops
             from job j
             where j.ctid = any (slots.waiting)
           )
@@ -30309,7 +30632,7 @@ declare
           (
             select j.ctid, j.id, _has_started(j.token), coalesce(j.resume_at, j.run_at) as due,
               not _needs_evaluation(j.linked, j.children) and (j.expires_at <= clock) is not true,
-              false
+              _needs_evaluation(j.linked, j.children)
             from job j
             where _queue_of(j.lane_id) = target.id
               and j.group_key = g.key
@@ -30327,7 +30650,7 @@ declare
               j.run_at <= clock
                 and not _needs_evaluation(j.linked, j.children)
                 and (j.expires_at <= clock) is not true,
-              false
+              j.run_at > clock or _needs_evaluation(j.linked, j.children)
             from job j
             where _queue_of(j.lane_id) = target.id
               and j.group_key = g.key
@@ -30352,7 +30675,7 @@ declare
         order by l.begun desc, l.due, l.id
         limit case when slots.free > 0 then coalesce(run, slots.free) else 0 end
       ) first
-      where first.ready or first.parked or run is not null
+      where not first.stopped and (first.ready or run is not null)
       limit g.share
     ) heads);
 begin
@@ -30369,7 +30692,7 @@ comment on function _next_in_groups is 'Private: returns the ctids of the jobs t
 -- Raises: nothing.
 -- Notes:  `shares` limits the number of jobs from each group. `several` means that a group has more
 --         than one slot. The result then has the first job of each group, then the second of each,
---         and so on. `states` has the limits of all the groups, for _apply_group_limits.
+--         and so on. `states` has the limits of all the groups, for _enforce_group_limits.
 create or replace function _next_within_limits(
   target queue,
   groups text[],
@@ -30473,149 +30796,22 @@ $$;
 
 comment on function _order_candidates is 'Private: merges ungrouped jobs (free) and grouped candidates into claim order.';
 
--- _rotate_candidates: returns the ctids of up to n jobs to claim under round robin.
---
--- Locks:  the rows of ungrouped candidates (SKIP LOCKED); tries up to 250 group locks; as
---         _rotate_groups and _evaluate_group_heads.
--- Raises: nothing.
--- Notes:  `limited`, `passed` and `enough` are as in _scan_lanes, and `states` is as in
---         _next_within_limits. For each lane, highest priority first:
---         1. Take the ungrouped jobs among the first n, which therefore keep their position.
---         2. Take jobs of the groups that follow the cursor.
---         3. If these are too few, take the other ungrouped jobs and groups among the first 1,000
---            jobs. _rotate_groups can miss a group, which must still precede lower priorities.
-create or replace function _rotate_candidates(
-  target queue,
-  n integer,
-  linked boolean,
-  limited boolean,
-  out candidates tid[],
-  out states group_state[],
-  out passed integer,
-  out enough boolean
-)
-language plpgsql
-volatile
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-declare
-  clock constant timestamptz := _now();
-  lane record;
-  front record;
-  rotating boolean;
-  wanted integer;
-  share integer;
-  groups text[];
-  locked text[] := array[]::text[];
-  within record;
-begin
-  candidates := array[]::tid[];
-  passed := 0;
-  enough := false;
-  for lane in
-    select l.id, coalesce(m.head, '-infinity') as head, coalesce(m.head_id, 0) as head_id,
-      min(coalesce(m.tail, '-infinity')) over () as tail
-    from (
-      select distinct i.id from lane i
-      where i.id between _first_lane(target.id) and _last_lane(target.id)
-    ) l
-    left join _watermark(l.id) m on m.head <= clock
-    order by l.id desc
-  loop
-    foreach rotating in array array[true, false] loop
-      select count(*) as jobs,
-        array_agg(r.ctid) filter (where r.free and r.ctid <> all (candidates)) as free,
-        array_agg(r.group_key) filter (where not rotating and r.group_key is not null) as keys
-      into front
-      from (
-        select j.ctid, j.group_key, j.group_key is null
-          and (j.turn is null or not _needs_evaluation(j.linked, j.children)) as free
-        from job j
-        where j.lane_id = lane.id
-          and j.lane_id > 0
-          and (j.run_at, j.id) >= (lane.head, lane.head_id)
-          and j.run_at <= clock
-          and j.lease_until is null
-          and (j.expires_at is null or j.expires_at > clock)
-        order by j.run_at, j.id
-        limit case when rotating then n - cardinality(candidates) else 1000 end
-      ) r;
-      exit when front.jobs = 0;
-      if front.free is not null then
-        candidates := candidates || _try_lock_ready(front.free, n - cardinality(candidates), clock);
-      end if;
-      wanted := least(n - cardinality(candidates), 250 - cardinality(locked));
-      if rotating and wanted > 0 then
-        groups := _rotate_groups(target, lane.id, wanted, locked, lane.tail, clock);
-      else
-        passed := passed + coalesce(cardinality(front.keys), 0);
-        groups := array(
-          select k.key
-          from (
-            select u.key
-            from unnest(front.keys) with ordinality u (key, idx)
-            group by u.key
-            having u.key <> all (locked)
-            order by min(u.idx)
-            offset 0
-          ) k
-          where case when _first_in_groups(target, array[k.key], lane.tail, clock) <> '{}'
-            then pg_try_advisory_xact_lock(_group_lock_key(target.id, k.key)) end
-          limit wanted);
-      end if;
-      if linked then
-        perform _evaluate_group_heads(target, groups);
-      end if;
-      -- Read the tail under the group locks: a slot holder may be in a lane that was just added.
-      wanted := n - cardinality(candidates);
-      if limited then
-        -- Start with equal shares, so that the work is not n jobs for each of n groups.
-        share := greatest(wanted - 1, 0) / greatest(cardinality(groups), 1) + 1;
-        loop
-          within := _next_within_limits(
-            target, groups, array_fill(share, array[coalesce(cardinality(groups), 0)]),
-            _queue_tail(target.id, clock), _now());
-          exit when cardinality(within.candidates) not between share and wanted - 1;
-          share := 4 * share;
-        end loop;
-        candidates := candidates || within.candidates[:wanted];
-        states := states || within.states;
-      else
-        candidates := candidates
-          || _interleave_groups(target, groups, wanted, _queue_tail(target.id, clock), _now());
-      end if;
-      perform _spend_locks(coalesce(cardinality(groups), 0));
-      locked := locked || groups;
-      enough := cardinality(candidates) >= n or cardinality(locked) >= 250;
-      if enough then
-        return;
-      end if;
-    end loop;
-  end loop;
-end
-$$;
-
-comment on function _rotate_candidates is 'Private: returns the ctids of up to n jobs to claim under round robin.';
-
--- _scan_lanes: scans a queue in claim order until it has enough candidates for n jobs.
+-- _scan_in_order: scans a queue in claim order until it has enough candidates for n jobs.
 --
 -- Locks:  tries the locks of up to n groups that can start a job, and at most 250 in all, held
 --         until the transaction ends; as _group_can_start.
 -- Raises: nothing.
 -- Notes:  Returns the ungrouped jobs (free), the locked groups, how many jobs each group can
---         contribute (shares), the unevaluated jobs, the number of jobs skipped (passed), and
---         whether the scan reached its target (enough). `together` is set for claim_group.
+--         contribute (shares), and the unevaluated jobs. `skipped_jobs` counts the jobs of groups
+--         that it could not use. `reached_target` means that it stopped at the wanted number of
+--         jobs or groups. `together` is set for claim_group.
 --         Round 2 scans no further than round 1, because the competing claim has usually committed
 --         by then. Later rounds widen the scan, but lock only groups that can start a job.
 --         If the queue has group limits (`limited`), a group's share is at most its `cap`. Round 1
 --         reads the cap only at a group's second job. A paused or exhausted group is locked but not
 --         counted, so that the claim holds it.
 --         Groups are compared by lock key, which is cheaper than comparing text.
-create or replace function _scan_lanes(
+create or replace function _scan_in_order(
   target queue,
   n integer,
   together boolean,
@@ -30625,8 +30821,8 @@ create or replace function _scan_lanes(
   out groups text[],
   out shares integer[],
   out unevaluated bigint[],
-  out passed integer,
-  out enough boolean
+  out skipped_jobs integer,
+  out reached_target boolean
 )
 language plpgsql
 volatile
@@ -30659,7 +30855,7 @@ begin
   groups := array[]::text[];
   shares := array[]::integer[];
   unevaluated := array[]::bigint[];
-  passed := 0;
+  skipped_jobs := 0;
   for ready in
     select r.id, r.group_key, r.key, r.runs, r.unevaluated
     from (
@@ -30700,7 +30896,7 @@ begin
       free := free || ready.id;
       found := found + 1;
     elsif together and further = 0 and cardinality(free) > 0 or ready.key = any (busy) then
-      passed := passed + 1;
+      skipped_jobs := skipped_jobs + 1;
     else
       idx := array_position(keys, ready.key);
       if limited then
@@ -30748,43 +30944,175 @@ begin
       or cardinality(groups) >= max_groups
       or scanned >= max_scanned;
   end loop;
-  enough := found >= wanted or cardinality(groups) >= max_groups or stopped = max_stopped;
+  reached_target := found >= wanted or cardinality(groups) >= max_groups
+    or stopped = max_stopped;
 end
 $$;
 
-comment on function _scan_lanes is 'Private: scans a queue in claim order until it has enough candidates for n jobs.';
+comment on function _scan_in_order is 'Private: scans a queue in claim order until it has enough candidates for n jobs.';
 
--- _select_grouped: selects the jobs that one round of _claim_grouped should try to lease.
+-- _scan_round_robin: returns the ctids of up to n jobs to claim under round robin.
 --
--- Locks:  as _scan_lanes or _rotate_candidates, _evaluate_deps and _choose_batch.
+-- Locks:  the rows of ungrouped candidates (SKIP LOCKED); tries up to 250 group locks; as
+--         _rotate_groups and _evaluate_group_heads.
+-- Raises: nothing.
+-- Notes:  `limited`, `skipped_jobs` and `reached_target` are as in _scan_in_order, and `states` is
+--         as in _next_within_limits. For each lane, highest priority first:
+--         1. Take the ungrouped jobs among the first n, which therefore keep their position.
+--         2. Take jobs of the groups that follow the cursor.
+--         3. If these are too few, take the other ungrouped jobs and groups among the first 1,000
+--            jobs. _rotate_groups can miss a group, which must still precede lower priorities.
+create or replace function _scan_round_robin(
+  target queue,
+  n integer,
+  linked boolean,
+  limited boolean,
+  out candidates tid[],
+  out states group_state[],
+  out skipped_jobs integer,
+  out reached_target boolean
+)
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+  lane record;
+  front record;
+  rotating boolean;
+  wanted integer;
+  share integer;
+  groups text[];
+  locked text[] := array[]::text[];
+  within record;
+begin
+  candidates := array[]::tid[];
+  skipped_jobs := 0;
+  reached_target := false;
+  for lane in
+    select l.id, coalesce(m.head, '-infinity') as head, coalesce(m.head_id, 0) as head_id,
+      min(coalesce(m.tail, '-infinity')) over () as tail
+    from (
+      select distinct i.id from lane i
+      where i.id between _first_lane(target.id) and _last_lane(target.id)
+    ) l
+    left join _watermark(l.id) m on m.head <= clock
+    order by l.id desc
+  loop
+    foreach rotating in array array[true, false] loop
+      select count(*) as jobs,
+        array_agg(r.ctid) filter (where r.free and r.ctid <> all (candidates)) as free,
+        array_agg(r.group_key) filter (where not rotating and r.group_key is not null) as keys
+      into front
+      from (
+        select j.ctid, j.group_key, j.group_key is null
+          and (j.turn is null or not _needs_evaluation(j.linked, j.children)) as free
+        from job j
+        where j.lane_id = lane.id
+          and j.lane_id > 0
+          and (j.run_at, j.id) >= (lane.head, lane.head_id)
+          and j.run_at <= clock
+          and j.lease_until is null
+          and (j.expires_at is null or j.expires_at > clock)
+        order by j.run_at, j.id
+        limit case when rotating then n - cardinality(candidates) else 1000 end
+      ) r;
+      exit when front.jobs = 0;
+      if front.free is not null then
+        candidates := candidates || _try_lock_ready(front.free, n - cardinality(candidates), clock);
+      end if;
+      wanted := least(n - cardinality(candidates), 250 - cardinality(locked));
+      if rotating and wanted > 0 then
+        groups := _rotate_groups(target, lane.id, wanted, locked, lane.tail, clock);
+      else
+        skipped_jobs := skipped_jobs + coalesce(cardinality(front.keys), 0);
+        groups := array(
+          select k.key
+          from (
+            select u.key
+            from unnest(front.keys) with ordinality u (key, idx)
+            group by u.key
+            having u.key <> all (locked)
+            order by min(u.idx)
+            offset 0
+          ) k
+          where case when _first_in_groups(target, array[k.key], lane.tail, clock) <> '{}'
+            then pg_try_advisory_xact_lock(_group_lock_key(target.id, k.key)) end
+          limit wanted);
+      end if;
+      if linked then
+        perform _evaluate_group_heads(target, groups);
+      end if;
+      -- Read the tail under the group locks: a slot holder may be in a lane that was just added.
+      wanted := n - cardinality(candidates);
+      if limited then
+        -- Start with equal shares, so that the work is not n jobs for each of n groups.
+        share := greatest(wanted - 1, 0) / greatest(cardinality(groups), 1) + 1;
+        loop
+          within := _next_within_limits(
+            target, groups, array_fill(share, array[coalesce(cardinality(groups), 0)]),
+            _queue_tail(target.id, clock), _now());
+          exit when cardinality(within.candidates) not between share and wanted - 1;
+          share := 4 * share;
+        end loop;
+        candidates := candidates || within.candidates[:wanted];
+        states := states || within.states;
+      else
+        candidates := candidates
+          || _interleave_groups(target, groups, wanted, _queue_tail(target.id, clock), _now());
+      end if;
+      perform _spend_locks(coalesce(cardinality(groups), 0));
+      locked := locked || groups;
+      reached_target := cardinality(candidates) >= n or cardinality(locked) >= 250;
+      if reached_target then
+        return;
+      end if;
+    end loop;
+  end loop;
+end
+$$;
+
+comment on function _scan_round_robin is 'Private: returns the ctids of up to n jobs to claim under round robin.';
+
+-- _select_for_round: selects the jobs that one round of _claim_grouped should try to lease.
+--
+-- Locks:  as _scan_in_order or _scan_round_robin, _evaluate_deps, _try_lock_in_order and
+--         _choose_batch.
 -- Raises: nothing.
 -- Notes:  1. Scan the queue in claim order and lock groups until there are n candidates.
 --         2. Evaluate dependencies.
 --         3. Select the next jobs of each group, in a snapshot taken under the group locks.
---         4. For claim_group (`together`), replace the candidates with one batch.
---         5. Under max_bytes, keep only the first candidates.
---         Under round robin, _rotate_candidates replaces steps 1 to 3 of the first round. It also
---         does so in a round for which the caller passes `rotate`. A batch of ungrouped jobs for
---         claim_group is left to the next round.
+--         4. If a group can have several candidates, lock them in order.
+--         5. For claim_group (`together`), replace the candidates with one batch.
+--         6. Under max_bytes, keep only the first candidates.
+--         Under round robin, _scan_round_robin replaces steps 1 to 3 of the first round. It also
+--         does so if the caller passes `use_round_robin`. A batch of ungrouped jobs for claim_group
+--         is left to the next round.
 --         The caller leases `free` (ids of ungrouped jobs) and then `candidates`, in order, until
---         it has n jobs. `clock` is the start of the leases. `passed` and `enough` are as in
---         _scan_lanes. `more` means that another round may find further jobs.
+--         it has n jobs. `clock` is the start of the leases. `skipped_jobs` and `reached_target`
+--         are as in _scan_in_order. `jobs_may_remain` means that the scan stopped early or made
+--         further jobs claimable.
 --         If a group of the queue may be paused or have a rate or limits of its own, `states` has
 --         those of the locked groups, and `ids` and `keys` the ids and groups of the candidates.
---         The caller must then call _apply_group_limits.
-create or replace function _select_grouped(
+--         The caller must then call _enforce_group_limits.
+create or replace function _select_for_round(
   target queue,
   n integer,
   linked boolean,
   together boolean,
   round integer,
-  inout rotate boolean,
+  inout use_round_robin boolean,
   out free bigint[],
   out candidates tid[],
   out clock timestamptz,
-  out passed integer,
-  out enough boolean,
-  out more boolean,
+  out skipped_jobs integer,
+  out reached_target boolean,
+  out jobs_may_remain boolean,
   out states group_state[],
   out ids bigint[],
   out keys text[]
@@ -30804,28 +31132,31 @@ declare
   within record;
   several boolean := target.group_limit > 1;
   shares integer[];
+  grouped tid[];
   ungrouped bigint[];
   tail timestamptz;
 begin
-  if rotate or round = 1 and 'group_order' = any (features) then
-    rotate := true;
-    front := _rotate_candidates(target, case when together then 1 else n end, linked, limited);
+  if use_round_robin or round = 1 and 'group_order' = any (features) then
+    use_round_robin := true;
+    front := _scan_round_robin(target, case when together then 1 else n end, linked, limited);
     free := '{}';
     candidates := front.candidates;
+    grouped := candidates;
     states := front.states;
-    more := true;
+    several := several or limited;
+    jobs_may_remain := true;
     clock := _now();
     tail := case when together then _queue_tail(target.id, clock) end;
   else
     clock := _now();
-    front := _scan_lanes(target, n, together, round, limited);
+    front := _scan_in_order(target, n, together, round, limited);
     perform _spend_locks(cardinality(front.groups));
     free := front.free;
     -- Read the tail under the group locks: a slot holder may be in a lane that was just added.
     tail := _queue_tail(target.id, clock);
-    more := front.enough;
+    jobs_may_remain := front.reached_target;
     if cardinality(front.unevaluated) > 0 then
-      more := _evaluate_deps(front.unevaluated[:1000]) > 0 or more;
+      jobs_may_remain := _evaluate_deps(front.unevaluated[:1000]) > 0 or jobs_may_remain;
     end if;
     if linked then
       perform _evaluate_group_heads(target, front.groups);
@@ -30833,7 +31164,7 @@ begin
     -- test point: grouped claim clock
     clock := _now();
     if limited or several then
-      shares := case when front.enough then front.shares
+      shares := case when front.reached_target then front.shares
         else array_fill(n, array[cardinality(front.groups)]) end;
       if limited then
         within := _next_within_limits(target, front.groups, shares, tail, clock);
@@ -30848,10 +31179,16 @@ begin
     end if;
     if round > 2 or several then
       -- A widened scan or a group with several slots can yield more than n candidates.
+      grouped := candidates;
       candidates := _order_candidates(free, candidates, not several);
       ungrouped := free;
       free := '{}';
     end if;
+  end if;
+  if several and cardinality(grouped) > 1 then
+    -- test point: lock candidates in order
+    candidates := _try_lock_in_order(
+      candidates, grouped, case when together then 1 else n end, clock);
   end if;
   if together and cardinality(candidates) > 0 then
     candidates := _choose_batch(target, candidates, ungrouped, n, tail, clock);
@@ -30864,8 +31201,8 @@ begin
     end if;
     candidates := _candidates_within_bytes(_try_lock_ready(candidates, n, clock));
   end if;
-  passed := front.passed;
-  enough := front.enough;
+  skipped_jobs := front.skipped_jobs;
+  reached_target := front.reached_target;
   if states is not null then
     select array_agg(j.id), array_agg(j.group_key) into ids, keys
     from job j where j.ctid = any (candidates);
@@ -30873,7 +31210,62 @@ begin
 end
 $$;
 
-comment on function _select_grouped is 'Private: selects the jobs that one round of _claim_grouped should try to lease.';
+comment on function _select_for_round is 'Private: selects the jobs that one round of _claim_grouped should try to lease.';
+
+-- _try_lock_in_order: locks the first n claimable candidates and returns their ctids. It omits the
+-- jobs that follow one of their group that it cannot lock.
+--
+-- Locks:  as _try_lock_ready. The caller holds the group locks.
+-- Raises: nothing.
+-- Notes:  `grouped` includes the candidates that have a group. If one of them has changed since it
+--         was selected, its group is unknown, and all later ones are omitted.
+create or replace function _try_lock_in_order(
+  candidates tid[],
+  grouped tid[],
+  n integer,
+  clock timestamptz
+)
+returns tid[]
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  locked tid[] := _try_lock_ready(candidates, n, clock);
+  candidate record;
+  blocked text[] := array[]::text[];
+  all_blocked boolean := false;
+begin
+  if locked = candidates[:cardinality(locked)] then
+    return locked;
+  end if;
+  locked := '{}';
+  for candidate in
+    select u.ctid, j.group_key, j.id is null as has_changed
+    from unnest(candidates) u (ctid)
+    left join lateral (select x.id, x.group_key from job x where x.ctid = u.ctid offset 0) j on true
+  loop
+    if candidate.has_changed then
+      all_blocked := all_blocked or candidate.ctid = any (grouped);
+    elsif candidate.group_key is not null and (all_blocked or candidate.group_key = any (blocked))
+    then
+      continue;
+    elsif _try_lock_ready(array[candidate.ctid], 1, clock) = '{}' then
+      blocked := blocked || candidate.group_key;
+    else
+      locked := locked || candidate.ctid;
+      exit when cardinality(locked) = n;
+    end if;
+  end loop;
+  return locked;
+end
+$$;
+
+comment on function _try_lock_in_order is 'Private: locks the first n claimable candidates and returns their ctids. It omits the jobs that follow one of their group that it cannot lock.';
 
 -- _try_lock_ready: locks the first n of the jobs that are claimable and returns their ctids.
 --
@@ -31341,18 +31733,18 @@ $comment$;
 -- _claim_grouped: claims up to n jobs from a queue with groups. `linked` means that the queue may
 -- have dependencies, and `together` that the caller is claim_group.
 --
--- Locks:  the claimed rows (SKIP LOCKED); as _select_grouped, _apply_group_limits,
+-- Locks:  the claimed rows (SKIP LOCKED); as _select_for_round, _enforce_group_limits,
 --         _park_group_backlog and _defer_suspects.
 -- Raises: 25001 above READ COMMITTED, because an old snapshot can miss slot holders.
 -- Notes:  Runs up to six rounds, beginning with `round`. The result can have fewer than n jobs.
+--         docs/internals/grouped-claim.md has a table of the rounds. Each has these steps:
 --         1. Select candidates and lock their groups.
 --         2. Lease them. A job keeps its slot through retries and releases. Under
 --            max_running it is flagged as awaited, so that the end of its lease notifies.
---            Then apply the pauses and rates of the groups, if the queue has any.
---         3. If the claim is short or skipped many jobs, park the backlog, so that an idle consumer
---            is notified when a slot is freed. _maintain_queue parks the rest.
---         4. Repeat if the claim is short and concurrent claims took its candidates, or if
---            evaluating dependencies or parking may have exposed more.
+--         3. Apply the pauses and rates of the groups, if the queue has any.
+--         4. If the round took too few jobs or skipped many, park the backlog, so that an idle
+--            consumer is notified when a slot is freed. _maintain_queue parks the rest.
+--         5. Repeat if it took too few jobs, and jobs may remain or parking has moved some.
 create or replace function _claim_grouped(
   queue text,
   worker text,
@@ -31376,9 +31768,9 @@ declare
   run_time constant interval := case when linked then _queue_run_limit(target.id) end;
   chosen record;
   taken integer;
-  short boolean;
-  again boolean;
-  rotate boolean := false;
+  too_few_jobs boolean;
+  parking_moved_jobs boolean;
+  use_round_robin boolean := false;
   applied record;
 begin
   if target.paused or n is null or n < 1 then
@@ -31387,7 +31779,7 @@ begin
   perform _require_read_committed('claiming from a queue with groups or limits');
 
   loop
-    chosen := _select_grouped(target, n, linked, together, round, rotate);
+    chosen := _select_for_round(target, n, linked, together, round, use_round_robin);
     -- test point: grouped claim update
     return query
     with claimed as (
@@ -31457,20 +31849,23 @@ begin
           select j.group_key from job j
           where j.id = any (chosen.ids) and j.lease_until is not null);
       end if;
-      applied := _apply_group_limits(target, chosen.states, chosen.keys, chosen.clock);
-      chosen.enough := chosen.enough and not applied.changed;
-      chosen.more := chosen.more or applied.changed;
+      applied := _enforce_group_limits(target, chosen.states, chosen.keys, chosen.clock);
+      if applied.limits_moved_jobs then
+        chosen.reached_target := false;
+        chosen.jobs_may_remain := true;
+      end if;
       -- A backlog that is not yet parked would hide the other groups from a scan.
-      rotate := applied.crowded or chosen.rotate and applied.changed;
+      use_round_robin := applied.backlog_hides_groups
+        or chosen.use_round_robin and applied.limits_moved_jobs;
     end if;
     -- A concurrent claim may have taken the next job of a group that the scan counted.
-    short := taken < case when together or chosen.enough then 1 else n end;
-    exit when not short and chosen.passed <= 200;
-    again := chosen.more;
-    if round > 3 or not again or chosen.passed > 200 then
-      again := _park_group_backlog(target, 1000) or again;
+    too_few_jobs := taken < case when together or chosen.reached_target then 1 else n end;
+    exit when not too_few_jobs and chosen.skipped_jobs <= 200;
+    parking_moved_jobs := false;
+    if round > 3 or not chosen.jobs_may_remain or chosen.skipped_jobs > 200 then
+      parking_moved_jobs := _park_group_backlog(target, 1000);
     end if;
-    exit when not (short and again and round < 6);
+    exit when not (too_few_jobs and (chosen.jobs_may_remain or parking_moved_jobs) and round < 6);
     -- Another round would receive all of max_bytes again.
     exit when taken > 0 and _max_bytes() is not null;
     n := n - taken;

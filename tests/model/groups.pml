@@ -170,7 +170,7 @@ inline park_backlog() {
 
 /* Selects and leases the next job. */
 inline lease_next() {
-  d_step {                             /* _scan_lanes tries the lock; _next_in_groups */
+  d_step {                             /* _scan_in_order tries the lock; _next_in_groups */
     scan_group();
     if
     :: holder != NONE && job(holder).state == requeued -> first = holder; seen = 1

@@ -315,6 +315,69 @@ begin
 end
 $$;
 
+create or replace function _backlogged_groups(
+  target queue,
+  n integer,
+  tail timestamptz,
+  clock timestamptz
+)
+returns table (group_key text, large boolean)
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  return query
+  select g.key, g.ready >= 100
+  from (
+    select r.group_key collate "C" as key, count(*) as ready,
+      bool_or(r.turn <> _turn_holds_slot()) as needs_slot
+    from (select distinct l.id from lane l
+      where l.id between _first_lane(target.id) and _last_lane(target.id)) lane
+    left join _watermark(lane.id) m on m.head <= clock
+    cross join lateral (
+      select lane.id as lane_id, j.run_at, j.group_key, j.turn
+      from job j
+      where j.lane_id = lane.id
+        and j.lane_id > 0
+        and (j.run_at, j.id) >= (coalesce(m.head, '-infinity'), coalesce(m.head_id, 0))
+        and j.run_at <= clock
+        and j.lease_until is null
+      order by j.run_at, j.id
+      limit n
+    ) r
+    where not _is_parked(r.turn)
+    group by 1
+    order by max(r.lane_id) desc, min(r.run_at)
+  ) g
+  where g.ready > target.group_limit
+    or g.ready >= 100
+    or exists (
+      select from job h
+      where _queue_of(h.lane_id) = target.id
+        and h.group_key = g.key
+        and h.turn = _turn_holds_slot()
+        and h.run_at >= tail
+        and (g.needs_slot or h.lease_until is not null or h.run_at > clock)
+      offset 0)
+    or exists (
+      select from dead_job d
+      where d.queue_id = target.id and d.group_key = g.key and d.blocks
+      offset 0)
+    or g.needs_slot and exists (
+      select from job w
+      where _queue_of(w.lane_id) = target.id
+        and w.group_key = g.key
+        and w.turn = _turn_parked_group()
+      offset 0)
+  limit 250;
+end
+$$;
+
 create or replace function _begin_wait(
   job_id bigint,
   name text,
@@ -520,6 +583,14 @@ $$;
 
 comment on function _change_dead_batch is 'Private: redrives, replays or discards those of the given dead jobs or dead letters that still match a filter.';
 
+create or replace function _change_lock_key(queue_id bigint)
+returns bigint
+language sql
+stable
+return queue_id # ('queue_option'::regclass::bigint << 31);
+
+comment on function _change_lock_key is 'Private: returns the key of the advisory lock that serializes the pauses, resumes and changes of limits of a queue and its groups.';
+
 create or replace function _check_step_record(fields jsonb)
 returns void
 language plpgsql
@@ -559,6 +630,135 @@ begin
     raise exception 'field %', problem using errcode = '22023';
   end if;
   perform _check_duration('the time until "deadline"', greatest(s.deadline - _now(), '0'));
+end
+$$;
+
+create or replace function _claim_grouped(
+  queue text,
+  worker text,
+  n integer,
+  visibility_timeout interval,
+  linked boolean,
+  together boolean default false,
+  round integer default 1
+)
+returns setof claimed_job
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  target constant queue := _find_queue(queue);
+  run_time constant interval := case when linked then _queue_run_limit(target.id) end;
+  chosen record;
+  taken integer;
+  too_few_jobs boolean;
+  parking_moved_jobs boolean;
+  use_round_robin boolean := false;
+  applied record;
+begin
+  if target.paused or n is null or n < 1 then
+    return;
+  end if;
+  perform _require_read_committed('claiming from a queue with groups or limits');
+
+  loop
+    chosen := _select_for_round(target, n, linked, together, round, use_round_robin);
+    -- test point: grouped claim update
+    return query
+    with claimed as (
+      update job j
+      set token = greatest(j.token, (select pg_sequence_last_value('epoch')) << 32) + 1,
+        attempt = j.attempt + 1,
+        turn = case when j.group_key is not null then _turn_holds_slot() else j.turn end,
+        awaited = case when target.max_running is null then j.awaited else true end,
+        worker = _claim_grouped.worker,
+        lease_until = least(chosen.clock + coalesce(
+          (select _note_custom_lease(
+            _claim_grouped.visibility_timeout, target.id, _claim_grouped.worker, chosen.clock)),
+          _start_custom_lease(_claim_grouped.visibility_timeout, j.id, j.token, chosen.clock),
+          j.visibility_timeout,
+          case when j.settings = target.version then target.visibility_timeout
+            else _version_timeout(j.settings) end),
+          case when _has_side_rows(j) or run_time is not null
+            then _start_deadline(j.id, j.token, run_time, chosen.clock) end)
+      where j.ctid = any (array(
+          select x.ctid
+          from job x
+          where x.id = any (chosen.free)
+            and x.group_key is null
+            and x.run_at <= chosen.clock
+            and x.lease_until is null
+            and (x.expires_at is null or x.expires_at > chosen.clock)
+          for update skip locked
+        ) || array(
+          select x.ctid
+          from unnest(chosen.candidates) u (ctid)
+          cross join lateral (
+            select y.ctid
+            from job y
+            where y.ctid = u.ctid
+              and y.run_at <= chosen.clock
+              and y.lease_until is null
+              and (y.expires_at is null or y.expires_at > chosen.clock)
+            for update skip locked
+          ) x
+          limit n - cardinality(chosen.free)
+        ))
+      returning j.id, j.token, j.payload, j.headers, j.attempt, j.max_attempts, j.settings,
+        j.lane_id, j.group_key, j.run_at, j.resume_at, j.enqueued_at, j.lease_until, j.last_error,
+        j.parent_id, j.children
+    )
+    select
+      c.id, c.token, _claim_grouped.queue, c.payload, c.headers, c.attempt,
+      coalesce(
+        c.max_attempts,
+        case when c.settings = target.version then target.max_attempts
+          else (select q.max_attempts from queue q where q.version = c.settings) end),
+      _priority_of(c.lane_id), c.group_key,
+      case when c.attempt > 1 then c.run_at else coalesce(c.resume_at, c.run_at) end,
+      c.enqueued_at, c.lease_until, chosen.clock, c.last_error, c.parent_id,
+      nullif(c.children, 0)
+    from claimed c
+    where not exists (select from claimed a where _may_be_suspect(a.last_error)) or c.id <> all ((
+      select _defer_suspects(array(select a.id from claimed a), _claim_grouped.worker))::bigint[])
+    order by case when together then coalesce(c.resume_at, c.run_at) end,
+      case when not together then -c.lane_id end, case when not together then c.run_at end, c.id;
+
+    get diagnostics taken = row_count;
+    if chosen.states is not null then
+      if taken < cardinality(chosen.free) + cardinality(chosen.candidates) then
+        -- No other claim can have leased a candidate of a locked group.
+        chosen.keys := array(
+          select j.group_key from job j
+          where j.id = any (chosen.ids) and j.lease_until is not null);
+      end if;
+      applied := _enforce_group_limits(target, chosen.states, chosen.keys, chosen.clock);
+      if applied.limits_moved_jobs then
+        chosen.reached_target := false;
+        chosen.jobs_may_remain := true;
+      end if;
+      -- A backlog that is not yet parked would hide the other groups from a scan.
+      use_round_robin := applied.backlog_hides_groups
+        or chosen.use_round_robin and applied.limits_moved_jobs;
+    end if;
+    -- A concurrent claim may have taken the next job of a group that the scan counted.
+    too_few_jobs := taken < case when together or chosen.reached_target then 1 else n end;
+    exit when not too_few_jobs and chosen.skipped_jobs <= 200;
+    parking_moved_jobs := false;
+    if round > 3 or not chosen.jobs_may_remain or chosen.skipped_jobs > 200 then
+      parking_moved_jobs := _park_group_backlog(target, 1000);
+    end if;
+    exit when not (too_few_jobs and (chosen.jobs_may_remain or parking_moved_jobs) and round < 6);
+    -- Another round would receive all of max_bytes again.
+    exit when taken > 0 and _max_bytes() is not null;
+    n := n - taken;
+    round := round + 1;
+  end loop;
 end
 $$;
 
@@ -1018,6 +1218,83 @@ end
 $$;
 
 comment on function _end_wait is 'Private: records the outcome of a wait and the signal that ended it, which is now delivered. It returns false and changes nothing if a sweep has locked one of the two rows.';
+
+create or replace function _enforce_group_limits(
+  target queue,
+  states group_state[],
+  started text[],
+  clock timestamptz,
+  out limits_moved_jobs boolean,
+  out backlog_hides_groups boolean
+)
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  held text[];
+  others text[];
+  free loose_end[];
+  key text;
+begin
+  limits_moved_jobs := false;
+  backlog_hides_groups := false;
+  -- test point: record group starts
+  with state as materialized (
+    select l.*, cardinality(array_positions(coalesce(started, '{}'), l.group_key)) as n,
+      cardinality(l.starts) as last,
+      l.started_at[cardinality(l.starts)] >= date_bin(
+        l.rate_interval / 100, clock, timestamptz '2000-01-01 00:00:00+00') as shared
+    from unnest(states) l
+  ), superseded as (
+    delete from group_throttle t
+    where t.ctid = any (array(
+      select x.ctid from group_throttle x
+      where x.ctid = any (array(select s.usage from state s where s.n > 0))
+      for update skip locked))
+  ), recorded as (
+    insert into group_throttle (queue_id, group_key, counted_until, started_at, starts)
+    select target.id, s.group_key,
+      greatest(clock + s.rate_interval, s.counted_until + interval '1 microsecond'),
+      case when s.shared then s.started_at[:s.last - 1] || greatest(clock, s.started_at[s.last])
+        else s.started_at || clock end,
+      case when s.shared then s.starts[:s.last - 1] || (s.starts[s.last] + s.n)
+        else s.starts || s.n end
+    from state s
+    where s.n > 0 and s.rate_limit is not null
+  )
+  select array_agg(s.group_key) filter (where s.allowance <= s.n),
+    array_agg(s.group_key) filter (where (s.allowance <= s.n) is not true)
+  into held, others
+  from state s
+  where s.n = 0 or s.slots > 1;
+
+  if others is not null then
+    select array_agg(_slot_item(target.id, g.key)) into free
+    from unnest(others) g (key)
+    where case when (select * from _has_parked_jobs(target.id, g.key))
+      then _free_slots(target, g.key) > 0 end;
+  end if;
+  foreach key in array coalesce(held, '{}') loop
+    if _hold_group(target, key, greatest(1000 / cardinality(held), 20)) then
+      limits_moved_jobs := true;
+      backlog_hides_groups := backlog_hides_groups or _has_queued_jobs(target.id, key, clock);
+    elsif key = any (started) then
+      -- The limits may have been lifted since the claim read them.
+      free := free || _slot_item(target.id, key);
+    end if;
+  end loop;
+  if free is not null and _unpark_group_jobs(free) > 0 then
+    limits_moved_jobs := true;
+  end if;
+end
+$$;
+
+comment on function _enforce_group_limits is 'Private: updates the locked groups after a round of a claim has leased its jobs. `started` has the group of each attempt that began at `clock`.';
 
 create or replace function _evaluate_deps(ids bigint[])
 returns bigint
@@ -1859,6 +2136,66 @@ begin
 end
 $$;
 
+create or replace function _first_job_is_locked(
+  queue_id bigint,
+  key text,
+  tail timestamptz,
+  clock timestamptz
+)
+returns boolean
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  first record;
+begin
+  select l.id, l.xmax into first
+  from (
+    (
+      select j.id, j.xmax, true as holds_slot, coalesce(j.resume_at, j.run_at) as due
+      from job j
+      where _queue_of(j.lane_id) = queue_id
+        and j.group_key = key
+        and j.turn = _turn_holds_slot()
+        and j.run_at between tail and clock
+        and j.lease_until is null
+      order by j.run_at
+      limit 250
+    )
+    union all
+    select x.id, x.xmax, false, x.due
+    from (values (_turn_queued(), tail), (_turn_unparked(), '-infinity'),
+      (_turn_parked_group(), '-infinity')) state (turn, since)
+    cross join lateral (
+      select j.id, j.xmax, coalesce(j.resume_at, j.run_at) as due
+      from job j
+      where _queue_of(j.lane_id) = queue_id
+        and j.group_key = key
+        and j.turn = state.turn
+        and j.turn <> _turn_holds_slot()
+        and coalesce(j.resume_at, j.run_at) between state.since and clock
+        and (j.run_at <= clock or j.turn = _turn_parked_group())
+      order by coalesce(j.resume_at, j.run_at), j.id
+      limit 1
+    ) x
+  ) l
+  order by l.holds_slot desc, l.due, l.id
+  limit 1;
+  if not found or first.xmax = '0'::xid then
+    return false;
+  end if;
+  perform from job j where j.id = first.id for update skip locked;
+  return not found;
+end
+$$;
+
+comment on function _first_job_is_locked is 'Private: returns whether another transaction has locked the job that a group must start next.';
+
 create or replace function _first_signal(job_id bigint, signals text[])
 returns text
 language plpgsql
@@ -1986,6 +2323,58 @@ begin
 end
 $$;
 
+create or replace function _group_can_start(target queue, key text, tail timestamptz)
+returns boolean
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock timestamptz := _now();
+  can_start boolean := false;
+begin
+  if target.group_limit < unlimited() and exists (
+      select from job h
+      where _queue_of(h.lane_id) = target.id
+        and h.group_key = key
+        and h.turn = _turn_holds_slot()
+        and h.run_at >= tail
+        and (h.lease_until is not null or h.run_at > clock)
+      offset target.group_limit - 1)
+    or exists (
+      select from dead_job d
+      where d.queue_id = target.id and d.group_key = key and d.blocks
+      offset 0)
+  then
+    return false;
+  end if;
+  perform _evaluate_group_heads(target, array[key]);
+  begin
+    if pg_try_advisory_xact_lock(_group_lock_key(target.id, key)) then
+      clock := _now();
+      can_start := '{}' <> _try_lock_ready(
+        (_next_in_groups(target, array[key], '{10}', tail, clock, null))[:1], 1, clock);
+    end if;
+    -- Only a rollback releases the locks.
+    raise exception 'the test of the group has ended' using errcode = 'JQ004';
+  exception when sqlstate 'JQ004' then
+    return can_start;
+  end;
+end
+$$;
+
+create or replace function _group_limits_lock_key(queue_id bigint)
+returns bigint
+language sql
+stable
+return queue_id # ('group_setting'::regclass::bigint << 31);
+
+comment on function _group_limits_lock_key is 'Private: returns the key of a queue''s parking lock. Claims share it while they park or postpone jobs of groups. A change that can lift a limit takes it exclusively.';
+
 create or replace function _has_outlasted_children(job_id bigint)
 returns boolean
 language plpgsql
@@ -2004,6 +2393,108 @@ end
 $$;
 
 comment on function _has_outlasted_children is 'Private: returns whether a job has children, and all of them have ended.';
+
+create or replace function _hold_group(target queue, key text, n integer)
+returns boolean
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  changing boolean;
+  clock timestamptz;
+  tail timestamptz;
+  limits record;
+  holders bigint[];
+  postponed bigint[] := '{}'::bigint[];
+  waiting bigint;
+  had_parked boolean;
+  parked boolean;
+  until timestamptz;
+begin
+  -- test point: hold group lock
+  changing := not _try_share_limits(target.id);
+  clock := _now();
+  tail := _queue_tail(target.id, clock);
+  select l.slots, l.held_until into limits
+  from queue q
+  cross join lateral _group_limits(q, key, clock) l
+  where q.id = target.id and q.current;
+  if limits.held_until is null then
+    return false;
+  end if;
+
+  holders := array(
+    select j.id from job j
+    where _queue_of(j.lane_id) = target.id
+      and j.group_key = key
+      and j.turn = _turn_holds_slot()
+      and j.run_at between tail and clock
+      and j.lease_until is null
+    limit 10000
+    for update skip locked);
+  if limits.slots = 1 then
+    postponed := holders;
+    holders := '{}';
+  end if;
+  had_parked := (select * from _has_parked_jobs(target.id, key));
+  parked := _park_group_jobs(target, key, holders, n, tail, clock);
+
+  if (parked or had_parked) and postponed = '{}' then
+    select j.id into waiting
+    from postponed_job p
+    cross join lateral (
+      select x.id from job x
+      where x.id = p.job_id and x.run_at = p.run_at and x.group_key = key and x.awaited
+      for no key update skip locked
+    ) j
+    where p.queue_id = target.id and p.group_key = key and p.run_at > clock
+    limit 1;
+    if waiting is null then
+      postponed := array(
+        select j.id from job j
+        where _queue_of(j.lane_id) = target.id
+          and j.group_key = key
+          and j.turn = _turn_parked_group()
+          and (j.expires_at is null or j.expires_at > clock)
+        order by coalesce(j.resume_at, j.run_at), j.id
+        limit 1
+        for update skip locked);
+    elsif not had_parked then
+      -- A deleter with an older snapshot must fail with 40001 instead of missing the parked jobs.
+      update job j set awaited = true where j.id = waiting;
+    end if;
+  end if;
+
+  if postponed <> '{}' then
+    until := greatest(
+      least(limits.held_until, clock + interval '1 hour'), _register_job_lanes(postponed));
+    -- test point: postpone group
+    update job j
+    set resume_at = coalesce(j.resume_at, j.run_at),
+      run_at = until,
+      turn = case when j.turn = _turn_holds_slot() then j.turn else _turn_unparked() end,
+      awaited = true
+    where j.id = any (postponed);
+    insert into postponed_job (queue_id, group_key, run_at, job_id)
+    select target.id, key, until, unnest(postponed)
+    on conflict do nothing;
+    -- Another consumer may be asleep until a later time.
+    perform _notify_if_idle(target.id);
+  elsif not parked then
+    return false;
+  end if;
+  if changing then
+    insert into passed_over (queue_id, group_key) values (target.id, key);
+  end if;
+  perform _record_progress(target.id);
+  return true;
+end
+$$;
 
 create or replace function _ids_to_lock(ids bigint[], descendants boolean)
 returns bigint[]
@@ -2656,6 +3147,14 @@ $$;
 
 comment on function _limit_retry_delay is 'Private: returns the new settings of a queue, and warns if the given retry_delay or retry_max_delay conflicts with them.';
 
+create or replace function _limits_lock_key_0003(queue_id bigint)
+returns bigint
+language sql
+stable
+return _group_lock_key(queue_id, '');
+
+comment on function _limits_lock_key_0003 is 'Private: returns the key that release 0003 uses for a queue''s parking lock.';
+
 create or replace function _link_new_jobs(
   ids bigint[],
   parent_id bigint,
@@ -2777,6 +3276,14 @@ $$;
 
 comment on function _lock_dead_trees is 'Private: extends locked dead jobs and dead letters to their whole trees and returns sorted ids. Omits trees that cannot be redriven completely.';
 
+create or replace function _lock_is_shareable(key bigint)
+returns boolean
+language sql
+volatile
+return pg_try_advisory_lock_shared(key) and pg_advisory_unlock_shared(key);
+
+comment on function _lock_is_shareable is 'Private: returns whether no other session holds or awaits an advisory lock in exclusive mode.';
+
 create or replace function _lock_jobs(ids bigint[], descendants boolean)
 returns bigint[]
 language plpgsql
@@ -2833,6 +3340,54 @@ begin
   return wanted;
 end
 $$;
+
+create or replace function _lock_limits(
+  queue text,
+  lifting boolean,
+  with_table boolean,
+  linking boolean default false
+)
+returns queue
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  target queue;
+  awaited_key bigint;
+  locked_id bigint;
+begin
+  loop
+    begin
+      if awaited_key is not null then
+        perform pg_advisory_xact_lock(awaited_key);
+      elsif with_table then
+        perform _lock_queue_table(linking);
+      end if;
+      locked_id := (_find_queue(queue)).id;
+      if with_table and not _try_lock_queue_table() then
+        awaited_key := null;
+      elsif not pg_try_advisory_xact_lock(_change_lock_key(locked_id)) then
+        awaited_key := _change_lock_key(locked_id);
+      elsif lifting and not pg_try_advisory_xact_lock(_group_limits_lock_key(locked_id)) then
+        awaited_key := _group_limits_lock_key(locked_id);
+      else
+        -- Read the settings again, now that no other transaction can change them.
+        target := _find_queue(queue);
+        if target.id = locked_id then
+          return target;
+        end if;
+      end if;
+      -- Only a rollback releases the locks.
+      raise exception 'a lock for the change is taken' using errcode = 'JQ004';
+    exception when sqlstate 'JQ004' then
+      null;
+    end;
+  end loop;
+end
+$$;
+
+comment on function _lock_limits is 'Private: takes the locks for a pause, a resume or a change of limits, and returns the queue''s settings under them. `lifting` means that the change can let parked jobs start.';
 
 create or replace function _make_due(
   inout run_at timestamptz,
@@ -2983,6 +3538,121 @@ begin
 end
 $$;
 
+create or replace function _next_in_groups(
+  target queue,
+  groups text[],
+  shares integer[],
+  tail timestamptz,
+  clock timestamptz,
+  run integer
+)
+returns tid[]
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  heads constant tid[] := array(
+    select case when heads.ready then heads.ctid end
+    from unnest(groups, shares) g (key, share)
+    cross join lateral (
+      select array_agg(holder.ctid) filter (where holder.waits) as waiting,
+        target.group_limit - coalesce(sum(holder.slots) filter (where not holder.waits), 0) as free
+      from (
+        (
+          select j.ctid, j.lease_until is null as waits, 1 as slots
+          from job j
+          where _queue_of(j.lane_id) = target.id
+            and j.group_key = g.key
+            and j.turn = _turn_holds_slot()
+            and j.run_at >= tail
+            and j.run_at <= case target.group_limit when unlimited() then clock else 'infinity' end
+            and (j.lease_until is null or target.group_limit < unlimited())
+          order by j.run_at
+          limit case target.group_limit
+            when unlimited() then coalesce(run, g.share) + 250::bigint end
+        )
+        union all
+        select null, false, target.group_limit
+        from dead_job d
+        where exists (select from dead_job x where x.queue_id = target.id and x.blocks)
+          and d.queue_id = target.id and d.group_key = g.key and d.blocks
+      ) holder
+    ) slots
+    cross join lateral (
+      select first.ctid, first.ready
+      from (
+        select l.ctid, l.ready,
+          bool_or(l.stops) over (order by l.begun desc, l.due, l.id rows unbounded preceding)
+            as stopped
+        from (
+          (
+            select j.ctid, j.id, _has_started(j.token) as begun,
+              coalesce(j.resume_at, j.run_at) as due,
+              j.run_at <= clock and not _needs_evaluation(j.linked, j.children) as ready,
+              false as stops
+            from job j
+            where j.ctid = any (slots.waiting)
+          )
+          union all
+          (
+            select j.ctid, j.id, _has_started(j.token), coalesce(j.resume_at, j.run_at) as due,
+              not _needs_evaluation(j.linked, j.children) and (j.expires_at <= clock) is not true,
+              _needs_evaluation(j.linked, j.children)
+            from job j
+            where _queue_of(j.lane_id) = target.id
+              and j.group_key = g.key
+              and j.turn = _turn_queued()
+              and coalesce(j.resume_at, j.run_at) >= tail
+              and coalesce(j.resume_at, j.run_at) <= clock
+              and j.run_at <= clock
+              and (j.expires_at is null or j.expires_at > clock or target.dead_group = 'block')
+            order by due, j.id
+            limit coalesce(run, least(target.group_limit, g.share + 10::bigint))
+          )
+          union all
+          (
+            select j.ctid, j.id, _has_started(j.token), coalesce(j.resume_at, j.run_at) as due,
+              j.run_at <= clock
+                and not _needs_evaluation(j.linked, j.children)
+                and (j.expires_at <= clock) is not true,
+              j.run_at > clock or _needs_evaluation(j.linked, j.children)
+            from job j
+            where _queue_of(j.lane_id) = target.id
+              and j.group_key = g.key
+              and j.turn = _turn_unparked()
+              and least(j.resume_at, j.run_at) <= clock
+              and (j.expires_at is null or j.expires_at > clock or target.dead_group = 'block')
+            order by due, j.id
+            limit coalesce(run, least(target.group_limit, g.share + 10::bigint))
+          )
+          union all
+          (
+            select j.ctid, j.id, false, coalesce(j.resume_at, j.run_at) as due, false, true
+            from job j
+            where _queue_of(j.lane_id) = target.id
+              and j.group_key = g.key
+              and j.turn = _turn_parked_group()
+              and (j.expires_at is null or j.expires_at > clock or target.dead_group = 'block')
+            order by due, j.id
+            limit coalesce(run, least(target.group_limit, g.share + 10::bigint))
+          )
+        ) l
+        order by l.begun desc, l.due, l.id
+        limit case when slots.free > 0 then coalesce(run, slots.free) else 0 end
+      ) first
+      where not first.stopped and (first.ready or run is not null)
+      limit g.share
+    ) heads);
+begin
+  return case when run is null then array_remove(heads, null) else heads end;
+end
+$$;
+
 create or replace function _nothing_to_sweep(queue_id bigint, clock timestamptz)
 returns boolean
 language plpgsql
@@ -3123,6 +3793,129 @@ begin
   if items is not null then
     perform _unpark_group_jobs(items);
   end if;
+end
+$$;
+
+create or replace function _park_group_backlog(target queue, n integer)
+returns boolean
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+  tail constant timestamptz := _queue_tail(target.id, clock);
+  keys text[];
+  are_large boolean[];
+  changing boolean;
+  slots integer;
+  held boolean;
+  changed boolean := false;
+  backlog_key text;
+  large boolean;
+  lock_key bigint;
+  holders bigint[];
+  excess bigint[];
+  locked bigint;
+  contended integer := 0;
+  max_locks constant integer := 16;
+  locks_left integer := max_locks;
+  free loose_end[] := array[]::loose_end[];
+begin
+  select array_agg(g.group_key), array_agg(g.large) into keys, are_large
+  from _backlogged_groups(target, n, tail, clock) g;
+  if keys is null then
+    return false;
+  end if;
+  -- test point: park backlog lock
+  changing := not _try_share_limits(target.id);
+  select * into target from queue q where q.id = target.id and q.current;
+  if not found then
+    return false;
+  end if;
+  for backlog_key, large, slots, held in
+    select g.key, g.is_large, l.slots, l.held_until is not null
+    from unnest(keys, are_large) g (key, is_large)
+    cross join lateral _group_limits(target, g.key, clock) l
+  loop
+    lock_key := _group_lock_key(target.id, backlog_key);
+    continue when not _lock_is_free(lock_key);
+    if held then
+      continue when locks_left = 0 or not pg_try_advisory_xact_lock(lock_key);
+      locks_left := locks_left - 1;
+      changed := _hold_group(target, backlog_key, n) or changed;
+      continue;
+    end if;
+    -- A group with unlimited slots is never full, and can have any number of holders.
+    holders := case slots when unlimited() then '{}'
+      else _slot_holders(target.id, backlog_key, clock) end;
+    excess := '{}';
+    if cardinality(holders) > slots and locks_left > 0
+      and _excess_slot_holders(holders, slots) <> '{}'
+    then
+      continue when not pg_try_advisory_xact_lock(lock_key);
+      locks_left := locks_left - 1;
+      holders := _slot_holders(target.id, backlog_key, clock);
+      excess := _excess_slot_holders(holders, slots);
+    end if;
+    perform
+    from dead_job d
+    where d.queue_id = target.id and d.group_key = backlog_key and d.blocks
+    for share skip locked;
+    if found then
+      excess := _slot_holders(target.id, backlog_key, clock);
+    elsif cardinality(holders) < slots then
+      if not (large and locks_left > 0
+        and _first_job_is_locked(target.id, backlog_key, tail, clock))
+      then
+        free := free || _slot_item(target.id, backlog_key);
+        continue;
+      end if;
+      continue when not pg_try_advisory_xact_lock(lock_key);
+      locks_left := locks_left - 1;
+      insert into passed_over (queue_id, group_key) values (target.id, backlog_key);
+    else
+      -- test point: flag slot holders
+      update job j
+      set awaited = true
+      where j.id = any (array(
+        select x.id
+        from job x
+        where x.id = any (holders)
+          and x.id <> all (excess)
+          and (x.turn = _turn_holds_slot() or x.lease_until is not null)
+        for no key update skip locked));
+      get diagnostics locked = row_count;
+      if locked < cardinality(holders) - cardinality(excess) then
+        -- A large backlog hides other groups from claims: park it, and let maintenance recheck.
+        contended := contended + 1;
+        continue when not large and contended < 100 or locks_left = 0;
+        continue when not pg_try_advisory_xact_lock(lock_key);
+        locks_left := locks_left - 1;
+        insert into passed_over (queue_id, group_key) values (target.id, backlog_key);
+      end if;
+    end if;
+    -- A claim that took the group lock after the first test may not have seen a full group.
+    continue when not _lock_is_free(lock_key);
+    if _park_group_jobs(target, backlog_key, excess, n, tail, clock) then
+      changed := true;
+      if changing then
+        insert into passed_over (queue_id, group_key) values (target.id, backlog_key);
+      end if;
+    end if;
+  end loop;
+  if cardinality(free) > 0 and _unpark_group_jobs(free) > 0 then
+    changed := true;
+  end if;
+  perform _spend_locks(max_locks - locks_left);
+  if changed then
+    perform _record_progress(target.id);
+  end if;
+  return changed;
 end
 $$;
 
@@ -3327,6 +4120,44 @@ end
 $$;
 
 comment on function _read_dead_letter is 'Private: returns the dead job that a dead letter describes. Its id is null unless the job has links.';
+
+create or replace function _recheck_groups(queue_id bigint, keys text[])
+returns bigint
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  changing constant boolean := not (_lock_is_shareable(_group_limits_lock_key(queue_id))
+    and _lock_is_shareable(_limits_lock_key_0003(queue_id)));
+  clock constant timestamptz := _now();
+  groups constant text[] := array(select distinct k.key from unnest(keys) k (key));
+  target queue;
+begin
+  select * into target from queue q where q.id = _recheck_groups.queue_id and q.current;
+  if not found then
+    return 0::bigint;
+  end if;
+  perform _wake_postponed_jobs(target.id, g.key, (
+    select coalesce(l.held_until, clock) from _group_limits(target, g.key, clock) l))
+  from unnest(groups) g (key)
+  where exists (
+    select from postponed_job p
+    where p.queue_id = target.id and p.group_key = g.key and p.run_at > clock
+    offset 0);
+  if changing then
+    insert into passed_over (queue_id, group_key) select target.id, unnest(groups);
+    keys := array(select g.key from unnest(groups) g (key) where _free_slots(target, g.key) > 0);
+  end if;
+  return _unpark_group_jobs(array(select _slot_item(target.id, k.key) from unnest(keys) k (key)));
+end
+$$;
+
+comment on function _recheck_groups is 'Private: wakes and unparks the jobs of groups whose rows the caller has just deleted from passed_over. Returns the number of jobs that it unparked.';
 
 create or replace function _record_fields(type text, out known text[], out required text[])
 language plpgsql
@@ -3894,6 +4725,407 @@ begin
 end
 $$;
 
+create or replace function _retry_unparks(queue_id bigint, n integer)
+returns bigint
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  keys text[];
+  dependency_records constant bigint := _unpark_deferred_dependents(queue_id, n);
+begin
+  with taken as (
+    delete from passed_over p
+    where p.ctid = any (array(
+      select x.ctid
+      from passed_over x
+      where x.queue_id = _retry_unparks.queue_id and x.job_id is null
+      limit n - dependency_records
+      for update skip locked))
+    returning p.group_key
+  )
+  select array_agg(t.group_key) into keys
+  from taken t
+  where t.group_key is not null;
+  return dependency_records
+    + case when keys is null then 0 else _recheck_groups(queue_id, keys) end;
+end
+$$;
+
+create or replace function _scan_in_order(
+  target queue,
+  n integer,
+  together boolean,
+  round integer,
+  limited boolean,
+  out free bigint[],
+  out groups text[],
+  out shares integer[],
+  out unevaluated bigint[],
+  out skipped_jobs integer,
+  out reached_target boolean
+)
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+  further constant bigint := greatest(round - 2, 0)::bigint;
+  wanted constant bigint := n + 100 * further * further;
+  max_groups integer := case when together then 1 else least(n, 250) end;
+  max_scanned bigint := n::bigint + 5000;
+  max_stopped constant bigint := 250 + 250 * further;
+  ready record;
+  keys bigint[] := array[]::bigint[];
+  busy bigint[] := array[]::bigint[];
+  idx integer;
+  own queue;
+  caps integer[];
+  cap integer := target.group_limit;
+  tail timestamptz;
+  stopped integer := 0;
+  found bigint := 0::bigint;
+  scanned bigint := 0::bigint;
+begin
+  free := array[]::bigint[];
+  groups := array[]::text[];
+  shares := array[]::integer[];
+  unevaluated := array[]::bigint[];
+  skipped_jobs := 0;
+  for ready in
+    select r.id, r.group_key, r.key, r.runs, r.unevaluated
+    from (
+      select distinct l.id
+      from lane l
+      where l.id between _first_lane(target.id) and _last_lane(target.id)
+      order by l.id desc
+    ) lane
+    left join _watermark(lane.id) m on m.head <= clock
+    cross join lateral (
+      select j.id, j.group_key, _group_lock_key(target.id, j.group_key) as key,
+        j.lease_until is not null as runs,
+        j.turn is not null and _needs_evaluation(j.linked, j.children) as unevaluated
+      from job j
+      where j.lane_id = lane.id
+        and j.lane_id > 0
+        and (j.run_at, j.id) >= (coalesce(m.head, '-infinity'), coalesce(m.head_id, 0))
+        and j.run_at <= clock
+        and (j.expires_at is null or j.expires_at > clock)
+        and (j.lease_until is null or j.group_key is not null and target.group_limit = 1)
+      order by j.run_at, j.id
+    ) r
+  loop
+    if ready.runs then
+      if limited then
+        continue when exists (
+          select from group_setting s
+          where s.queue_id = target.id and s.group_key = ready.group_key and s.group_limit > 1);
+      end if;
+      -- A running job occupies its group's only slot.
+      busy := busy || ready.key;
+      continue;
+    end if;
+    scanned := scanned + 1;
+    if ready.unevaluated then
+      unevaluated := unevaluated || ready.id;
+    elsif ready.group_key is null then
+      free := free || ready.id;
+      found := found + 1;
+    elsif together and further = 0 and cardinality(free) > 0 or ready.key = any (busy) then
+      skipped_jobs := skipped_jobs + 1;
+    else
+      idx := array_position(keys, ready.key);
+      if limited then
+        own := target;
+        cap := caps[idx];
+        if cap is null and (idx is not null or round > 1) then
+          select l.slots, least(l.slots, l.allowance) into own.group_limit, cap
+          from _group_limits(target, ready.group_key, clock) l;
+        end if;
+      end if;
+      if idx is null and further > 0 and cap > 0 then
+        tail := coalesce(tail, _queue_tail(target.id, clock));
+        if not _group_can_start(coalesce(own, target), ready.group_key, tail) then
+          busy := busy || ready.key;
+          stopped := stopped + 1;
+          exit when stopped = max_stopped;
+          continue;
+        end if;
+      end if;
+      if idx is null and pg_try_advisory_xact_lock(ready.key) then
+        keys := keys || ready.key;
+        groups := groups || ready.group_key;
+        shares := shares || 1;
+        found := found + 1;
+      elsif shares[idx] < cap then
+        shares[idx] := shares[idx] + 1;
+        found := found + 1;
+      else
+        -- The group has reached its limit, or another claim holds its lock.
+        busy := busy || ready.key;
+      end if;
+      if limited then
+        idx := array_position(keys, ready.key);
+        if idx is not null and caps[idx] is null then
+          caps[idx] := cap;
+          if cap = 0 then
+            found := found - 1;
+            max_groups := least(max_groups + 1, 250);
+            max_scanned := n::bigint + 1000;
+          end if;
+        end if;
+      end if;
+    end if;
+    exit when found >= wanted
+      or cardinality(groups) >= max_groups
+      or scanned >= max_scanned;
+  end loop;
+  reached_target := found >= wanted or cardinality(groups) >= max_groups
+    or stopped = max_stopped;
+end
+$$;
+
+comment on function _scan_in_order is 'Private: scans a queue in claim order until it has enough candidates for n jobs.';
+
+create or replace function _scan_round_robin(
+  target queue,
+  n integer,
+  linked boolean,
+  limited boolean,
+  out candidates tid[],
+  out states group_state[],
+  out skipped_jobs integer,
+  out reached_target boolean
+)
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+  lane record;
+  front record;
+  rotating boolean;
+  wanted integer;
+  share integer;
+  groups text[];
+  locked text[] := array[]::text[];
+  within record;
+begin
+  candidates := array[]::tid[];
+  skipped_jobs := 0;
+  reached_target := false;
+  for lane in
+    select l.id, coalesce(m.head, '-infinity') as head, coalesce(m.head_id, 0) as head_id,
+      min(coalesce(m.tail, '-infinity')) over () as tail
+    from (
+      select distinct i.id from lane i
+      where i.id between _first_lane(target.id) and _last_lane(target.id)
+    ) l
+    left join _watermark(l.id) m on m.head <= clock
+    order by l.id desc
+  loop
+    foreach rotating in array array[true, false] loop
+      select count(*) as jobs,
+        array_agg(r.ctid) filter (where r.free and r.ctid <> all (candidates)) as free,
+        array_agg(r.group_key) filter (where not rotating and r.group_key is not null) as keys
+      into front
+      from (
+        select j.ctid, j.group_key, j.group_key is null
+          and (j.turn is null or not _needs_evaluation(j.linked, j.children)) as free
+        from job j
+        where j.lane_id = lane.id
+          and j.lane_id > 0
+          and (j.run_at, j.id) >= (lane.head, lane.head_id)
+          and j.run_at <= clock
+          and j.lease_until is null
+          and (j.expires_at is null or j.expires_at > clock)
+        order by j.run_at, j.id
+        limit case when rotating then n - cardinality(candidates) else 1000 end
+      ) r;
+      exit when front.jobs = 0;
+      if front.free is not null then
+        candidates := candidates || _try_lock_ready(front.free, n - cardinality(candidates), clock);
+      end if;
+      wanted := least(n - cardinality(candidates), 250 - cardinality(locked));
+      if rotating and wanted > 0 then
+        groups := _rotate_groups(target, lane.id, wanted, locked, lane.tail, clock);
+      else
+        skipped_jobs := skipped_jobs + coalesce(cardinality(front.keys), 0);
+        groups := array(
+          select k.key
+          from (
+            select u.key
+            from unnest(front.keys) with ordinality u (key, idx)
+            group by u.key
+            having u.key <> all (locked)
+            order by min(u.idx)
+            offset 0
+          ) k
+          where case when _first_in_groups(target, array[k.key], lane.tail, clock) <> '{}'
+            then pg_try_advisory_xact_lock(_group_lock_key(target.id, k.key)) end
+          limit wanted);
+      end if;
+      if linked then
+        perform _evaluate_group_heads(target, groups);
+      end if;
+      -- Read the tail under the group locks: a slot holder may be in a lane that was just added.
+      wanted := n - cardinality(candidates);
+      if limited then
+        -- Start with equal shares, so that the work is not n jobs for each of n groups.
+        share := greatest(wanted - 1, 0) / greatest(cardinality(groups), 1) + 1;
+        loop
+          within := _next_within_limits(
+            target, groups, array_fill(share, array[coalesce(cardinality(groups), 0)]),
+            _queue_tail(target.id, clock), _now());
+          exit when cardinality(within.candidates) not between share and wanted - 1;
+          share := 4 * share;
+        end loop;
+        candidates := candidates || within.candidates[:wanted];
+        states := states || within.states;
+      else
+        candidates := candidates
+          || _interleave_groups(target, groups, wanted, _queue_tail(target.id, clock), _now());
+      end if;
+      perform _spend_locks(coalesce(cardinality(groups), 0));
+      locked := locked || groups;
+      reached_target := cardinality(candidates) >= n or cardinality(locked) >= 250;
+      if reached_target then
+        return;
+      end if;
+    end loop;
+  end loop;
+end
+$$;
+
+comment on function _scan_round_robin is 'Private: returns the ctids of up to n jobs to claim under round robin.';
+
+create or replace function _select_for_round(
+  target queue,
+  n integer,
+  linked boolean,
+  together boolean,
+  round integer,
+  inout use_round_robin boolean,
+  out free bigint[],
+  out candidates tid[],
+  out clock timestamptz,
+  out skipped_jobs integer,
+  out reached_target boolean,
+  out jobs_may_remain boolean,
+  out states group_state[],
+  out ids bigint[],
+  out keys text[]
+)
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  -- One statement, because most queues have none of these rows.
+  features constant text[] := array(
+    select o.name from queue_option o where o.queue_id = target.id and o.value <> '"fifo"'
+    union all
+    (select 'group_setting' from group_setting s where s.queue_id = target.id limit 1));
+  limited constant boolean := features && '{group_rate_limit,group_setting}';
+  front record;
+  within record;
+  several boolean := target.group_limit > 1;
+  shares integer[];
+  grouped tid[];
+  ungrouped bigint[];
+  tail timestamptz;
+begin
+  if use_round_robin or round = 1 and 'group_order' = any (features) then
+    use_round_robin := true;
+    front := _scan_round_robin(target, case when together then 1 else n end, linked, limited);
+    free := '{}';
+    candidates := front.candidates;
+    grouped := candidates;
+    states := front.states;
+    several := several or limited;
+    jobs_may_remain := true;
+    clock := _now();
+    tail := case when together then _queue_tail(target.id, clock) end;
+  else
+    clock := _now();
+    front := _scan_in_order(target, n, together, round, limited);
+    perform _spend_locks(cardinality(front.groups));
+    free := front.free;
+    -- Read the tail under the group locks: a slot holder may be in a lane that was just added.
+    tail := _queue_tail(target.id, clock);
+    jobs_may_remain := front.reached_target;
+    if cardinality(front.unevaluated) > 0 then
+      jobs_may_remain := _evaluate_deps(front.unevaluated[:1000]) > 0 or jobs_may_remain;
+    end if;
+    if linked then
+      perform _evaluate_group_heads(target, front.groups);
+    end if;
+    -- test point: grouped claim clock
+    clock := _now();
+    if limited or several then
+      shares := case when front.reached_target then front.shares
+        else array_fill(n, array[cardinality(front.groups)]) end;
+      if limited then
+        within := _next_within_limits(target, front.groups, shares, tail, clock);
+        candidates := within.candidates;
+        several := within.several;
+        states := within.states;
+      else
+        candidates := _next_in_groups(target, front.groups, shares, tail, clock, null);
+      end if;
+    else
+      candidates := _first_in_groups(target, front.groups, tail, clock);
+    end if;
+    if round > 2 or several then
+      -- A widened scan or a group with several slots can yield more than n candidates.
+      grouped := candidates;
+      candidates := _order_candidates(free, candidates, not several);
+      ungrouped := free;
+      free := '{}';
+    end if;
+  end if;
+  if several and cardinality(grouped) > 1 then
+    -- test point: lock candidates in order
+    candidates := _try_lock_in_order(
+      candidates, grouped, case when together then 1 else n end, clock);
+  end if;
+  if together and cardinality(candidates) > 0 then
+    candidates := _choose_batch(target, candidates, ungrouped, n, tail, clock);
+    clock := _now();
+  end if;
+  if n > 1 and _max_bytes() is not null then
+    if cardinality(free) > 0 then
+      candidates := _order_candidates(free, candidates, not several);
+      free := '{}';
+    end if;
+    candidates := _candidates_within_bytes(_try_lock_ready(candidates, n, clock));
+  end if;
+  skipped_jobs := front.skipped_jobs;
+  reached_target := front.reached_target;
+  if states is not null then
+    select array_agg(j.id), array_agg(j.group_key) into ids, keys
+    from job j where j.ctid = any (candidates);
+  end if;
+end
+$$;
+
+comment on function _select_for_round is 'Private: selects the jobs that one round of _claim_grouped should try to lease.';
+
 create or replace function _set_run_time(subject job, wanted timestamptz)
 returns void
 language plpgsql
@@ -4375,6 +5607,54 @@ return nullif(current_setting(_setting_name('node'), true), '');
 
 comment on function _tree_node is 'Private: returns the path of the node that enqueue_tree is inserting, or null outside it.';
 
+create or replace function _try_lock_in_order(
+  candidates tid[],
+  grouped tid[],
+  n integer,
+  clock timestamptz
+)
+returns tid[]
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  locked tid[] := _try_lock_ready(candidates, n, clock);
+  candidate record;
+  blocked text[] := array[]::text[];
+  all_blocked boolean := false;
+begin
+  if locked = candidates[:cardinality(locked)] then
+    return locked;
+  end if;
+  locked := '{}';
+  for candidate in
+    select u.ctid, j.group_key, j.id is null as has_changed
+    from unnest(candidates) u (ctid)
+    left join lateral (select x.id, x.group_key from job x where x.ctid = u.ctid offset 0) j on true
+  loop
+    if candidate.has_changed then
+      all_blocked := all_blocked or candidate.ctid = any (grouped);
+    elsif candidate.group_key is not null and (all_blocked or candidate.group_key = any (blocked))
+    then
+      continue;
+    elsif _try_lock_ready(array[candidate.ctid], 1, clock) = '{}' then
+      blocked := blocked || candidate.group_key;
+    else
+      locked := locked || candidate.ctid;
+      exit when cardinality(locked) = n;
+    end if;
+  end loop;
+  return locked;
+end
+$$;
+
+comment on function _try_lock_in_order is 'Private: locks the first n claimable candidates and returns their ctids. It omits the jobs that follow one of their group that it cannot lock.';
+
 create or replace function _try_lock_jobs(ids bigint[])
 returns boolean
 language plpgsql
@@ -4399,6 +5679,31 @@ end
 $$;
 
 comment on function _try_lock_jobs is 'Private: locks jobs without a subtransaction if it can, and returns whether it locked all.';
+
+create or replace function _try_lock_queue_table()
+returns boolean
+language plpgsql
+volatile
+set search_path from current
+as $$
+begin
+  lock table queue in share row exclusive mode nowait;
+  return true;
+exception when lock_not_available then
+  return false;
+end
+$$;
+
+comment on function _try_lock_queue_table is 'Private: takes the lock of _lock_queue_table if it is free, and returns whether it did.';
+
+create or replace function _try_share_limits(queue_id bigint)
+returns boolean
+language sql
+volatile
+return pg_try_advisory_xact_lock_shared(_group_limits_lock_key(queue_id))
+  and _lock_is_shareable(_limits_lock_key_0003(queue_id));
+
+comment on function _try_share_limits is 'Private: keeps the limits of a queue from being lifted until the transaction ends. Returns false if another transaction may be lifting them.';
 
 create or replace function _unblock_dead_jobs(queue_id bigint, n integer)
 returns void
@@ -4614,6 +5919,43 @@ $$;
 
 comment on function _wait is 'Private: begins or continues a wait. It returns the wait''s outcome, or releases the job until this wait or one of those in `beside` can end. If `beside` is null, the job keeps its lease.';
 
+create or replace function _wake_groups(target queue, key text)
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  old_key constant bigint := _limits_lock_key_0003(target.id);
+  clock timestamptz;
+  woke boolean;
+begin
+  -- test point: wake groups lock
+  perform pg_advisory_xact_lock(_group_limits_lock_key(target.id));
+  -- Wait for claims of release 0003 that have postponed jobs. Only they keep the old key shared.
+  if not _lock_is_free(old_key) and _lock_is_shareable(old_key) then
+    perform pg_advisory_lock(old_key), pg_advisory_unlock(old_key);
+  end if;
+  clock := _now();
+  woke := _wake_postponed_jobs(target.id, key, clock);
+  if key is null then
+    perform _defer_group_unparks(target);
+  elsif _free_slots(target, key) > 0
+    -- A held group that was full has no postponed job. A claim must meet it to postpone one.
+    or not woke and (select l.held_until is not null from _group_limits(target, key, clock) l)
+  then
+    perform _unpark_group_jobs(array[_slot_item(target.id, key)]);
+  end if;
+  perform _notify_if_idle(target.id);
+end
+$$;
+
+comment on function _wake_groups is 'Private: lets the postponed and parked jobs of a group continue after a change of limits. If `key` is null, it does so for all groups of the queue.';
+
 create or replace function _wake_job(job_id bigint)
 returns void
 language plpgsql
@@ -4640,6 +5982,72 @@ begin
   end if;
 end
 $$;
+
+create or replace function _wake_postponed_jobs(queue_id bigint, key text, after timestamptz)
+returns boolean
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_variable
+declare
+  postponed postponed_job[];
+  locked bigint[];
+  ids bigint[];
+  stamp timestamptz;
+begin
+  if key is null then
+    postponed := array(
+      select p from postponed_job p where p.queue_id = queue_id and p.run_at > after);
+  else
+    postponed := array(
+      select p from postponed_job p
+      where p.queue_id = queue_id and p.group_key = key and p.run_at > after);
+  end if;
+  if postponed = '{}' then
+    return false;
+  end if;
+  locked := array(
+    select j.id
+    from unnest(postponed) u
+    cross join lateral (
+      select x.id from job x
+      where x.id = u.job_id and x.run_at = u.run_at
+      for no key update skip locked
+    ) j);
+  -- Read postponed_job again, because reschedule may have given a job the same time meanwhile.
+  with waiting as (
+    select u.job_id, u.group_key, u.job_id = any (locked) as is_locked
+    from unnest(postponed) u
+    where exists (
+        select from job x
+        where x.id = u.job_id and x.run_at = u.run_at and x.resume_at < x.run_at
+        offset 0)
+      and exists (
+        select from postponed_job p
+        where p.queue_id = u.queue_id and p.group_key = u.group_key and p.run_at = u.run_at
+          and p.job_id = u.job_id
+        offset 0)
+  ), recorded as (
+    insert into passed_over
+    select distinct queue_id, w.group_key from waiting w where not w.is_locked
+  )
+  select array_agg(w.job_id) into ids from waiting w where w.is_locked;
+  if ids is null then
+    return false;
+  end if;
+  stamp := _register_job_lanes(ids);
+  update job j set run_at = stamp where j.id = any (ids);
+  perform _notify_if_idle(queue_id);
+  return true;
+end
+$$;
+
+comment on function _wake_postponed_jobs is 'Private: makes the jobs due that _hold_group has postponed beyond `after`. If `key` is null, it does so for all groups of the queue. Returns whether it found any.';
 
 create or replace function _warn_of_capped_delay(
   target queue,
@@ -4703,10 +6111,16 @@ declare
   given queue;
   updated queue;
   options_changed boolean;
+  sets_group_rate constant boolean := options ?| '{group_rate_limit,group_rate_interval}'
+    or reset && '{group_rate_limit,group_rate_interval}';
 begin
   perform _check_caller('alter_queue');
-  perform _lock_queue_table(linking => dead_letter_queue is not null);
-  before := _find_queue(queue);
+  before := _lock_limits(queue,
+    lifting => sets_group_rate or exists (
+      select from queue q
+      where q.name = queue collate "C" and q.current and q.group_limit < group_limit),
+    with_table => true,
+    linking => dead_letter_queue is not null);
   perform _check_queue_options(options);
   select given.version, given.id, given.current, given.name, max_attempts, visibility_timeout,
     retry_backoff, retry_factor, retry_delay, retry_max_delay, retry_jitter, expires_in, keep_done,
@@ -4716,9 +6130,7 @@ begin
   updated := _limit_retry_delay(
     _apply_queue_settings(before, given, dead_letter_queue, reset), given);
   options_changed := _set_queue_options(before.id, options, reset);
-  if options_changed and (options ?| '{group_rate_limit,group_rate_interval}'
-    or reset && '{group_rate_limit,group_rate_interval}')
-  then
+  if options_changed and sets_group_rate then
     perform _wake_groups(before, null);
   end if;
   if updated is not distinct from before then
@@ -4731,12 +6143,13 @@ begin
   if (updated.max_running, updated.rate_limit, updated.rate_interval)
     is distinct from (before.max_running, before.rate_limit, before.rate_interval)
   then
-    -- The next claim recomputes the usage.
-    delete from throttle t where t.queue_id = updated.id;
+    -- The next claim recomputes the usage. A locked row is being replaced by an open claim.
+    delete from throttle t where t.ctid = any (array(
+      select x.ctid from throttle x where x.queue_id = updated.id for update skip locked));
   end if;
   if updated.group_limit > before.group_limit then
     -- Later claims unpark any jobs beyond the first batch.
-    perform _defer_group_unparks(updated);
+    perform _wake_groups(updated, null);
     perform _retry_unparks(updated.id, 1000);
   end if;
   return true;
@@ -6436,6 +7849,60 @@ Example:
   select pgq_sql.next_run_at(queue => 'emails');
 $comment$;
 
+create or replace function pause_group(
+  queue text,
+  group_key text,
+  until timestamptz default null,
+  duration interval default null
+)
+returns boolean
+language plpgsql
+volatile
+security definer
+set search_path from current
+as $$
+#variable_conflict use_column
+declare
+  target constant queue := _lock_limits(queue, lifting => false, with_table => false);
+  clock constant timestamptz := _now();
+begin
+  perform _require_group_key(pause_group.group_key);
+  perform _check_duration('duration', duration);
+  if until is not null and duration is not null then
+    raise exception 'until and duration cannot both be given' using errcode = '22023';
+  elsif until <> 'infinity' and not _is_valid_run_at(until, clock) then
+    raise exception 'until is out of range'
+      using errcode = '22023',
+        detail = format('until = %s', until),
+        hint = 'It must be infinity, or a finite time at most 9007199254740 ms from now.';
+  end if;
+  until := coalesce(until, clock + _fixed_interval(duration), 'infinity');
+  insert into group_setting as s (queue_id, group_key, paused_until)
+  select target.id, pause_group.group_key, until
+  where until > clock
+  on conflict (queue_id, group_key) do update set paused_until = excluded.paused_until
+  where s.paused_until is null or s.paused_until < excluded.paused_until;
+  return found;
+end
+$$;
+
+create or replace function pause_queue(queue text)
+returns boolean
+language plpgsql
+volatile
+security definer
+set search_path from current
+as $$
+declare
+  target queue;
+begin
+  perform _check_caller('pause_queue');
+  target := _lock_limits(queue, lifting => false, with_table => true);
+  update queue q set paused = true where q.version = target.version and not q.paused;
+  return found;
+end
+$$;
+
 create or replace function promote(job_id bigint)
 returns text
 language plpgsql
@@ -6929,6 +8396,54 @@ Example:
   -- restored
 $comment$;
 
+create or replace function resume_group(queue text, group_key text)
+returns boolean
+language plpgsql
+volatile
+security definer
+set search_path from current
+as $$
+declare
+  target queue;
+begin
+  perform _check_caller('resume_group');
+  perform _require_read_committed('resume_group');
+  target := _lock_limits(queue, lifting => true, with_table => false);
+  perform _require_group_key(group_key);
+  update group_setting s
+  set paused_until = _now()
+  where s.queue_id = target.id
+    and s.group_key = resume_group.group_key collate "C"
+    and s.paused_until > _now();
+  if not found then
+    return false;
+  end if;
+  perform _wake_groups(target, group_key);
+  return true;
+end
+$$;
+
+create or replace function resume_queue(queue text)
+returns boolean
+language plpgsql
+volatile
+security definer
+set search_path from current
+as $$
+declare
+  target queue;
+begin
+  perform _check_caller('resume_queue');
+  target := _lock_limits(queue, lifting => false, with_table => true);
+  update queue q set paused = false where q.version = target.version and q.paused;
+  if not found then
+    return false;
+  end if;
+  perform _notify_if_idle(target.id);
+  return true;
+end
+$$;
+
 create or replace function retry_many(
   job_ids bigint[],
   tokens bigint[],
@@ -7234,6 +8749,62 @@ Example:
   select pgq_sql.schema_version();
   -- 0004
 $comment$;
+
+create or replace function set_group_limits(
+  queue text,
+  group_key text,
+  group_limit integer default null,
+  rate_limit integer default null,
+  rate_interval interval default null
+)
+returns boolean
+language plpgsql
+volatile
+security definer
+set search_path from current
+as $$
+#variable_conflict use_column
+declare
+  target queue;
+  given group_setting;
+begin
+  perform _check_caller('set_group_limits');
+  perform _require_read_committed('set_group_limits');
+  target := _lock_limits(queue, lifting => true, with_table => true);
+  perform _require_group_key(group_key);
+  perform _check_group_limit('group_limit', group_limit, 10000);
+  perform _check_group_limit('rate_limit', rate_limit, 1000000);
+  perform _check_lease('rate_interval', rate_interval);
+  if group_limit > 1 and _policy_serializes(target.policy) then
+    raise exception 'group_limit must be 1 with queue policy "%"', target.policy
+      using errcode = '22023', detail = format('group_limit = %s', group_limit);
+  end if;
+  given := row(
+    target.id, group_key, group_limit, rate_limit, _fixed_interval(rate_interval),
+    null::timestamptz);
+
+  if num_nonnulls(group_limit, rate_limit, rate_interval) = 0 then
+    update group_setting s
+    set group_limit = null, rate_limit = null, rate_interval = null,
+      paused_until = greatest(s.paused_until, _now())
+    where s.queue_id = given.queue_id
+      and s.group_key = given.group_key
+      and num_nonnulls(s.group_limit, s.rate_limit, s.rate_interval) > 0;
+  else
+    insert into group_setting as s values (given.*)
+    on conflict (queue_id, group_key) do update
+    set group_limit = excluded.group_limit, rate_limit = excluded.rate_limit,
+      rate_interval = excluded.rate_interval
+    where (s.group_limit, s.rate_limit, s.rate_interval)
+      is distinct from (excluded.group_limit, excluded.rate_limit, excluded.rate_interval);
+  end if;
+  if not found then
+    return false;
+  end if;
+  perform _wake_groups(target, group_key);
+  return true;
+end
+$$;
 
 create or replace function signal(job_id bigint, name text, value jsonb default null)
 returns text
@@ -7613,6 +9184,8 @@ Example:
   -- signalled | rejected | "too late"
 $comment$;
 
+comment on table group_throttle is 'Usage of group rates. Written by _enforce_group_limits.';
+
 comment on table job_wait is 'Further properties of the waits in job_step.';
 
 comment on table pruned_pause is
@@ -7645,6 +9218,22 @@ comment on column pruned_pause.schedule is 'Name of the schedule.';
 comment on column queues.retry_max_delay is
   'Maximum retry delay before jitter. The default of 5 minutes does not shorten retry_delay.';
 
+comment on function _apply_group_limits is null;
+
 comment on function _check_dead_letter is null;
 
+comment on function _rotate_candidates is null;
+
+comment on function _scan_lanes is null;
+
+comment on function _select_grouped is null;
+
+drop function _apply_group_limits;
+
 drop function _check_dead_letter;
+
+drop function _rotate_candidates;
+
+drop function _scan_lanes;
+
+drop function _select_grouped;

@@ -3,7 +3,7 @@
 do $$
 begin
   perform _lock_for_migration('{{queues, comment}, {jobs, comment}, {dedup_keys, comment},
-    {job, comment}, {access_grant, share row exclusive},
+    {job, comment}, {group_throttle, comment}, {access_grant, share row exclusive},
     {job_wait, share row exclusive}, {import_line, share row exclusive}}');
 end $$;
 

@@ -1,18 +1,18 @@
 -- _claim_grouped: claims up to n jobs from a queue with groups. `linked` means that the queue may
 -- have dependencies, and `together` that the caller is claim_group.
 --
--- Locks:  the claimed rows (SKIP LOCKED); as _select_grouped, _apply_group_limits,
+-- Locks:  the claimed rows (SKIP LOCKED); as _select_for_round, _enforce_group_limits,
 --         _park_group_backlog and _defer_suspects.
 -- Raises: 25001 above READ COMMITTED, because an old snapshot can miss slot holders.
 -- Notes:  Runs up to six rounds, beginning with `round`. The result can have fewer than n jobs.
+--         docs/internals/grouped-claim.md has a table of the rounds. Each has these steps:
 --         1. Select candidates and lock their groups.
 --         2. Lease them. A job keeps its slot through retries and releases. Under
 --            max_running it is flagged as awaited, so that the end of its lease notifies.
---            Then apply the pauses and rates of the groups, if the queue has any.
---         3. If the claim is short or skipped many jobs, park the backlog, so that an idle consumer
---            is notified when a slot is freed. _maintain_queue parks the rest.
---         4. Repeat if the claim is short and concurrent claims took its candidates, or if
---            evaluating dependencies or parking may have exposed more.
+--         3. Apply the pauses and rates of the groups, if the queue has any.
+--         4. If the round took too few jobs or skipped many, park the backlog, so that an idle
+--            consumer is notified when a slot is freed. _maintain_queue parks the rest.
+--         5. Repeat if it took too few jobs, and jobs may remain or parking has moved some.
 create or replace function _claim_grouped(
   queue text,
   worker text,
@@ -36,9 +36,9 @@ declare
   run_time constant interval := case when linked then _queue_run_limit(target.id) end;
   chosen record;
   taken integer;
-  short boolean;
-  again boolean;
-  rotate boolean := false;
+  too_few_jobs boolean;
+  parking_moved_jobs boolean;
+  use_round_robin boolean := false;
   applied record;
 begin
   if target.paused or n is null or n < 1 then
@@ -47,7 +47,7 @@ begin
   perform _require_read_committed('claiming from a queue with groups or limits');
 
   loop
-    chosen := _select_grouped(target, n, linked, together, round, rotate);
+    chosen := _select_for_round(target, n, linked, together, round, use_round_robin);
     -- test point: grouped claim update
     return query
     with claimed as (
@@ -117,20 +117,23 @@ begin
           select j.group_key from job j
           where j.id = any (chosen.ids) and j.lease_until is not null);
       end if;
-      applied := _apply_group_limits(target, chosen.states, chosen.keys, chosen.clock);
-      chosen.enough := chosen.enough and not applied.changed;
-      chosen.more := chosen.more or applied.changed;
+      applied := _enforce_group_limits(target, chosen.states, chosen.keys, chosen.clock);
+      if applied.limits_moved_jobs then
+        chosen.reached_target := false;
+        chosen.jobs_may_remain := true;
+      end if;
       -- A backlog that is not yet parked would hide the other groups from a scan.
-      rotate := applied.crowded or chosen.rotate and applied.changed;
+      use_round_robin := applied.backlog_hides_groups
+        or chosen.use_round_robin and applied.limits_moved_jobs;
     end if;
     -- A concurrent claim may have taken the next job of a group that the scan counted.
-    short := taken < case when together or chosen.enough then 1 else n end;
-    exit when not short and chosen.passed <= 200;
-    again := chosen.more;
-    if round > 3 or not again or chosen.passed > 200 then
-      again := _park_group_backlog(target, 1000) or again;
+    too_few_jobs := taken < case when together or chosen.reached_target then 1 else n end;
+    exit when not too_few_jobs and chosen.skipped_jobs <= 200;
+    parking_moved_jobs := false;
+    if round > 3 or not chosen.jobs_may_remain or chosen.skipped_jobs > 200 then
+      parking_moved_jobs := _park_group_backlog(target, 1000);
     end if;
-    exit when not (short and again and round < 6);
+    exit when not (too_few_jobs and (chosen.jobs_may_remain or parking_moved_jobs) and round < 6);
     -- Another round would receive all of max_bytes again.
     exit when taken > 0 and _max_bytes() is not null;
     n := n - taken;

@@ -1,4 +1,4 @@
--- _wake_groups: lets the postponed and parked jobs of a group continue after a change of the limits.
+-- _wake_groups: lets the postponed and parked jobs of a group continue after a change of limits.
 -- If `key` is null, it does so for all groups of the queue.
 --
 -- Locks:  the queue's parking lock, exclusive, which callers normally hold already; as

@@ -98,8 +98,8 @@ EQUIVALENT = {
     "_reserve_key/clock/existing.until > _now()": (
         "affects only a window that ends during the lock wait"
     ),
-    "_select_grouped/clock/_now() (after else clock :=)": "an earlier time only lowers the tail",
-    "_select_grouped/comparison/target.group_limit > 1": "the candidates are already in that order",
+    "_select_for_round/clock/_now() (after else clock :=)": "an earlier time only lowers the tail",
+    "_select_for_round/comparison/target.group_limit > 1": "the candidates are already in that order",
     "_reset_side_rows/fence/r.token = 0": "the job's other rows are of ended attempts",
     "_settle_mixed/clock/j.lease_until > _now()": "the settling statement repeats the check",
     "_try_lock_ready/fence/y.lease_until is null": "the claiming update repeats the check",

@@ -33,7 +33,7 @@ def _injected(opened: Stage) -> None:
 
 
 def started(stage: Stage, claim: str = CLAIM) -> list[int]:
-    """Claims and acks until no job is left to start. Returns the jobs in the order of the claims."""
+    """Claims and acks until no job can start. Returns the jobs in the order of the claims."""
     jobs = []
     while batch := stage.select(f"array(select job_id from {claim} order by 1)"):
         assert isinstance(batch, list), f"the claim raised {batch}"

@@ -72,7 +72,7 @@ def test_older_job_commits_while_a_claim_is_open(queue, connect, locks):
 
 def test_job_resumed_after_a_claim_began_is_not_overtaken(queue, connect):
     """The claim evaluates a group with a clock value read under the group's lock."""
-    inject(queue, wrap("_scan_lanes", before=BLOCK), redefine("_maintain_queue", "return;"))
+    inject(queue, wrap("_scan_in_order", before=BLOCK), redefine("_maintain_queue", "return;"))
     first, _ = scalar(queue, ENQUEUE), scalar(queue, ENQUEUE)
     scalar(queue, "select pgq_sql.suspend(%s)", first)
     with blocked_call(queue, connect(), CLAIM) as claim:
@@ -80,7 +80,7 @@ def test_job_resumed_after_a_claim_began_is_not_overtaken(queue, connect):
     assert claim.end() == first
 
 
-BLOCK_AFTER_SCAN = wrap("_scan_lanes", after=BLOCK)
+BLOCK_AFTER_SCAN = wrap("_scan_in_order", after=BLOCK)
 
 
 @pytest.mark.parametrize("reads", [True, False], ids=["unchanged", "with a stale clock"])

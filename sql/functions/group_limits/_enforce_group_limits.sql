@@ -1,4 +1,4 @@
--- _apply_group_limits: updates the locked groups after a round of a claim has leased its jobs.
+-- _enforce_group_limits: updates the locked groups after a round of a claim has leased its jobs.
 -- `started` has the group of each attempt that began at `clock`.
 --
 -- Locks:  the previous rows of group_throttle (SKIP LOCKED); as _hold_group and
@@ -11,15 +11,15 @@
 --         3. Unpark jobs of the others. After a hold, only one job of a group is in its lane, and
 --            the remaining slots must not wait until that job ends.
 --         A group whose only slot was just taken needs neither step 2 nor step 3.
---         `changed` means that another round may find more jobs, and `crowded` that a held group
---         has more due jobs than this call could park.
-create or replace function _apply_group_limits(
+--         `limits_moved_jobs` means that step 2 or 3 changed a job, so another round may find more.
+--         `backlog_hides_groups` means that a held group has more due jobs than this call parked.
+create or replace function _enforce_group_limits(
   target queue,
   states group_state[],
   started text[],
   clock timestamptz,
-  out changed boolean,
-  out crowded boolean
+  out limits_moved_jobs boolean,
+  out backlog_hides_groups boolean
 )
 language plpgsql
 volatile
@@ -35,8 +35,8 @@ declare
   free loose_end[];
   key text;
 begin
-  changed := false;
-  crowded := false;
+  limits_moved_jobs := false;
+  backlog_hides_groups := false;
   -- test point: record group starts
   with state as materialized (
     select l.*, cardinality(array_positions(coalesce(started, '{}'), l.group_key)) as n,
@@ -75,15 +75,15 @@ begin
   end if;
   foreach key in array coalesce(held, '{}') loop
     if _hold_group(target, key, greatest(1000 / cardinality(held), 20)) then
-      changed := true;
-      crowded := crowded or _has_queued_jobs(target.id, key, clock);
+      limits_moved_jobs := true;
+      backlog_hides_groups := backlog_hides_groups or _has_queued_jobs(target.id, key, clock);
     elsif key = any (started) then
       -- The limits may have been lifted since the claim read them.
       free := free || _slot_item(target.id, key);
     end if;
   end loop;
   if free is not null and _unpark_group_jobs(free) > 0 then
-    changed := true;
+    limits_moved_jobs := true;
   end if;
 end
 $$;

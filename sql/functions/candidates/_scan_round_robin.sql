@@ -1,23 +1,23 @@
--- _rotate_candidates: returns the ctids of up to n jobs to claim under round robin.
+-- _scan_round_robin: returns the ctids of up to n jobs to claim under round robin.
 --
 -- Locks:  the rows of ungrouped candidates (SKIP LOCKED); tries up to 250 group locks; as
 --         _rotate_groups and _evaluate_group_heads.
 -- Raises: nothing.
--- Notes:  `limited`, `passed` and `enough` are as in _scan_lanes, and `states` is as in
---         _next_within_limits. For each lane, highest priority first:
+-- Notes:  `limited`, `skipped_jobs` and `reached_target` are as in _scan_in_order, and `states` is
+--         as in _next_within_limits. For each lane, highest priority first:
 --         1. Take the ungrouped jobs among the first n, which therefore keep their position.
 --         2. Take jobs of the groups that follow the cursor.
 --         3. If these are too few, take the other ungrouped jobs and groups among the first 1,000
 --            jobs. _rotate_groups can miss a group, which must still precede lower priorities.
-create or replace function _rotate_candidates(
+create or replace function _scan_round_robin(
   target queue,
   n integer,
   linked boolean,
   limited boolean,
   out candidates tid[],
   out states group_state[],
-  out passed integer,
-  out enough boolean
+  out skipped_jobs integer,
+  out reached_target boolean
 )
 language plpgsql
 volatile
@@ -39,8 +39,8 @@ declare
   within record;
 begin
   candidates := array[]::tid[];
-  passed := 0;
-  enough := false;
+  skipped_jobs := 0;
+  reached_target := false;
   for lane in
     select l.id, coalesce(m.head, '-infinity') as head, coalesce(m.head_id, 0) as head_id,
       min(coalesce(m.tail, '-infinity')) over () as tail
@@ -77,7 +77,7 @@ begin
       if rotating and wanted > 0 then
         groups := _rotate_groups(target, lane.id, wanted, locked, lane.tail, clock);
       else
-        passed := passed + coalesce(cardinality(front.keys), 0);
+        skipped_jobs := skipped_jobs + coalesce(cardinality(front.keys), 0);
         groups := array(
           select k.key
           from (
@@ -115,8 +115,8 @@ begin
       end if;
       perform _spend_locks(coalesce(cardinality(groups), 0));
       locked := locked || groups;
-      enough := cardinality(candidates) >= n or cardinality(locked) >= 250;
-      if enough then
+      reached_target := cardinality(candidates) >= n or cardinality(locked) >= 250;
+      if reached_target then
         return;
       end if;
     end loop;

@@ -1,6 +1,6 @@
--- _select_grouped: selects the jobs that one round of _claim_grouped should try to lease.
+-- _select_for_round: selects the jobs that one round of _claim_grouped should try to lease.
 --
--- Locks:  as _scan_lanes or _rotate_candidates, _evaluate_deps, _try_lock_in_order and
+-- Locks:  as _scan_in_order or _scan_round_robin, _evaluate_deps, _try_lock_in_order and
 --         _choose_batch.
 -- Raises: nothing.
 -- Notes:  1. Scan the queue in claim order and lock groups until there are n candidates.
@@ -9,28 +9,29 @@
 --         4. If a group can have several candidates, lock them in order.
 --         5. For claim_group (`together`), replace the candidates with one batch.
 --         6. Under max_bytes, keep only the first candidates.
---         Under round robin, _rotate_candidates replaces steps 1 to 3 of the first round. It also
---         does so in a round for which the caller passes `rotate`. A batch of ungrouped jobs for
---         claim_group is left to the next round.
+--         Under round robin, _scan_round_robin replaces steps 1 to 3 of the first round. It also
+--         does so if the caller passes `use_round_robin`. A batch of ungrouped jobs for claim_group
+--         is left to the next round.
 --         The caller leases `free` (ids of ungrouped jobs) and then `candidates`, in order, until
---         it has n jobs. `clock` is the start of the leases. `passed` and `enough` are as in
---         _scan_lanes. `more` means that another round may find further jobs.
+--         it has n jobs. `clock` is the start of the leases. `skipped_jobs` and `reached_target`
+--         are as in _scan_in_order. `jobs_may_remain` means that the scan stopped early or made
+--         further jobs claimable.
 --         If a group of the queue may be paused or have a rate or limits of its own, `states` has
 --         those of the locked groups, and `ids` and `keys` the ids and groups of the candidates.
---         The caller must then call _apply_group_limits.
-create or replace function _select_grouped(
+--         The caller must then call _enforce_group_limits.
+create or replace function _select_for_round(
   target queue,
   n integer,
   linked boolean,
   together boolean,
   round integer,
-  inout rotate boolean,
+  inout use_round_robin boolean,
   out free bigint[],
   out candidates tid[],
   out clock timestamptz,
-  out passed integer,
-  out enough boolean,
-  out more boolean,
+  out skipped_jobs integer,
+  out reached_target boolean,
+  out jobs_may_remain boolean,
   out states group_state[],
   out ids bigint[],
   out keys text[]
@@ -54,27 +55,27 @@ declare
   ungrouped bigint[];
   tail timestamptz;
 begin
-  if rotate or round = 1 and 'group_order' = any (features) then
-    rotate := true;
-    front := _rotate_candidates(target, case when together then 1 else n end, linked, limited);
+  if use_round_robin or round = 1 and 'group_order' = any (features) then
+    use_round_robin := true;
+    front := _scan_round_robin(target, case when together then 1 else n end, linked, limited);
     free := '{}';
     candidates := front.candidates;
     grouped := candidates;
     states := front.states;
     several := several or limited;
-    more := true;
+    jobs_may_remain := true;
     clock := _now();
     tail := case when together then _queue_tail(target.id, clock) end;
   else
     clock := _now();
-    front := _scan_lanes(target, n, together, round, limited);
+    front := _scan_in_order(target, n, together, round, limited);
     perform _spend_locks(cardinality(front.groups));
     free := front.free;
     -- Read the tail under the group locks: a slot holder may be in a lane that was just added.
     tail := _queue_tail(target.id, clock);
-    more := front.enough;
+    jobs_may_remain := front.reached_target;
     if cardinality(front.unevaluated) > 0 then
-      more := _evaluate_deps(front.unevaluated[:1000]) > 0 or more;
+      jobs_may_remain := _evaluate_deps(front.unevaluated[:1000]) > 0 or jobs_may_remain;
     end if;
     if linked then
       perform _evaluate_group_heads(target, front.groups);
@@ -82,7 +83,7 @@ begin
     -- test point: grouped claim clock
     clock := _now();
     if limited or several then
-      shares := case when front.enough then front.shares
+      shares := case when front.reached_target then front.shares
         else array_fill(n, array[cardinality(front.groups)]) end;
       if limited then
         within := _next_within_limits(target, front.groups, shares, tail, clock);
@@ -119,8 +120,8 @@ begin
     end if;
     candidates := _candidates_within_bytes(_try_lock_ready(candidates, n, clock));
   end if;
-  passed := front.passed;
-  enough := front.enough;
+  skipped_jobs := front.skipped_jobs;
+  reached_target := front.reached_target;
   if states is not null then
     select array_agg(j.id), array_agg(j.group_key) into ids, keys
     from job j where j.ctid = any (candidates);

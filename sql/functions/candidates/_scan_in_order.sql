@@ -1,18 +1,19 @@
--- _scan_lanes: scans a queue in claim order until it has enough candidates for n jobs.
+-- _scan_in_order: scans a queue in claim order until it has enough candidates for n jobs.
 --
 -- Locks:  tries the locks of up to n groups that can start a job, and at most 250 in all, held
 --         until the transaction ends; as _group_can_start.
 -- Raises: nothing.
 -- Notes:  Returns the ungrouped jobs (free), the locked groups, how many jobs each group can
---         contribute (shares), the unevaluated jobs, the number of jobs skipped (passed), and
---         whether the scan reached its target (enough). `together` is set for claim_group.
+--         contribute (shares), and the unevaluated jobs. `skipped_jobs` counts the jobs of groups
+--         that it could not use. `reached_target` means that it stopped at the wanted number of
+--         jobs or groups. `together` is set for claim_group.
 --         Round 2 scans no further than round 1, because the competing claim has usually committed
 --         by then. Later rounds widen the scan, but lock only groups that can start a job.
 --         If the queue has group limits (`limited`), a group's share is at most its `cap`. Round 1
 --         reads the cap only at a group's second job. A paused or exhausted group is locked but not
 --         counted, so that the claim holds it.
 --         Groups are compared by lock key, which is cheaper than comparing text.
-create or replace function _scan_lanes(
+create or replace function _scan_in_order(
   target queue,
   n integer,
   together boolean,
@@ -22,8 +23,8 @@ create or replace function _scan_lanes(
   out groups text[],
   out shares integer[],
   out unevaluated bigint[],
-  out passed integer,
-  out enough boolean
+  out skipped_jobs integer,
+  out reached_target boolean
 )
 language plpgsql
 volatile
@@ -56,7 +57,7 @@ begin
   groups := array[]::text[];
   shares := array[]::integer[];
   unevaluated := array[]::bigint[];
-  passed := 0;
+  skipped_jobs := 0;
   for ready in
     select r.id, r.group_key, r.key, r.runs, r.unevaluated
     from (
@@ -97,7 +98,7 @@ begin
       free := free || ready.id;
       found := found + 1;
     elsif together and further = 0 and cardinality(free) > 0 or ready.key = any (busy) then
-      passed := passed + 1;
+      skipped_jobs := skipped_jobs + 1;
     else
       idx := array_position(keys, ready.key);
       if limited then
@@ -145,6 +146,7 @@ begin
       or cardinality(groups) >= max_groups
       or scanned >= max_scanned;
   end loop;
-  enough := found >= wanted or cardinality(groups) >= max_groups or stopped = max_stopped;
+  reached_target := found >= wanted or cardinality(groups) >= max_groups
+    or stopped = max_stopped;
 end
 $$;
