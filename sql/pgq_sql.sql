@@ -2402,7 +2402,7 @@ begin
       select
       from (
         select k.child, k.outcome from link k where k.job_id = _can_run.job_id
-        order by k.on_id limit 1000
+        order by k.job_id desc, -k.on_id desc limit 1000
       ) l
       where l.outcome <> 'acked' and coalesce(subject.on_dead = 'cancel', not l.child));
   end if;
@@ -11915,7 +11915,7 @@ comment on function _forward_side_rows is 'Private: passes the side rows of a de
 -- (shift 1), or those of a dead letter to its replay (shift -1).
 --
 -- Locks:  the rows without sweep_at, which no sweep locks while their job is stored.
--- Raises: a warning above READ COMMITTED, where it cannot see a signal that was committed after the
+-- Raises: the warning 01JQ1 above READ COMMITTED, where it cannot see a signal committed after the
 --         snapshot. A signal does not change the job's row, so PostgreSQL reports no conflict.
 -- Notes:  Those rows are moved, which does not rewrite their values. The others are copied, because
 --         moving them could wait for a sweep.
@@ -11937,7 +11937,7 @@ begin
   elsif current_setting('transaction_isolation') <> 'read committed' then
     raise warning 'signals sent to job % since this transaction began are not passed to job %',
       old_id, new_id
-      using hint = 'Create and replay dead letters at READ COMMITTED.';
+      using errcode = '01JQ1', hint = 'Create and replay dead letters at READ COMMITTED.';
   end if;
   update job_step s
   set job_id = new_id, depth = s.depth + shift

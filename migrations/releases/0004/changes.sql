@@ -464,7 +464,7 @@ begin
       select
       from (
         select k.child, k.outcome from link k where k.job_id = _can_run.job_id
-        order by k.on_id limit 1000
+        order by k.job_id desc, -k.on_id desc limit 1000
       ) l
       where l.outcome <> 'acked' and coalesce(subject.on_dead = 'cancel', not l.child));
   end if;
@@ -2303,7 +2303,7 @@ begin
   elsif current_setting('transaction_isolation') <> 'read committed' then
     raise warning 'signals sent to job % since this transaction began are not passed to job %',
       old_id, new_id
-      using hint = 'Create and replay dead letters at READ COMMITTED.';
+      using errcode = '01JQ1', hint = 'Create and replay dead letters at READ COMMITTED.';
   end if;
   update job_step s
   set job_id = new_id, depth = s.depth + shift

@@ -2,7 +2,7 @@
 -- (shift 1), or those of a dead letter to its replay (shift -1).
 --
 -- Locks:  the rows without sweep_at, which no sweep locks while their job is stored.
--- Raises: a warning above READ COMMITTED, where it cannot see a signal that was committed after the
+-- Raises: the warning 01JQ1 above READ COMMITTED, where it cannot see a signal committed after the
 --         snapshot. A signal does not change the job's row, so PostgreSQL reports no conflict.
 -- Notes:  Those rows are moved, which does not rewrite their values. The others are copied, because
 --         moving them could wait for a sweep.
@@ -24,7 +24,7 @@ begin
   elsif current_setting('transaction_isolation') <> 'read committed' then
     raise warning 'signals sent to job % since this transaction began are not passed to job %',
       old_id, new_id
-      using hint = 'Create and replay dead letters at READ COMMITTED.';
+      using errcode = '01JQ1', hint = 'Create and replay dead letters at READ COMMITTED.';
   end if;
   update job_step s
   set job_id = new_id, depth = s.depth + shift

@@ -33,7 +33,7 @@ begin
       select
       from (
         select k.child, k.outcome from link k where k.job_id = _can_run.job_id
-        order by k.on_id limit 1000
+        order by k.job_id desc, -k.on_id desc limit 1000
       ) l
       where l.outcome <> 'acked' and coalesce(subject.on_dead = 'cancel', not l.child));
   end if;

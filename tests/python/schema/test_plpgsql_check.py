@@ -18,6 +18,7 @@ ACCEPTED = {
     # They lock rows, which a stable function may not.
     ("_try_lock_ready", "routine is marked as VOLATILE, should be STABLE"),
     ("_lock_dead_jobs", "routine is marked as VOLATILE, should be STABLE"),
+    ("_lock_dead_members", "routine is marked as VOLATILE, should be STABLE"),
     ("_lock_dead_trees", "routine is marked as VOLATILE, should be STABLE"),
     # The checker does not follow the fields of such a variable.
     ("_resolve_key", 'composite OUT variable "replaced" is not single argument'),
