@@ -2444,32 +2444,6 @@ return case when dedup_key is not null or awaited
 
 comment on function _cleanup_item is 'Private: returns the dedup key and group slot to release for a job, or null.';
 
--- _due_before_wait: returns `due`, or the start of the wait that chose it as the job's run time.
---
--- Locks:  none.
--- Raises: nothing.
--- Notes:  Call it where a run time outlasts the job's wait or is the base of another time, as in
---         the history or an expiry. A job that runs again calls its wait, which restores the time.
-create or replace function _due_before_wait(job_id bigint, due timestamptz)
-returns timestamptz
-language plpgsql
-stable
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-begin
-  return coalesce(
-    (select max(w.created_at) from _open_waits(job_id) w
-      where _is_due_by_wait(due, w.created_at, w.deadline)),
-    due);
-end
-$$;
-
-comment on function _due_before_wait is 'Private: returns `due`, or the start of the wait that chose it as the job''s run time.';
-
 -- _expired_at_export: returns whether an export marks a job's lease as expired, or null if the job
 -- has no lease.
 --
@@ -2496,36 +2470,6 @@ immutable
 return 'lease expired';
 
 comment on function _expiry_error is 'Private: returns the error text of an attempt whose lease expired.';
-
--- _first_signal: returns the earliest of these signals that a job has and no wait has taken.
---
--- Locks:  none.
--- Raises: nothing.
-create or replace function _first_signal(job_id bigint, signals text[])
-returns text
-language plpgsql
-stable
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-begin
-  return (
-    select s.name
-    from unnest(signals) with ordinality u (name, position)
-    cross join lateral (
-      select x.name, x.created_at from job_step x
-      where x.job_id = _first_signal.job_id and x.depth = 0 and x.is_signal
-        and x.name = u.name collate "C" and x.outcome is null
-      offset 0) s
-    order by s.created_at, u.position
-    limit 1);
-end
-$$;
-
-comment on function _first_signal is 'Private: returns the earliest of these signals that a job has and no wait has taken.';
 
 -- _flag_side_rows: makes _has_side_rows true for jobs.
 --
@@ -2576,47 +2520,6 @@ immutable
 return token & 1048575 <> 0;
 
 comment on function _has_started is 'Private: returns whether a job has been claimed since it joined its queue and group.';
-
--- _is_due_by_wait: returns whether `due` is the run time that a wait chooses.
---
--- Locks:  none.
--- Raises: nothing.
--- Notes:  A job keeps its wait when it is rescheduled, or fails in an attempt that began early, so
---         only the run time shows the cause. _release_to_wait sets it just after the deadline, or
---         100 years ahead.
-create or replace function _is_due_by_wait(
-  due timestamptz,
-  began timestamptz,
-  deadline timestamptz
-)
-returns boolean
-language sql
-stable
-return case when deadline is null then due > began + interval '99 years'
-  else due between deadline - interval '1 second' and deadline + interval '1 second' end;
-
-comment on function _is_due_by_wait is 'Private: returns whether `due` is the run time that a wait chooses.';
-
--- _is_in_wait: returns whether a job has an open wait that it has not left by an ack.
---
--- Locks:  none.
--- Raises: nothing.
-create or replace function _is_in_wait(job_id bigint)
-returns boolean
-language plpgsql
-stable
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-begin
-  return exists (select from _open_waits(job_id) w where not w.abandoned);
-end
-$$;
-
-comment on function _is_in_wait is 'Private: returns whether a job has an open wait that it has not left by an ack.';
 
 -- _is_letter_link: returns whether a row of link leads from a dead letter to the job that died.
 --
@@ -2764,43 +2667,6 @@ immutable
 return 0;
 
 comment on function _no_job is 'Private: returns the job_id of a dedup key or an external id that no job holds.';
-
--- _open_waits: returns the waits of a job that have no outcome.
---
--- Locks:  none.
--- Raises: nothing.
--- Notes:  Reads the job's steps, of which there are at most 1,000.
-create or replace function _open_waits(job_id bigint)
-returns table (
-  name text,
-  signals text[],
-  deadline timestamptz,
-  created_at timestamptz,
-  sleep boolean,
-  abandoned boolean
-)
-language plpgsql
-stable
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-begin
-  return query
-  select s.name, coalesce(w.signals, array[s.signal]), s.deadline, s.created_at,
-    w.sleep is true, w.abandoned is true
-  from job_step s
-  left join lateral (
-    select * from job_wait x where x.job_id = s.job_id and x.depth = 0 and x.name = s.name offset 0
-  ) w on true
-  where s.job_id = _open_waits.job_id and s.depth = 0 and not s.is_signal
-    and s.signal is not null and s.outcome is null;
-end
-$$;
-
-comment on function _open_waits is 'Private: returns the waits of a job that have no outcome.';
 
 -- _own_run_at: returns the run_at of a job, or its group position if _hold_group has postponed it.
 --
@@ -2959,6 +2825,140 @@ immutable
 return turn >= _turn_parked_group();
 
 comment on function _is_parked is 'Private: returns whether job.turn is one of the two parked states, or null if it is null.';
+
+-- _due_before_wait: returns `due`, or the start of the wait that chose it as the job's run time.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  Call it where a run time outlasts the job's wait or is the base of another time, as in
+--         the history or an expiry. A job that runs again calls its wait, which restores the time.
+create or replace function _due_before_wait(job_id bigint, due timestamptz)
+returns timestamptz
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  return coalesce(
+    (select max(w.created_at) from _open_waits(job_id) w
+      where _is_due_by_wait(due, w.created_at, w.deadline)),
+    due);
+end
+$$;
+
+comment on function _due_before_wait is 'Private: returns `due`, or the start of the wait that chose it as the job''s run time.';
+
+-- _first_signal: returns the earliest of these signals that a job has and no wait has taken.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _first_signal(job_id bigint, signals text[])
+returns text
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  return (
+    select s.name
+    from unnest(signals) with ordinality u (name, position)
+    cross join lateral (
+      select x.name, x.created_at from job_step x
+      where x.job_id = _first_signal.job_id and x.depth = 0 and x.is_signal
+        and x.name = u.name collate "C" and x.outcome is null
+      offset 0) s
+    order by s.created_at, u.position
+    limit 1);
+end
+$$;
+
+comment on function _first_signal is 'Private: returns the earliest of these signals that a job has and no wait has taken.';
+
+-- _is_due_by_wait: returns whether `due` is the run time that a wait chooses.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  A job keeps its wait when it is rescheduled, or fails in an attempt that began early, so
+--         only the run time shows the cause. _release_to_wait sets it just after the deadline, or
+--         100 years ahead.
+create or replace function _is_due_by_wait(
+  due timestamptz,
+  began timestamptz,
+  deadline timestamptz
+)
+returns boolean
+language sql
+stable
+return case when deadline is null then due > began + interval '99 years'
+  else due between deadline - interval '1 second' and deadline + interval '1 second' end;
+
+comment on function _is_due_by_wait is 'Private: returns whether `due` is the run time that a wait chooses.';
+
+-- _is_in_wait: returns whether a job has an open wait that it has not left by an ack.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _is_in_wait(job_id bigint)
+returns boolean
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  return exists (select from _open_waits(job_id) w where not w.abandoned);
+end
+$$;
+
+comment on function _is_in_wait is 'Private: returns whether a job has an open wait that it has not left by an ack.';
+
+-- _open_waits: returns the waits of a job that have no outcome.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  Reads the job's steps, of which there are at most 1,000.
+create or replace function _open_waits(job_id bigint)
+returns table (
+  name text,
+  signals text[],
+  deadline timestamptz,
+  created_at timestamptz,
+  sleep boolean,
+  abandoned boolean
+)
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  return query
+  select s.name, coalesce(w.signals, array[s.signal]), s.deadline, s.created_at,
+    w.sleep is true, w.abandoned is true
+  from job_step s
+  left join lateral (
+    select * from job_wait x where x.job_id = s.job_id and x.depth = 0 and x.name = s.name offset 0
+  ) w on true
+  where s.job_id = _open_waits.job_id and s.depth = 0 and not s.is_signal
+    and s.signal is not null and s.outcome is null;
+end
+$$;
+
+comment on function _open_waits is 'Private: returns the waits of a job that have no outcome.';
 
 -- _check_queue_name: rejects an invalid or reserved queue name.
 --
