@@ -62,6 +62,7 @@ CALLS = {
     "_record_link_outcome": "null",
     "_unpark_group_jobs": "0",
     "_no_open_producer": "true",
+    "_try_share_limits": "true",
     "pg_try_advisory_xact_lock": "true",
     "pg_try_advisory_xact_lock_shared": "true",
     "pg_advisory_xact_lock_shared": "null",

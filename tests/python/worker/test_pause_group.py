@@ -80,6 +80,19 @@ def test_group_waits_in_order_and_others_continue(client, database, kind, group_
     assert remaining(client) == [("a1", 1), ("a2", 1), ("a3", 1)]
 
 
+@both
+def test_other_groups_continue_while_a_pause_waits_for_a_change(client, database, connect, kind):
+    enqueue(client, "a1 a2 b1 b2 -1")
+    admin = connect(autocommit=False)
+    admin.execute("select pgq_sql.set_group_limits('q', 'c', group_limit => 5)")
+    with running_worker(kind, database, Work(act=throttle_a1), concurrency=1) as worker:
+        worker.wait(acked=3)
+        assert paused(client) == []
+        admin.commit()
+        wait_until(lambda: paused(client) == ["a"])
+    assert remaining(client) == [("a1", 1), ("a2", 1)]
+
+
 def test_claim_in_flight_does_not_start_jobs_of_the_group(client, monkeypatch):
     client.alter_queue("q", group_limit=2)
     enqueue(client, "a1")
