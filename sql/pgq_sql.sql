@@ -6625,6 +6625,8 @@ comment on function _job_of_done is 'Private: converts a row of done_job, with i
 --         dedup key    dropped        kept           kept              kept
 --         steps        kept           kept           kept              deleted (_reset_steps)
 --
+--         A job that died only because of its parent has the entry "redrive with parent". It keeps
+--         a delay that has not passed, unless that is the backoff of a failed attempt.
 --         A move is an import. A replacement takes most columns from the new call, so only its side
 --         rows are reset.
 --         A redriven or restored job never gets a lower token, so a worker with an old lease is
@@ -6646,11 +6648,15 @@ declare
   grouped constant boolean := stored.group_key is not null;
 begin
   case entry
-    when 'redrive' then
-      stored.resume_at := case when grouped then least(stored.run_at, earliest) end;
-      stored.run_at := earliest;
-      stored.turn := case when grouped then _turn_unparked()::smallint end;
-      stored.awaited := grouped;
+    when 'redrive', 'redrive with parent' then
+      if entry = 'redrive with parent' and stored.attempt = 0 and stored.run_at > earliest then
+        stored.turn := case when grouped then _turn_queued()::smallint end;
+      else
+        stored.resume_at := case when grouped then least(stored.run_at, earliest) end;
+        stored.run_at := earliest;
+        stored.turn := case when grouped then _turn_unparked()::smallint end;
+        stored.awaited := grouped;
+      end if;
       stored.dedup_key := null;
       stored.redrives := coalesce(stored.redrives, 0) + 1;
     when 'restore' then
@@ -12009,6 +12015,7 @@ set enable_bitmapscan = off
 set jit = off
 as $$
 declare
+  due constant timestamptz := coalesce(j.resume_at, j.run_at);
   origin queue;
 begin
   select * into origin from queue q where q.version = j.settings;
@@ -12026,6 +12033,8 @@ begin
     'restore_data', jsonb_strip_nulls(jsonb_build_object(
       'priority', _priority_of(j.lane_id),
       'enqueued_at', j.enqueued_at,
+      'run_at', case when reason = 'parent died' and j.attempt = 0 and due > dead_at
+        then _due_before_wait(j.id, due) end,
       'token', j.token,
       'redrives', j.redrives,
       'on_dead', j.on_dead,
@@ -19431,14 +19440,15 @@ begin
   end if;
   select * into saved
   from jsonb_to_record(letter -> 'restore_data') r (
-    priority integer, enqueued_at timestamptz, token bigint, redrives integer, on_dead text,
-    keep_done interval, expires_in interval, max_attempts integer, visibility_timeout interval,
-    retry_backoff text, retry_factor double precision, retry_delay interval,
-    retry_max_delay interval, retry_jitter numrange);
+    priority integer, enqueued_at timestamptz, run_at timestamptz, token bigint, redrives integer,
+    on_dead text, keep_done interval, expires_in interval, max_attempts integer,
+    visibility_timeout interval, retry_backoff text, retry_factor double precision,
+    retry_delay interval, retry_max_delay interval, retry_jitter numrange);
   dead.payload := letter -> 'payload';
   dead.headers := nullif(letter -> 'headers', 'null');
   dead.priority := coalesce(saved.priority, 0);
   perform _check_job(origin, dead.payload, dead.headers, dead.priority, null, saved.enqueued_at);
+  perform _check_run_time(saved.run_at, null);
   perform _check_run_options(
     saved.max_attempts, saved.visibility_timeout, saved.expires_in, saved.retry_backoff,
     saved.retry_factor, saved.retry_delay, saved.retry_max_delay, saved.retry_jitter);
@@ -19463,6 +19473,8 @@ begin
   dead.error := left(letter ->> 'error', 8192);
   dead.enqueued_at := coalesce(saved.enqueued_at, _now());
   dead.redrives := case when saved.redrives between 0 and 1e9 then saved.redrives end;
+  dead.run_at := greatest(saved.run_at, _now());
+  dead.reason := case when saved.run_at is null then 'failed' else 'parent died' end;
   dead.on_dead := saved.on_dead;
   dead.keep_done := case when letter ? 'restore_data'
     then nullif(_duration_option(letter -> 'restore_data', 'keep_done', forever => true), '0')
@@ -19568,7 +19580,8 @@ begin
   end loop;
   with removed as (
     delete from dead_job d where d.id = any (ids)
-    returning _job_of_dead(d) as dead, d.queue_id, d.settings, d.group_key, d.blocks
+    returning _job_of_dead(d) as dead, d.queue_id, d.settings, d.group_key, d.blocks,
+      case d.reason when 'parent died' then 'redrive with parent' else 'redrive' end as entry
   ), unblocked as (
     insert into passed_over (queue_id, group_key)
     select distinct r.queue_id, r.group_key from removed r where r.blocks
@@ -19576,7 +19589,7 @@ begin
   insert into job overriding system value
   select j.*
   from removed r
-  cross join _reenter_job(r.dead, 'redrive', stamp,
+  cross join _reenter_job(r.dead, r.entry, stamp,
     (select q.expires_in from queue q where q.version = r.settings)) j;
   perform _reset_side_rows(ids, options => false);
   if exists (select from job j where j.id = any (ids) and num_nonnulls(j.linked, j.parent_id) > 0)
@@ -19625,9 +19638,7 @@ begin
   else
     dead.id := _next_job_id();
   end if;
-  dead.run_at := _now();
-  dead.dead_at := dead.run_at;
-  dead.reason := 'failed';
+  dead.dead_at := _now();
   dead.attempt := 0;
   dead.blocks := false;
   insert into dead_job values (dead.*);
@@ -19798,7 +19809,8 @@ Returns dead jobs to their queues.
 
 Pass exactly one of `dead_ids` and `queue`. Each job keeps its id, restarts its attempts, increments
 `redrives` and loses its dedup key. The other dead members of its tree are redriven with it, also
-from dead-letter queues. The call is atomic.
+from dead-letter queues. A job that died with its parent before its run time keeps that time.
+The call is atomic.
 
 Returns one row per job: `ordinal` (from 1), `job_id` and the outcome `redriven`.
 

@@ -3,7 +3,7 @@ begin;
 set local search_path = pgq_sql, tap, public;
 \ir support/clock.sql
 \ir support/helpers.sql
-select plan(46);
+select plan(48);
 
 select create_queue(name) from string_to_table('letters other', ' ') name;
 select create_queue('plain', keep_done => '1 h', retry_delay => '7 s');
@@ -127,6 +127,21 @@ select throws_ok($$ select redrive(array[pg_temp.id('a')]) $$, 'JQ003', null,
 select redrive_queue('other');
 select results_eq($$ select payload, parent_id from jobs $$, $$ values (jsonb '"b"', null::bigint) $$,
   'a dead letter returns without its parent');
+
+-- A child that died before its run time keeps it.
+select pg_temp.reset();
+select pg_temp.put('p', 'q');
+select enqueue(name, to_jsonb(name || coalesce(key, '')), parent_id => pg_temp.id('p'),
+  delay => '1 day', group_key => key)
+from string_to_table('plain parts', ' ') name, unnest('{null,1}'::text[]) key;
+create temp table delayed as select job_id, run_at from jobs where parent_id is not null;
+select pg_temp.kill('p');
+select redrive_queue('letters');
+select set_eq($$ select job_id, run_at from jobs where state = 'scheduled' $$, 'table delayed',
+  'dead jobs and dead letters keep their delays');
+select set_config('test.ahead', '25 h', true);
+select is(pg_temp.take('plain') || ' ' || pg_temp.take('parts'), 'plain plain1 parts parts1',
+  'they run when the delay has passed');
 
 -- A dead letter that dies keeps the tree too.
 select pg_temp.dead_tree();

@@ -3087,6 +3087,7 @@ set enable_bitmapscan = off
 set jit = off
 as $$
 declare
+  due constant timestamptz := coalesce(j.resume_at, j.run_at);
   origin queue;
 begin
   select * into origin from queue q where q.version = j.settings;
@@ -3104,6 +3105,8 @@ begin
     'restore_data', jsonb_strip_nulls(jsonb_build_object(
       'priority', _priority_of(j.lane_id),
       'enqueued_at', j.enqueued_at,
+      'run_at', case when reason = 'parent died' and j.attempt = 0 and due > dead_at
+        then _due_before_wait(j.id, due) end,
       'token', j.token,
       'redrives', j.redrives,
       'on_dead', j.on_dead,
@@ -4060,14 +4063,15 @@ begin
   end if;
   select * into saved
   from jsonb_to_record(letter -> 'restore_data') r (
-    priority integer, enqueued_at timestamptz, token bigint, redrives integer, on_dead text,
-    keep_done interval, expires_in interval, max_attempts integer, visibility_timeout interval,
-    retry_backoff text, retry_factor double precision, retry_delay interval,
-    retry_max_delay interval, retry_jitter numrange);
+    priority integer, enqueued_at timestamptz, run_at timestamptz, token bigint, redrives integer,
+    on_dead text, keep_done interval, expires_in interval, max_attempts integer,
+    visibility_timeout interval, retry_backoff text, retry_factor double precision,
+    retry_delay interval, retry_max_delay interval, retry_jitter numrange);
   dead.payload := letter -> 'payload';
   dead.headers := nullif(letter -> 'headers', 'null');
   dead.priority := coalesce(saved.priority, 0);
   perform _check_job(origin, dead.payload, dead.headers, dead.priority, null, saved.enqueued_at);
+  perform _check_run_time(saved.run_at, null);
   perform _check_run_options(
     saved.max_attempts, saved.visibility_timeout, saved.expires_in, saved.retry_backoff,
     saved.retry_factor, saved.retry_delay, saved.retry_max_delay, saved.retry_jitter);
@@ -4092,6 +4096,8 @@ begin
   dead.error := left(letter ->> 'error', 8192);
   dead.enqueued_at := coalesce(saved.enqueued_at, _now());
   dead.redrives := case when saved.redrives between 0 and 1e9 then saved.redrives end;
+  dead.run_at := greatest(saved.run_at, _now());
+  dead.reason := case when saved.run_at is null then 'failed' else 'parent died' end;
   dead.on_dead := saved.on_dead;
   dead.keep_done := case when letter ? 'restore_data'
     then nullif(_duration_option(letter -> 'restore_data', 'keep_done', forever => true), '0')
@@ -4267,7 +4273,8 @@ begin
   end loop;
   with removed as (
     delete from dead_job d where d.id = any (ids)
-    returning _job_of_dead(d) as dead, d.queue_id, d.settings, d.group_key, d.blocks
+    returning _job_of_dead(d) as dead, d.queue_id, d.settings, d.group_key, d.blocks,
+      case d.reason when 'parent died' then 'redrive with parent' else 'redrive' end as entry
   ), unblocked as (
     insert into passed_over (queue_id, group_key)
     select distinct r.queue_id, r.group_key from removed r where r.blocks
@@ -4275,7 +4282,7 @@ begin
   insert into job overriding system value
   select j.*
   from removed r
-  cross join _reenter_job(r.dead, 'redrive', stamp,
+  cross join _reenter_job(r.dead, r.entry, stamp,
     (select q.expires_in from queue q where q.version = r.settings)) j;
   perform _reset_side_rows(ids, options => false);
   if exists (select from job j where j.id = any (ids) and num_nonnulls(j.linked, j.parent_id) > 0)
@@ -4320,6 +4327,67 @@ end
 $$;
 
 comment on function _redrive_obstacle is 'Private: returns why a dead job or dead letter cannot return to its queue, as an outcome of change_jobs. It returns null if it can.';
+
+create or replace function _reenter_job(
+  stored job,
+  entry text,
+  earliest timestamptz,
+  expires_in interval default null
+)
+returns job
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  grouped constant boolean := stored.group_key is not null;
+begin
+  case entry
+    when 'redrive', 'redrive with parent' then
+      if entry = 'redrive with parent' and stored.attempt = 0 and stored.run_at > earliest then
+        stored.turn := case when grouped then _turn_queued()::smallint end;
+      else
+        stored.resume_at := case when grouped then least(stored.run_at, earliest) end;
+        stored.run_at := earliest;
+        stored.turn := case when grouped then _turn_unparked()::smallint end;
+        stored.awaited := grouped;
+      end if;
+      stored.dedup_key := null;
+      stored.redrives := coalesce(stored.redrives, 0) + 1;
+    when 'restore' then
+      stored.run_at := greatest(stored.run_at, earliest);
+      stored.turn := case when grouped then _turn_queued()::smallint end;
+      stored.token := _set_started(stored.token, false);
+    when 'import' then
+      stored.token := _set_started(0, _has_started(stored.token));
+      if stored.turn is not null and stored.lease_until is not null then
+        stored.turn := _turn_holds_slot()::smallint;
+      end if;
+      if _expired_at_export(stored.lease_until, stored.enqueued_at) then
+        stored.lease_until := _now();
+      else
+        stored.attempt := stored.attempt - num_nonnulls(stored.lease_until);
+        stored.lease_until := null;
+        stored.worker := null;
+      end if;
+      if stored.turn is not null and stored.run_at < earliest then
+        stored.resume_at := coalesce(stored.resume_at, stored.run_at);
+        stored.turn := case stored.turn when _turn_queued() then _turn_unparked()::smallint
+          else stored.turn end;
+        stored.awaited := true;
+      end if;
+      stored.run_at := greatest(stored.run_at, earliest);
+      return stored;
+  end case;
+
+  stored.attempt := 0;
+  stored.worker := null;
+  stored.progress := null;
+  stored.tree_id := null;
+  stored.expires_at := stored.run_at + coalesce(stored.expires_in, expires_in);
+  return stored;
+end
+$$;
 
 create or replace function _release_to_wait(job_id bigint, token bigint, deadline timestamptz)
 returns text
@@ -5797,9 +5865,7 @@ begin
   else
     dead.id := _next_job_id();
   end if;
-  dead.run_at := _now();
-  dead.dead_at := dead.run_at;
-  dead.reason := 'failed';
+  dead.dead_at := _now();
   dead.attempt := 0;
   dead.blocks := false;
   insert into dead_job values (dead.*);
@@ -8115,7 +8181,8 @@ Returns dead jobs to their queues.
 
 Pass exactly one of `dead_ids` and `queue`. Each job keeps its id, restarts its attempts, increments
 `redrives` and loses its dedup key. The other dead members of its tree are redriven with it, also
-from dead-letter queues. The call is atomic.
+from dead-letter queues. A job that died with its parent before its run time keeps that time.
+The call is atomic.
 
 Returns one row per job: `ordinal` (from 1), `job_id` and the outcome `redriven`.
 

@@ -31,14 +31,15 @@ begin
   end if;
   select * into saved
   from jsonb_to_record(letter -> 'restore_data') r (
-    priority integer, enqueued_at timestamptz, token bigint, redrives integer, on_dead text,
-    keep_done interval, expires_in interval, max_attempts integer, visibility_timeout interval,
-    retry_backoff text, retry_factor double precision, retry_delay interval,
-    retry_max_delay interval, retry_jitter numrange);
+    priority integer, enqueued_at timestamptz, run_at timestamptz, token bigint, redrives integer,
+    on_dead text, keep_done interval, expires_in interval, max_attempts integer,
+    visibility_timeout interval, retry_backoff text, retry_factor double precision,
+    retry_delay interval, retry_max_delay interval, retry_jitter numrange);
   dead.payload := letter -> 'payload';
   dead.headers := nullif(letter -> 'headers', 'null');
   dead.priority := coalesce(saved.priority, 0);
   perform _check_job(origin, dead.payload, dead.headers, dead.priority, null, saved.enqueued_at);
+  perform _check_run_time(saved.run_at, null);
   perform _check_run_options(
     saved.max_attempts, saved.visibility_timeout, saved.expires_in, saved.retry_backoff,
     saved.retry_factor, saved.retry_delay, saved.retry_max_delay, saved.retry_jitter);
@@ -63,6 +64,8 @@ begin
   dead.error := left(letter ->> 'error', 8192);
   dead.enqueued_at := coalesce(saved.enqueued_at, _now());
   dead.redrives := case when saved.redrives between 0 and 1e9 then saved.redrives end;
+  dead.run_at := greatest(saved.run_at, _now());
+  dead.reason := case when saved.run_at is null then 'failed' else 'parent died' end;
   dead.on_dead := saved.on_dead;
   dead.keep_done := case when letter ? 'restore_data'
     then nullif(_duration_option(letter -> 'restore_data', 'keep_done', forever => true), '0')

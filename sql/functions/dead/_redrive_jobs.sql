@@ -74,7 +74,8 @@ begin
   end loop;
   with removed as (
     delete from dead_job d where d.id = any (ids)
-    returning _job_of_dead(d) as dead, d.queue_id, d.settings, d.group_key, d.blocks
+    returning _job_of_dead(d) as dead, d.queue_id, d.settings, d.group_key, d.blocks,
+      case d.reason when 'parent died' then 'redrive with parent' else 'redrive' end as entry
   ), unblocked as (
     insert into passed_over (queue_id, group_key)
     select distinct r.queue_id, r.group_key from removed r where r.blocks
@@ -82,7 +83,7 @@ begin
   insert into job overriding system value
   select j.*
   from removed r
-  cross join _reenter_job(r.dead, 'redrive', stamp,
+  cross join _reenter_job(r.dead, r.entry, stamp,
     (select q.expires_in from queue q where q.version = r.settings)) j;
   perform _reset_side_rows(ids, options => false);
   if exists (select from job j where j.id = any (ids) and num_nonnulls(j.linked, j.parent_id) > 0)

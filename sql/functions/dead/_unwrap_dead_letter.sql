@@ -32,9 +32,7 @@ begin
   else
     dead.id := _next_job_id();
   end if;
-  dead.run_at := _now();
-  dead.dead_at := dead.run_at;
-  dead.reason := 'failed';
+  dead.dead_at := _now();
   dead.attempt := 0;
   dead.blocks := false;
   insert into dead_job values (dead.*);

@@ -51,7 +51,8 @@ Returns dead jobs to their queues.
 
 Pass exactly one of `dead_ids` and `queue`. Each job keeps its id, restarts its attempts, increments
 `redrives` and loses its dedup key. The other dead members of its tree are redriven with it, also
-from dead-letter queues. The call is atomic.
+from dead-letter queues. A job that died with its parent before its run time keeps that time.
+The call is atomic.
 
 Returns one row per job: `ordinal` (from 1), `job_id` and the outcome `redriven`.
 

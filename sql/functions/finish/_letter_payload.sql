@@ -16,6 +16,7 @@ set enable_bitmapscan = off
 set jit = off
 as $$
 declare
+  due constant timestamptz := coalesce(j.resume_at, j.run_at);
   origin queue;
 begin
   select * into origin from queue q where q.version = j.settings;
@@ -33,6 +34,8 @@ begin
     'restore_data', jsonb_strip_nulls(jsonb_build_object(
       'priority', _priority_of(j.lane_id),
       'enqueued_at', j.enqueued_at,
+      'run_at', case when reason = 'parent died' and j.attempt = 0 and due > dead_at
+        then _due_before_wait(j.id, due) end,
       'token', j.token,
       'redrives', j.redrives,
       'on_dead', j.on_dead,

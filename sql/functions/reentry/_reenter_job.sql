@@ -18,6 +18,8 @@
 --         dedup key    dropped        kept           kept              kept
 --         steps        kept           kept           kept              deleted (_reset_steps)
 --
+--         A job that died only because of its parent has the entry "redrive with parent". It keeps
+--         a delay that has not passed, unless that is the backoff of a failed attempt.
 --         A move is an import. A replacement takes most columns from the new call, so only its side
 --         rows are reset.
 --         A redriven or restored job never gets a lower token, so a worker with an old lease is
@@ -39,11 +41,15 @@ declare
   grouped constant boolean := stored.group_key is not null;
 begin
   case entry
-    when 'redrive' then
-      stored.resume_at := case when grouped then least(stored.run_at, earliest) end;
-      stored.run_at := earliest;
-      stored.turn := case when grouped then _turn_unparked()::smallint end;
-      stored.awaited := grouped;
+    when 'redrive', 'redrive with parent' then
+      if entry = 'redrive with parent' and stored.attempt = 0 and stored.run_at > earliest then
+        stored.turn := case when grouped then _turn_queued()::smallint end;
+      else
+        stored.resume_at := case when grouped then least(stored.run_at, earliest) end;
+        stored.run_at := earliest;
+        stored.turn := case when grouped then _turn_unparked()::smallint end;
+        stored.awaited := grouped;
+      end if;
       stored.dedup_key := null;
       stored.redrives := coalesce(stored.redrives, 0) + 1;
     when 'restore' then

@@ -86,6 +86,7 @@ ROW_LIMITS = {
 jobs per lane, and list_jobs reads a page of ids."""
 PAGE_LIMITS = {
     "claim": 2000,
+    "redrive_queue": 1500,
     "claim from groups": 60_000,
     "claim from groups again": 60_000,
     "dead_letter_many of an irregular batch": 800,
@@ -96,7 +97,7 @@ PAGE_LIMITS = {
 """Exceptions to MAX_PAGES. A claim may sweep up to 1,000 running jobs. Parking a job writes to each
 index. doctor reads the jobs finished since the last vacuum, and catalog pages to verify the
 functions, grants and indexes. list_jobs reads every partition. A death touches up to about
-60 pages for each job."""
+60 pages for each job, and a replay about 100."""
 
 SETTLING = ("heartbeat_many", "release_many", "retry_many", "dead_letter_many", "ack_many")
 # The initial number of jobs, whether a bulk load follows, and when ANALYZE runs.
