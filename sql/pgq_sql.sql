@@ -2521,6 +2521,18 @@ return token & 1048575 <> 0;
 
 comment on function _has_started is 'Private: returns whether a job has been claimed since it joined its queue and group.';
 
+-- _is_dead_letter: returns whether a payload is that of a dead letter.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _is_dead_letter(payload jsonb)
+returns boolean
+language sql
+immutable
+return payload ->> 'schema' = 'pgq_sql.dead-letter.v1' and payload ->> 'queue' is not null;
+
+comment on function _is_dead_letter is 'Private: returns whether a payload is that of a dead letter.';
+
 -- _is_letter_link: returns whether a row of link leads from a dead letter to the job that died.
 --
 -- Locks:  none.
@@ -10213,6 +10225,27 @@ $$;
 
 comment on function _linked_children is 'Private: returns the ids of a job''s first n children after an id, in id order.';
 
+-- _linked_parent: returns the id of the job that has a link to this child, or null.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _linked_parent(child_id bigint)
+returns bigint
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  return (select l.job_id from link l where l.on_id = child_id and l.on_id > 0 and l.child limit 1);
+end
+$$;
+
+comment on function _linked_parent is 'Private: returns the id of the job that has a link to this child, or null.';
+
 -- _park_dependents: parks those of the jobs that have an unfinished child or dependency.
 --
 -- Locks:  the job rows and one prerequisite of each (SKIP LOCKED); as _unpark_group_jobs.
@@ -10378,6 +10411,45 @@ $$;
 
 comment on function _record_link_outcome is 'Private: records the outcome of ended jobs in their links and unparks dependents. ids must ascend; results and errors parallel ids.';
 
+-- _rejoin_absent_parent: makes a parent that is a dead letter, or that on_dead has cancelled, wait
+-- for returning children in case it returns too. Returns false for any other parent.
+--
+-- Locks:  the links of the children, whose rows the caller has just inserted.
+-- Raises: nothing.
+create or replace function _rejoin_absent_parent(ids bigint[], parent_id bigint)
+returns boolean
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_variable
+declare
+  root bigint := parent_id;
+begin
+  if exists (select from _stored_job(parent_id, _now()) s where s.state <> 'cancelled') then
+    return false;
+  end if;
+  update link l
+  set outcome = null, error = null
+  where l.job_id = parent_id and -l.on_id = any (array(select -c from unnest(ids) c));
+  if not found then
+    return false;
+  end if;
+  -- A parent is older than its children, which also ends the loop for a damaged import.
+  while _linked_parent(root) < root loop
+    root := _linked_parent(root);
+  end loop;
+  update job j set tree_id = root where j.id = any (ids);
+  return true;
+end
+$$;
+
+comment on function _rejoin_absent_parent is 'Private: makes a parent that is a dead letter, or that on_dead has cancelled, wait for returning children in case it returns too. Returns false for any other parent.';
+
 -- _requeue_parents: reinserts acked jobs that have unfinished children, and returns the other jobs.
 --
 -- Locks:  as _park_dependents and _unpark_group_jobs.
@@ -10504,7 +10576,7 @@ comment on function _require_live_jobs is 'Private: checks that all the jobs are
 
 -- _restore_links: reconnects redriven jobs to their parents, dependents and prerequisites.
 --
--- Locks:  as _attach_children, _flag_linked and _unpark_dependents.
+-- Locks:  as _rejoin_absent_parent, _attach_children, _flag_linked and _unpark_dependents.
 -- Raises: JQ003 if the parent of a job has ended.
 -- Notes:  A dependent that was held because one of these jobs died waits for it again.
 create or replace function _restore_links(ids bigint[])
@@ -10534,6 +10606,7 @@ begin
     group by j.parent_id
     order by j.parent_id
   loop
+    continue when _rejoin_absent_parent(children, parent);
     delete from link l
     where l.job_id = parent and -l.on_id = any (array(select -c from unnest(children) c));
     perform _attach_children(children, parent);
@@ -11859,7 +11932,10 @@ begin
     select
       array_agg(_cleanup_item(e.id, e.lane_id, e.dedup_key, e.group_key, e.awaited))
         filter (where e.dedup_key is not null or e.awaited),
-      array_agg(e.id) filter (where e.linked or e.id = any (pending)),
+      -- A dead letter that can be restored keeps its links.
+      array_agg(e.id) filter (where (e.linked or e.id = any (pending))
+        and (outcome = 'cancelled' and e.keep_done is not null and _is_dead_letter(e.payload))
+          is not true),
       array_agg(e.id order by e.id),
       array_agg(results[width_bucket(e.id, ids)] order by e.id)
     into items, linked_ids, ended_ids, ended_results
@@ -19138,7 +19214,8 @@ comment on function _clear_side_rows is 'Private: deletes the errors, steps and 
 --
 -- Locks:  none.
 -- Raises: nothing.
--- Notes:  A claimed dead letter is omitted, because its worker is dealing with the failure.
+-- Notes:  A claimed dead letter is omitted, because its worker is dealing with the failure. So is
+--         a suspended one.
 create or replace function _dead_member(job_id bigint)
 returns table (stored_id bigint, parent_id bigint)
 language plpgsql
@@ -19158,7 +19235,11 @@ begin
   return query
   select l.job_id, _linked_parent(l.on_id)
   from link l
-  cross join lateral (select from job j where j.id = l.job_id and j.lease_until is null offset 0) j
+  cross join lateral (
+    select from job j
+    where j.id = l.job_id and j.lease_until is null and j.run_at < 'infinity'
+    offset 0
+  ) j
   where l.on_id = _dead_member.job_id and l.on_id > 0 and _is_letter_link(l.child, l.outcome);
 end
 $$;
@@ -19171,8 +19252,8 @@ comment on function _dead_member is 'Private: finds a dead member of a tree. sto
 -- Locks:  none.
 -- Raises: nothing.
 -- Notes:  If orphans is true, the given ids come first. Otherwise the ids are sorted, and a tree is
---         omitted if it starts at a dead job whose parent no longer exists. A dead letter needs no
---         parent, so a given one is always returned with its descendants.
+--         omitted if it starts at a dead job whose parent has ended for good. A dead letter needs
+--         no parent, so a given one is always returned with its descendants.
 create or replace function _dead_tree_ids(ids bigint[], orphans boolean)
 returns bigint[]
 language plpgsql
@@ -19207,6 +19288,7 @@ begin
       where u.id in (select unnest(letter_jobs))
         or not exists (select from _dead_member(u.parent_id))
           and (orphans or u.parent_id is null or u.stored_id <> u.id
+            or _linked_parent(u.id) is not null
             or exists (select from job j where j.id = u.parent_id offset 0))
       union
       select l.on_id, m.stored_id
@@ -19244,32 +19326,16 @@ begin
   return (
     select l.on_id from link l
     where l.job_id = letter_id and _is_letter_link(l.child, l.outcome)
+      and (exists (select from link k where k.job_id = l.on_id offset 0)
+        or exists (
+          select from link k
+          where k.on_id = l.on_id and k.on_id > 0 and k.job_id not in (letter_id, _tombstone())
+          offset 0))
     limit 1);
 end
 $$;
 
 comment on function _job_of_letter is 'Private: returns the id of the job that a dead letter describes, or null if that job has no links.';
-
--- _linked_parent: returns the id of the job that has a link to this child, or null.
---
--- Locks:  none.
--- Raises: nothing.
-create or replace function _linked_parent(child_id bigint)
-returns bigint
-language plpgsql
-stable
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-begin
-  return (select l.job_id from link l where l.on_id = child_id and l.on_id > 0 and l.child limit 1);
-end
-$$;
-
-comment on function _linked_parent is 'Private: returns the id of the job that has a link to this child, or null.';
 
 -- _lock_dead_jobs: locks the given dead jobs, or the oldest n of a queue, and returns sorted ids.
 --
@@ -19524,10 +19590,8 @@ set jit = off
 as $$
 #variable_conflict use_column
 declare
-  letters constant bigint[] := array(
-    select u.id from unnest(ids) with ordinality u (id, place)
-    where exists (select from job j where j.id = u.id offset 0)
-    order by u.place);
+  -- The order of their ids is that of the deaths, which a group keeps.
+  letters constant bigint[] := array(select j.id from job j where j.id = any (ids) order by j.id);
   members constant bigint[] := array(select d.id from dead_job d where d.id = any (ids))
     || array_remove(array(select _job_of_letter(u.id) from unnest(letters) u (id)), null);
   options jsonb;
@@ -19604,13 +19668,50 @@ $$;
 
 comment on function _redrive_jobs is 'Private: returns locked dead jobs, and the jobs of locked dead letters, to their queues. It returns a row for each dead letter. In a dry run, job_id is null if the job would get a new id.';
 
+-- _redrive_obstacle: returns why a dead job or dead letter cannot return to its queue, as an
+-- outcome of change_jobs. It returns null if it can.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _redrive_obstacle(id bigint)
+returns text
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  has_queue boolean;
+begin
+  select exists (select from queue q where q.id = d.queue_id and q.current offset 0) into has_queue
+  from dead_job d where d.id = _redrive_obstacle.id;
+  if found then
+    return case when not has_queue then 'queue dropped' end;
+  end if;
+  begin
+    perform _read_dead_letter(id);
+    return null;
+  exception
+    when sqlstate 'JQ001' then return 'queue dropped';
+    when sqlstate 'JQ007' then return 'too large';
+    when sqlstate '22023' or sqlstate 'JQ000' then return 'invalid';
+  end;
+end
+$$;
+
+comment on function _redrive_obstacle is 'Private: returns why a dead job or dead letter cannot return to its queue, as an outcome of change_jobs. It returns null if it can.';
+
 -- _unwrap_dead_letter: replaces a locked dead letter with a row of dead_job, and returns its id.
 -- `members` has the ids of the jobs that are redriven together with it.
 --
 -- Locks:  the job's live parent FOR KEY SHARE; as _clear_side_rows and _clean_up_jobs.
 -- Raises: as _read_dead_letter.
 -- Notes:  A job with links gets its old id, so that its parent sees its children in the same order
---         and its dependents still wait for it. If its parent has ended, it continues without one.
+--         and its dependents still wait for it. If its parent has ended or stays in dead_job, it
+--         continues without one.
 --         The dead letter leaves no history, and the job goes to the end of its group.
 create or replace function _unwrap_dead_letter(letter_id bigint, members bigint[])
 returns bigint
@@ -19633,7 +19734,10 @@ begin
     dead.linked := true;
     dead.parent_id := _linked_parent(dead.id);
     if dead.parent_id <> all (members) then
-      dead.parent_id := (select j.id from job j where j.id = dead.parent_id for key share);
+      perform from job j where j.id = dead.parent_id for key share;
+      -- The lock may have waited for the parent's ack, which deletes the link.
+      dead.parent_id := case when not exists (select from dead_job d where d.id = dead.parent_id)
+        then _linked_parent(dead.id) end;
     end if;
   else
     dead.id := _next_job_id();
@@ -19661,6 +19765,40 @@ end
 $$;
 
 comment on function _unwrap_dead_letter is 'Private: replaces a locked dead letter with a row of dead_job, and returns its id. `members` has the ids of the jobs that are redriven together with it.';
+
+-- _without_obstacles: removes the members that cannot return from the trees of a redrive, unless
+-- the caller has selected them.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  The dead jobs below such a dead job are removed too, because they need their parent.
+create or replace function _without_obstacles(members bigint[], selected bigint[])
+returns bigint[]
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  return array(
+    with recursive omitted (id) as (
+      select m.id
+      from (select unnest(members) except select unnest(selected) offset 0) m (id)
+      where _redrive_obstacle(m.id) is not null
+      union
+      select d.id
+      from omitted o
+      cross join lateral (select x.on_id from link x where x.job_id = o.id and x.child offset 0) l
+      cross join lateral (select x.id from dead_job x where x.id = l.on_id offset 0) d
+    )
+    select unnest(members) except select o.id from omitted o order by 1);
+end
+$$;
+
+comment on function _without_obstacles is 'Private: removes the members that cannot return from the trees of a redrive, unless the caller has selected them.';
 
 -- blocked_groups: returns the dead jobs that block their group.
 --
@@ -19790,11 +19928,12 @@ begin
   members := _lock_dead_members(_dead_tree_ids(orphans => true,
     ids => array(select d.id from dead_job d where d.id = any (dead_ids))));
   ids := _lock_dead_jobs(dead_ids, queue, n);
-  if queue is null then
-    ids := dead_ids || array(select unnest(members) except select unnest(dead_ids) order by 1);
-  else
-    ids := _lock_dead_trees(ids);
+  if queue is not null then
+    members := _lock_dead_trees(ids);
   end if;
+  members := _without_obstacles(
+    members, array(select d.id from dead_job d where d.id = any (members)));
+  ids := dead_ids || array(select unnest(members) except select unnest(dead_ids) order by 1);
   return query
   with letters as materialized (select * from _redrive_jobs(ids, dry_run))
   select u.ordinal, coalesce(l.job_id, u.id), 'redriven'
@@ -19884,16 +20023,14 @@ begin
       for update skip locked
     ) x
     limit n);
-  members := _lock_dead_trees(selected);
-  members := array(
-    select m.id
-    from unnest(members) m (id)
-    full join unnest(selected) with ordinality s (id, place) on s.id = m.id
-    where m.id is not null
-    order by s.place, m.id);
+  members := _without_obstacles(_lock_dead_trees(selected), selected);
   return query
-  select r.ordinality, r.letter_id, r.queue, case when not dry_run then r.job_id end
-  from _redrive_jobs(members, dry_run) with ordinality r;
+  select row_number() over (order by s.place, r.letter_id), r.letter_id, r.queue,
+    case when not dry_run then r.job_id end
+  from _redrive_jobs(members, dry_run) r
+  left join unnest(selected) with ordinality s (id, place) on s.id = r.letter_id
+  where r.letter_id is not null
+  order by 1;
 end
 $$;
 
@@ -19903,7 +20040,8 @@ Replays the ready dead letters of a dead-letter queue.
 Each job returns as after `redrive`, with its settings, steps and signals, and together with the
 other dead members of its tree. It also gets the signals that were sent to the dead letter, and goes
 to the end of its group. It gets a new id, unless it has a parent, children, dependencies or
-dependents. A job whose parent has ended continues without one.
+dependents. A job whose parent has ended continues without one. The other members of a tree stay if
+they are claimed or suspended, or if their queue cannot accept them.
 
 A dead letter from before release 0004 has only the job's payload, headers, group and `options`. Its
 job gets the current settings of the queue.
@@ -20079,8 +20217,7 @@ comment on function _ids_to_lock is 'Private: returns the live jobs, and optiona
 -- Locks:  as _register_producer, _reset_side_rows and _restore_links.
 -- Raises: as _restore_links.
 -- Notes:  A job that had prerequisites is suspended, because only _cancel_dependent keeps the links
---         to them. If one of those is still failed, the job must not be cancelled again, so it
---         continues as a held job does after resume.
+--         to them. If one of those is still failed, the job is held until that one returns.
 create or replace function _insert_restored_job(ended done_job)
 returns text
 language plpgsql
@@ -20103,14 +20240,12 @@ begin
   restored := _reenter_job(
     restored, 'restore', _register_producer(restored.lane_id), settings.expires_in);
   perform _reset_side_rows(array[ended.id], options => false);
-  perform _add_lane(restored.lane_id, restored.group_key is not null, has_links);
+  perform _add_lane(restored.lane_id, restored.group_key is not null, has_links and suspended);
   -- Release 0001 stored no restore_data.
   if ended.restore_data is null then
     restored.keep_done := settings.keep_done;
   end if;
-  if _failed_dependency(restored.id, restored.on_dead) is not null then
-    restored.on_dead := 'run';
-  end if;
+  restored.waits_for := _failed_dependency(restored.id, restored.on_dead);
   if suspended then
     restored.resume_at := restored.run_at;
     restored.run_at := 'infinity';
@@ -20928,9 +21063,9 @@ comment on function restore_job is $comment$
 Returns a cancelled job from `done_jobs` to its queue.
 
 The job has the same id, settings and dedup key, and no attempts used. The function returns
-`restored`, or `suspended` if the job had children or unmet dependencies. Such a job runs only after
-`resume`. If `on_dead` cancelled it, it then waits for those that are live, and ignores those that
-had failed when it was restored. Otherwise it no longer waits for them.
+`restored`, or `suspended` if the job had children or unmet dependencies. After `resume`, such a job
+waits for them again only if `on_dead` had cancelled it. If the job that failed is still dead or
+cancelled, the restored job is held, as with `on_dead => 'hold'`.
 
 The other results change nothing: `duplicate` if another job holds the dedup key; `live`, `dead` or
 `done` if the job is not cancelled; and `gone` if it is not stored.
@@ -22758,18 +22893,6 @@ end;
 
 comment on function _filter_sources is 'Private: returns the tables that can hold jobs in the states that a filter selects.';
 
--- _is_dead_letter: returns whether a payload is that of a dead letter.
---
--- Locks:  none.
--- Raises: nothing.
-create or replace function _is_dead_letter(payload jsonb)
-returns boolean
-language sql
-immutable
-return payload ->> 'schema' = 'pgq_sql.dead-letter.v1' and payload ->> 'queue' is not null;
-
-comment on function _is_dead_letter is 'Private: returns whether a payload is that of a dead letter.';
-
 -- _matching_jobs: returns the jobs after an id that match a filter, in no particular order. The
 -- result includes the first n by id, and can include others. A null n returns all.
 --
@@ -24494,8 +24617,15 @@ begin
       using errcode = '22023', hint = format('Valid states are: %s.', states -> action);
   end if;
   if action = 'replay' then
-    filter := filter || jsonb_build_object('payload_has',
-      '{"schema": "pgq_sql.dead-letter.v1"}' || coalesce(filter -> 'payload_has', '{}'));
+    -- The group and the headers of the job that died are in the payload of its dead letter.
+    filter := filter - '{group_key,headers_has}'::text[] || jsonb_build_object('payload_has',
+      (select jsonb_object_agg(k.name, k.value)
+        from (
+          values ('schema', jsonb '"pgq_sql.dead-letter.v1"'), ('group_key', filter -> 'group_key'),
+            ('headers', filter -> 'headers_has')
+        ) k (name, value)
+        where k.value is not null)
+      || coalesce(filter -> 'payload_has', '{}'));
   end if;
   return jsonb_build_object('state', states -> action) || filter;
 end
@@ -24606,6 +24736,8 @@ begin
   members := _dead_tree_ids(selected, orphans => false);
   return query
   select o.id, 'parent ended' from (select unnest(selected) except select unnest(members)) o (id);
+  members := _without_obstacles(members, case action when 'replay' then selected
+    else array(select d.id from dead_job d where d.id = any (members)) end);
   for outcome, rejected in
     select x.obstacle, array_agg(x.id)
     from (select u.id, _redrive_obstacle(u.id) as obstacle from unnest(members) u (id) offset 0) x
@@ -24699,42 +24831,6 @@ end
 $$;
 
 comment on function _filter_run_time is 'Private: returns the time that the key new_run_at or new_delay of a filter specifies.';
-
--- _redrive_obstacle: returns why a dead job or dead letter cannot return to its queue, as an
--- outcome of change_jobs. It returns null if it can.
---
--- Locks:  none.
--- Raises: nothing.
-create or replace function _redrive_obstacle(id bigint)
-returns text
-language plpgsql
-stable
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-declare
-  has_queue boolean;
-begin
-  select exists (select from queue q where q.id = d.queue_id and q.current offset 0) into has_queue
-  from dead_job d where d.id = _redrive_obstacle.id;
-  if found then
-    return case when not has_queue then 'queue dropped' end;
-  end if;
-  begin
-    perform _read_dead_letter(id);
-    return null;
-  exception
-    when sqlstate 'JQ001' then return 'queue dropped';
-    when sqlstate 'JQ007' then return 'too large';
-    when sqlstate '22023' or sqlstate 'JQ000' then return 'invalid';
-  end;
-end
-$$;
-
-comment on function _redrive_obstacle is 'Private: returns why a dead job or dead letter cannot return to its queue, as an outcome of change_jobs. It returns null if it can.';
 
 -- _reschedule_batch: reschedules those of the given jobs that still match a filter.
 --
@@ -25157,9 +25253,14 @@ begin
   if failed_id is not null then
     return query select 'failed dependency',
       format('job %s did not succeed, so %s (%s)', failed_id,
-        case on_dead
-          when 'hold' then 'this job is held until it is resumed or that job is redriven'
-          else 'a claim will cancel this job'
+        case
+          when on_dead is distinct from 'hold' and waits_for is distinct from failed_id
+            then 'a claim will cancel this job'
+          when exists (select from _stored_job(failed_id, _now())) or exists (
+            select from link l
+            where l.on_id = failed_id and l.on_id > 0 and _is_letter_link(l.child, l.outcome))
+            then 'this job is held until it is resumed or that job is redriven'
+          else 'this job is held until it is resumed'
         end,
         split_part(_failure_of(job_id, failed_id), e'\n', 1)),
       failed_id, null::timestamptz;

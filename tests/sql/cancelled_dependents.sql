@@ -3,7 +3,7 @@ begin;
 set local search_path = pgq_sql, tap, public;
 \ir support/clock.sql
 \ir support/helpers.sql
-select plan(20);
+select plan(22);
 
 select create_queue('q', keep_dead => '2 days');
 create function pg_temp.put(payload text, other text default null, options jsonb default '{}')
@@ -46,9 +46,8 @@ select is((select blocking_job_id from explain_job(pg_temp.id('c'))), pg_temp.id
 select is(restore_job(pg_temp.id(p)), 'suspended', p || ' is restored')
 from string_to_table('c b', ' ') p;
 select redrive(queue => 'q');
-select resume(pg_temp.id(p)) from string_to_table('c b', ' ') p;
 select is(concat_ws(',', pg_temp.run(), pg_temp.run(), pg_temp.run()), 'a,b,c',
-  'resumed jobs wait for their dependencies again');
+  'restored jobs wait for their dependencies again');
 select is(pg_temp.states(), '', 'the restored jobs keep no history');
 
 select pg_temp.put('a');
@@ -73,8 +72,11 @@ select enqueue_tree('{"queue": "q", "payload": "p", "on_dead": "cancel",
   "children": [{"payload": "x"}, {"payload": "y"}]}');
 select pg_temp.take(), pg_temp.settle('ack', 'x', ', ''1'''), pg_temp.settle('dead_letter', 'y');
 select is(pg_temp.take() || pg_temp.states(), 'p:cancelled y:dead', 'a parent is cancelled');
+select restore_job(pg_temp.id('p')), redrive(queue => 'q');
+select pg_temp.take(), pg_temp.settle('dead_letter', 'y');
+select is(pg_temp.take() || pg_temp.states(), 'p:cancelled y:dead', 'on_dead still applies');
+select is((select outcome from redrive(queue => 'q')), 'redriven', 'its child can return first');
 select restore_job(pg_temp.id('p')), resume(pg_temp.id('p'));
-select redrive(queue => 'q');
 select is(pg_temp.take() || pg_temp.settle('ack', 'y', ', ''2''') || pg_temp.take(), 'yackedp',
   'once restored, it waits for its redriven child');
 select is((select array_agg(result) from child_results(pg_temp.id('p'))), '{1,2}',

@@ -3,7 +3,7 @@ begin;
 set local search_path = pgq_sql, tap, public;
 \ir support/clock.sql
 \ir support/helpers.sql
-select plan(48);
+select plan(58);
 
 select create_queue(name) from string_to_table('letters other', ' ') name;
 select create_queue('plain', keep_done => '1 h', retry_delay => '7 s');
@@ -128,6 +128,38 @@ select redrive_queue('other');
 select results_eq($$ select payload, parent_id from jobs $$, $$ values (jsonb '"b"', null::bigint) $$,
   'a dead letter returns without its parent');
 
+-- Members that cannot return yet stay, and join the tree later.
+select pg_temp.dead_tree();
+create temp table claimed as select job_id, token from claim('letters', 'w');
+select is((select count(*) from redrive_queue('other')), 1::bigint, 'a claimed dead letter stays');
+select release(job_id, token) from claimed;
+select redrive_queue('letters');
+select is(pg_temp.states(), 'p:waiting a:waiting b:ready', 'its replay waits for its children');
+select is(cancel_tree(pg_temp.id('b')), 3::bigint, 'the tree has its root again');
+select pg_temp.dead_tree();
+select suspend(pg_temp.letter('b'));
+select is((select count(*) from redrive_queue('letters')), 1::bigint, 'a suspended one stays too');
+
+select pg_temp.reset();
+select create_queue('left'), create_queue('right', dead_letter_queue => 'other');
+select pg_temp.put('p', 'q'), pg_temp.put('p2', 'plain');
+select pg_temp.put('a', 'left', 'p'), pg_temp.put('b', 'right', 'p2');
+select pg_temp.put('below', 'plain', 'a');
+select pg_temp.kill('p'), pg_temp.kill('p2'), drop_queue('left'), drop_queue('right');
+select is((select count(*) from redrive_queue('letters')), 1::bigint,
+  'a dead child in a dropped queue does not stop a replay');
+select is((select count(*) from redrive(array[pg_temp.id('p2')])), 1::bigint,
+  'nor does the dead letter of such a child stop a redrive');
+
+select alter_queue('letters', keep_done => '1 h');
+select pg_temp.dead_tree();
+select pg_temp.letter('p') as letter \gset
+select cancel(:letter);
+select is(restore_job(:letter), 'restored', 'a cancelled dead letter is restored');
+select redrive_queue('letters');
+select is(pg_temp.states(), 'p:waiting a:waiting b:ready', 'it still has its tree');
+select alter_queue('letters', reset => '{keep_done}');
+
 -- A child that died before its run time keeps it.
 select pg_temp.reset();
 select pg_temp.put('p', 'q');
@@ -193,6 +225,16 @@ select pg_temp.take(), pg_temp.settle('dead_letter', 'a');
 select redrive_queue('letters');
 select is(pg_temp.take() || pg_temp.settle('ack', 'b') || pg_temp.take(), 'backeda',
   'the next job of the group runs first');
+select pg_temp.reset();
+
+select pg_temp.put_group('a b', 'g');
+select pg_temp.kill('a'), pg_temp.kill('b');
+select retry(job_id, token, delay => '0') from claim('letters', 'w');
+select redrive_queue('letters');
+select is(pg_temp.take(), 'a', 'a retried dead letter keeps the order of its group');
+select pg_temp.settle('dead_letter', 'a');
+select is((select count(*) from change_jobs('replay', '{"group_key": "g"}')), 1::bigint,
+  'group_key selects by the group of the job');
 select pg_temp.reset();
 
 -- Filters.

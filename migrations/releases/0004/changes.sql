@@ -29,8 +29,15 @@ begin
       using errcode = '22023', hint = format('Valid states are: %s.', states -> action);
   end if;
   if action = 'replay' then
-    filter := filter || jsonb_build_object('payload_has',
-      '{"schema": "pgq_sql.dead-letter.v1"}' || coalesce(filter -> 'payload_has', '{}'));
+    -- The group and the headers of the job that died are in the payload of its dead letter.
+    filter := filter - '{group_key,headers_has}'::text[] || jsonb_build_object('payload_has',
+      (select jsonb_object_agg(k.name, k.value)
+        from (
+          values ('schema', jsonb '"pgq_sql.dead-letter.v1"'), ('group_key', filter -> 'group_key'),
+            ('headers', filter -> 'headers_has')
+        ) k (name, value)
+        where k.value is not null)
+      || coalesce(filter -> 'payload_has', '{}'));
   end if;
   return jsonb_build_object('state', states -> action) || filter;
 end
@@ -560,6 +567,8 @@ begin
   members := _dead_tree_ids(selected, orphans => false);
   return query
   select o.id, 'parent ended' from (select unnest(selected) except select unnest(members)) o (id);
+  members := _without_obstacles(members, case action when 'replay' then selected
+    else array(select d.id from dead_job d where d.id = any (members)) end);
   for outcome, rejected in
     select x.obstacle, array_agg(x.id)
     from (select u.id, _redrive_obstacle(u.id) as obstacle from unnest(members) u (id) offset 0) x
@@ -871,7 +880,11 @@ begin
   return query
   select l.job_id, _linked_parent(l.on_id)
   from link l
-  cross join lateral (select from job j where j.id = l.job_id and j.lease_until is null offset 0) j
+  cross join lateral (
+    select from job j
+    where j.id = l.job_id and j.lease_until is null and j.run_at < 'infinity'
+    offset 0
+  ) j
   where l.on_id = _dead_member.job_id and l.on_id > 0 and _is_letter_link(l.child, l.outcome);
 end
 $$;
@@ -912,6 +925,7 @@ begin
       where u.id in (select unnest(letter_jobs))
         or not exists (select from _dead_member(u.parent_id))
           and (orphans or u.parent_id is null or u.stored_id <> u.id
+            or _linked_parent(u.id) is not null
             or exists (select from job j where j.id = u.parent_id offset 0))
       union
       select l.on_id, m.stored_id
@@ -1693,9 +1707,14 @@ begin
   if failed_id is not null then
     return query select 'failed dependency',
       format('job %s did not succeed, so %s (%s)', failed_id,
-        case on_dead
-          when 'hold' then 'this job is held until it is resumed or that job is redriven'
-          else 'a claim will cancel this job'
+        case
+          when on_dead is distinct from 'hold' and waits_for is distinct from failed_id
+            then 'a claim will cancel this job'
+          when exists (select from _stored_job(failed_id, _now())) or exists (
+            select from link l
+            where l.on_id = failed_id and l.on_id > 0 and _is_letter_link(l.child, l.outcome))
+            then 'this job is held until it is resumed or that job is redriven'
+          else 'this job is held until it is resumed'
         end,
         split_part(_failure_of(job_id, failed_id), e'\n', 1)),
       failed_id, null::timestamptz;
@@ -2051,7 +2070,10 @@ begin
     select
       array_agg(_cleanup_item(e.id, e.lane_id, e.dedup_key, e.group_key, e.awaited))
         filter (where e.dedup_key is not null or e.awaited),
-      array_agg(e.id) filter (where e.linked or e.id = any (pending)),
+      -- A dead letter that can be restored keeps its links.
+      array_agg(e.id) filter (where (e.linked or e.id = any (pending))
+        and (outcome = 'cancelled' and e.keep_done is not null and _is_dead_letter(e.payload))
+          is not true),
       array_agg(e.id order by e.id),
       array_agg(results[width_bucket(e.id, ids)] order by e.id)
     into items, linked_ids, ended_ids, ended_results
@@ -2819,14 +2841,12 @@ begin
   restored := _reenter_job(
     restored, 'restore', _register_producer(restored.lane_id), settings.expires_in);
   perform _reset_side_rows(array[ended.id], options => false);
-  perform _add_lane(restored.lane_id, restored.group_key is not null, has_links);
+  perform _add_lane(restored.lane_id, restored.group_key is not null, has_links and suspended);
   -- Release 0001 stored no restore_data.
   if ended.restore_data is null then
     restored.keep_done := settings.keep_done;
   end if;
-  if _failed_dependency(restored.id, restored.on_dead) is not null then
-    restored.on_dead := 'run';
-  end if;
+  restored.waits_for := _failed_dependency(restored.id, restored.on_dead);
   if suspended then
     restored.resume_at := restored.run_at;
     restored.run_at := 'infinity';
@@ -3044,6 +3064,11 @@ begin
   return (
     select l.on_id from link l
     where l.job_id = letter_id and _is_letter_link(l.child, l.outcome)
+      and (exists (select from link k where k.job_id = l.on_id offset 0)
+        or exists (
+          select from link k
+          where k.on_id = l.on_id and k.on_id > 0 and k.job_id not in (letter_id, _tombstone())
+          offset 0))
     limit 1);
 end
 $$;
@@ -4217,10 +4242,8 @@ set jit = off
 as $$
 #variable_conflict use_column
 declare
-  letters constant bigint[] := array(
-    select u.id from unnest(ids) with ordinality u (id, place)
-    where exists (select from job j where j.id = u.id offset 0)
-    order by u.place);
+  -- The order of their ids is that of the deaths, which a group keeps.
+  letters constant bigint[] := array(select j.id from job j where j.id = any (ids) order by j.id);
   members constant bigint[] := array(select d.id from dead_job d where d.id = any (ids))
     || array_remove(array(select _job_of_letter(u.id) from unnest(letters) u (id)), null);
   options jsonb;
@@ -4388,6 +4411,40 @@ begin
   return stored;
 end
 $$;
+
+create or replace function _rejoin_absent_parent(ids bigint[], parent_id bigint)
+returns boolean
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_variable
+declare
+  root bigint := parent_id;
+begin
+  if exists (select from _stored_job(parent_id, _now()) s where s.state <> 'cancelled') then
+    return false;
+  end if;
+  update link l
+  set outcome = null, error = null
+  where l.job_id = parent_id and -l.on_id = any (array(select -c from unnest(ids) c));
+  if not found then
+    return false;
+  end if;
+  -- A parent is older than its children, which also ends the loop for a damaged import.
+  while _linked_parent(root) < root loop
+    root := _linked_parent(root);
+  end loop;
+  update job j set tree_id = root where j.id = any (ids);
+  return true;
+end
+$$;
+
+comment on function _rejoin_absent_parent is 'Private: makes a parent that is a dead letter, or that on_dead has cancelled, wait for returning children in case it returns too. Returns false for any other parent.';
 
 create or replace function _release_to_wait(job_id bigint, token bigint, deadline timestamptz)
 returns text
@@ -4790,6 +4847,44 @@ begin
     end if;
   end loop;
   outcome := 'inserted';
+end
+$$;
+
+create or replace function _restore_links(ids bigint[])
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_column
+declare
+  parent bigint;
+  children bigint[];
+begin
+  delete from link l where l.on_id = any (ids) and l.job_id = _tombstone();
+  update link l
+  set outcome = null, error = null
+  where l.on_id = any (ids) and l.on_id > 0 and not l.child;
+  perform _unpark_dependents(ids);
+  for parent, children in
+    select j.parent_id, array_agg(j.id order by j.id)
+    from job j
+    where j.id = any (ids) and j.parent_id is not null
+    group by j.parent_id
+    order by j.parent_id
+  loop
+    continue when _rejoin_absent_parent(children, parent);
+    delete from link l
+    where l.job_id = parent and -l.on_id = any (array(select -c from unnest(children) c));
+    perform _attach_children(children, parent);
+  end loop;
+  perform _flag_linked(ids);
+  perform _park_dependents(array(
+    select l.job_id from link l where l.on_id = any (ids) and l.on_id > 0));
 end
 $$;
 
@@ -5860,7 +5955,10 @@ begin
     dead.linked := true;
     dead.parent_id := _linked_parent(dead.id);
     if dead.parent_id <> all (members) then
-      dead.parent_id := (select j.id from job j where j.id = dead.parent_id for key share);
+      perform from job j where j.id = dead.parent_id for key share;
+      -- The lock may have waited for the parent's ack, which deletes the link.
+      dead.parent_id := case when not exists (select from dead_job d where d.id = dead.parent_id)
+        then _linked_parent(dead.id) end;
     end if;
   else
     dead.id := _next_job_id();
@@ -6140,6 +6238,34 @@ end
 $$;
 
 comment on function _warn_of_capped_delay is 'Private: warns if a call''s retry_delay and retry_max_delay, or one of them and the queue''s other setting, conflict.';
+
+create or replace function _without_obstacles(members bigint[], selected bigint[])
+returns bigint[]
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  return array(
+    with recursive omitted (id) as (
+      select m.id
+      from (select unnest(members) except select unnest(selected) offset 0) m (id)
+      where _redrive_obstacle(m.id) is not null
+      union
+      select d.id
+      from omitted o
+      cross join lateral (select x.on_id from link x where x.job_id = o.id and x.child offset 0) l
+      cross join lateral (select x.id from dead_job x where x.id = l.on_id offset 0) d
+    )
+    select unnest(members) except select o.id from omitted o order by 1);
+end
+$$;
+
+comment on function _without_obstacles is 'Private: removes the members that cannot return from the trees of a redrive, unless the caller has selected them.';
 
 create or replace function alter_queue(
   queue text,
@@ -8162,11 +8288,12 @@ begin
   members := _lock_dead_members(_dead_tree_ids(orphans => true,
     ids => array(select d.id from dead_job d where d.id = any (dead_ids))));
   ids := _lock_dead_jobs(dead_ids, queue, n);
-  if queue is null then
-    ids := dead_ids || array(select unnest(members) except select unnest(dead_ids) order by 1);
-  else
-    ids := _lock_dead_trees(ids);
+  if queue is not null then
+    members := _lock_dead_trees(ids);
   end if;
+  members := _without_obstacles(
+    members, array(select d.id from dead_job d where d.id = any (members)));
+  ids := dead_ids || array(select unnest(members) except select unnest(dead_ids) order by 1);
   return query
   with letters as materialized (select * from _redrive_jobs(ids, dry_run))
   select u.ordinal, coalesce(l.job_id, u.id), 'redriven'
@@ -8251,16 +8378,14 @@ begin
       for update skip locked
     ) x
     limit n);
-  members := _lock_dead_trees(selected);
-  members := array(
-    select m.id
-    from unnest(members) m (id)
-    full join unnest(selected) with ordinality s (id, place) on s.id = m.id
-    where m.id is not null
-    order by s.place, m.id);
+  members := _without_obstacles(_lock_dead_trees(selected), selected);
   return query
-  select r.ordinality, r.letter_id, r.queue, case when not dry_run then r.job_id end
-  from _redrive_jobs(members, dry_run) with ordinality r;
+  select row_number() over (order by s.place, r.letter_id), r.letter_id, r.queue,
+    case when not dry_run then r.job_id end
+  from _redrive_jobs(members, dry_run) r
+  left join unnest(selected) with ordinality s (id, place) on s.id = r.letter_id
+  where r.letter_id is not null
+  order by 1;
 end
 $$;
 
@@ -8270,7 +8395,8 @@ Replays the ready dead letters of a dead-letter queue.
 Each job returns as after `redrive`, with its settings, steps and signals, and together with the
 other dead members of its tree. It also gets the signals that were sent to the dead letter, and goes
 to the end of its group. It gets a new id, unless it has a parent, children, dependencies or
-dependents. A job whose parent has ended continues without one.
+dependents. A job whose parent has ended continues without one. The other members of a tree stay if
+they are claimed or suspended, or if their queue cannot accept them.
 
 A dead letter from before release 0004 has only the job's payload, headers, group and `options`. Its
 job gets the current settings of the queue.
@@ -8445,9 +8571,9 @@ comment on function restore_job is $comment$
 Returns a cancelled job from `done_jobs` to its queue.
 
 The job has the same id, settings and dedup key, and no attempts used. The function returns
-`restored`, or `suspended` if the job had children or unmet dependencies. Such a job runs only after
-`resume`. If `on_dead` cancelled it, it then waits for those that are live, and ignores those that
-had failed when it was restored. Otherwise it no longer waits for them.
+`restored`, or `suspended` if the job had children or unmet dependencies. After `resume`, such a job
+waits for them again only if `on_dead` had cancelled it. If the job that failed is still dead or
+cancelled, the restored job is held, as with `on_dead => 'hold'`.
 
 The other results change nothing: `duplicate` if another job holds the dedup key; `live`, `dead` or
 `done` if the job is not cancelled; and `gone` if it is not stored.

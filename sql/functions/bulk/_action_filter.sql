@@ -32,8 +32,15 @@ begin
       using errcode = '22023', hint = format('Valid states are: %s.', states -> action);
   end if;
   if action = 'replay' then
-    filter := filter || jsonb_build_object('payload_has',
-      '{"schema": "pgq_sql.dead-letter.v1"}' || coalesce(filter -> 'payload_has', '{}'));
+    -- The group and the headers of the job that died are in the payload of its dead letter.
+    filter := filter - '{group_key,headers_has}'::text[] || jsonb_build_object('payload_has',
+      (select jsonb_object_agg(k.name, k.value)
+        from (
+          values ('schema', jsonb '"pgq_sql.dead-letter.v1"'), ('group_key', filter -> 'group_key'),
+            ('headers', filter -> 'headers_has')
+        ) k (name, value)
+        where k.value is not null)
+      || coalesce(filter -> 'payload_has', '{}'));
   end if;
   return jsonb_build_object('state', states -> action) || filter;
 end

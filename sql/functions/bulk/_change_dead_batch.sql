@@ -50,6 +50,8 @@ begin
   members := _dead_tree_ids(selected, orphans => false);
   return query
   select o.id, 'parent ended' from (select unnest(selected) except select unnest(members)) o (id);
+  members := _without_obstacles(members, case action when 'replay' then selected
+    else array(select d.id from dead_job d where d.id = any (members)) end);
   for outcome, rejected in
     select x.obstacle, array_agg(x.id)
     from (select u.id, _redrive_obstacle(u.id) as obstacle from unnest(members) u (id) offset 0) x

@@ -3,8 +3,7 @@
 -- Locks:  as _register_producer, _reset_side_rows and _restore_links.
 -- Raises: as _restore_links.
 -- Notes:  A job that had prerequisites is suspended, because only _cancel_dependent keeps the links
---         to them. If one of those is still failed, the job must not be cancelled again, so it
---         continues as a held job does after resume.
+--         to them. If one of those is still failed, the job is held until that one returns.
 create or replace function _insert_restored_job(ended done_job)
 returns text
 language plpgsql
@@ -27,14 +26,12 @@ begin
   restored := _reenter_job(
     restored, 'restore', _register_producer(restored.lane_id), settings.expires_in);
   perform _reset_side_rows(array[ended.id], options => false);
-  perform _add_lane(restored.lane_id, restored.group_key is not null, has_links);
+  perform _add_lane(restored.lane_id, restored.group_key is not null, has_links and suspended);
   -- Release 0001 stored no restore_data.
   if ended.restore_data is null then
     restored.keep_done := settings.keep_done;
   end if;
-  if _failed_dependency(restored.id, restored.on_dead) is not null then
-    restored.on_dead := 'run';
-  end if;
+  restored.waits_for := _failed_dependency(restored.id, restored.on_dead);
   if suspended then
     restored.resume_at := restored.run_at;
     restored.run_at := 'infinity';

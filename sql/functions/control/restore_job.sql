@@ -53,9 +53,9 @@ comment on function restore_job is $comment$
 Returns a cancelled job from `done_jobs` to its queue.
 
 The job has the same id, settings and dedup key, and no attempts used. The function returns
-`restored`, or `suspended` if the job had children or unmet dependencies. Such a job runs only after
-`resume`. If `on_dead` cancelled it, it then waits for those that are live, and ignores those that
-had failed when it was restored. Otherwise it no longer waits for them.
+`restored`, or `suspended` if the job had children or unmet dependencies. After `resume`, such a job
+waits for them again only if `on_dead` had cancelled it. If the job that failed is still dead or
+cancelled, the restored job is held, as with `on_dead => 'hold'`.
 
 The other results change nothing: `duplicate` if another job holds the dedup key; `live`, `dead` or
 `done` if the job is not cancelled; and `gone` if it is not stored.

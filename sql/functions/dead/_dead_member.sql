@@ -3,7 +3,8 @@
 --
 -- Locks:  none.
 -- Raises: nothing.
--- Notes:  A claimed dead letter is omitted, because its worker is dealing with the failure.
+-- Notes:  A claimed dead letter is omitted, because its worker is dealing with the failure. So is
+--         a suspended one.
 create or replace function _dead_member(job_id bigint)
 returns table (stored_id bigint, parent_id bigint)
 language plpgsql
@@ -23,7 +24,11 @@ begin
   return query
   select l.job_id, _linked_parent(l.on_id)
   from link l
-  cross join lateral (select from job j where j.id = l.job_id and j.lease_until is null offset 0) j
+  cross join lateral (
+    select from job j
+    where j.id = l.job_id and j.lease_until is null and j.run_at < 'infinity'
+    offset 0
+  ) j
   where l.on_id = _dead_member.job_id and l.on_id > 0 and _is_letter_link(l.child, l.outcome);
 end
 $$;

@@ -4,8 +4,8 @@
 -- Locks:  none.
 -- Raises: nothing.
 -- Notes:  If orphans is true, the given ids come first. Otherwise the ids are sorted, and a tree is
---         omitted if it starts at a dead job whose parent no longer exists. A dead letter needs no
---         parent, so a given one is always returned with its descendants.
+--         omitted if it starts at a dead job whose parent has ended for good. A dead letter needs
+--         no parent, so a given one is always returned with its descendants.
 create or replace function _dead_tree_ids(ids bigint[], orphans boolean)
 returns bigint[]
 language plpgsql
@@ -40,6 +40,7 @@ begin
       where u.id in (select unnest(letter_jobs))
         or not exists (select from _dead_member(u.parent_id))
           and (orphans or u.parent_id is null or u.stored_id <> u.id
+            or _linked_parent(u.id) is not null
             or exists (select from job j where j.id = u.parent_id offset 0))
       union
       select l.on_id, m.stored_id

@@ -18,6 +18,11 @@ begin
   return (
     select l.on_id from link l
     where l.job_id = letter_id and _is_letter_link(l.child, l.outcome)
+      and (exists (select from link k where k.job_id = l.on_id offset 0)
+        or exists (
+          select from link k
+          where k.on_id = l.on_id and k.on_id > 0 and k.job_id not in (letter_id, _tombstone())
+          offset 0))
     limit 1);
 end
 $$;

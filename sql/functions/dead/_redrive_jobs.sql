@@ -18,10 +18,8 @@ set jit = off
 as $$
 #variable_conflict use_column
 declare
-  letters constant bigint[] := array(
-    select u.id from unnest(ids) with ordinality u (id, place)
-    where exists (select from job j where j.id = u.id offset 0)
-    order by u.place);
+  -- The order of their ids is that of the deaths, which a group keeps.
+  letters constant bigint[] := array(select j.id from job j where j.id = any (ids) order by j.id);
   members constant bigint[] := array(select d.id from dead_job d where d.id = any (ids))
     || array_remove(array(select _job_of_letter(u.id) from unnest(letters) u (id)), null);
   options jsonb;

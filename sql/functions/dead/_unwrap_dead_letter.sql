@@ -4,7 +4,8 @@
 -- Locks:  the job's live parent FOR KEY SHARE; as _clear_side_rows and _clean_up_jobs.
 -- Raises: as _read_dead_letter.
 -- Notes:  A job with links gets its old id, so that its parent sees its children in the same order
---         and its dependents still wait for it. If its parent has ended, it continues without one.
+--         and its dependents still wait for it. If its parent has ended or stays in dead_job, it
+--         continues without one.
 --         The dead letter leaves no history, and the job goes to the end of its group.
 create or replace function _unwrap_dead_letter(letter_id bigint, members bigint[])
 returns bigint
@@ -27,7 +28,10 @@ begin
     dead.linked := true;
     dead.parent_id := _linked_parent(dead.id);
     if dead.parent_id <> all (members) then
-      dead.parent_id := (select j.id from job j where j.id = dead.parent_id for key share);
+      perform from job j where j.id = dead.parent_id for key share;
+      -- The lock may have waited for the parent's ack, which deletes the link.
+      dead.parent_id := case when not exists (select from dead_job d where d.id = dead.parent_id)
+        then _linked_parent(dead.id) end;
     end if;
   else
     dead.id := _next_job_id();

@@ -32,11 +32,12 @@ begin
   members := _lock_dead_members(_dead_tree_ids(orphans => true,
     ids => array(select d.id from dead_job d where d.id = any (dead_ids))));
   ids := _lock_dead_jobs(dead_ids, queue, n);
-  if queue is null then
-    ids := dead_ids || array(select unnest(members) except select unnest(dead_ids) order by 1);
-  else
-    ids := _lock_dead_trees(ids);
+  if queue is not null then
+    members := _lock_dead_trees(ids);
   end if;
+  members := _without_obstacles(
+    members, array(select d.id from dead_job d where d.id = any (members)));
+  ids := dead_ids || array(select unnest(members) except select unnest(dead_ids) order by 1);
   return query
   with letters as materialized (select * from _redrive_jobs(ids, dry_run))
   select u.ordinal, coalesce(l.job_id, u.id), 'redriven'

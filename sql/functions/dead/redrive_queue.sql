@@ -54,16 +54,14 @@ begin
       for update skip locked
     ) x
     limit n);
-  members := _lock_dead_trees(selected);
-  members := array(
-    select m.id
-    from unnest(members) m (id)
-    full join unnest(selected) with ordinality s (id, place) on s.id = m.id
-    where m.id is not null
-    order by s.place, m.id);
+  members := _without_obstacles(_lock_dead_trees(selected), selected);
   return query
-  select r.ordinality, r.letter_id, r.queue, case when not dry_run then r.job_id end
-  from _redrive_jobs(members, dry_run) with ordinality r;
+  select row_number() over (order by s.place, r.letter_id), r.letter_id, r.queue,
+    case when not dry_run then r.job_id end
+  from _redrive_jobs(members, dry_run) r
+  left join unnest(selected) with ordinality s (id, place) on s.id = r.letter_id
+  where r.letter_id is not null
+  order by 1;
 end
 $$;
 
@@ -73,7 +71,8 @@ Replays the ready dead letters of a dead-letter queue.
 Each job returns as after `redrive`, with its settings, steps and signals, and together with the
 other dead members of its tree. It also gets the signals that were sent to the dead letter, and goes
 to the end of its group. It gets a new id, unless it has a parent, children, dependencies or
-dependents. A job whose parent has ended continues without one.
+dependents. A job whose parent has ended continues without one. The other members of a tree stay if
+they are claimed or suspended, or if their queue cannot accept them.
 
 A dead letter from before release 0004 has only the job's payload, headers, group and `options`. Its
 job gets the current settings of the queue.

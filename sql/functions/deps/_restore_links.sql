@@ -1,6 +1,6 @@
 -- _restore_links: reconnects redriven jobs to their parents, dependents and prerequisites.
 --
--- Locks:  as _attach_children, _flag_linked and _unpark_dependents.
+-- Locks:  as _rejoin_absent_parent, _attach_children, _flag_linked and _unpark_dependents.
 -- Raises: JQ003 if the parent of a job has ended.
 -- Notes:  A dependent that was held because one of these jobs died waits for it again.
 create or replace function _restore_links(ids bigint[])
@@ -30,6 +30,7 @@ begin
     group by j.parent_id
     order by j.parent_id
   loop
+    continue when _rejoin_absent_parent(children, parent);
     delete from link l
     where l.job_id = parent and -l.on_id = any (array(select -c from unnest(children) c));
     perform _attach_children(children, parent);

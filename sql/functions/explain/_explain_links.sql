@@ -40,9 +40,14 @@ begin
   if failed_id is not null then
     return query select 'failed dependency',
       format('job %s did not succeed, so %s (%s)', failed_id,
-        case on_dead
-          when 'hold' then 'this job is held until it is resumed or that job is redriven'
-          else 'a claim will cancel this job'
+        case
+          when on_dead is distinct from 'hold' and waits_for is distinct from failed_id
+            then 'a claim will cancel this job'
+          when exists (select from _stored_job(failed_id, _now())) or exists (
+            select from link l
+            where l.on_id = failed_id and l.on_id > 0 and _is_letter_link(l.child, l.outcome))
+            then 'this job is held until it is resumed or that job is redriven'
+          else 'this job is held until it is resumed'
         end,
         split_part(_failure_of(job_id, failed_id), e'\n', 1)),
       failed_id, null::timestamptz;
