@@ -28,6 +28,7 @@ USE_TZ = True
 DEFAULT_AUTO_FIELD = "django.db.models.BigAutoField"
 INSTALLED_APPS = ["pgq_sql.django", "shop"] + ["django_tasks"] * (django.VERSION < (6,))
 DATABASES = {{"default": {database!r}}}
+SILENCED_SYSTEM_CHECKS = ["pgq_sql.W007"]  # other tests need psycopg2
 """
 
 

@@ -5,12 +5,15 @@ from __future__ import annotations
 import sys
 from collections.abc import Collection, Iterator, Mapping
 from contextlib import suppress
+from importlib.util import find_spec
 from typing import Any
 
+import django
+from django.apps import apps
 from django.conf import settings
 from django.core import checks
 from django.core.exceptions import ImproperlyConfigured
-from django.db import connections, transaction
+from django.db import DEFAULT_DB_ALIAS, connections, transaction
 from django.db.backends.base.base import BaseDatabaseWrapper
 
 from .._db._job_options import check_type
@@ -21,32 +24,83 @@ from ..errors import NotAllowed, PgqError, QueueNotFound, VersionMismatch
 from ..tasks._registry import QUEUE_KEYWORDS
 from . import _migrating, _queues, _settings
 from ._connections import client
-from ._discovery import discover
+from ._discovery import discover, skipped
 from ._hints import migrate_command
 from ._registry import tasks
+
+_DJANGO_TASK = [("django.tasks.base", "Task"), ("django_tasks.base", "Task")]
 
 
 def check_configuration(**_: Any) -> list[checks.CheckMessage]:
     """Check `PGQ`, the database's engine and the tasks, without a connection."""
-    if faults := list(_setting_faults()):
+    if faults := list(setting_faults()):
         return [checks.Error(fault, id="pgq_sql.E001") for fault in faults]
     try:
         _settings.require_postgresql(connections[_settings.current().database])
     except ImproperlyConfigured as error:
-        return [checks.Error(str(error), id="pgq_sql.E002")]
-    return [] if _is_migrate() else _import_errors() or list(_annotation_errors())
+        if _settings.has_backend() or _settings.current().database != DEFAULT_DB_ALIAS:
+            return [checks.Error(str(error), id="pgq_sql.E002")]
+        hint = "No task of pgq_sql.django.tasks can be enqueued. Silence this in test settings."
+        return [checks.Warning(str(error), hint=hint, id="pgq_sql.W004")]
+    return [] if is_migrate() else _import_errors() or list(_annotation_errors())
 
 
 def check_database(databases: Collection[str] | None = None, **_: Any) -> list[checks.CheckMessage]:
     """Check the schema and the queues, if the command names the app's database."""
-    if not databases or _is_migrate() or check_configuration():
+    if not databases or is_migrate() or check_configuration():
         return []
     if (alias := _settings.current().database) not in databases:
         return []
     return list(_schema_warnings(connections[alias])) or list(_queue_warnings(connections[alias]))
 
 
-def _is_migrate() -> bool:
+def check_environment(**_: Any) -> list[checks.CheckMessage]:
+    """Report what makes a valid configuration behave otherwise than its author would expect."""
+    if is_migrate() or any(one.is_serious() for one in check_configuration()):
+        return []
+    return list(_environment_warnings())
+
+
+def _environment_warnings() -> Iterator[checks.Warning]:
+    for module, error in skipped.items():
+        yield checks.Warning(
+            f"{module} is ignored, because it cannot be imported: {error}",
+            hint='To skip it, list the modules that have tasks in PGQ["TASK_MODULES"].',
+            id="pgq_sql.W003",
+        )
+    if not settings.is_overridden("TASKS") and _has_django_tasks():
+        yield checks.Warning(
+            "TASKS is not set, so Django's tasks run at once in the process that enqueues them",
+            hint='Set TASKS = {"default": {"BACKEND": "pgq_sql.django.backend.PgqBackend"}}.',
+            id="pgq_sql.W005",
+        )
+    if django.VERSION < (6,) and _settings.has_backend() and not apps.is_installed("django_tasks"):
+        yield checks.Warning(
+            "django_tasks is not installed as an app, so it neither checks nor logs tasks",
+            hint='Add "django_tasks" to INSTALLED_APPS.',
+            id="pgq_sql.W006",
+        )
+    if find_spec("psycopg2") and _migrating.is_postgresql(_settings.alias()):
+        yield checks.Warning(
+            "psycopg2 is installed, but Django's ORM uses psycopg 3, which pgq_sql requires",
+            hint="Test the code that imports psycopg2 or runs raw SQL. Then uninstall psycopg2.",
+            id="pgq_sql.W007",
+        )
+
+
+def _has_django_tasks() -> bool:
+    """Return whether a module that `discover` has imported has a task of `django.tasks`."""
+    names = _settings.current().task_modules or [
+        f"{one.name}.tasks" for one in apps.get_app_configs()
+    ]
+    return any(
+        (type(member).__module__, type(member).__name__) in _DJANGO_TASK
+        for name in names
+        for member in getattr(sys.modules.get(name), "__dict__", {}).values()
+    )
+
+
+def is_migrate() -> bool:
     """`migrate` runs the checks just before it corrects the database, which tasks may need."""
     return sys.argv[1:2] == ["migrate"]
 
@@ -79,7 +133,8 @@ def _annotation_errors() -> Iterator[checks.Error]:
             yield checks.Error(str(error), hint=hint, id="pgq_sql.E004")
 
 
-def _setting_faults() -> Iterator[str]:
+def setting_faults() -> Iterator[str]:
+    """Yield what is wrong with `PGQ`."""
     if not isinstance(given := getattr(settings, "PGQ", {}), Mapping):
         yield f"PGQ must be a dict, not {type(given).__name__}"
         return
@@ -92,6 +147,9 @@ def _setting_faults() -> Iterator[str]:
         yield f'PGQ["DATABASE"] is {current.database!r}, which is not a key of DATABASES'
     if not isinstance(current.schema, str) or not 0 < len(current.schema.encode()) < 64:
         yield f'PGQ["SCHEMA"] must be a name of 1 to 63 bytes, not {current.schema!r}'
+    modules = [] if current.task_modules is None else current.task_modules
+    if not isinstance(modules, list | tuple) or not all(isinstance(one, str) for one in modules):
+        yield f'PGQ["TASK_MODULES"] must be a list of module names, not {modules!r}'
     yield from _queue_faults(current.queues)
     yield from _dashboard_faults(current.dashboard)
 

@@ -12,7 +12,7 @@ from django.utils.connection import ConnectionProxy
 
 from ..client import AsyncClient, Client
 from ..client._internal import database_of, with_database
-from . import _settings
+from . import _first_migrate, _settings
 from ._test_isolation import autocommit_connection
 
 
@@ -67,6 +67,12 @@ class _FromSettings:
 
 class DjangoClient(_FromSettings, Client):  # type: ignore[override]
     """The class of `client`."""
+
+    @property
+    def _database(self) -> Any:
+        if _first_migrate.state.created is not None:
+            _first_migrate.prepare()
+        return super()._database
 
     def close(self) -> None:
         """Do nothing, because the client keeps no connection of its own."""

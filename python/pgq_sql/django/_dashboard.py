@@ -31,7 +31,7 @@ def dashboard(request: HttpRequest, /, pgq_page: str = "", **_prefix: object) ->
     if not root.endswith("/"):
         raise ImproperlyConfigured(f"the prefix of pgq_sql.django.urls must end in a slash: {root}")
     options = _options()
-    if (rejection := _rejection(request, options["AUTH"], root)) is not None:
+    if (rejection := _rejection(request, root)) is not None:
         return rejection
     # An application for each request follows changed settings, belongs to one event loop, and
     # leaves no connection that would prevent Django from dropping a test database.
@@ -39,7 +39,7 @@ def dashboard(request: HttpRequest, /, pgq_page: str = "", **_prefix: object) ->
         _settings.conninfo(),
         schema=_settings.current().schema,
         auth=lambda _: True,
-        read_only=options["READ_ONLY"],
+        read_only=options["READ_ONLY"] or not _is_permitted(request, "change"),
         hide_payloads=options["HIDE_PAYLOADS"],
     )
     name = _user_name(request)
@@ -65,15 +65,38 @@ def _user_name(request: HttpRequest) -> str | None:
     return str(user.get_username()) if user is not None and user.is_authenticated else None
 
 
-def _rejection(request: HttpRequest, auth: object, root: str) -> HttpResponseBase | None:
+def admits(request: HttpRequest) -> bool:
+    """Return whether the user can open the dashboard."""
+    try:
+        return _decision(request) is True
+    except PermissionDenied:
+        return False
+
+
+def _decision(request: HttpRequest) -> object:
+    auth = _options()["AUTH"]
+    result = (_is_staff if auth is None else imported_auth(auth))(request)
+    return _is_permitted(request, "view", "change") if result is True else result
+
+
+def _is_permitted(request: HttpRequest, *actions: str) -> bool:
+    """Return whether the user has one of these permissions, or needs none."""
+    if not _options()["PERMISSIONS"]:
+        return True
+    user: Any = getattr(request, "user", None)
+    return user is not None and any(user.has_perm(f"pgq_sql.{one}_job") for one in actions)
+
+
+def _rejection(request: HttpRequest, root: str) -> HttpResponseBase | None:
     """Return the response for a request that is not accepted, or raise PermissionDenied."""
-    result = (_is_staff if auth is None else _imported(auth))(request)
+    result = _decision(request)
     if isinstance(result, HttpResponseBase):
         return result
     if result is True:
         return None
     if result:
         # An anonymous user object, or a method that was not called, is also true.
+        auth = _options()["AUTH"]
         raise TypeError(f"{auth} must return a bool or a response, not {type(result).__name__}")
     if not hasattr(request, "user") or request.user.is_authenticated:
         raise PermissionDenied("You do not have access to this dashboard.")
@@ -92,7 +115,8 @@ def _is_staff(request: HttpRequest) -> bool:
     return bool(request.user.is_active and getattr(request.user, "is_staff", False))
 
 
-def _imported(auth: object) -> Callable[[HttpRequest], object]:
+def imported_auth(auth: object) -> Callable[[HttpRequest], object]:
+    """Return the function that `AUTH` names, as a synchronous one."""
     problem = f'PGQ["DASHBOARD"]["AUTH"] must be the dotted path of a function, not {auth!r}'
     try:
         function = import_string(auth) if isinstance(auth, str) else None

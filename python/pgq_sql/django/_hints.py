@@ -6,6 +6,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from typing import Any
 
+from django.apps import apps
 from django.db import DEFAULT_DB_ALIAS
 from django.db.models import Model, QuerySet
 from django.utils.functional import LazyObject, Promise
@@ -39,6 +40,8 @@ def for_enqueue() -> Iterator[None]:
         if error.hint != MIGRATE:
             raise
         hint = f"Run {migrate_command(_settings.current().database)}."
+        if not apps.is_installed(str(__package__)):
+            hint = f'Add "pgq_sql.django" to INSTALLED_APPS. {hint}'
         raise _replaced(error, hint) from error.__cause__
 
 

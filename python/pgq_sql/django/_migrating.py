@@ -54,7 +54,7 @@ class Migration(migrations.Migration):
     def __init__(self, name: str, app_label: str) -> None:
         super().__init__(name, app_label)
         self.release = Release(name.partition("_")[0])
-        self.operations = [self.release]
+        self.operations = [self.release, *self.operations]
 
 
 class Release(Operation):
@@ -128,8 +128,15 @@ def catch_up(using: str, plan: Plan = (), **_: Any) -> None:
 
 
 def holds_schema(alias: str) -> bool:
-    """Return whether the migrations run on a database."""
-    return alias == _settings.alias() and router.allow_migrate(alias, LABEL)
+    """Return whether the migrations run on a database. Tests may replace it with SQLite."""
+    if alias != _settings.alias() or not (is_postgresql(alias) or _settings.has_backend()):
+        return False
+    return router.allow_migrate(alias, LABEL)
+
+
+def is_postgresql(alias: str) -> bool:
+    """Return whether a database can hold the schema."""
+    return connections[alias].vendor == "postgresql"
 
 
 def _all_recorded(connection: BaseDatabaseWrapper) -> bool:

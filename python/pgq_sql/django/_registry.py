@@ -11,9 +11,9 @@ from django.apps import apps
 
 from ..errors import InvalidArgument
 from ..tasks import Tasks
-from . import _hints, _settings
+from . import _admins, _hints, _settings
 from ._connections import async_client, client
-from ._discovery import discover, import_views
+from ._discovery import discover, import_views, skipped
 
 if TYPE_CHECKING:
     from ..worker import Worker
@@ -45,6 +45,8 @@ class DjangoTasks(Tasks):
 
     def __init__(self) -> None:
         super().__init__(client, async_client, application="django")
+        self._middleware = (_admins.reporting_failures,)
+        self._reported: set[str] = set()
         # The clients have the default codec. Asking them would read the settings in `prepare`.
         self._clients.custom_round_trips = []
 
@@ -54,12 +56,15 @@ class DjangoTasks(Tasks):
         return sorted({*super().queues, *(self._backends.queues() if self._backends else ())})
 
     def _handlers(self, is_async: bool, queues: Iterable[str] | None = None) -> dict[str, Any]:
-        from ..worker._internal import set_up_django
+        from ..worker._internal import log, set_up_django
 
         set_up_django()
         if apps.ready:
             discover()
             import_views()
+        for module in sorted(skipped.keys() - self._reported):
+            log.warning("%s is ignored, because it cannot be imported: %s", module, skipped[module])
+            self._reported.add(module)
         if self._backends:
             self._backends.register()
         if not self._tasks:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import os
 import re
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field, fields
 from typing import Any
@@ -13,10 +13,16 @@ from django.conf import settings
 from django.core.exceptions import ImproperlyConfigured, SynchronousOnlyOperation
 from django.db import DEFAULT_DB_ALIAS, connections
 from django.db.backends.base.base import BaseDatabaseWrapper
+from django.utils.module_loading import import_string
 from psycopg.conninfo import make_conninfo
 from psycopg.pq import Conninfo
 
-DASHBOARD_DEFAULTS = {"READ_ONLY": False, "HIDE_PAYLOADS": False, "AUTH": None}
+DASHBOARD_DEFAULTS = {
+    "READ_ONLY": False,
+    "HIDE_PAYLOADS": False,
+    "PERMISSIONS": False,
+    "AUTH": None,
+}
 
 
 @dataclass(frozen=True)
@@ -26,6 +32,7 @@ class Settings:
     database: str = DEFAULT_DB_ALIAS
     schema: str = "pgq_sql"
     queues: Mapping[str, Mapping[str, Any]] = field(default_factory=dict)
+    task_modules: Sequence[str] | None = None
     dashboard: Mapping[str, Any] = field(default_factory=dict)
 
 
@@ -84,3 +91,11 @@ def unchecked_conninfo() -> str:
         parameters["options"] = f"{options} -c role={escaped}".lstrip()
     keywords = {option.keyword.decode() for option in Conninfo.get_defaults()}
     return make_conninfo(**{key: one for key, one in parameters.items() if key in keywords})
+
+
+def has_backend() -> bool:
+    """Return whether `TASKS` has a `PgqBackend`, which cannot work without the queue."""
+    backends = [import_string(one["BACKEND"]) for one in getattr(settings, "TASKS", {}).values()]
+    return any(
+        kind.__module__.startswith("pgq_sql.") for backend in backends for kind in backend.__mro__
+    )

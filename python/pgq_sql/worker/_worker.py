@@ -25,6 +25,7 @@ from ._application import Application, HasApplication
 from ._database._access import DatabaseAccess
 from ._dispatch._dispatcher import Dispatcher
 from ._handlers._consumers import BatchConsumer, Consumer, consumers, is_coroutine_function
+from ._host._django import pools_for
 from ._host._exit import detach_executor
 from ._host._orphans import collect_orphans
 from ._host._signals import handle_signals
@@ -294,7 +295,8 @@ class Worker(_Worker):
             threads = partial(ThreadRunner, options.concurrency)
             dispatcher = self._start(client, options, threads, transactions)
             try:
-                dispatcher.run(until_idle)
+                with pools_for(options):
+                    dispatcher.run(until_idle)
             finally:
                 self._finish()
                 database_of(transactions).source.close()
@@ -372,9 +374,10 @@ class AsyncWorker(_Worker):
                     raise
             transactions = for_handlers(client, self._options.concurrency, self.worker)
             dispatcher = self._start(client, options, tasks.start, transactions)
-            running = in_thread(partial(dispatcher.run, until_idle), "pgq-dispatcher")
             try:
-                await self._wait_for_dispatcher(running)
+                with pools_for(options):
+                    running = in_thread(partial(dispatcher.run, until_idle), "pgq-dispatcher")
+                    await self._wait_for_dispatcher(running)
             finally:
                 self._finish()
                 await tasks.wait_closed(options.timings.cancel_timeout)

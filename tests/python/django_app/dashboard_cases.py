@@ -1,5 +1,6 @@
 """The URLs and the tests of the project that test_django_dashboard.py writes."""
 
+import io
 import re
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing
@@ -10,8 +11,9 @@ import pytest
 from asgiref.sync import sync_to_async
 from django.conf import settings
 from django.contrib import admin
-from django.contrib.auth.models import User
+from django.contrib.auth.models import Permission, User
 from django.core.exceptions import ImproperlyConfigured
+from django.core.management import call_command
 from django.db import connections
 from django.http import HttpResponse
 from django.test import Client, TestCase, modify_settings, override_settings
@@ -104,6 +106,36 @@ class DashboardTests(TestCase):
         assert not self.queues.resume_queue("mail")
         assert self.client.post(PAUSE, form, FORM)["Location"] == QUEUE
         assert self.queues.resume_queue("mail")
+
+    def test_permissions_separate_viewing_from_changing(self):
+        def grant(codename):
+            self.staff.user_permissions.set(Permission.objects.filter(codename=codename))
+
+        form = form_of(self.client.get(QUEUE))
+        with options(PERMISSIONS=True):
+            assert self.client.get(QUEUE).status_code == 403
+            grant("view_job")
+            assert self.client.get(QUEUE).status_code == 200
+            assert self.client.post(PAUSE, form, FORM).status_code == 403
+            grant("change_job")
+            assert self.client.post(PAUSE, form, FORM)["Location"] == QUEUE
+        assert self.queues.resume_queue("mail")
+
+    def test_the_admin_links_to_the_dashboard_for_users_who_can_open_it(self):
+        def links():
+            request = self.client.get("/jobs/mine/").wsgi_request
+            apps = admin.site.get_app_list(request)
+            return [model["admin_url"] for app in apps for model in app["models"]]
+
+        (link,) = links()
+        assert self.client.get(link)["Location"] == "/jobs/"
+        with options(PERMISSIONS=True):
+            assert links() == []
+
+    def test_the_model_of_the_permissions_needs_no_table_and_no_migration(self):
+        call_command("dumpdata", all=True, stdout=io.StringIO())
+        call_command("dumpdata", stdout=io.StringIO())
+        call_command("makemigrations", check=True, dry_run=True, stdout=io.StringIO())
 
     def test_prefixes_and_files(self):
         assert reverse("pgq_sql:dashboard") == self.client.get("/jobs")["Location"] == "/jobs/"

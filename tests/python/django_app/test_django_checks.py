@@ -7,6 +7,7 @@ WRONG = [
     ({"QUEUE": {}}, "E001", "PGQ has no key 'QUEUE'"),
     ({"DATABASE": "jobs"}, "E001", "'jobs', which is not a key of DATABASES"),
     ({"SCHEMA": ""}, "E001", 'PGQ["SCHEMA"] must be a name'),
+    ({"TASK_MODULES": "shop.tasks"}, "E001", "must be a list of module names"),
     ({"QUEUES": ["mail"]}, "E001", "must map names to settings"),
     ({"QUEUES": {"q": {"attempts": 1}}}, "E001", "has no key 'attempts'"),
     ({"QUEUES": {"q": {"retry_delay": 5}}}, "E001", "retry_delay must be"),
@@ -26,14 +27,17 @@ def test_wrong_settings_are_errors_that_need_no_connection(project):
     project.write("settings.py", 'DATABASES["lite"] = {"ENGINE": "django.db.backends.sqlite3"}')
     done = project.script(f"""
         import json
-        from django.core.checks import run_checks
+        from django.core import checks
         from django.db import connection
         from django.test import override_settings
 
-        assert run_checks() == []
+        def shown():
+            return [one for one in checks.run_checks() if not one.is_silenced()]
+
+        assert shown() == []
         for setting in {[setting for setting, _, _ in WRONG]!r}:
             with override_settings(PGQ=setting):
-                (error,) = run_checks()
+                (error,) = shown()
                 assert error.is_serious()
                 print(json.dumps([error.id, error.msg]))
         assert connection.connection is None
@@ -101,13 +105,13 @@ def test_a_task_that_takes_a_model_instance_is_an_error(project):
 def test_what_migrate_corrects_is_a_warning_that_migrate_does_not_show(project):
     project.write("settings.py", 'PGQ = {"SCHEMA": "jobs", "QUEUES": {"mail": {}}}')
     done = project.script("""
-        from django.core.checks import run_checks
+        from django.core import checks
         from django.core.management import call_command, execute_from_command_line
         from pgq_sql.django import client
         import sys
 
         def show():
-            found = run_checks(databases=["default"])
+            found = [m for m in checks.run_checks(databases=["default"]) if not m.is_silenced()]
             assert not any(one.is_serious() for one in found)
             print("|", *found, sep="")
 

@@ -13,7 +13,7 @@ SETTINGS = """
         "django.contrib.auth.middleware.AuthenticationMiddleware",
     ]
     INSTALLED_APPS += ["django.contrib.admin"]
-    SILENCED_SYSTEM_CHECKS = ["admin.E403", "admin.E406", "admin.E409"]  # its pages are not used
+    SILENCED_SYSTEM_CHECKS += ["admin.E403", "admin.E406", "admin.E409"]  # it renders no page
     ROOT_URLCONF = "cases"
     DATABASES["default"]["ATOMIC_REQUESTS"] = True
     PGQ = {"SCHEMA": "queues"}

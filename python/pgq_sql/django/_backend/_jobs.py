@@ -17,10 +17,10 @@ from django.utils import timezone
 
 from ..._db._json import dumps
 from ...errors import InvalidArgument
+from .._admins import BACKEND_HEADER as BACKEND
 from ._api import base, normalize_json
 from ._options import ConfiguredBackend
 
-BACKEND = "django_backend"
 RUN_AFTER = "django_run_after"
 
 

@@ -5,7 +5,6 @@ from __future__ import annotations
 import os
 import socket
 from contextlib import suppress
-from functools import partial
 from traceback import format_exception
 from typing import Any
 
@@ -13,10 +12,11 @@ from django.utils import timezone
 
 from ...client import Client
 from ...errors import NotAllowed
-from ...worker import AbandonLease, DeadLetter, Retry, RunningJob, Snooze
-from ...worker._internal import is_fatal, result_encoder
-from ...worker._job._held_job import is_last_attempt, is_suspended
-from ...worker._job._outcomes import deciding_member, members
+from ...worker import DeadLetter, Retry, RunningJob
+from ...worker._internal import result_encoder
+from ...worker._job._held_job import is_suspended
+from ...worker._job._outcomes import members
+from .._failures import is_final
 from ._api import base, signals
 from ._jobs import as_json
 from ._options import ConfiguredBackend
@@ -48,7 +48,7 @@ def run(
         job._state.retries = retries
         if job._claim.is_acked:
             _finish(result, backend, job, status=Status.SUCCESSFUL)
-        elif _is_final(error, job):
+        elif is_final(error, job):
             kind = type(_reported(error))
             result.errors.append(
                 base.TaskError(
@@ -80,17 +80,6 @@ def _reported(error: BaseException) -> BaseException:
     """Return an outcome without the group around it, as the job's stored error has it."""
     inner = members(error)
     return inner[0] if len(inner) == 1 and isinstance(inner[0], DeadLetter | Retry) else error
-
-
-def _is_final(error: BaseException, job: RunningJob) -> bool:
-    """Return whether the worker will dead-letter the job for this exception."""
-    error = deciding_member(error, partial(is_fatal, job))
-    if isinstance(error, Snooze | AbandonLease):
-        return False
-    retried = isinstance(error, Retry) or not (
-        is_fatal(job, error) or isinstance(error, DeadLetter)
-    )
-    return not retried or is_last_attempt(job)
 
 
 def _finish(

@@ -9,12 +9,17 @@ from __future__ import annotations
 import asyncio
 import inspect
 import sys
-from collections.abc import Callable
-from contextlib import AsyncExitStack
+from collections.abc import Callable, Iterator
+from contextlib import AsyncExitStack, ExitStack, contextmanager
 from contextvars import ContextVar
 from typing import Any
 
+from .._options import Options
 from .._runtime._log import log
+
+_LARGEST_POOL = 32
+"""The size up to which a pool grows. An `AsyncWorker` could otherwise fill a default server."""
+_POOL_TIMEOUT = 3600.0
 
 in_test = ContextVar("pgq_sql.django_test", default=False)
 """Whether the handler's ORM calls must run in the thread that has a test's open transaction."""
@@ -65,6 +70,41 @@ async def call_async(
     if errors:
         raise errors.pop()
     return result
+
+
+@contextmanager
+def pools_for(worker: Options) -> Iterator[None]:
+    """Keep handlers from failing because Django's pools are smaller than the worker.
+
+    A pool whose size is not configured grows. Handlers wait for the connections of any other.
+    """
+    concurrency = 1 if worker.processes else worker.concurrency
+    with ExitStack() as stack:
+        for alias, pool, options in _pools():
+            if options is True or not options.keys() & {"min_size", "max_size"}:
+                stack.callback(pool.resize, pool.min_size, pool.max_size)
+                pool.resize(pool.min_size, max(pool.max_size, min(concurrency, _LARGEST_POOL)))
+            if pool.max_size < concurrency:
+                stack.callback(setattr, pool, "timeout", pool.timeout)
+                pool.timeout = max(pool.timeout, _POOL_TIMEOUT)
+                log.warning(
+                    "the pool of Django's database %r has %d connections, but the worker's"
+                    " concurrency is %d; handlers will wait for them unless you raise its max_size",
+                    *(alias, pool.max_size, concurrency),
+                )
+        yield
+
+
+def _pools() -> Iterator[tuple[str, Any, Any]]:
+    connections = _connections()
+    for alias, entry in connections.settings.items() if connections else ():
+        options = entry["OPTIONS"].get("pool")
+        if (
+            options
+            and (pool := getattr(connections[alias], "pool", None))
+            and hasattr(pool, "resize")
+        ):
+            yield alias, pool, options
 
 
 def close_connections() -> None:

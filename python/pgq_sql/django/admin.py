@@ -1,0 +1,41 @@
+"""Links the dashboard from Django's admin."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Any
+
+from django.contrib import admin
+from django.core.exceptions import PermissionDenied
+from django.http import HttpRequest, HttpResponse, HttpResponseRedirect
+
+from ._dashboard_checks import dashboard_url
+from .models import Job
+
+__all__: list[str] = []
+
+_ModelAdmin = admin.ModelAdmin[Job] if TYPE_CHECKING else admin.ModelAdmin
+
+
+@admin.register(Job)
+class _DashboardLink(_ModelAdmin):
+    """Appears only if the project has the dashboard, and the user can open it."""
+
+    def has_module_permission(self, request: HttpRequest) -> bool:
+        return self.has_view_permission(request)
+
+    def has_view_permission(self, request: HttpRequest, *_: Any, **__: Any) -> bool:
+        if dashboard_url() is None:
+            return False
+        from ._dashboard import admits  # it needs the web extra
+
+        return admits(request)
+
+    def has_add_permission(self, *_: Any, **__: Any) -> bool:
+        return False
+
+    has_change_permission = has_delete_permission = has_add_permission
+
+    def changelist_view(self, *_: Any, **__: Any) -> HttpResponse:
+        if (url := dashboard_url()) is None:
+            raise PermissionDenied
+        return HttpResponseRedirect(url)
