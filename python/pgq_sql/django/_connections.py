@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+import threading
+from collections.abc import Callable, Mapping
 from functools import partial
 from typing import Any
 
@@ -12,8 +13,16 @@ from django.utils.connection import ConnectionProxy
 
 from ..client import AsyncClient, Client
 from ..client._internal import database_of, with_database
-from . import _first_migrate, _settings
+from . import _settings
 from ._test_isolation import autocommit_connection
+
+
+class _ThreadState(threading.local):
+    before_use: Callable[[], None] | None = None
+    """Prepares the database for `client` while this thread runs `migrate`."""
+
+
+this_thread = _ThreadState()
 
 
 def _password(alias: str) -> str | None:
@@ -68,11 +77,10 @@ class _FromSettings:
 class DjangoClient(_FromSettings, Client):  # type: ignore[override]
     """The class of `client`."""
 
-    @property
-    def _database(self) -> Any:
-        if _first_migrate.state.created is not None:
-            _first_migrate.prepare()
-        return super()._database
+    def _resolved(self) -> Any:
+        if this_thread.before_use is not None:
+            this_thread.before_use()
+        return super()._resolved()
 
     def close(self) -> None:
         """Do nothing, because the client keeps no connection of its own."""

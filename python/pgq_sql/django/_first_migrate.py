@@ -7,7 +7,6 @@ it import task modules, which may need tables that do not exist yet.
 
 from __future__ import annotations
 
-import threading
 from contextlib import suppress
 from typing import Any
 
@@ -17,47 +16,49 @@ from .._schema import _install
 from .._schema._releases import BASE
 from ..errors import NotAllowed
 from . import _migrating, _settings
-
-
-class _State(threading.local):
-    created: set[str] | None = None
-    """The queues that exist. None unless this thread is running `migrate`."""
-    installed = False
-
-
-state = _State()
+from ._connections import client, this_thread
+from ._registry import tasks
 
 
 def begin(using: str, plan: _migrating.Plan = (), **_: Any) -> None:
     """Receive `pre_migrate`."""
     reverses = any(back and isinstance(one, _migrating.Migration) for one, back in plan)
-    state.created = set() if _migrating.holds_schema(using) and not reverses else None
-    state.installed = False
+    applies = _migrating.holds_schema(using) and not reverses
+    this_thread.before_use = _Preparation(using) if applies else None
 
 
 def end(**_: Any) -> None:
     """Receive `post_migrate`, before the receivers that do the same work for all tasks."""
-    state.created = None
+    this_thread.before_use = None
 
 
-def prepare() -> None:
-    """Install the schema and create the queues, in the transaction of the running migration."""
-    from ._registry import tasks
+class _Preparation:
+    """Installs the schema and creates the queues, in the transaction of the running migration."""
 
-    if (created := state.created) is None:
-        return
-    state.created = None  # the calls below use the client too
-    try:
-        connection = connections[_settings.alias()]
-        if not state.installed:
-            with transaction.atomic(connection.alias), _migrating.runner(connection) as run:
-                if _install.reported(run, _settings.current().schema) == BASE:
-                    _migrating.upgrade(connection, _migrating.NEWEST)
-            state.installed = True
+    def __init__(self, alias: str) -> None:
+        self._connection = connections[alias]
+        self._is_installed = False
+        self._created: set[str] = set()
+
+    def __call__(self) -> None:
+        this_thread.before_use = None  # the calls below use the client too
+        try:
+            self._install()
+            self._create_queues()
+        finally:
+            this_thread.before_use = self
+
+    def _install(self) -> None:
+        if self._is_installed:
+            return
+        with transaction.atomic(self._connection.alias), _migrating.runner(self._connection) as run:
+            if _install.reported(run, _settings.current().schema) == BASE:
+                _migrating.upgrade(self._connection, _migrating.NEWEST)
+        self._is_installed = True
+
+    def _create_queues(self) -> None:
         for name, arguments in tasks._creation_order().items():
-            if name not in created:
-                with suppress(NotAllowed), transaction.atomic(connection.alias):
-                    tasks._clients.sync.create_queue(name, **arguments, conn=connection)
-                created.add(name)
-    finally:
-        state.created = created
+            if name not in self._created:
+                with suppress(NotAllowed), transaction.atomic(self._connection.alias):
+                    client.create_queue(name, **arguments, conn=self._connection)
+                self._created.add(name)

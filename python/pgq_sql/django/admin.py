@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from django.contrib import admin
 from django.core.exceptions import PermissionDenied
@@ -13,11 +13,9 @@ from .models import Job
 
 __all__: list[str] = []
 
-_ModelAdmin = admin.ModelAdmin[Job] if TYPE_CHECKING else admin.ModelAdmin
-
 
 @admin.register(Job)
-class _DashboardLink(_ModelAdmin):
+class _DashboardLink(admin.ModelAdmin):  # type: ignore[type-arg]
     """Appears only if the project has the dashboard, and the user can open it."""
 
     def has_module_permission(self, request: HttpRequest) -> bool:

@@ -295,7 +295,7 @@ class Worker(_Worker):
             threads = partial(ThreadRunner, options.concurrency)
             dispatcher = self._start(client, options, threads, transactions)
             try:
-                with pools_for(options):
+                with pools_for(0 if options.processes else options.concurrency):
                     dispatcher.run(until_idle)
             finally:
                 self._finish()
@@ -375,7 +375,7 @@ class AsyncWorker(_Worker):
             transactions = for_handlers(client, self._options.concurrency, self.worker)
             dispatcher = self._start(client, options, tasks.start, transactions)
             try:
-                with pools_for(options):
+                with pools_for(0 if options.processes else options.concurrency):
                     running = in_thread(partial(dispatcher.run, until_idle), "pgq-dispatcher")
                     await self._wait_for_dispatcher(running)
             finally:

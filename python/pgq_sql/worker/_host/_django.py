@@ -14,7 +14,6 @@ from contextlib import AsyncExitStack, ExitStack, contextmanager
 from contextvars import ContextVar
 from typing import Any
 
-from .._options import Options
 from .._runtime._log import log
 
 _LARGEST_POOL = 32
@@ -73,12 +72,11 @@ async def call_async(
 
 
 @contextmanager
-def pools_for(worker: Options) -> Iterator[None]:
+def pools_for(concurrency: int) -> Iterator[None]:
     """Keep handlers from failing because Django's pools are smaller than the worker.
 
     A pool whose size is not configured grows. Handlers wait for the connections of any other.
     """
-    concurrency = 1 if worker.processes else worker.concurrency
     with ExitStack() as stack:
         for alias, pool, options in _pools():
             if options is True or not options.keys() & {"min_size", "max_size"}:
