@@ -15,7 +15,7 @@ from .._text._warnings import Location, warn
 from .._values._field import Field
 from ..errors import InvalidArgument, InvalidJson, ValueChangedWarning
 from ._clients import Clients
-from ._definition import annotations_of, location_of, signature
+from ._definition import annotations_of, bound_keywords, location_of, signature
 
 
 class Codec:
@@ -30,15 +30,19 @@ class Codec:
         self._hint_for = hint_for
         self._location = location_of(function)
         self._label = label = f"task {name}"
-        self._signature = signature(function)
-        parameters = self._signature.parameters.values()
+        declared, hints = signature(function), annotations_of(name, function)
+        self._fields: dict[str, Field] = {}
+        for key in declared.parameters:
+            try:
+                self._fields[key] = Field(f"{label}: argument {key}", hints.get(key, Any))
+            except TypeError:
+                # A call may override a partial's keyword, unless that is a resource.
+                if key not in bound_keywords(function):
+                    raise
+        parameters = [declared.parameters[key] for key in self._fields]
+        self._signature = declared.replace(parameters=parameters)
         self._positional = [one.name for one in parameters if one.kind is not one.KEYWORD_ONLY]
         self._required = {one.name for one in parameters if one.default is one.empty}
-        hints = annotations_of(name, function)
-        self._fields = {
-            key: Field(f"{label}: argument {key}", hints.get(key, Any))
-            for key in self._signature.parameters
-        }
         self.result: Field | None = None
         if "return" in hints:
             # Rejecting a result loses it, whereas a list loses none of a tuple's items.

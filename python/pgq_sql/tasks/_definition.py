@@ -1,17 +1,23 @@
-"""Reads the parameters and annotations of a task's function."""
+"""Reads and checks the functions that an application gives to `Tasks`."""
 
 from __future__ import annotations
 
 import inspect
 import sys
 from collections.abc import Callable
+from contextlib import AbstractAsyncContextManager, AbstractContextManager
 from functools import partial
+from types import SimpleNamespace
 from typing import Any, get_type_hints
 
 from .._text._warnings import Location, warn
 from ..errors import MethodTaskWarning
 
 _RECEIVERS = ("self", "cls")
+
+
+class Unknown:
+    """Replaces an annotation that cannot be resolved. It does not convert to JSON."""
 
 
 def signature(function: Callable[..., object]) -> inspect.Signature:
@@ -24,14 +30,45 @@ def signature(function: Callable[..., object]) -> inspect.Signature:
 
 
 def annotations_of(name: str, function: Callable[..., object]) -> dict[str, Any]:
-    """Return the evaluated annotations."""
+    """Return the evaluated annotations. That of a value which a partial binds may be `Unknown`."""
     try:
-        return get_type_hints(_underlying(function), include_extras=True)
+        try:
+            return get_type_hints(_underlying(function), include_extras=True)
+        except NameError:
+            if not isinstance(function, partial):
+                raise
+            return _annotations_of_partial(function)
     except NameError as error:
         raise TypeError(
             f"task {name}: cannot resolve an annotation: {error}."
             " Define or import it at module level, not under TYPE_CHECKING"
         ) from error
+
+
+def bound_keywords(function: Callable[..., object]) -> set[str]:
+    """Return the parameters that a partial binds by keyword."""
+    inner = inspect.unwrap(function, stop=lambda one: isinstance(one, partial))
+    return {*inner.keywords, *bound_keywords(inner.func)} if isinstance(inner, partial) else set()
+
+
+def qualified_name(function: Callable[..., object]) -> tuple[object, object]:
+    """Return the module and the name of the code that a task runs."""
+    code = _underlying(function)
+    return getattr(code, "__module__", None), getattr(code, "__qualname__", None)
+
+
+def check_lifespan(lifespan: object) -> None:
+    """Raise TypeError unless a call of `lifespan` may return a context manager."""
+    if isinstance(lifespan, AbstractContextManager | AbstractAsyncContextManager):
+        raise TypeError("lifespan must be a function; pass it without calling it")
+    if not callable(lifespan):
+        raise TypeError(f"lifespan must be a function, not {type(lifespan).__name__}")
+    if inspect.isgeneratorfunction(lifespan):
+        raise TypeError("lifespan must be decorated with @contextlib.contextmanager")
+    if inspect.isasyncgenfunction(lifespan) or inspect.iscoroutinefunction(lifespan):
+        raise TypeError(
+            "lifespan must yield, and be decorated with @contextlib.asynccontextmanager"
+        )
 
 
 def check(name: str, function: Callable[..., object]) -> None:
@@ -44,6 +81,14 @@ def check(name: str, function: Callable[..., object]) -> None:
     for one in signature(function).parameters.values():
         if one.kind not in (one.POSITIONAL_OR_KEYWORD, one.KEYWORD_ONLY):
             raise TypeError(f"task {name}: parameter {one.name} is {one.kind.description}")
+        if isinstance(one.default, getattr(sys.modules.get("fastapi.params"), "Depends", ())):
+            warn(
+                UserWarning(
+                    f"task {name}: a worker does not resolve Depends, the default of parameter"
+                    f" {one.name}. Create the resource in Tasks(lifespan=...), and get it from"
+                    " tasks.state()"
+                )
+            )
     # An annotated `self` is an ordinary argument, such as a model.
     first = _first_parameter_in_class(function)
     if first and first.name in _RECEIVERS and first.annotation is first.empty:
@@ -69,6 +114,24 @@ def location_of(function: Callable[..., object]) -> Location | None:
     if (code := getattr(inner, "__code__", None)) is None:
         return None
     return Location(code.co_filename, code.co_firstlineno, getattr(inner, "__globals__", {}))
+
+
+def _annotations_of_partial(function: partial[object]) -> dict[str, Any]:
+    found = signature(function)
+    written = {key: one.annotation for key, one in found.parameters.items()}
+    written["return"] = found.return_annotation
+    variables = getattr(inspect.unwrap(_underlying(function)), "__globals__", {})
+    hints: dict[str, Any] = {}
+    for key, annotation in written.items():
+        if annotation is not found.empty:
+            holder = SimpleNamespace(__annotations__={key: annotation})
+            try:
+                hints |= get_type_hints(holder, variables, include_extras=True)
+            except NameError:
+                if key not in bound_keywords(function):
+                    raise
+                hints[key] = Unknown
+    return hints
 
 
 def _is_method(name: str) -> str:

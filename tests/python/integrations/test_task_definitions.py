@@ -7,7 +7,7 @@ from functools import cache, partial, wraps
 import pytest
 from pydantic import BaseModel
 
-from pgq_sql import Client, MethodTaskWarning
+from pgq_sql import Client, InvalidArgument, MethodTaskWarning
 from pgq_sql.tasks import Tasks
 from pgq_sql.testing import drain
 
@@ -136,3 +136,35 @@ def test_other_callables_get_their_arguments(client):
         one.enqueue(Decimal(1))
     drain(client, tasks, reraise=True)
     assert received == [(prefix, Decimal(1)) for prefix in by_prefix]
+
+
+class Mailer:
+    """A resource that does not convert to JSON."""
+
+
+@pytest.mark.parametrize("annotation", [Mailer, "OnlyForTypeCheckers"])
+def test_a_partial_binds_a_resource_by_keyword(client, annotation):
+    tasks, received, mailer = Tasks(client), [], Mailer()
+
+    def send(total: Decimal, mailer: annotation, copies: int = 1):
+        received.append((total, mailer, copies))
+
+    task = tasks.task("send", queue="q")(partial(send, mailer=mailer, copies=2))
+    task.enqueue(Decimal(1))
+    task.enqueue(Decimal(2), copies=3)
+    with pytest.raises(InvalidArgument, match="unexpected keyword argument 'mailer'"):
+        task.enqueue(Decimal(3), mailer=mailer)
+    drain(client, tasks, reraise=True)
+    assert received == [(1, mailer, 2), (2, mailer, 3)]
+
+
+@pytest.mark.parametrize("marker", ["Depends", "Security"])
+def test_a_fastapi_dependency_causes_a_warning(marker):
+    default, tasks = getattr(pytest.importorskip("fastapi"), marker)(Mailer), Tasks(Client())
+
+    def send(to: str, mailer=default): ...
+
+    with pytest.warns(UserWarning, match=r"task send: .* parameter mailer.*lifespan") as caught:
+        tasks.task()(send)
+    assert caught[0].filename == __file__
+    tasks.task("bound")(partial(send, mailer=Mailer()))
