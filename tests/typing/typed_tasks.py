@@ -1,5 +1,8 @@
 """A task keeps its function's parameter and result types."""
 
+from collections.abc import AsyncIterator, Iterator
+from contextlib import asynccontextmanager, contextmanager
+from datetime import timedelta
 from typing import assert_type
 from uuid import UUID, uuid4
 
@@ -21,7 +24,29 @@ async def fetch(url: str) -> int:
     return len(url)
 
 
+@contextmanager
+def lifespan() -> Iterator[UUID]:
+    yield uuid4()
+
+
+@asynccontextmanager
+async def async_lifespan(_tasks: Tasks) -> AsyncIterator[list[str]]:
+    yield []
+
+
+with_state = Tasks(client, lifespan=lifespan)
+
+
+def any_tasks(given: Tasks) -> Tasks:
+    return given
+
+
 async def accepted() -> None:
+    assert_type(with_state.state(), UUID)
+    assert_type(Tasks(client, lifespan=async_lifespan).state(), list[str])
+    drain(client, any_tasks(with_state))
+    tasks.worker(["emails"], concurrency=2, report_interval=None)
+    tasks.async_worker(drain_timeout=timedelta(seconds=1))
     assert_type(send(uuid4()), str)
     assert_type(await fetch("a"), int)
     assert_type(send.using(priority=1).enqueue(uuid4(), copies=2).result(), str)
@@ -32,6 +57,9 @@ async def accepted() -> None:
 
 
 def rejected() -> None:
+    Tasks(client, lifespan=uuid4)  # type: ignore[arg-type]
+    tasks.worker(concurency=2)  # type: ignore[call-arg]
+    tasks.async_worker(drain_timeout=10)  # type: ignore[arg-type]
     send.enqueue("a")  # type: ignore[arg-type]
     send.enqueue()  # type: ignore[call-arg]
     send.using(priority=1).enqueue(uuid4(), copy=2)  # type: ignore[call-arg]

@@ -2,15 +2,17 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from contextlib import AbstractContextManager, contextmanager
 from datetime import timedelta
 from typing import TYPE_CHECKING, Any, Protocol
 
 from django.apps import apps
+from django.utils.module_loading import import_string
 
 from ..errors import InvalidArgument
 from ..tasks import Tasks
+from ..tasks._definition import check_lifespan
 from . import _admins, _hints, _settings
 from ._connections import async_client, client
 from ._discovery import discover, import_views, skipped
@@ -42,6 +44,7 @@ class DjangoTasks(Tasks):
     _prepare = (
         "write task.prepare(...), or pgq_sql.django.backend.prepare(task, ...) for a Django task"
     )
+    _set_lifespan = 'Set PGQ["LIFESPAN"] to its dotted path.'
 
     def __init__(self) -> None:
         super().__init__(client, async_client, application="django")
@@ -85,6 +88,13 @@ class DjangoTasks(Tasks):
                 for name in registry.keys() - names:
                     del registry[name]
             raise
+
+    def _get_lifespan(self) -> Callable[..., object] | None:
+        if (path := _settings.current().lifespan) is None:
+            return None
+        lifespan: Callable[..., object] = import_string(path) if isinstance(path, str) else path
+        check_lifespan(lifespan)
+        return lifespan
 
     def _enqueue_hints(self) -> AbstractContextManager[None]:
         return _hints.for_enqueue()

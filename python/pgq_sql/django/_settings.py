@@ -34,6 +34,7 @@ class Settings:
     queues: Mapping[str, Mapping[str, Any]] = field(default_factory=dict)
     task_modules: Sequence[str] | None = None
     dashboard: Mapping[str, Any] = field(default_factory=dict)
+    lifespan: str | None = None
 
 
 def current() -> Settings:

@@ -23,7 +23,7 @@ _loops: dict[int, asyncio.AbstractEventLoop] = {}
 """The loop of each process id. Tasks share it, because pools and sessions bind to one loop."""
 
 
-def _shared_loop() -> asyncio.AbstractEventLoop:
+def shared_loop() -> asyncio.AbstractEventLoop:
     """Return the process's loop, and start a new one if it has none that is open."""
     with _fork.lock:
         loop = _loops.get(os.getpid())
@@ -39,15 +39,15 @@ def _run_loop(loop: asyncio.AbstractEventLoop) -> None:
         run_until_done(loop, loop.create_future())
 
 
-def run_in_loop(awaitable: Awaitable[object], lost: Lost) -> object:
-    """Return the result of a coroutine, and cancel it if the job is lost."""
+def run_in_loop(
+    awaitable: Awaitable[object], lost: Lost, needs_shared_loop: Callable[[], bool]
+) -> object:
+    """Return the result of a coroutine, and cancel it if the job is lost.
+
+    In a Django test it runs in a loop of its own, unless it needs the shared one.
+    """
     if _django.in_test.get():
-        from asgiref.sync import async_to_sync
-
-        async def awaited() -> object:
-            return await awaitable
-
-        return async_to_sync(awaited)()
+        return _run_in_django_test(awaitable, shared_loop() if needs_shared_loop() else None)
     outcome: Future[object] = Future()
     started: Future[asyncio.Task[None]] = Future()
 
@@ -61,7 +61,7 @@ def run_in_loop(awaitable: Awaitable[object], lost: Lost) -> object:
     def cancel() -> None:
         started.result().cancel()
 
-    if (loop := _shared_loop()) is running_loop():
+    if (loop := shared_loop()) is running_loop():
         if asyncio.iscoroutine(awaitable):
             awaitable.close()
         raise InvalidState(
@@ -81,6 +81,27 @@ def run_in_loop(awaitable: Awaitable[object], lost: Lost) -> object:
             cancelled = True
             loop.call_soon_threadsafe(cancel)
     return _result(outcome, context)
+
+
+def _run_in_django_test(
+    awaitable: Awaitable[object], loop: asyncio.AbstractEventLoop | None
+) -> object:
+    """Return the result of a coroutine whose ORM calls run in this thread."""
+    from asgiref.sync import SyncToAsync, async_to_sync
+
+    async def awaited() -> object:
+        return await awaitable
+
+    if loop is None:
+        return async_to_sync(awaited)()
+    # async_to_sync uses the loop that sync_to_async has recorded for the calling thread.
+    recorded = vars(SyncToAsync.threadlocal)
+    previous = {key: recorded.get(key) for key in ("main_event_loop", "main_event_loop_pid")}
+    recorded.update(main_event_loop=loop, main_event_loop_pid=os.getpid())
+    try:
+        return async_to_sync(awaited)()
+    finally:
+        recorded.update(previous)
 
 
 async def run_in_thread(function: Callable[[], object]) -> object:

@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
+import asyncio
 import inspect
 import logging
 from collections.abc import Callable, Iterator, Mapping, Sequence
-from contextlib import contextmanager
+from contextlib import contextmanager, nullcontext
 from dataclasses import dataclass
 from datetime import timedelta
 from functools import partial
@@ -20,6 +21,7 @@ from ..worker._handlers._consumers import ConsumerOptions, is_coroutine_function
 from ..worker._internal import Rebuildable, decoded, log, log_job, result_encoder
 from ..worker._job._held_job import HeldJob
 from ..worker._job._outcomes import UnknownTask
+from . import _lifespan
 from ._bridge import run_in_loop, run_in_thread
 from ._current import require_running, running_job
 from ._options import HEADER
@@ -42,6 +44,11 @@ class TaskConsumer(Consumer[Any], Rebuildable):
 
     def _recipe(self, is_async: bool) -> Callable[[], object]:
         return recipe(self.tasks, is_async)
+
+    def _lifespan(self, fail: Callable[[Exception], None] | None) -> Any:
+        registry = next(iter(self.tasks.values()))._registry
+        lifespan = registry._get_lifespan()
+        return nullcontext() if lifespan is None else _lifespan.Use(registry, lifespan, fail)
 
     def _result_for_none(self, job: Job) -> object:
         # JSON null distinguishes None from a result that was not stored.
@@ -67,15 +74,17 @@ def task_consumer(
 
 def handle(tasks: Mapping[str, AnyTask], job: RunningJob) -> object:
     """Run a job for a `Worker`."""
+    _lifespan.worker_loop.set(None)
     with _calling(tasks, job) as (task, call):
         result = call()
         if inspect.isawaitable(result):
-            result = run_in_loop(result, job.lost)
+            result = run_in_loop(result, job.lost, partial(_lifespan.is_async, task._registry))
         return _encode(task, result)
 
 
 async def async_handle(tasks: Mapping[str, AnyTask], job: AsyncRunningJob) -> object:
     """Run a job for an `AsyncWorker`."""
+    _lifespan.worker_loop.set(asyncio.get_running_loop())
     with _calling(tasks, job) as (task, call):
         result = call() if is_coroutine_function(call) else await run_in_thread(call)
         return _encode(task, await result if inspect.isawaitable(result) else result)

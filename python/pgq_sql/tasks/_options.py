@@ -1,13 +1,15 @@
-"""The enqueue options of a task."""
+"""The enqueue options of a task, and the options of its worker."""
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
-from typing import Any
+from collections.abc import Iterable, Mapping, Sequence
+from datetime import timedelta
+from typing import Any, TypedDict
 
 from .._interface._options import EnqueueOptions
 from ..batches import BatchItem
 from ..errors import InvalidArgument
+from ..worker import Schedule
 
 HEADER = "task"
 
@@ -27,6 +29,30 @@ PER_ITEM = frozenset(BatchItem.__annotations__)
 
 class JobOptions(EnqueueOptions, total=False):
     """The options of `Client.enqueue` that `Tasks.task` and `Task.using` accept."""
+
+
+class WorkerOptions(TypedDict, total=False):
+    """The keyword arguments of `Worker` and `AsyncWorker`."""
+
+    concurrency: int
+    prefetch: int
+    worker: str | None
+    poll_interval: timedelta
+    drain_timeout: timedelta
+    listen: bool
+    listener_dsn: str | None
+    schedules: Iterable[Schedule]
+    max_abandoned: int
+    processes: int | None
+    max_jobs_per_process: int | None
+    find_shard: bool
+    max_memory_per_process: int | None
+    renew_interval: timedelta | None
+    report_interval: timedelta | None
+    sweep_interval: timedelta | None
+    create_queues: bool
+    prune_schedules: bool
+    force_schedules: bool
 
 
 def checked(options: Mapping[str, Any]) -> dict[str, Any]:

@@ -5,10 +5,10 @@ from __future__ import annotations
 import inspect
 import sys
 from collections.abc import Callable, Coroutine, Iterable, Iterator, Mapping
-from contextlib import AbstractContextManager, contextmanager
+from contextlib import AbstractAsyncContextManager, AbstractContextManager, contextmanager
 from dataclasses import fields, replace
 from datetime import timedelta
-from typing import Any, Protocol, TypeVar, Unpack, overload
+from typing import TYPE_CHECKING, Any, Generic, Protocol, TypeAlias, TypeVar, Unpack, cast, overload
 from uuid import UUID
 
 import pgq_sql  # its attributes import the worker on first use
@@ -18,13 +18,25 @@ from .._integration._task_registry import TaskRegistry
 from ..client import AsyncClient, Client
 from ..client._internal import database_of
 from ..client._new_queues import creation_order, may_not_create, with_create_hint
-from ..errors import InvalidArgument, NotAllowed
+from ..errors import InvalidArgument, InvalidState, NotAllowed
 from ..models import SentSignal
 from ..words import Misfire, Overlap, Signalled
 from ..worker import Consumer, Schedule
 from ._clients import Clients
-from ._options import JobOptions
+from ._definition import check_lifespan, qualified_name
+from ._options import JobOptions, WorkerOptions
+from ._origins import Origin
 from ._task import AnyTask, Call, P, T, Task
+
+if TYPE_CHECKING:
+    import typing_extensions
+
+    S = typing_extensions.TypeVar("S", covariant=True, default=Any)
+else:
+    S = TypeVar("S", covariant=True)  # a default requires Python 3.13
+
+Manager: TypeAlias = AbstractAsyncContextManager[T] | AbstractContextManager[T]
+Lifespan: TypeAlias = Callable[[], Manager[T]] | Callable[[Any], Manager[T]]
 
 W = TypeVar("W", "pgq_sql.Worker", "pgq_sql.AsyncWorker")
 
@@ -42,7 +54,7 @@ class Decorator(Protocol):
     def __call__(self, function: Callable[P, T], /) -> Task[P, T, T]: ...
 
 
-class Tasks(TaskRegistry):
+class Tasks(TaskRegistry, Generic[S]):
     """Registers tasks and creates workers for them.
 
     One client serves both sync and async calls, unless it uses a pool or is a subclass. In that
@@ -55,12 +67,22 @@ class Tasks(TaskRegistry):
 
     `application` names the owner of the schedules. Without it, two `Tasks` objects are versions of
     one application only if they have a module name, a queue and a schedule name in common.
+
+    `lifespan` is a function that returns a sync or async context manager, whose value `state`
+    returns. If it requires an argument, it receives this object. Each process that runs tasks
+    enters it before the first task, and leaves it when its last worker or drain ends. An async
+    lifespan runs in the event loop of the async tasks, so workers in different loops each have
+    their own. If it fails, the worker stops and raises InvalidState with the cause.
+
+    Shutdown does not wait for a task that outlasts `drain_timeout`. A child process has 10 seconds
+    for it. A child that is killed, or that is still starting when the worker stops, skips it.
     """
 
     _queue_defaults: Mapping[str, Any] = {}
     """Replaces the server's defaults for the queues that these tasks and their workers create."""
     _prepare = "write task.prepare(...)"
     """Says how to make the call that `schedule` requires."""
+    _set_lifespan = "Pass lifespan= to Tasks."
 
     def __init__(
         self,
@@ -70,9 +92,17 @@ class Tasks(TaskRegistry):
         conn: Current | None = None,
         middleware: Iterable[Callable[[Any], Any]] = (),
         application: str | None = None,
+        lifespan: Lifespan[S] | None = None,
     ) -> None:
+        if lifespan is not None:
+            check_lifespan(lifespan)
+        self._lifespan_function = lifespan
+        self._origins: dict[tuple[str, str], Origin] = {}
         self._application = application
-        self._module: str = sys._getframe(1).f_globals.get("__name__", "__main__")
+        caller = sys._getframe(1).f_globals
+        if caller.get("__name__") == "typing":  # Tasks[State](...)
+            caller = sys._getframe(2).f_globals
+        self._module: str = caller.get("__name__", "__main__")
         self._queue_settings: dict[str, dict[str, Any]] = {}
         self._clients: Clients = Clients(client, async_client, conn)
         self._middleware = tuple(middleware)
@@ -85,6 +115,17 @@ class Tasks(TaskRegistry):
         scheduled = {one.queue for one in self._schedules.values()}
         return sorted(scheduled | {task.queue for task in self._tasks.values()})
 
+    def state(self) -> S:
+        """Return the value of the lifespan. Raises InvalidState if that is not running."""
+        from ._lifespan import value_of
+
+        try:
+            return cast("S", value_of(self))
+        except InvalidState:
+            if self._get_lifespan() is None:
+                raise InvalidState("the tasks have no lifespan", hint=self._set_lifespan) from None
+            raise
+
     def queue(self, name: str, **settings: Any) -> None:
         """Declare the settings with which `create_queues` creates a queue.
 
@@ -92,9 +133,10 @@ class Tasks(TaskRegistry):
         """
         if unknown := settings.keys() - QUEUE_KEYWORDS:
             raise TypeError(f"unknown queue setting {min(unknown)}")
-        if name in self._queue_settings:
+        origin = Origin.of_caller()
+        if name in self._queue_settings and not origin.repeats(self._origins.get(("queue", name))):
             raise InvalidArgument(f"queue {name} is already declared")
-        self._queue_settings[name] = settings
+        self._queue_settings[name], self._origins["queue", name] = settings, origin
 
     def create_queues(self, *, conn: Joinable | None = None) -> list[str]:
         """Create the missing queues, and return their names. Existing queues are not changed.
@@ -134,6 +176,12 @@ class Tasks(TaskRegistry):
 
         `name` defaults to the function's name, and `queue` to 'default'. The worker applies
         `timeout` and `dead_letter_on`; see `Consumer`. The other options apply at enqueue.
+
+        A name must be unique. Reloading a module or running a notebook's cell again replaces the
+        task of the same function, and the schedules that the module or cell declared for it.
+
+        Annotations are evaluated at the first enqueue and when a worker is created. A call may
+        override a keyword that a partial binds, if its type converts to JSON.
         """
         if not isinstance(name, str | None):
             raise TypeError(f"name must be str, not {type(name).__name__}; write @tasks.task()")
@@ -141,7 +189,11 @@ class Tasks(TaskRegistry):
         def register(function: Callable[..., Any]) -> Any:
             if not (key := name or getattr(function, "__name__", "")):
                 raise TypeError(f"a {type(function).__name__} has no name; pass name=")
-            if known := self._tasks.get(key):
+            origin, earlier = (
+                Origin.of_caller(qualified_name(function)),
+                self._origins.get(("task", key)),
+            )
+            if (known := self._tasks.get(key)) and not origin.repeats(earlier):
                 raise InvalidArgument(
                     f"task {key} is already registered",
                     detail=f"the first is in module {known.__module__}",
@@ -149,6 +201,9 @@ class Tasks(TaskRegistry):
                 )
             consumer = Consumer(function, timeout=timeout, dead_letter_on=dead_letter_on)
             self._tasks[key] = Task(self, key, consumer, defaults)
+            self._origins["task", key] = origin
+            if known and earlier:
+                self._forget_schedules(key, earlier)
             return self._tasks[key]
 
         return register
@@ -173,7 +228,8 @@ class Tasks(TaskRegistry):
             raise TypeError(f"call must come from prepare() of one of these tasks; {self._prepare}")
         if (cron is None) == (every is None):
             raise InvalidArgument("a schedule requires exactly one of cron and every")
-        if (name := name or call.task.name) in self._schedules:
+        name, origin = name or call.task.name, Origin.of_caller(call.task.name)
+        if name in self._schedules and not origin.repeats(self._origins.get(("schedule", name))):
             raise InvalidArgument(f"schedule {name} is already registered", hint="Pass name=.")
         if call.task._children:
             raise InvalidArgument(
@@ -197,6 +253,7 @@ class Tasks(TaskRegistry):
             overlap=overlap,
             **options,
         )
+        self._origins["schedule", name] = origin
 
     def signal(
         self, job_id: int, name: str, value: object = None, *, conn: Joinable | None = None
@@ -237,7 +294,9 @@ class Tasks(TaskRegistry):
         client = self._clients.joined(self._clients.async_)
         return await client.signal_by_external_id(queue, external_id, name, value, conn=conn)
 
-    def worker(self, queues: Iterable[str] | None = None, **options: Any) -> pgq_sql.Worker:
+    def worker(
+        self, queues: Iterable[str] | None = None, **options: Unpack[WorkerOptions]
+    ) -> pgq_sql.Worker:
         """Return a `Worker` with these options for `queues`, by default those of all tasks."""
         from ..worker._internal import Worker
 
@@ -245,7 +304,7 @@ class Tasks(TaskRegistry):
         return self._declaring(Worker(self._clients.sync, handlers, **options))
 
     def async_worker(
-        self, queues: Iterable[str] | None = None, **options: Any
+        self, queues: Iterable[str] | None = None, **options: Unpack[WorkerOptions]
     ) -> pgq_sql.AsyncWorker:
         """Like `worker`, but return an `AsyncWorker`."""
         from ..worker._internal import AsyncWorker
@@ -269,6 +328,16 @@ class Tasks(TaskRegistry):
             yield
         finally:
             self._clients = previous
+
+    def _forget_schedules(self, task: str, defined: Origin) -> None:
+        """Remove the schedules that were declared together with a replaced task."""
+        for name in list(self._schedules):
+            origin = self._origins["schedule", name]
+            if origin.subject == task and origin.ran_with(defined):
+                del self._schedules[name]
+
+    def _get_lifespan(self) -> Callable[..., object] | None:
+        return self._lifespan_function
 
     def _enqueue_hints(self) -> AbstractContextManager[None]:
         """Return a context that says how to correct the errors of an enqueue."""

@@ -50,10 +50,11 @@ _defined: WeakKeyDictionary[Task[..., Any, Any], None] = WeakKeyDictionary()
 
 
 class Registry(Protocol):
-    """What a task needs of `Tasks`: its current clients, which `Tasks.bind` replaces, and hints."""
+    """What a task needs of `Tasks`. `Tasks.bind` replaces the clients."""
 
     _clients: Clients
 
+    def _get_lifespan(self) -> Callable[..., object] | None: ...
     def _enqueue_hints(self) -> AbstractContextManager[None]: ...
     def _argument_hint(self, value: object, /) -> str | None: ...
 

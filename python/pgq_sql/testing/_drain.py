@@ -103,7 +103,8 @@ def drain(
 
     While a handler waits for another job's result, ready jobs run as in `drain_on_wait`.
 
-    `handlers` may be a `Tasks` object, whose tasks enqueue through `client` during the drain.
+    `handlers` may be a `Tasks` object, whose tasks enqueue through `client` during the drain. Its
+    lifespan starts and ends with the drain.
 
     With `conn`, the drain runs in that open transaction, and so do the calls of `client` and of the
     tasks until it ends. The default is their default connection, if that has an open transaction.
@@ -245,7 +246,11 @@ def _calls(
         worker = Worker(client, mapping)
         transaction = find(conn, _defaults(client, handlers))
         inline = InlineWorker(worker, client, limit, skipping, reraise, transaction)
-        with closing(inline), _redirected(client, handlers, transaction, conn is not None):
+        with (
+            closing(inline),
+            _redirected(client, handlers, transaction, conn is not None),
+            worker._consumers.lifespan(),
+        ):
             yield Calls(inline, None)
 
 
@@ -271,4 +276,5 @@ async def _async_calls(
                 partial(InlineWorker, worker, client, limit, skipping, reraise, transaction),
             )
             with closing(inline), _redirected(client, handlers, transaction, conn is not None):
-                yield Calls(inline, loop)
+                async with worker._consumers.lifespan():
+                    yield Calls(inline, loop)

@@ -15,7 +15,7 @@ from contextlib import closing, nullcontext
 from dataclasses import fields, replace
 from datetime import timedelta
 from functools import partial
-from typing import TypeAlias, TypeVar
+from typing import Any, TypeAlias, TypeVar
 
 from .._db._conninfo import Connection
 from ..client import AsyncClient, Client
@@ -182,6 +182,10 @@ class _Worker(HasApplication):
             log.info("worker %s: queues %s; %s %d", self.worker, queues, unit, options.slots)
             return self._dispatcher
 
+    def _lifespan(self) -> Any:
+        """Enter this before handling signals, so that a signal can interrupt the lifespan."""
+        return nullcontext() if self._options.processes else self._consumers.lifespan(self._fail)
+
     def _fail(self, error: Exception) -> None:
         if self._failure is None:
             self._failure = error
@@ -288,7 +292,11 @@ class Worker(_Worker):
         With `until_idle=True`, also return when no job is ready or running. The worker does not
         wait for jobs that are due later. If a sweep is due, it waits up to 15 seconds for that.
         """
-        with exit_as_error(signals), handle_signals(self._on_signal) if signals else nullcontext():
+        with (
+            self._lifespan(),
+            exit_as_error(signals),
+            handle_signals(self._on_signal) if signals else nullcontext(),
+        ):
             client, options = self._locate(self._client)
             # Every handler thread may have a job transaction open at the same time.
             transactions = for_handlers(client, self._options.concurrency, self.worker)
@@ -352,6 +360,11 @@ class AsyncWorker(_Worker):
         Cancelling this coroutine has the effect of `stop(now=True)`. See `Worker.run` for `signals`
         and `until_idle`.
         """
+        async with self._lifespan():
+            await self._run_handlers(signals, until_idle)
+        return self._result()
+
+    async def _run_handlers(self, signals: bool, until_idle: bool) -> None:
         tasks = self._runner = AsyncRunner(self._options.concurrency)
 
         def interrupt() -> None:
@@ -384,7 +397,6 @@ class AsyncWorker(_Worker):
                 await database_of(transactions).source.close()
                 if self._signalled:
                     detach_executor(asyncio.get_running_loop())
-        return self._result()
 
     async def _wait_for_dispatcher(self, running: asyncio.Future[None]) -> None:
         """Wait for the dispatcher to exit, and defer any cancellation until it has."""

@@ -7,6 +7,7 @@ import sys
 from concurrent.futures import ThreadPoolExecutor
 from datetime import timedelta
 from decimal import Decimal
+from functools import partial
 from types import SimpleNamespace
 from uuid import uuid4
 
@@ -72,6 +73,19 @@ def test_running_job(app, conn):
     drain(app.client, app.tasks, reraise=True)
 
     assert conn.execute("select balance from accounts").fetchone() == (Decimal("3.50"),)
+
+
+def test_shared_resources(client, monkeypatch):
+    httpx = pytest.importorskip("httpx2")
+    transport = httpx.MockTransport(lambda request: httpx.Response(200, text=request.url.path))
+    monkeypatch.setattr(httpx, "AsyncClient", partial(httpx.AsyncClient, transport=transport))
+    exec("".join(blocks("python", "pages.py")), names := {})
+    client.create_queue("default", keep_done=timedelta(hours=1))
+
+    with names["tasks"].bind(client):
+        job = names["fetch"].enqueue("https://example.com/page")
+        drain(client, names["tasks"], reraise=True)
+        assert job.result(0) == "/page"
 
 
 def test_middleware_serves_both_kinds_of_worker(client, database, caplog):

@@ -4,7 +4,8 @@ from __future__ import annotations
 
 import inspect
 import re
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
+from contextlib import nullcontext
 from dataclasses import KW_ONLY, dataclass
 from datetime import timedelta
 from fnmatch import fnmatchcase
@@ -65,6 +66,10 @@ class ConsumerOptions:
         """Return the result to store if the handler returns None."""
         return None
 
+    def _lifespan(self, fail: Callable[[Exception], None] | None) -> Any:  # noqa: ARG002
+        """Return the sync and async context manager within which a process calls the handler."""
+        return nullcontext()
+
 
 @dataclass(frozen=True, slots=True)
 class Consumer(ConsumerOptions, Generic[H]):
@@ -114,6 +119,10 @@ class Consumers(dict[str, AnyConsumer]):
             if is_pattern(name) and fnmatchcase(queue, name):
                 return consumer
         raise KeyError(queue)
+
+    def lifespan(self, fail: Callable[[Exception], None] | None = None) -> Any:
+        """Return the lifespan of the tasks, whose queues all have the same consumer."""
+        return next(iter(self.values()))._lifespan(fail)
 
 
 def consumers(handlers: Mapping[str, object]) -> Consumers:

@@ -30,6 +30,7 @@ from typing import Any
 from ..._db._statements import JsonText
 from ...client import AsyncClient
 from ...client._internal import database_of, for_handlers
+from ...errors import InvalidState
 from ...models import Unreadable
 from .._application import Application
 from .._claim import Claim, Event
@@ -73,6 +74,7 @@ def main(calls: int, notices: int, logs: int, started: int) -> None:
         # A service manager may signal every process, but only the parent decides when to stop.
         stack.enter_context(handle_signals(lambda: None))
         signal.pthread_sigmask(signal.SIG_UNBLOCK, STOP_SIGNALS)
+        application = None
         try:
             preparation, log_settings, label = channel.receive()
             # With this flag, multiprocessing rejects a module that runs the worker on import.
@@ -84,12 +86,17 @@ def main(calls: int, notices: int, logs: int, started: int) -> None:
             forward_logs(log_settings, log_channel)
             executor = Executor(application, label, parent, stack)
         except BaseException as error:
-            parent.send("failed", describe(error).text)
+            has_loaded = application is not None
+            # A failed lifespan has logged its traceback.
+            is_logged = has_loaded and isinstance(error, InvalidState)
+            parent.send("failed", str(error) if is_logged else describe(error).text, has_loaded)
             return
         new_thread(parent.listen, "pgq-parent", log_failure).start()
         parent.send("ready")
         for rows, has_timeout in parent.calls():
             executor.call(rows, has_timeout)
+            if executor.failed:
+                return  # the parent starts another child
 
 
 def _open_channel(descriptor: int) -> Channel:
@@ -206,6 +213,17 @@ class Executor:
             # The application's start-up code, which may open the pool, does not run here.
             run(pool.open)
             stack.callback(run, pool.close)
+        self.failed = False
+        lifespan = self._consumers.lifespan(self._fail)
+        if isinstance(client, AsyncClient):
+            run(lifespan.__aenter__)
+            stack.callback(run, lifespan.__aexit__, None, None, None)
+        else:
+            stack.enter_context(lifespan)
+
+    def _fail(self, failure: Exception) -> None:
+        self.failed = True
+        log_failure(failure)
 
     def call(self, rows: Sequence[Row], has_timeout: bool) -> None:
         """Call the handler for these jobs and send their settlements."""

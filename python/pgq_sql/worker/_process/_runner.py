@@ -141,8 +141,8 @@ class ProcessRunner:
             match child.receive(CHECK_INTERVAL):
                 case ("ready",):
                     return
-                case "failed", error:
-                    raise _cannot_start(error)
+                case "failed", error, has_loaded:
+                    raise _cannot_start(error, None if has_loaded else HINT)
         child.kill()
 
     def _serve(self, child: ProcessGroup) -> None:
@@ -223,6 +223,6 @@ class ProcessRunner:
                 call.executor = None
 
 
-def _cannot_start(reason: str) -> InvalidState:
+def _cannot_start(reason: str, hint: str | None = HINT) -> InvalidState:
     headline, _, detail = reason.partition("\n")
-    return InvalidState(f"a child process cannot start: {headline}", detail=detail, hint=HINT)
+    return InvalidState(f"a child process cannot start: {headline}", detail=detail, hint=hint)
