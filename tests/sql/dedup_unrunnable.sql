@@ -3,7 +3,7 @@ begin;
 set local search_path = pgq_sql, tap, public;
 \ir support/frozen_clock.sql
 \ir support/helpers.sql
-select plan(161);
+select plan(130);
 
 create function pg_temp.pass(duration interval) returns void language sql as $$
   select pg_temp.at((_now() + duration)::text)
@@ -14,17 +14,11 @@ create function pg_temp.queue_with(cause text, policy text default 'standard')
 returns text language plpgsql as $$
 declare
   name constant text := 'q' || (select count(*) from queue);
-  first bigint;
 begin
-  perform create_queue(name, policy => policy, max_attempts => 1 + (cause = 'lost lease')::integer);
-  if cause = 'dependency' then
-    perform create_queue(name || '.first');
-    first := (enqueue(name || '.first')).job_id;
-  end if;
-  perform enqueue(name, '"old"', dedup_key => 'k', depends_on => array_remove(array[first], null),
+  perform create_queue(name, policy => policy, max_attempts => 1 + (cause <> 'last lease')::integer);
+  perform enqueue(name, '"old"', dedup_key => 'k',
     expires_in => case when cause like 'expired%' then interval '1 s' end);
-  perform claim(name, 'w') where cause in ('expired running', 'last lease', 'lost lease');
-  perform dead_letter_job(first) where first is not null;
+  perform claim(name, 'w') where cause <> 'expired';
   perform pg_temp.pass(case when cause like '%lease' then '31 s' else '1 s' end::interval);
   return name;
 end
@@ -42,7 +36,7 @@ $$;
 select create_queue('outbox');
 select is(pg_temp.runs(pg_temp.queue_with(cause, policy), call), 'new',
   concat_ws(', ', cause, policy, way))
-from unnest('{expired,expired running,last lease,dependency}'::text[]) cause,
+from unnest('{expired,expired lease,last lease}'::text[]) cause,
   unnest('{standard,short,singleton,stately,exclusive}'::text[]) policy,
   (values
     ('enqueue', $$ select enqueue($1, '"new"', dedup_key => 'k') $$),
@@ -65,14 +59,14 @@ select is(
   pg_temp.runs(pg_temp.queue_with(cause, 'exclusive'), format(
     $$ select enqueue($1, '"new"', dedup_key => 'k', %s) $$, arguments)),
   'new', concat_ws(', ', cause, arguments))
-from unnest('{expired,expired running,last lease,dependency}'::text[]) cause,
+from unnest('{expired,expired lease,last lease}'::text[]) cause,
   unnest(array['dedup_mode => ''replace''', 'dedup_mode => ''debounce'', dedup_for => ''0''',
     'dedup_for => ''1 h''']) arguments;
 
 -- release_dedup_key agrees with enqueue.
 create temp table prepared as
 select cause, pg_temp.queue_with(cause) as queue
-from unnest('{expired,expired running,last lease,dependency,lost lease}'::text[]) cause;
+from unnest('{expired,expired lease,last lease,lost lease}'::text[]) cause;
 select results_eq(
   $$ select cause from prepared where release_dedup_key(queue, 'k') $$, $$ values ('lost lease') $$,
   'only the job that has an attempt left held its key');
@@ -94,6 +88,28 @@ select pg_temp.pass('1 s');
 select is((enqueue('q', dedup_key => 'window')).outcome, 'existing', 'a window outlasts its job');
 select is((enqueue('q', dedup_key => 'held')).outcome, 'existing', 'a held job can run later');
 
+-- A job that can still be acked or started keeps its key.
+select is((enqueue(pg_temp.queue_with('expired running', policy), dedup_key => 'k')).outcome,
+  'existing', 'a running job keeps its key past expires_at: ' || policy)
+from unnest('{standard,exclusive}'::text[]) policy;
+
+select create_queue('first'), create_queue('then', policy => 'exclusive');
+select (enqueue('first')).job_id as a, (enqueue('first')).job_id as b \gset
+select enqueue('then', '"old"', dedup_key => 'k', depends_on => array[:a, :b]);
+select dead_letter_job(:a);
+select is((enqueue('then', dedup_key => 'k')).outcome, 'existing', 'one dependency is live');
+select ack(job_id, token) from claim('first', 'w');
+select is((enqueue('then', dedup_key => 'k')).outcome, 'existing', 'on_dead has not applied yet');
+select redrive(array[:a]::bigint[]);
+select ack(job_id, token) from claim('first', 'w');
+select is(pg_temp.take('then'), 'old', 'after a redrive, one job with the key runs');
+
+select (enqueue('first')).job_id as a \gset
+select enqueue('then', dedup_key => 'c', depends_on => array[:a]);
+select dead_letter_job(:a);
+select pg_temp.take('then');
+select is((enqueue('then', dedup_key => 'c')).outcome, 'inserted', 'on_dead has cancelled the job');
+
 -- An import does not need the key of an expired job.
 select pg_temp.queue_with('expired') as q \gset
 create temp table file as select array(select export_jobs(array[:'q'])) as lines;
@@ -108,6 +124,9 @@ select pg_temp.pass('1 min');
 select is((_fire_due_schedules(10)).enqueued, 1::bigint, 'the first tick');
 select pg_temp.pass('1 min');
 select is((_fire_due_schedules(10)).enqueued, 1::bigint, 'the next tick, before any sweep');
+select count(*) from claim('ticks', 'w', visibility_timeout => '1 h');
+select pg_temp.pass('1 min');
+select is((_fire_due_schedules(10)).enqueued, 0::bigint, 'a running job blocks past expires_at');
 
 select * from finish();
 rollback;
