@@ -127,13 +127,16 @@ select is(resume(:id), 'resumed', 'it can be resumed');
 select is((select state from pg_temp.only_job()), 'scheduled', 'it is scheduled after resume');
 
 select pg_temp.holder('retrying') as id \gset
+select run_at as due from get_job(:id) \gset
 select is(
   (select outcome from enqueue('q', '"new"', dedup_key => 'k', dedup_mode => 'replace')),
   'replaced', 'replace of a job that waits for its retry');
 select results_eq(
-  $$ select job_id, payload, state, attempt, token, last_error from pg_temp.only_job() $$,
-  format($$ values (%s::bigint, jsonb '"new"', 'ready', 0, 1::bigint, null::text) $$, :id),
-  'replace resets the attempts and the backoff but not the token');
+  $$ select job_id, payload, state, run_at, attempt, token, last_error from pg_temp.only_job() $$,
+  format($$ values (%s::bigint, jsonb '"new"', 'scheduled', timestamptz %L, 0, 1::bigint,
+    null::text) $$,
+    :id, :'due'),
+  'replace resets the attempts but not the token');
 select enqueue('q', delay => '0', dedup_key => 'k', dedup_mode => 'replace');
 select results_eq(
   $$ select attempt, token from claim('q', 'w') $$, $$ values (1, 2::bigint) $$,

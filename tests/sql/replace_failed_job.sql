@@ -1,4 +1,4 @@
--- What a replacement does to the backoff and the retries of the job before it.
+-- What a replacement does to the delay and the retries of the job before it.
 begin;
 set local search_path = pgq_sql, tap, public;
 \ir support/frozen_clock.sql
@@ -6,19 +6,22 @@ set local search_path = pgq_sql, tap, public;
 select plan(7);
 
 select create_queue('q', retry_delay => '1 min');
-select enqueue('q', '"old"', dedup_key => 'k');
-select pg_temp.take(), pg_temp.settle('retry', 'old');
-select enqueue('q', '"new"', dedup_key => 'k', dedup_mode => 'replace');
-select is(pg_temp.take(), 'new', 'a replacement does not wait for the backoff');
+select enqueue('q', '"asked"', dedup_key => 'asked');
+select retry(job_id, token, delay => '1 h') from claim('q', 'w');
+select enqueue('q', '"new"', dedup_key => 'asked', dedup_mode => 'replace');
+select is((select run_at from jobs where dedup_key = 'asked'), _now() + '1 h',
+  'a replacement keeps the delay that retry was given');
 
-select pg_temp.settle('retry', 'new');
-select enqueue('q', '"late"', dedup_key => 'k', dedup_mode => 'replace', delay => '1 h');
-select enqueue('q', '"later"', dedup_key => 'k', dedup_mode => 'replace');
-select is((select run_at from jobs), _now() + '1 h', 'it keeps a delay that was set afterwards');
-
-select enqueue('q', '"old"', dedup_key => 'moved', delay => '1 h', options => '{"attempt": 2}');
+select (enqueue('q', '"moved"', dedup_key => 'moved')).job_id as id \gset
+select retry(job_id, token) from claim('q', 'w');
+select reschedule(:id, delay => '1 day');
 select enqueue('q', '"new"', dedup_key => 'moved', dedup_mode => 'replace');
-select is(pg_temp.take(), '', 'an initial attempt count does not make a delay a backoff');
+select is((select run_at from jobs where job_id = :id), _now() + '1 day',
+  'it keeps the time that reschedule gave a failed job');
+
+select enqueue('q', '"now"', dedup_key => 'moved', dedup_mode => 'replace', delay => '0');
+select is(pg_temp.take(), 'now', 'a delay of 0 ends the wait');
+select pg_temp.settle('ack', 'now');
 
 select enqueue('q', '"first"', dedup_key => 'g', group_key => 'g');
 select pg_temp.take();

@@ -5,7 +5,7 @@
 -- Raises: as _resolve_key and _link_new_jobs.
 -- Notes:  A replaced job keeps its id and stays suspended if it was. It keeps its position unless
 --         it has expired or gets a run time or another priority. If that position is in the past,
---         expires_in counts from now. The backoff of a failed job ends, as its attempts restart.
+--         expires_in counts from now.
 --         debounce is a replacement that sets the run time. In the other modes, dedup_for opens a
 --         window; see table dedup.
 --         Repeated replacements from a trigger are deferred; see table replacement. A call can
@@ -110,8 +110,7 @@ begin
   elsif replaced.lane_id = lane and num_nonnulls(r.delay, r.run_at) = 0
     and (replaced.expires_at <= clock) is not true
   then
-    run_at := least(coalesce(replaced.resume_at, replaced.run_at),
-      case when replaced.attempt > 0 and _has_started(replaced.token) then clock end);
+    run_at := coalesce(replaced.resume_at, replaced.run_at);
   else
     run_at := _run_time(clock, r.delay, r.run_at);
   end if;
