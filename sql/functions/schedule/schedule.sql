@@ -106,7 +106,7 @@ begin
     delete from pruned_pause p where p.schedule = updated.name;
     if found and before.name is null then
       raise warning 'schedule "%" is paused, as it was when it was pruned', name
-        using hint = 'Call resume_schedule to start it.';
+        using errcode = '01JQ1', hint = 'Call resume_schedule to start it.';
       before.paused := true;
       before.tick_at := 'infinity';
     end if;

@@ -59,3 +59,10 @@ def test_import_without_subscriptions(client, logged):
     client.import_jobs(list(client.export_jobs()))
     (warning,) = logged()
     assert "an export has no schedules or subscriptions: omitted subscriptions: 1." in warning
+
+
+def test_schedule_that_was_paused_when_it_was_pruned(client, conn, logged):
+    conn.execute("insert into pgq_sql.pruned_pause values ('s', 'q')")
+    client.schedule("s", "q", every=timedelta(hours=1))
+    (warning,) = logged()
+    assert 'schedule "s" is paused, as it was when it was pruned' in warning
