@@ -6,15 +6,15 @@
  * lifted limit. No transaction may wait forever.
  *
  * One row stands for the backlog. Each session runs one transaction. One of them may first take a
- * lock in another call, and then go on to make a change.
+ * lock in another call, and then go on to make a change. pause_group takes neither lock, and the
+ * group's row in group_setting is not modelled.
  */
 #define SESSIONS 3
 
 #define me (_pid + 1)
 #define TABLE 0
-#define CHANGE 1
-#define PARKING 2
-#define NONE 3
+#define PARKING 1
+#define NONE 2
 #define others_share ((sharers & ~(1 << _pid)) != 0)
 #define is_shareable (owner[PARKING] == 0 || owner[PARKING] == me)
 #define is_free(l) ((owner[l] == 0 || owner[l] == me) && (l != PARKING || !others_share))
@@ -38,7 +38,7 @@
 #define RECORD_KEPT 1
 #endif
 
-byte owner[3];                         /* the exclusive holder of each lock */
+byte owner[2];                         /* the exclusive holder of each lock */
 byte sharers;                          /* one bit for each session that shares the parking lock */
 bit lifted, parked;                    /* committed */
 byte row_lock;
@@ -139,10 +139,9 @@ inline lock_limits() {
 
 inline change() {
   if
-  :: wanted = 1 << CHANGE                                      /* pause_group */
-  :: wanted = 1 << TABLE | 1 << CHANGE                         /* pause_queue, resume_queue */
-  :: wanted = 1 << CHANGE | 1 << PARKING                       /* resume_group */
-  :: wanted = 1 << TABLE | 1 << CHANGE | 1 << PARKING          /* set_group_limits, alter_queue */
+  :: wanted = 1 << TABLE                                       /* pause_queue, resume_queue */
+  :: wanted = 1 << PARKING                                     /* resume_group */
+  :: wanted = 1 << TABLE | 1 << PARKING                        /* set_group_limits, alter_queue */
   fi;
   lock_limits();
   atomic {
@@ -174,7 +173,7 @@ active [SESSIONS] proctype session() {
     if
     :: park()
     :: d_step { is_free(TABLE) -> owner[TABLE] = me }          /* create_queue */
-    :: d_step { is_free(CHANGE) -> owner[CHANGE] = me }        /* pause_group */
+    :: d_step { is_free(PARKING) -> owner[PARKING] = me }      /* resume_group */
     fi;
     change()
   fi;

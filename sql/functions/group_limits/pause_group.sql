@@ -1,6 +1,6 @@
 -- pause_group: stops claims from one group, until a time or until resume_group.
 --
--- Locks:  as _lock_limits; the group's row in group_setting.
+-- Locks:  the group's row in group_setting.
 -- Raises: JQ001 no such queue; 22023 for invalid arguments.
 -- Notes:  It never shortens a pause, so a handler cannot end the pause of an operator.
 --         A claim statement that began earlier may still return jobs of the group.
@@ -18,7 +18,7 @@ set search_path from current
 as $$
 #variable_conflict use_column
 declare
-  target constant queue := _lock_limits(queue, lifting => false, with_table => false);
+  target constant queue := _find_queue(queue);
   clock constant timestamptz := _now();
 begin
   perform _require_group_key(pause_group.group_key);

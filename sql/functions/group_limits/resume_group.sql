@@ -1,7 +1,9 @@
 -- resume_group: ends the pause of a group.
 --
--- Locks:  as _lock_limits; the group's row in group_setting; as _wake_groups.
+-- Locks:  the queue's parking lock; the group's row in group_setting; as _wake_groups.
 -- Raises: JQ001 no such queue; 22023 for invalid arguments; 25001 above READ COMMITTED.
+-- Notes:  The row is locked second, because a claim's transaction that has the first lock may go on
+--         to call pause_group.
 create or replace function resume_group(queue text, group_key text)
 returns boolean
 language plpgsql
@@ -14,8 +16,11 @@ declare
 begin
   perform _check_caller('resume_group');
   perform _require_read_committed('resume_group');
-  target := _lock_limits(queue, lifting => true, with_table => false);
+  target := _find_queue(queue);
   perform _require_group_key(group_key);
+  perform pg_advisory_xact_lock(_group_limits_lock_key(target.id));
+  -- The call may have waited for a change of the queue's limits.
+  target := _find_queue(queue);
   update group_setting s
   set paused_until = _now()
   where s.queue_id = target.id

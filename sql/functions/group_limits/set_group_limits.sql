@@ -1,6 +1,6 @@
 -- set_group_limits: replaces the limits of one group.
 --
--- Locks:  as resume_group, and table queue, so that the queue is not dropped.
+-- Locks:  as _lock_limits; the group's row in group_setting; as _wake_groups.
 -- Raises: JQ001 no such queue; 22023 for invalid arguments; 25001 above READ COMMITTED.
 -- Notes:  A row without limits gets a paused_until in the past, so that a sweep deletes it.
 create or replace function set_group_limits(
@@ -23,7 +23,7 @@ declare
 begin
   perform _check_caller('set_group_limits');
   perform _require_read_committed('set_group_limits');
-  target := _lock_limits(queue, lifting => true, with_table => true);
+  target := _lock_limits(queue, lifting => true);
   perform _require_group_key(group_key);
   perform _check_group_limit('group_limit', group_limit, 10000);
   perform _check_group_limit('rate_limit', rate_limit, 1000000);

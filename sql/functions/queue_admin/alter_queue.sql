@@ -47,7 +47,6 @@ begin
     lifting => sets_group_rate or exists (
       select from queue q
       where q.name = queue collate "C" and q.current and q.group_limit < group_limit),
-    with_table => true,
     linking => dead_letter_queue is not null);
   perform _check_queue_options(options);
   select given.version, given.id, given.current, given.name, max_attempts, visibility_timeout,

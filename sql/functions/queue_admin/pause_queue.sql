@@ -1,6 +1,6 @@
 -- pause_queue: stops claims from a queue until resume_queue.
 --
--- Locks:  as _lock_limits.
+-- Locks:  as _lock_queue_table.
 -- Raises: JQ001 no such queue; 22023 for null.
 -- Notes:  The pause survives restarts. A claim statement that began earlier may still return jobs.
 create or replace function pause_queue(queue text)
@@ -14,7 +14,8 @@ declare
   target queue;
 begin
   perform _check_caller('pause_queue');
-  target := _lock_limits(queue, lifting => false, with_table => true);
+  perform _lock_queue_table();
+  target := _find_queue(queue);
   update queue q set paused = true where q.version = target.version and not q.paused;
   return found;
 end

@@ -1,6 +1,6 @@
 -- resume_queue: resumes a paused queue.
 --
--- Locks:  as _lock_limits.
+-- Locks:  as _lock_queue_table.
 -- Raises: JQ001 no such queue; 22023 for null.
 create or replace function resume_queue(queue text)
 returns boolean
@@ -13,7 +13,8 @@ declare
   target queue;
 begin
   perform _check_caller('resume_queue');
-  target := _lock_limits(queue, lifting => false, with_table => true);
+  perform _lock_queue_table();
+  target := _find_queue(queue);
   update queue q set paused = false where q.version = target.version and q.paused;
   if not found then
     return false;

@@ -97,7 +97,6 @@ def test_installations_use_different_lock_keys(database, conn):
         "_group_lock_key(1, 'g')",
         "_group_lock_key(1, '')",
         "_group_limits_lock_key(1)",
-        "_change_lock_key(1)",
         "_link_lock_key()",
         "_limit_lock_key(1)",
         "_epoch_lock_key()",

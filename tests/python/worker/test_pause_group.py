@@ -81,15 +81,14 @@ def test_group_waits_in_order_and_others_continue(client, database, kind, group_
 
 
 @both
-def test_other_groups_continue_while_a_pause_waits_for_a_change(client, database, connect, kind):
+def test_a_pause_does_not_wait_for_the_change_of_another_group(client, database, connect, kind):
     enqueue(client, "a1 a2 b1 b2 -1")
     admin = connect(autocommit=False)
     admin.execute("select pgq_sql.set_group_limits('q', 'c', group_limit => 5)")
     with running_worker(kind, database, Work(act=throttle_a1), concurrency=1) as worker:
         worker.wait(acked=3)
-        assert paused(client) == []
-        admin.commit()
         wait_until(lambda: paused(client) == ["a"])
+        admin.commit()
     assert remaining(client) == [("a1", 1), ("a2", 1)]
 
 
