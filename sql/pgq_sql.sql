@@ -1447,6 +1447,19 @@ comment on column queue_option.queue_id is 'Id of the queue.';
 comment on column queue_option.name is 'Name of the option.';
 comment on column queue_option.value is 'Value of the option.';
 
+-- given_retry_limit: the versions of queue settings whose retry_max_delay was given as 5 minutes.
+--
+-- Table queue stores the default as the same value, but only a given limit shortens retry_delay.
+-- Like the versions themselves, the rows are never changed or deleted.
+create table given_retry_limit (
+  version bigint primary key
+);
+
+comment on table given_retry_limit is
+  'Versions of queue settings whose retry_max_delay of 5 minutes is not the default. Inserted by '
+  'create_queue, alter_queue and import_jobs.';
+comment on column given_retry_limit.version is 'Version in table queue.';
+
 -- group_cursor: the position of round robin in each lane. The last row of a lane is current.
 --
 -- Claims insert rows and never update one, so they do not wait for each other. The position only
@@ -2371,10 +2384,10 @@ comment on function _queue_of is 'Private: returns the id of the queue that a la
 --
 -- Locks:  none.
 -- Raises: nothing.
--- Notes:  A job cannot run if it has expired, if the lease of its last attempt has expired, or if a
---         failed prerequisite cancels it. It stays in table job until a sweep or claim ends it.
---         A job has at most 1000 dependencies, which are older than its children, so the first 1000
---         links suffice unless on_dead also applies to the children.
+-- Notes:  A job cannot run if it has expired and has no lease, or if the lease of its last attempt
+--         has expired. It stays in table job until a sweep or claim ends it.
+--         A job with a failed dependency can run until on_dead cancels it, because that dependency
+--         may be redriven.
 create or replace function _can_run(job_id bigint)
 returns boolean
 language plpgsql
@@ -2389,22 +2402,15 @@ declare
   clock constant timestamptz := _now();
   subject record;
 begin
-  select j.expires_at, j.lease_until, j.attempt, j.max_attempts, j.settings, j.linked, j.on_dead
-  into subject
+  select j.expires_at, j.lease_until, j.attempt, j.max_attempts, j.settings into subject
   from job j where j.id = _can_run.job_id;
-  if not found or subject.expires_at <= clock then
+  if subject.lease_until > clock then
+    return true;
+  elsif not found or subject.expires_at <= clock then
     return false;
   elsif subject.lease_until <= clock then
     return subject.attempt < coalesce(subject.max_attempts,
       (select q.max_attempts from queue q where q.version = subject.settings));
-  elsif subject.linked and subject.lease_until is null then
-    return not exists (
-      select
-      from (
-        select k.child, k.outcome from link k where k.job_id = _can_run.job_id
-        order by k.job_id desc, -k.on_id desc limit 1000
-      ) l
-      where l.outcome <> 'acked' and coalesce(subject.on_dead = 'cancel', not l.child));
   end if;
   return true;
 end
@@ -3034,6 +3040,27 @@ $$;
 
 comment on function _find_queue is 'Private: returns the current version of the named queue.';
 
+-- _has_given_retry_limit: returns whether the retry_max_delay of a version of queue settings was
+-- given as 5 minutes, which is also the default.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _has_given_retry_limit(version bigint)
+returns boolean
+language plpgsql
+stable
+set search_path from current
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  return exists (select from given_retry_limit g where g.version = _has_given_retry_limit.version);
+end
+$$;
+
+comment on function _has_given_retry_limit is 'Private: returns whether the retry_max_delay of a version of queue settings was given as 5 minutes, which is also the default.';
+
 -- _lock_queue_table: serializes transactions that create, alter or drop queues.
 --
 -- Locks:  table queue until the transaction ends. Readers are not blocked.
@@ -3056,26 +3083,6 @@ end
 $$;
 
 comment on function _lock_queue_table is 'Private: serializes transactions that create, alter or drop queues.';
-
--- _max_retry_delay: returns the limit on retry delays, given the retry_delay and retry_max_delay of
--- a job, which may be null, and the settings of its queue.
---
--- Locks:  none.
--- Raises: nothing.
--- Notes:  A queue's limit of 5 minutes is the default, which does not shorten retry_delay.
-create or replace function _max_retry_delay(
-  own_delay interval,
-  own_max_delay interval,
-  queue_delay interval,
-  queue_max_delay interval
-)
-returns interval
-language sql
-immutable
-return coalesce(own_max_delay, greatest(queue_max_delay,
-  case when queue_max_delay = '5 min' then coalesce(own_delay, queue_delay) end));
-
-comment on function _max_retry_delay is 'Private: returns the limit on retry delays, given the retry_delay and retry_max_delay of a job, which may be null, and the settings of its queue.';
 
 -- _policy_frees_key_on_claim: returns whether a queue policy frees a key when its job is claimed.
 --
@@ -3154,6 +3161,27 @@ end
 $$;
 
 comment on function _try_lock_queue_table is 'Private: takes the lock of _lock_queue_table if it is free, and returns whether it did.';
+
+-- _max_retry_delay: returns the limit on retry delays, given the retry_delay and retry_max_delay of
+-- a job, which may be null, and the settings of its queue.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  The default limit does not shorten retry_delay.
+create or replace function _max_retry_delay(
+  own_delay interval,
+  own_max_delay interval,
+  settings queue
+)
+returns interval
+language sql
+stable
+return coalesce(own_max_delay, case
+  when coalesce(own_delay, settings.retry_delay) > settings.retry_max_delay
+    and settings.retry_max_delay = '5 min' and not _has_given_retry_limit(settings.version)
+  then coalesce(own_delay, settings.retry_delay) else settings.retry_max_delay end);
+
+comment on function _max_retry_delay is 'Private: returns the limit on retry delays, given the retry_delay and retry_max_delay of a job, which may be null, and the settings of its queue.';
 
 -- _epoch_lock_key: returns the key of the advisory lock that protects a change of the epoch.
 --
@@ -4448,8 +4476,7 @@ set search_path from current
 as $$
 declare
   delay constant interval := coalesce(retry_delay, nullif(target.retry_delay, '500 ms'));
-  cap constant interval := _max_retry_delay(
-    retry_delay, retry_max_delay, target.retry_delay, target.retry_max_delay);
+  cap constant interval := _max_retry_delay(retry_delay, retry_max_delay, target);
 begin
   if delay > cap and num_nonnulls(retry_delay, retry_max_delay) > 0 then
     raise warning 'retry_max_delay (%) shortens retry_delay (%)', cap, delay
@@ -10821,19 +10848,6 @@ $$;
 
 comment on function _unpark_waiting_jobs is 'Private: unparks up to n of the waiting jobs that are parked or held on an ended job, defers the others, and returns the number unparked. waiting must ascend.';
 
--- _change_lock_key: returns the key of the advisory lock that serializes the pauses, resumes and
--- changes of limits of a queue and its groups.
---
--- Locks:  none.
--- Raises: nothing.
-create or replace function _change_lock_key(queue_id bigint)
-returns bigint
-language sql
-stable
-return queue_id # ('queue_option'::regclass::bigint << 31);
-
-comment on function _change_lock_key is 'Private: returns the key of the advisory lock that serializes the pauses, resumes and changes of limits of a queue and its groups.';
-
 -- _enforce_group_limits: updates the locked groups after a round of a claim has leased its jobs.
 -- `started` has the group of each attempt that began at `clock`.
 --
@@ -11003,22 +11017,17 @@ $$;
 
 comment on function _is_postponed is 'Private: returns one row, which is true if _hold_group set the job''s run_at.';
 
--- _lock_limits: takes the locks for a pause, a resume or a change of limits, and returns the
--- queue's settings under them. `lifting` means that the change can let parked jobs start.
+-- _lock_limits: takes the locks for a change of limits, and returns the queue's settings under
+-- them. `lifting` means that the change can let parked jobs start.
 --
--- Locks:  table queue if `with_table`; the queue's change lock; its parking lock if `lifting`. All
---         are exclusive and held until the transaction ends.
+-- Locks:  table queue; the queue's parking lock if `lifting`. Both are exclusive and held until the
+--         transaction ends.
 -- Raises: as _find_queue and _lock_queue_table.
--- Notes:  Another transaction can hold any one of the locks, after create_queue, pause_group or
---         claim, and go on to request the others. This function therefore waits for one lock and
---         only tries the others. If one is taken, it releases all and waits for that one.
+-- Notes:  Another transaction can hold either lock, after create_queue, resume_group or claim, and
+--         go on to request the other. This function therefore waits for one lock and only tries the
+--         other. If that is taken, it releases the first and waits for the other.
 --         Its blocks write nothing, so they use no subtransaction id.
-create or replace function _lock_limits(
-  queue text,
-  lifting boolean,
-  with_table boolean,
-  linking boolean default false
-)
+create or replace function _lock_limits(queue text, lifting boolean, linking boolean default false)
 returns queue
 language plpgsql
 volatile
@@ -11027,28 +11036,20 @@ as $$
 declare
   target queue;
   awaited_key bigint;
-  locked_id bigint;
 begin
   loop
     begin
-      if awaited_key is not null then
-        perform pg_advisory_xact_lock(awaited_key);
-      elsif with_table then
+      if awaited_key is null then
         perform _lock_queue_table(linking);
-      end if;
-      locked_id := (_find_queue(queue)).id;
-      if with_table and not _try_lock_queue_table() then
-        awaited_key := null;
-      elsif not pg_try_advisory_xact_lock(_change_lock_key(locked_id)) then
-        awaited_key := _change_lock_key(locked_id);
-      elsif lifting and not pg_try_advisory_xact_lock(_group_limits_lock_key(locked_id)) then
-        awaited_key := _group_limits_lock_key(locked_id);
       else
-        -- Read the settings again, now that no other transaction can change them.
+        perform pg_advisory_xact_lock(awaited_key);
+      end if;
+      awaited_key := null;
+      if _try_lock_queue_table() then
         target := _find_queue(queue);
-        if target.id = locked_id then
-          return target;
-        end if;
+        exit when not lifting;
+        awaited_key := _group_limits_lock_key(target.id);
+        exit when pg_try_advisory_xact_lock(awaited_key);
       end if;
       -- Only a rollback releases the locks.
       raise exception 'a lock for the change is taken' using errcode = 'JQ004';
@@ -11056,10 +11057,11 @@ begin
       null;
     end;
   end loop;
+  return target;
 end
 $$;
 
-comment on function _lock_limits is 'Private: takes the locks for a pause, a resume or a change of limits, and returns the queue''s settings under them. `lifting` means that the change can let parked jobs start.';
+comment on function _lock_limits is 'Private: takes the locks for a change of limits, and returns the queue''s settings under them. `lifting` means that the change can let parked jobs start.';
 
 -- _ready_in_lane: examines the first n due jobs of a lane that have no valid lease. It returns how
 -- many are ready and since when, and how many belong to a paused or exhausted group.
@@ -11356,7 +11358,7 @@ comment on function _wake_postponed_jobs is 'Private: makes the jobs due that _h
 
 -- pause_group: stops claims from one group, until a time or until resume_group.
 --
--- Locks:  as _lock_limits; the group's row in group_setting.
+-- Locks:  the group's row in group_setting.
 -- Raises: JQ001 no such queue; 22023 for invalid arguments.
 -- Notes:  It never shortens a pause, so a handler cannot end the pause of an operator.
 --         A claim statement that began earlier may still return jobs of the group.
@@ -11374,7 +11376,7 @@ set search_path from current
 as $$
 #variable_conflict use_column
 declare
-  target constant queue := _lock_limits(queue, lifting => false, with_table => false);
+  target constant queue := _find_queue(queue);
   clock constant timestamptz := _now();
 begin
   perform _require_group_key(pause_group.group_key);
@@ -11420,8 +11422,10 @@ $comment$;
 
 -- resume_group: ends the pause of a group.
 --
--- Locks:  as _lock_limits; the group's row in group_setting; as _wake_groups.
+-- Locks:  the queue's parking lock; the group's row in group_setting; as _wake_groups.
 -- Raises: JQ001 no such queue; 22023 for invalid arguments; 25001 above READ COMMITTED.
+-- Notes:  The row is locked second, because a claim's transaction that has the first lock may go on
+--         to call pause_group.
 create or replace function resume_group(queue text, group_key text)
 returns boolean
 language plpgsql
@@ -11434,8 +11438,11 @@ declare
 begin
   perform _check_caller('resume_group');
   perform _require_read_committed('resume_group');
-  target := _lock_limits(queue, lifting => true, with_table => false);
+  target := _find_queue(queue);
   perform _require_group_key(group_key);
+  perform pg_advisory_xact_lock(_group_limits_lock_key(target.id));
+  -- The call may have waited for a change of the queue's limits.
+  target := _find_queue(queue);
   update group_setting s
   set paused_until = _now()
   where s.queue_id = target.id
@@ -11468,7 +11475,7 @@ $comment$;
 
 -- set_group_limits: replaces the limits of one group.
 --
--- Locks:  as resume_group, and table queue, so that the queue is not dropped.
+-- Locks:  as _lock_limits; the group's row in group_setting; as _wake_groups.
 -- Raises: JQ001 no such queue; 22023 for invalid arguments; 25001 above READ COMMITTED.
 -- Notes:  A row without limits gets a paused_until in the past, so that a sweep deletes it.
 create or replace function set_group_limits(
@@ -11491,7 +11498,7 @@ declare
 begin
   perform _check_caller('set_group_limits');
   perform _require_read_committed('set_group_limits');
-  target := _lock_limits(queue, lifting => true, with_table => true);
+  target := _lock_limits(queue, lifting => true);
   perform _require_group_key(group_key);
   perform _check_group_limit('group_limit', group_limit, 10000);
   perform _check_group_limit('rate_limit', rate_limit, 1000000);
@@ -12121,8 +12128,7 @@ begin
       'retry_backoff', coalesce(j.retry_backoff, origin.retry_backoff),
       'retry_factor', coalesce(j.retry_factor, origin.retry_factor)::numeric,
       'retry_delay', coalesce(j.retry_delay, origin.retry_delay),
-      'retry_max_delay', _max_retry_delay(
-        j.retry_delay, j.retry_max_delay, origin.retry_delay, origin.retry_max_delay),
+      'retry_max_delay', _max_retry_delay(j.retry_delay, j.retry_max_delay, origin),
       'retry_jitter', coalesce(j.retry_jitter, origin.retry_jitter))))
   || jsonb_strip_nulls(jsonb_build_object('options', nullif(jsonb_strip_nulls(jsonb_build_object(
     'keep_done',
@@ -12793,7 +12799,7 @@ comment on function _insert_batch is 'Private: inserts a nonempty batch of jobs 
 -- Raises: as _resolve_key and _link_new_jobs.
 -- Notes:  A replaced job keeps its id and stays suspended if it was. It keeps its position unless
 --         it has expired or gets a run time or another priority. If that position is in the past,
---         expires_in counts from now. The backoff of a failed job ends, as its attempts restart.
+--         expires_in counts from now.
 --         debounce is a replacement that sets the run time. In the other modes, dedup_for opens a
 --         window; see table dedup.
 --         Repeated replacements from a trigger are deferred; see table replacement. A call can
@@ -12898,8 +12904,7 @@ begin
   elsif replaced.lane_id = lane and num_nonnulls(r.delay, r.run_at) = 0
     and (replaced.expires_at <= clock) is not true
   then
-    run_at := least(coalesce(replaced.resume_at, replaced.run_at),
-      case when replaced.attempt > 0 and _has_started(replaced.token) then clock end);
+    run_at := coalesce(replaced.resume_at, replaced.run_at);
   else
     run_at := _run_time(clock, r.delay, r.run_at);
   end if;
@@ -13520,8 +13525,8 @@ selects the queue's setting.
 If a live job of the queue holds `dedup_key`, `dedup_mode` decides what happens:
 
 * `ignore` keeps that job and returns `existing`. Outside a `dedup_for` window, it inserts the new
-  job if the old one can no longer run: it has expired, has lost the lease of its last attempt, or
-  is to be cancelled by `on_dead`.
+  job if the old one can no longer run: it has expired and is not running, or has lost the lease of
+  its last attempt.
 * `replace` overwrites that job. A running job is not replaced, nor is one whose expired lease has
   not been swept. In those cases the new job is inserted and takes over the key. The call warns if
   it deletes signals that the job has not received.
@@ -13856,7 +13861,7 @@ begin
       coalesce(a.group_key, case when a.dedup_mode <> 'ignore' then a.dedup_key end), 0),
     max_attempts => 2147483647,
     retry_max_delay => least(
-      _max_retry_delay(null, null, source.retry_delay, source.retry_max_delay),
+      _max_retry_delay(null, null, source),
       greatest(source.retry_delay, '1 minute')))).job_id;
 end
 $$;
@@ -15301,7 +15306,7 @@ begin
           coalesce(j.retry_backoff, q.retry_backoff),
           coalesce(j.retry_factor, q.retry_factor),
           coalesce(j.retry_delay, q.retry_delay),
-          _max_retry_delay(j.retry_delay, j.retry_max_delay, q.retry_delay, q.retry_max_delay),
+          _max_retry_delay(j.retry_delay, j.retry_max_delay, q),
           coalesce(j.retry_jitter, q.retry_jitter))),
       lease_until = null,
       resume_at = case when j.group_key is not null then coalesce(j.resume_at, j.run_at) end,
@@ -15758,7 +15763,7 @@ comment on column queues.retry_backoff is 'Backoff type: fixed, linear or expone
 comment on column queues.retry_factor is 'Growth factor of exponential backoff.';
 comment on column queues.retry_delay is 'Delay before the first retry.';
 comment on column queues.retry_max_delay is
-  'Maximum retry delay before jitter. The default of 5 minutes does not shorten retry_delay.';
+  'Maximum retry delay before jitter. Unless it was given, it does not shorten retry_delay.';
 comment on column queues.retry_jitter is 'Range of the uniform random factor on retry delays.';
 comment on column queues.expires_in is
   'Time after its run time at which an unfinished job expires; null for no expiry.';
@@ -16045,7 +16050,7 @@ comment on column jobs.retry_backoff is 'Backoff type: fixed, linear or exponent
 comment on column jobs.retry_factor is 'Growth factor of exponential backoff.';
 comment on column jobs.retry_delay is 'Delay before the first retry.';
 comment on column jobs.retry_max_delay is
-  'Maximum retry delay before jitter. The default of 5 minutes does not shorten retry_delay.';
+  'Maximum retry delay before jitter. Unless it was given, it does not shorten retry_delay.';
 comment on column jobs.retry_jitter is 'Range of the random factor applied to retry delays.';
 comment on column jobs.keep_done is 'Retention period after a job is done; 0 keeps no history.';
 comment on column jobs.dedup_key is 'Dedup key, which a newer job may now hold.';
@@ -17472,7 +17477,7 @@ begin
     delete from pruned_pause p where p.schedule = updated.name;
     if found and before.name is null then
       raise warning 'schedule "%" is paused, as it was when it was pruned', name
-        using hint = 'Call resume_schedule to start it.';
+        using errcode = '01JQ1', hint = 'Call resume_schedule to start it.';
       before.paused := true;
       before.tick_at := 'infinity';
     end if;
@@ -19553,7 +19558,7 @@ begin
   dead.retry_factor := nullif(saved.retry_factor, origin.retry_factor);
   dead.retry_delay := nullif(_fixed_interval(saved.retry_delay), origin.retry_delay);
   dead.retry_max_delay := nullif(_fixed_interval(saved.retry_max_delay),
-    _max_retry_delay(dead.retry_delay, null, origin.retry_delay, origin.retry_max_delay));
+    _max_retry_delay(dead.retry_delay, null, origin));
   dead.retry_jitter := nullif(saved.retry_jitter, origin.retry_jitter);
   return dead;
 exception
@@ -21430,32 +21435,6 @@ $$;
 
 comment on function _check_queue_options is 'Private: validates `options` of create_queue and alter_queue.';
 
--- _limit_retry_delay: returns the new settings of a queue, and warns if the given retry_delay or
--- retry_max_delay conflicts with them.
---
--- Locks:  none.
--- Raises: as _warn_of_capped_delay.
--- Notes:  Once stored, a limit of 5 minutes counts as the default and yields to retry_delay. If the
---         caller gave that limit, retry_delay is lowered to it, which results in the same delays.
-create or replace function _limit_retry_delay(settings queue, given queue)
-returns queue
-language plpgsql
-stable
-set search_path from current
-as $$
-begin
-  perform _warn_of_capped_delay(settings, given.retry_delay, given.retry_max_delay);
-  if given.retry_max_delay < _max_retry_delay(
-    null, null, settings.retry_delay, settings.retry_max_delay)
-  then
-    settings.retry_delay := settings.retry_max_delay;
-  end if;
-  return settings;
-end
-$$;
-
-comment on function _limit_retry_delay is 'Private: returns the new settings of a queue, and warns if the given retry_delay or retry_max_delay conflicts with them.';
-
 -- _queue_option_names: returns the keys that `options` of create_queue and alter_queue may have.
 --
 -- Locks:  none.
@@ -21653,6 +21632,7 @@ declare
   given queue;
   updated queue;
   options_changed boolean;
+  limit_is_given boolean;
   sets_group_rate constant boolean := options ?| '{group_rate_limit,group_rate_interval}'
     or reset && '{group_rate_limit,group_rate_interval}';
 begin
@@ -21661,7 +21641,6 @@ begin
     lifting => sets_group_rate or exists (
       select from queue q
       where q.name = queue collate "C" and q.current and q.group_limit < group_limit),
-    with_table => true,
     linking => dead_letter_queue is not null);
   perform _check_queue_options(options);
   select given.version, given.id, given.current, given.name, max_attempts, visibility_timeout,
@@ -21669,19 +21648,24 @@ begin
     keep_dead, given.dead_letter_queue_id, policy, max_running, rate_limit, rate_interval,
     group_limit, dead_group, notify, max_payload, given.paused, given.created_at
   into given;
-  updated := _limit_retry_delay(
-    _apply_queue_settings(before, given, dead_letter_queue, reset), given);
+  updated := _apply_queue_settings(before, given, dead_letter_queue, reset);
+  limit_is_given := coalesce(retry_max_delay = '5 min',
+    _has_given_retry_limit(before.version) and ('retry_max_delay' = any (reset)) is not true);
   options_changed := _set_queue_options(before.id, options, reset);
   if options_changed and sets_group_rate then
     perform _wake_groups(before, null);
   end if;
-  if updated is not distinct from before then
+  if updated is not distinct from before and limit_is_given = _has_given_retry_limit(before.version)
+  then
+    perform _warn_of_capped_delay(before, retry_delay, retry_max_delay);
     return options_changed;
   end if;
   update queue q set current = false where q.version = before.version;
   updated.version := nextval(pg_get_serial_sequence('queue', 'version'));
   updated.created_at := _now();
   insert into queue overriding system value values (updated.*);
+  insert into given_retry_limit select updated.version where limit_is_given;
+  perform _warn_of_capped_delay(updated, retry_delay, retry_max_delay);
   if (updated.max_running, updated.rate_limit, updated.rate_interval)
     is distinct from (before.max_running, before.rate_limit, before.rate_interval)
   then
@@ -21804,12 +21788,13 @@ begin
   created.name := queue;
   created.paused := false;
   created.created_at := _now();
-  created := _limit_retry_delay(created, given);
   insert into queue overriding system value values (created.*)
   on conflict (name) where current do nothing;
   if not found then
     return false;
   end if;
+  insert into given_retry_limit select created.version where retry_max_delay = '5 min';
+  perform _warn_of_capped_delay(created, retry_delay, retry_max_delay);
   insert into lane (id) values (_lane_id(created.id));
   perform _set_queue_options(created.id, options, '{}');
   return true;
@@ -21833,8 +21818,7 @@ Arguments:
   retry_factor: The growth factor of exponential backoff, 1 to 1000. Null means 2.
   retry_delay: The delay before the first retry. Null means 500 ms.
   retry_max_delay: The longest retry delay, before jitter. Null means 5 min or the `retry_delay` of
-    the job, whichever is longer. A value below `retry_delay` applies, with a warning. An explicit
-    5 min lowers a longer `retry_delay` of the queue, and then counts as null.
+    the job, whichever is longer. A value below `retry_delay` applies, with a warning.
   retry_jitter: The range of a random factor on each retry delay, within `[0,10]`. Null means
     `[0.8,1.2]`.
   expires_in: How long after its run time an unfinished job expires. Null means never.
@@ -21955,7 +21939,7 @@ $comment$;
 
 -- pause_queue: stops claims from a queue until resume_queue.
 --
--- Locks:  as _lock_limits.
+-- Locks:  as _lock_queue_table.
 -- Raises: JQ001 no such queue; 22023 for null.
 -- Notes:  The pause survives restarts. A claim statement that began earlier may still return jobs.
 create or replace function pause_queue(queue text)
@@ -21969,7 +21953,8 @@ declare
   target queue;
 begin
   perform _check_caller('pause_queue');
-  target := _lock_limits(queue, lifting => false, with_table => true);
+  perform _lock_queue_table();
+  target := _find_queue(queue);
   update queue q set paused = true where q.version = target.version and not q.paused;
   return found;
 end
@@ -22026,7 +22011,7 @@ $comment$;
 
 -- resume_queue: resumes a paused queue.
 --
--- Locks:  as _lock_limits.
+-- Locks:  as _lock_queue_table.
 -- Raises: JQ001 no such queue; 22023 for null.
 create or replace function resume_queue(queue text)
 returns boolean
@@ -22039,7 +22024,8 @@ declare
   target queue;
 begin
   perform _check_caller('resume_queue');
-  target := _lock_limits(queue, lifting => false, with_table => true);
+  perform _lock_queue_table();
+  target := _find_queue(queue);
   update queue q set paused = false where q.version = target.version and q.paused;
   if not found then
     return false;
@@ -22676,7 +22662,7 @@ declare
   low constant double precision := lower(target.retry_jitter)::double precision;
   high constant double precision := upper(target.retry_jitter)::double precision;
   ceiling constant double precision := least(date_part('epoch', target.expires_in), 9007199254.74);
-  cap constant interval := _max_retry_delay(null, null, target.retry_delay, target.retry_max_delay);
+  cap constant interval := _max_retry_delay(null, null, target);
   last_delay constant interval := _backoff(
     greatest(retries, 1), target.retry_backoff, target.retry_factor, target.retry_delay, cap,
     '[1,1]');
@@ -25621,6 +25607,8 @@ as $$
       '(id, keep_until)'),
     ('done_job_permanent_pkey', 'done_job_permanent', 'primary',
       '(id, keep_until)'),
+    ('given_retry_limit_pkey', 'given_retry_limit', 'primary',
+      '(version)'),
     ('group_cursor_pkey', 'group_cursor', 'primary',
       '(lane_id, step, writer)'),
     ('group_setting_pkey', 'group_setting', 'primary',
@@ -25957,7 +25945,8 @@ as $$
           'schedule_declaration', 'schedule_owner', 'moved_jobs', 'remote_subscription',
           'schedule_option', 'subscription', 'access_grant', 'routine', 'alembic_version',
           'queue_minute', 'worker_report', 'job_id_seq', 'epoch', 'timeline', 'last_sweep',
-          'sweep_cursor', 'group_sweep', 'starts_known_from', 'group_setting', 'pruned_pause']),
+          'sweep_cursor', 'group_sweep', 'starts_known_from', 'group_setting', 'pruned_pause',
+          'given_retry_limit']),
         ('unlogged', array['import_line', 'import_id'])
     ) v (class, relations)
     union all
@@ -26524,6 +26513,7 @@ begin
       q := jsonb_populate_record(q, given);
       perform _check_queue_name(given ->> 'queue');
       perform _check_queue_options(given -> 'options');
+      perform (given ->> 'retry_limit_given')::boolean;
       -- The id belongs to the source. Here it may name a queue with other groups.
       q.id := null;
       perform _apply_queue_settings(q, q, null, '{}');
@@ -26688,7 +26678,8 @@ begin
   select _to_record('queue', q.name, to_jsonb(q) - 'name' || jsonb_build_object('options', (
     select coalesce(jsonb_object_agg(o.name, o.value), '{}')
     from queue_option o
-    where o.queue_id = q.id and q.current)))::text
+    where o.queue_id = q.id and q.current),
+    'retry_limit_given', nullif(_has_given_retry_limit(q.version), false)))::text
   from unnest(described) n (id), lateral (select * from queue v where v.id = n.id offset 0) q
   order by q.version;
 
@@ -27218,6 +27209,11 @@ begin
     returning id, current
   )
   insert into lane (id) select _lane_id(i.id) from inserted i where i.current;
+  insert into given_retry_limit
+  select _imported_id((l.fields ->> 'version')::bigint, 'settings')
+  from import_line l
+  where l.type = 'queue' and (l.fields ->> 'retry_limit_given')::boolean
+    and (l.fields ->> 'retry_max_delay')::interval = '5 min';
 
   -- This changes nothing, but rejects a cycle.
   perform alter_queue(q.name, dead_letter_queue => d.name)
@@ -27342,6 +27338,8 @@ begin
   group by t.added;
   if not found then
     raise exception 'unknown record type "%"', left(type, 200) using errcode = '22023';
+  elsif type = 'queue' then
+    known := known || '{retry_limit_given}'::text[];  -- a row of given_retry_limit
   elsif type = 'step' then
     known := known || '{signals,sleep,abandoned}'::text[];  -- the columns of job_wait
   end if;
@@ -28559,7 +28557,7 @@ begin
         select _backoff(
           j.attempt, coalesce(j.retry_backoff, q.retry_backoff),
           coalesce(j.retry_factor, q.retry_factor), coalesce(j.retry_delay, q.retry_delay),
-          _max_retry_delay(j.retry_delay, j.retry_max_delay, q.retry_delay, q.retry_max_delay),
+          _max_retry_delay(j.retry_delay, j.retry_max_delay, q),
           coalesce(j.retry_jitter, q.retry_jitter))
         from queue q where q.version = j.settings) else '0' end,
       lease_until = null, worker = null,

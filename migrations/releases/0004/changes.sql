@@ -458,22 +458,15 @@ declare
   clock constant timestamptz := _now();
   subject record;
 begin
-  select j.expires_at, j.lease_until, j.attempt, j.max_attempts, j.settings, j.linked, j.on_dead
-  into subject
+  select j.expires_at, j.lease_until, j.attempt, j.max_attempts, j.settings into subject
   from job j where j.id = _can_run.job_id;
-  if not found or subject.expires_at <= clock then
+  if subject.lease_until > clock then
+    return true;
+  elsif not found or subject.expires_at <= clock then
     return false;
   elsif subject.lease_until <= clock then
     return subject.attempt < coalesce(subject.max_attempts,
       (select q.max_attempts from queue q where q.version = subject.settings));
-  elsif subject.linked and subject.lease_until is null then
-    return not exists (
-      select
-      from (
-        select k.child, k.outcome from link k where k.job_id = _can_run.job_id
-        order by k.job_id desc, -k.on_id desc limit 1000
-      ) l
-      where l.outcome <> 'acked' and coalesce(subject.on_dead = 'cancel', not l.child));
   end if;
   return true;
 end
@@ -592,13 +585,113 @@ $$;
 
 comment on function _change_dead_batch is 'Private: redrives, replays or discards those of the given dead jobs or dead letters that still match a filter.';
 
-create or replace function _change_lock_key(queue_id bigint)
-returns bigint
-language sql
+create or replace function _check_record(type text, fields jsonb, known text[], required text[])
+returns void
+language plpgsql
 stable
-return queue_id # ('queue_option'::regclass::bigint << 31);
+set search_path from current
+as $$
+declare
+  given constant jsonb := jsonb_strip_nulls(fields - 'payload')
+    || case when fields ? 'payload' then '{"payload": 0}'::jsonb else '{}' end;
+  q queue;
+  j job;
+  t group_throttle;
+  invalid text;
+begin
+  if fields - known <> '{}' then
+    raise exception 'unknown field "%"',
+      (select left(min(k), 200) from jsonb_object_keys(fields - known) k) using errcode = '22023';
+  elsif not given ?& required then
+    raise exception 'field "%" is missing',
+      (select min(k) from unnest(required) k where not given ? k) using errcode = '22023';
+  end if;
 
-comment on function _change_lock_key is 'Private: returns the key of the advisory lock that serializes the pauses, resumes and changes of limits of a queue and its groups.';
+  if type in ('job', 'dead_job', 'done_job') then
+    j := jsonb_populate_record(jsonb_populate_record(j, given -> 'restore_data'), given);
+    invalid := case
+      when not _is_valid_priority((given ->> 'priority')::integer) then 'priority'
+      when jsonb_typeof(fields -> 'headers') <> 'object' then 'headers'
+      when j.attempt not between num_nonnulls(j.lease_until) and 2147483646 then 'attempt'
+      when j.token < 0 then 'token'
+      when j.keep_done < '0' then 'keep_done'
+      when not isfinite(j.enqueued_at) then 'enqueued_at'
+      when octet_length(j.group_key) > 1000 then 'group_key'
+      when j.on_dead not in ('run', 'cancel', 'hold') then 'on_dead'
+      when j.parent_id = j.id then 'parent_id'
+      when type <> 'job' then null
+      when not isfinite(coalesce(j.resume_at, j.run_at)) then 'run_at'
+      when j.turn not between _turn_queued() and _turn_parked_dependency()
+        or j.turn is null and j.group_key is not null
+        or _is_parked(j.turn) and j.run_at <> 'infinity' then 'turn'
+    end;
+    if invalid is not null then
+      raise exception 'field "%" has an invalid value', invalid using errcode = '22023';
+    end if;
+    if num_nonnulls(j.max_attempts, j.visibility_timeout, j.expires_in, j.retry_backoff,
+      j.retry_factor, j.retry_delay, j.retry_max_delay, j.retry_jitter) > 0
+    then
+      perform _check_run_options(j.max_attempts, j.visibility_timeout, j.expires_in,
+        j.retry_backoff, j.retry_factor, j.retry_delay, j.retry_max_delay, j.retry_jitter);
+    end if;
+  end if;
+
+  case type
+    when 'queue' then
+      q := jsonb_populate_record(q, given);
+      perform _check_queue_name(given ->> 'queue');
+      perform _check_queue_options(given -> 'options');
+      perform (given ->> 'retry_limit_given')::boolean;
+      -- The id belongs to the source. Here it may name a queue with other groups.
+      q.id := null;
+      perform _apply_queue_settings(q, q, null, '{}');
+    when 'group_setting' then
+      perform jsonb_populate_record(null::group_setting, given);
+    when 'group_starts' then
+      t := jsonb_populate_record(t, given);
+      perform _require_group_key(t.group_key);
+      if (array_ndims(t.starts) = 1 and 0 < all (t.starts)
+        and (select sum(n) from unnest(t.starts) n) <= unlimited()) is not true
+      then
+        raise exception 'field "starts" must be a list of positive integers'
+          using errcode = '22023', detail = format('Their sum can be at most %s.', unlimited());
+      elsif cardinality(t.started_at) <> cardinality(t.starts) or t.started_at <> array(
+        select u.at from unnest(t.started_at) u (at) where isfinite(u.at) order by u.at)
+      then
+        raise exception 'field "started_at" must have one ascending time for each of "starts"'
+          using errcode = '22023';
+      end if;
+    when 'dead_job' then
+      perform _check_choice('reason', (jsonb_populate_record(null::dead_job, given)).reason,
+        '{failed,max attempts exceeded,expired,parent died,queue dropped}');
+    when 'done_job' then
+      perform _check_choice(
+        'outcome', (jsonb_populate_record(null::done_job, given)).outcome, '{acked,cancelled}');
+    when 'link' then
+      perform _check_choice(
+        'outcome', (jsonb_populate_record(null::link, given)).outcome, '{acked,dead,cancelled}');
+    when 'external_id' then
+      perform _check_job_option('external_id', given -> 'external_id'),
+        jsonb_populate_record(null::job_external_id, given);
+    when 'dedup_key' then
+      perform jsonb_populate_record(null::dedup, given);
+    when 'error' then
+      perform jsonb_populate_record(null::job_error, given);
+    when 'run_limit' then
+      perform jsonb_populate_record(null::run_limit, given),
+        _check_lease('max_run_time', _duration_option(given, 'max_run_time'));
+    when 'retention' then
+      perform jsonb_populate_record(null::job_retention, given),
+        _duration_option(given, 'keep_dead', forever => true);
+    when 'step' then
+      perform _check_step_record(fields);
+    when 'unpark' then
+      perform jsonb_populate_record(null::passed_over, given);
+    else
+      null;
+  end case;
+end
+$$;
 
 create or replace function _check_step_record(fields jsonb)
 returns void
@@ -1464,6 +1557,8 @@ as $$
       '(id, keep_until)'),
     ('done_job_permanent_pkey', 'done_job_permanent', 'primary',
       '(id, keep_until)'),
+    ('given_retry_limit_pkey', 'given_retry_limit', 'primary',
+      '(version)'),
     ('group_cursor_pkey', 'group_cursor', 'primary',
       '(lane_id, step, writer)'),
     ('group_setting_pkey', 'group_setting', 'primary',
@@ -1778,7 +1873,8 @@ begin
   select _to_record('queue', q.name, to_jsonb(q) - 'name' || jsonb_build_object('options', (
     select coalesce(jsonb_object_agg(o.name, o.value), '{}')
     from queue_option o
-    where o.queue_id = q.id and q.current)))::text
+    where o.queue_id = q.id and q.current),
+    'retry_limit_given', nullif(_has_given_retry_limit(q.version), false)))::text
   from unnest(described) n (id), lateral (select * from queue v where v.id = n.id offset 0) q
   order by q.version;
 
@@ -2397,6 +2493,22 @@ return queue_id # ('group_setting'::regclass::bigint << 31);
 
 comment on function _group_limits_lock_key is 'Private: returns the key of a queue''s parking lock. Claims share it while they park or postpone jobs of groups. A change that can lift a limit takes it exclusively.';
 
+create or replace function _has_given_retry_limit(version bigint)
+returns boolean
+language plpgsql
+stable
+set search_path from current
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  return exists (select from given_retry_limit g where g.version = _has_given_retry_limit.version);
+end
+$$;
+
+comment on function _has_given_retry_limit is 'Private: returns whether the retry_max_delay of a version of queue settings was given as 5 minutes, which is also the default.';
+
 create or replace function _has_outlasted_children(job_id bigint)
 returns boolean
 language plpgsql
@@ -2588,6 +2700,83 @@ begin
 end
 $$;
 
+create or replace function _import_queues()
+returns bigint[]
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  existing bigint[] := '{}'::bigint[];
+  source record;
+begin
+  perform _lock_queue_table();
+  for source in
+    select distinct on (r.id) l.line, r.id, r.policy, q.id as target_id, q.policy as target_policy,
+      r.current, l.fields -> 'options' as options
+    from import_line l
+    cross join jsonb_populate_record(null::queue, l.fields) r
+    left join lateral (
+      select v.id, v.policy from queue v where v.name = l.fields ->> 'queue' and v.current offset 0
+    ) q on r.current
+    where l.type = 'queue'
+    order by r.id, r.current desc
+  loop
+    if source.policy <> source.target_policy then
+      raise exception 'line %: the queue exists with policy "%" instead of "%"',
+        source.line, source.target_policy, source.policy
+        using errcode = 'JQ004', hint = 'Change the policy of the existing queue.';
+    end if;
+    existing := array_remove(existing || source.target_id, null);
+    insert into import_id values (
+      source.id, coalesce(source.target_id, nextval(pg_get_serial_sequence('queue', 'id'))),
+      'queue');
+    if source.current and source.target_id is null then
+      perform _set_queue_options(_imported_id(source.id, 'queue'), source.options, '{}');
+    end if;
+  end loop;
+
+  insert into import_id
+  select (l.fields ->> 'version')::bigint, nextval(pg_get_serial_sequence('queue', 'version')),
+    'settings'
+  from import_line l
+  where l.type = 'queue'
+  order by 1;
+
+  with inserted as (
+    insert into queue overriding system value
+    select n.*
+    from import_line l, jsonb_populate_record(null::queue, l.fields) r,
+      jsonb_populate_record(r, jsonb_build_object(
+        'version', _imported_id(r.version, 'settings'),
+        'id', _imported_id(r.id, 'queue'),
+        'name', l.fields -> 'queue',
+        'current', r.current and _imported_id(r.id, 'queue') <> all (existing),
+        'keep_dead', coalesce(
+          (select q.keep_dead from queue q where q.id = _imported_id(r.id, 'queue') and q.current),
+          r.keep_dead),
+        'created_at', least(r.created_at, _now()),
+        'dead_letter_queue_id', _imported_id(r.dead_letter_queue_id, 'queue'))) n
+    where l.type = 'queue'
+    returning id, current
+  )
+  insert into lane (id) select _lane_id(i.id) from inserted i where i.current;
+  insert into given_retry_limit
+  select _imported_id((l.fields ->> 'version')::bigint, 'settings')
+  from import_line l
+  where l.type = 'queue' and (l.fields ->> 'retry_limit_given')::boolean
+    and (l.fields ->> 'retry_max_delay')::interval = '5 min';
+
+  -- This changes nothing, but rejects a cycle.
+  perform alter_queue(q.name, dead_letter_queue => d.name)
+  from (select distinct l.fields ->> 'queue' from import_line l where l.type = 'queue') i (name)
+  cross join lateral (select * from queue v where v.name = i.name and v.current offset 0) q
+  cross join lateral (
+    select * from queue v where v.id = q.dead_letter_queue_id and v.current offset 0) d;
+  return existing;
+end
+$$;
+
 create or replace function _import_schedules(exported jsonb)
 returns void
 language plpgsql
@@ -2759,8 +2948,7 @@ begin
   elsif replaced.lane_id = lane and num_nonnulls(r.delay, r.run_at) = 0
     and (replaced.expires_at <= clock) is not true
   then
-    run_at := least(coalesce(replaced.resume_at, replaced.run_at),
-      case when replaced.attempt > 0 and _has_started(replaced.token) then clock end);
+    run_at := coalesce(replaced.resume_at, replaced.run_at);
   else
     run_at := _run_time(clock, r.delay, r.run_at);
   end if;
@@ -3142,8 +3330,7 @@ begin
       'retry_backoff', coalesce(j.retry_backoff, origin.retry_backoff),
       'retry_factor', coalesce(j.retry_factor, origin.retry_factor)::numeric,
       'retry_delay', coalesce(j.retry_delay, origin.retry_delay),
-      'retry_max_delay', _max_retry_delay(
-        j.retry_delay, j.retry_max_delay, origin.retry_delay, origin.retry_max_delay),
+      'retry_max_delay', _max_retry_delay(j.retry_delay, j.retry_max_delay, origin),
       'retry_jitter', coalesce(j.retry_jitter, origin.retry_jitter))))
   || jsonb_strip_nulls(jsonb_build_object('options', nullif(jsonb_strip_nulls(jsonb_build_object(
     'keep_done',
@@ -3155,25 +3342,6 @@ end
 $$;
 
 comment on function _letter_payload is 'Private: returns the payload of the dead letter of a job.';
-
-create or replace function _limit_retry_delay(settings queue, given queue)
-returns queue
-language plpgsql
-stable
-set search_path from current
-as $$
-begin
-  perform _warn_of_capped_delay(settings, given.retry_delay, given.retry_max_delay);
-  if given.retry_max_delay < _max_retry_delay(
-    null, null, settings.retry_delay, settings.retry_max_delay)
-  then
-    settings.retry_delay := settings.retry_max_delay;
-  end if;
-  return settings;
-end
-$$;
-
-comment on function _limit_retry_delay is 'Private: returns the new settings of a queue, and warns if the given retry_delay or retry_max_delay conflicts with them.';
 
 create or replace function _limits_lock_key_0003(queue_id bigint)
 returns bigint
@@ -3369,12 +3537,7 @@ begin
 end
 $$;
 
-create or replace function _lock_limits(
-  queue text,
-  lifting boolean,
-  with_table boolean,
-  linking boolean default false
-)
+create or replace function _lock_limits(queue text, lifting boolean, linking boolean default false)
 returns queue
 language plpgsql
 volatile
@@ -3383,28 +3546,20 @@ as $$
 declare
   target queue;
   awaited_key bigint;
-  locked_id bigint;
 begin
   loop
     begin
-      if awaited_key is not null then
-        perform pg_advisory_xact_lock(awaited_key);
-      elsif with_table then
+      if awaited_key is null then
         perform _lock_queue_table(linking);
-      end if;
-      locked_id := (_find_queue(queue)).id;
-      if with_table and not _try_lock_queue_table() then
-        awaited_key := null;
-      elsif not pg_try_advisory_xact_lock(_change_lock_key(locked_id)) then
-        awaited_key := _change_lock_key(locked_id);
-      elsif lifting and not pg_try_advisory_xact_lock(_group_limits_lock_key(locked_id)) then
-        awaited_key := _group_limits_lock_key(locked_id);
       else
-        -- Read the settings again, now that no other transaction can change them.
+        perform pg_advisory_xact_lock(awaited_key);
+      end if;
+      awaited_key := null;
+      if _try_lock_queue_table() then
         target := _find_queue(queue);
-        if target.id = locked_id then
-          return target;
-        end if;
+        exit when not lifting;
+        awaited_key := _group_limits_lock_key(target.id);
+        exit when pg_try_advisory_xact_lock(awaited_key);
       end if;
       -- Only a rollback releases the locks.
       raise exception 'a lock for the change is taken' using errcode = 'JQ004';
@@ -3412,10 +3567,11 @@ begin
       null;
     end;
   end loop;
+  return target;
 end
 $$;
 
-comment on function _lock_limits is 'Private: takes the locks for a pause, a resume or a change of limits, and returns the queue''s settings under them. `lifting` means that the change can let parked jobs start.';
+comment on function _lock_limits is 'Private: takes the locks for a change of limits, and returns the queue''s settings under them. `lifting` means that the change can let parked jobs start.';
 
 create or replace function _make_due(
   inout run_at timestamptz,
@@ -3441,14 +3597,15 @@ comment on function _make_due is 'Private: returns the run_at and resume_at with
 create or replace function _max_retry_delay(
   own_delay interval,
   own_max_delay interval,
-  queue_delay interval,
-  queue_max_delay interval
+  settings queue
 )
 returns interval
 language sql
-immutable
-return coalesce(own_max_delay, greatest(queue_max_delay,
-  case when queue_max_delay = '5 min' then coalesce(own_delay, queue_delay) end));
+stable
+return coalesce(own_max_delay, case
+  when coalesce(own_delay, settings.retry_delay) > settings.retry_max_delay
+    and settings.retry_max_delay = '5 min' and not _has_given_retry_limit(settings.version)
+  then coalesce(own_delay, settings.retry_delay) else settings.retry_max_delay end);
 
 comment on function _max_retry_delay is 'Private: returns the limit on retry delays, given the retry_delay and retry_max_delay of a job, which may be null, and the settings of its queue.';
 
@@ -4135,7 +4292,7 @@ begin
   dead.retry_factor := nullif(saved.retry_factor, origin.retry_factor);
   dead.retry_delay := nullif(_fixed_interval(saved.retry_delay), origin.retry_delay);
   dead.retry_max_delay := nullif(_fixed_interval(saved.retry_max_delay),
-    _max_retry_delay(dead.retry_delay, null, origin.retry_delay, origin.retry_max_delay));
+    _max_retry_delay(dead.retry_delay, null, origin));
   dead.retry_jitter := nullif(saved.retry_jitter, origin.retry_jitter);
   return dead;
 exception
@@ -4224,6 +4381,8 @@ begin
   group by t.added;
   if not found then
     raise exception 'unknown record type "%"', left(type, 200) using errcode = '22023';
+  elsif type = 'queue' then
+    known := known || '{retry_limit_given}'::text[];  -- a row of given_retry_limit
   elsif type = 'step' then
     known := known || '{signals,sleep,abandoned}'::text[];  -- the columns of job_wait
   end if;
@@ -5379,7 +5538,8 @@ as $$
           'schedule_declaration', 'schedule_owner', 'moved_jobs', 'remote_subscription',
           'schedule_option', 'subscription', 'access_grant', 'routine', 'alembic_version',
           'queue_minute', 'worker_report', 'job_id_seq', 'epoch', 'timeline', 'last_sweep',
-          'sweep_cursor', 'group_sweep', 'starts_known_from', 'group_setting', 'pruned_pause']),
+          'sweep_cursor', 'group_sweep', 'starts_known_from', 'group_setting', 'pruned_pause',
+          'given_retry_limit']),
         ('unlogged', array['import_line', 'import_id'])
     ) v (class, relations)
     union all
@@ -5645,7 +5805,7 @@ begin
         select _backoff(
           j.attempt, coalesce(j.retry_backoff, q.retry_backoff),
           coalesce(j.retry_factor, q.retry_factor), coalesce(j.retry_delay, q.retry_delay),
-          _max_retry_delay(j.retry_delay, j.retry_max_delay, q.retry_delay, q.retry_max_delay),
+          _max_retry_delay(j.retry_delay, j.retry_max_delay, q),
           coalesce(j.retry_jitter, q.retry_jitter))
         from queue q where q.version = j.settings) else '0' end,
       lease_until = null, worker = null,
@@ -6225,8 +6385,7 @@ set search_path from current
 as $$
 declare
   delay constant interval := coalesce(retry_delay, nullif(target.retry_delay, '500 ms'));
-  cap constant interval := _max_retry_delay(
-    retry_delay, retry_max_delay, target.retry_delay, target.retry_max_delay);
+  cap constant interval := _max_retry_delay(retry_delay, retry_max_delay, target);
 begin
   if delay > cap and num_nonnulls(retry_delay, retry_max_delay) > 0 then
     raise warning 'retry_max_delay (%) shortens retry_delay (%)', cap, delay
@@ -6303,6 +6462,7 @@ declare
   given queue;
   updated queue;
   options_changed boolean;
+  limit_is_given boolean;
   sets_group_rate constant boolean := options ?| '{group_rate_limit,group_rate_interval}'
     or reset && '{group_rate_limit,group_rate_interval}';
 begin
@@ -6311,7 +6471,6 @@ begin
     lifting => sets_group_rate or exists (
       select from queue q
       where q.name = queue collate "C" and q.current and q.group_limit < group_limit),
-    with_table => true,
     linking => dead_letter_queue is not null);
   perform _check_queue_options(options);
   select given.version, given.id, given.current, given.name, max_attempts, visibility_timeout,
@@ -6319,19 +6478,24 @@ begin
     keep_dead, given.dead_letter_queue_id, policy, max_running, rate_limit, rate_interval,
     group_limit, dead_group, notify, max_payload, given.paused, given.created_at
   into given;
-  updated := _limit_retry_delay(
-    _apply_queue_settings(before, given, dead_letter_queue, reset), given);
+  updated := _apply_queue_settings(before, given, dead_letter_queue, reset);
+  limit_is_given := coalesce(retry_max_delay = '5 min',
+    _has_given_retry_limit(before.version) and ('retry_max_delay' = any (reset)) is not true);
   options_changed := _set_queue_options(before.id, options, reset);
   if options_changed and sets_group_rate then
     perform _wake_groups(before, null);
   end if;
-  if updated is not distinct from before then
+  if updated is not distinct from before and limit_is_given = _has_given_retry_limit(before.version)
+  then
+    perform _warn_of_capped_delay(before, retry_delay, retry_max_delay);
     return options_changed;
   end if;
   update queue q set current = false where q.version = before.version;
   updated.version := nextval(pg_get_serial_sequence('queue', 'version'));
   updated.created_at := _now();
   insert into queue overriding system value values (updated.*);
+  insert into given_retry_limit select updated.version where limit_is_given;
+  perform _warn_of_capped_delay(updated, retry_delay, retry_max_delay);
   if (updated.max_running, updated.rate_limit, updated.rate_interval)
     is distinct from (before.max_running, before.rate_limit, before.rate_interval)
   then
@@ -6667,12 +6831,13 @@ begin
   created.name := queue;
   created.paused := false;
   created.created_at := _now();
-  created := _limit_retry_delay(created, given);
   insert into queue overriding system value values (created.*)
   on conflict (name) where current do nothing;
   if not found then
     return false;
   end if;
+  insert into given_retry_limit select created.version where retry_max_delay = '5 min';
+  perform _warn_of_capped_delay(created, retry_delay, retry_max_delay);
   insert into lane (id) values (_lane_id(created.id));
   perform _set_queue_options(created.id, options, '{}');
   return true;
@@ -6696,8 +6861,7 @@ Arguments:
   retry_factor: The growth factor of exponential backoff, 1 to 1000. Null means 2.
   retry_delay: The delay before the first retry. Null means 500 ms.
   retry_max_delay: The longest retry delay, before jitter. Null means 5 min or the `retry_delay` of
-    the job, whichever is longer. A value below `retry_delay` applies, with a warning. An explicit
-    5 min lowers a longer `retry_delay` of the queue, and then counts as null.
+    the job, whichever is longer. A value below `retry_delay` applies, with a warning.
   retry_jitter: The range of a random factor on each retry delay, within `[0,10]`. Null means
     `[0.8,1.2]`.
   expires_in: How long after its run time an unfinished job expires. Null means never.
@@ -7090,8 +7254,8 @@ selects the queue's setting.
 If a live job of the queue holds `dedup_key`, `dedup_mode` decides what happens:
 
 * `ignore` keeps that job and returns `existing`. Outside a `dedup_for` window, it inserts the new
-  job if the old one can no longer run: it has expired, has lost the lease of its last attempt, or
-  is to be cancelled by `on_dead`.
+  job if the old one can no longer run: it has expired and is not running, or has lost the lease of
+  its last attempt.
 * `replace` overwrites that job. A running job is not replaced, nor is one whose expired lease has
   not been swept. In those cases the new job is inserted and takes over the key. The call warns if
   it deletes signals that the job has not received.
@@ -7367,7 +7531,7 @@ begin
       coalesce(a.group_key, case when a.dedup_mode <> 'ignore' then a.dedup_key end), 0),
     max_attempts => 2147483647,
     retry_max_delay => least(
-      _max_retry_delay(null, null, source.retry_delay, source.retry_max_delay),
+      _max_retry_delay(null, null, source),
       greatest(source.retry_delay, '1 minute')))).job_id;
 end
 $$;
@@ -8041,60 +8205,6 @@ Example:
   select pgq_sql.next_run_at(queue => 'emails');
 $comment$;
 
-create or replace function pause_group(
-  queue text,
-  group_key text,
-  until timestamptz default null,
-  duration interval default null
-)
-returns boolean
-language plpgsql
-volatile
-security definer
-set search_path from current
-as $$
-#variable_conflict use_column
-declare
-  target constant queue := _lock_limits(queue, lifting => false, with_table => false);
-  clock constant timestamptz := _now();
-begin
-  perform _require_group_key(pause_group.group_key);
-  perform _check_duration('duration', duration);
-  if until is not null and duration is not null then
-    raise exception 'until and duration cannot both be given' using errcode = '22023';
-  elsif until <> 'infinity' and not _is_valid_run_at(until, clock) then
-    raise exception 'until is out of range'
-      using errcode = '22023',
-        detail = format('until = %s', until),
-        hint = 'It must be infinity, or a finite time at most 9007199254740 ms from now.';
-  end if;
-  until := coalesce(until, clock + _fixed_interval(duration), 'infinity');
-  insert into group_setting as s (queue_id, group_key, paused_until)
-  select target.id, pause_group.group_key, until
-  where until > clock
-  on conflict (queue_id, group_key) do update set paused_until = excluded.paused_until
-  where s.paused_until is null or s.paused_until < excluded.paused_until;
-  return found;
-end
-$$;
-
-create or replace function pause_queue(queue text)
-returns boolean
-language plpgsql
-volatile
-security definer
-set search_path from current
-as $$
-declare
-  target queue;
-begin
-  perform _check_caller('pause_queue');
-  target := _lock_limits(queue, lifting => false, with_table => true);
-  update queue q set paused = true where q.version = target.version and not q.paused;
-  return found;
-end
-$$;
-
 create or replace function promote(job_id bigint)
 returns text
 language plpgsql
@@ -8601,8 +8711,11 @@ declare
 begin
   perform _check_caller('resume_group');
   perform _require_read_committed('resume_group');
-  target := _lock_limits(queue, lifting => true, with_table => false);
+  target := _find_queue(queue);
   perform _require_group_key(group_key);
+  perform pg_advisory_xact_lock(_group_limits_lock_key(target.id));
+  -- The call may have waited for a change of the queue's limits.
+  target := _find_queue(queue);
   update group_setting s
   set paused_until = _now()
   where s.queue_id = target.id
@@ -8612,27 +8725,6 @@ begin
     return false;
   end if;
   perform _wake_groups(target, group_key);
-  return true;
-end
-$$;
-
-create or replace function resume_queue(queue text)
-returns boolean
-language plpgsql
-volatile
-security definer
-set search_path from current
-as $$
-declare
-  target queue;
-begin
-  perform _check_caller('resume_queue');
-  target := _lock_limits(queue, lifting => false, with_table => true);
-  update queue q set paused = false where q.version = target.version and q.paused;
-  if not found then
-    return false;
-  end if;
-  perform _notify_if_idle(target.id);
   return true;
 end
 $$;
@@ -8714,7 +8806,7 @@ begin
           coalesce(j.retry_backoff, q.retry_backoff),
           coalesce(j.retry_factor, q.retry_factor),
           coalesce(j.retry_delay, q.retry_delay),
-          _max_retry_delay(j.retry_delay, j.retry_max_delay, q.retry_delay, q.retry_max_delay),
+          _max_retry_delay(j.retry_delay, j.retry_max_delay, q),
           coalesce(j.retry_jitter, q.retry_jitter))),
       lease_until = null,
       resume_at = case when j.group_key is not null then coalesce(j.resume_at, j.run_at) end,
@@ -8765,7 +8857,7 @@ declare
   low constant double precision := lower(target.retry_jitter)::double precision;
   high constant double precision := upper(target.retry_jitter)::double precision;
   ceiling constant double precision := least(date_part('epoch', target.expires_in), 9007199254.74);
-  cap constant interval := _max_retry_delay(null, null, target.retry_delay, target.retry_max_delay);
+  cap constant interval := _max_retry_delay(null, null, target);
   last_delay constant interval := _backoff(
     greatest(retries, 1), target.retry_backoff, target.retry_factor, target.retry_delay, cap,
     '[1,1]');
@@ -8891,7 +8983,7 @@ begin
     delete from pruned_pause p where p.schedule = updated.name;
     if found and before.name is null then
       raise warning 'schedule "%" is paused, as it was when it was pruned', name
-        using hint = 'Call resume_schedule to start it.';
+        using errcode = '01JQ1', hint = 'Call resume_schedule to start it.';
       before.paused := true;
       before.tick_at := 'infinity';
     end if;
@@ -8963,7 +9055,7 @@ declare
 begin
   perform _check_caller('set_group_limits');
   perform _require_read_committed('set_group_limits');
-  target := _lock_limits(queue, lifting => true, with_table => true);
+  target := _lock_limits(queue, lifting => true);
   perform _require_group_key(group_key);
   perform _check_group_limit('group_limit', group_limit, 10000);
   perform _check_group_limit('rate_limit', rate_limit, 1000000);
@@ -9377,6 +9469,10 @@ Example:
   -- signalled | rejected | "too late"
 $comment$;
 
+comment on table given_retry_limit is
+  'Versions of queue settings whose retry_max_delay of 5 minutes is not the default. Inserted by '
+  'create_queue, alter_queue and import_jobs.';
+
 comment on table group_throttle is 'Usage of group rates. Written by _enforce_group_limits.';
 
 comment on table job_wait is 'Further properties of the waits in job_step.';
@@ -9386,6 +9482,8 @@ comment on table pruned_pause is
 
 comment on view dedup_keys is
   'Dedup keys of live jobs and open windows. A job that can no longer run is listed until it ends.';
+
+comment on column given_retry_limit.version is 'Version in table queue.';
 
 comment on column job_wait.abandoned is
   'Whether the job was acked with the wait open, and has not returned to it.';
@@ -9402,14 +9500,14 @@ comment on column job_wait.signals is
 comment on column job_wait.sleep is 'Whether the wait is a sleep.';
 
 comment on column jobs.retry_max_delay is
-  'Maximum retry delay before jitter. The default of 5 minutes does not shorten retry_delay.';
+  'Maximum retry delay before jitter. Unless it was given, it does not shorten retry_delay.';
 
 comment on column pruned_pause.queue is 'Name of its queue. The row moves with that queue.';
 
 comment on column pruned_pause.schedule is 'Name of the schedule.';
 
 comment on column queues.retry_max_delay is
-  'Maximum retry delay before jitter. The default of 5 minutes does not shorten retry_delay.';
+  'Maximum retry delay before jitter. Unless it was given, it does not shorten retry_delay.';
 
 comment on function _apply_group_limits is null;
 

@@ -42,4 +42,4 @@ delete from job_wait;
 alter table import_line enable trigger import_committed;
 
 -- At the next downgrade.
-drop table if exists job_wait, pruned_pause;
+drop table if exists job_wait, pruned_pause, given_retry_limit;

@@ -26,6 +26,11 @@ create table if not exists pruned_pause (
 );
 delete from pruned_pause;
 
+-- Its rows stay valid, because a version of a queue's settings keeps its retry_max_delay.
+create table if not exists given_retry_limit (
+  version bigint primary key
+);
+
 alter table import_line enable always trigger import_committed;
 
 -- A role that could dump the schema before the upgrade can dump it afterwards.
@@ -34,7 +39,7 @@ declare
   statement text;
 begin
   for statement in
-    select format('grant select on job_wait, pruned_pause to %s',
+    select format('grant select on job_wait, pruned_pause, given_retry_limit to %s',
       case x.grantee when 0 then 'public' else x.grantee::regrole::text end)
     from pg_class c
     cross join lateral aclexplode(c.relacl) x

@@ -14,13 +14,13 @@ from ._queries import has_release, select
 from ._render import url
 
 # The payload and the headers stay in the database, and the form supplies no argument.
-# As an argument, the default retry_max_delay would shorten a longer retry_delay.
+# The copy inherits the queue's retry_max_delay. As an argument, a default would count as given.
 _COPY = """{schema}.get_job(%(id)s::bigint) j, {schema}.enqueue(
   j.queue, j.payload, j.priority, headers => j.headers, group_key => j.group_key,
   max_attempts => j.max_attempts, visibility_timeout => j.visibility_timeout,
   retry_backoff => j.retry_backoff, retry_factor => j.retry_factor, retry_delay => j.retry_delay,
-  retry_jitter => j.retry_jitter, retry_max_delay => greatest(
-    j.retry_max_delay, case when j.retry_max_delay = '5 min' then j.retry_delay end)"""
+  retry_jitter => j.retry_jitter, retry_max_delay => nullif(
+    j.retry_max_delay, (select q.retry_max_delay from {schema}.queues q where q.queue = j.queue))"""
 _KEEP_DEAD = ", options => jsonb_build_object('keep_dead', {schema}.get_keep_dead(j.job_id))"
 
 

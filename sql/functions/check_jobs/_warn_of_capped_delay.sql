@@ -16,8 +16,7 @@ set search_path from current
 as $$
 declare
   delay constant interval := coalesce(retry_delay, nullif(target.retry_delay, '500 ms'));
-  cap constant interval := _max_retry_delay(
-    retry_delay, retry_max_delay, target.retry_delay, target.retry_max_delay);
+  cap constant interval := _max_retry_delay(retry_delay, retry_max_delay, target);
 begin
   if delay > cap and num_nonnulls(retry_delay, retry_max_delay) > 0 then
     raise warning 'retry_max_delay (%) shortens retry_delay (%)', cap, delay

@@ -78,7 +78,7 @@ begin
   dead.retry_factor := nullif(saved.retry_factor, origin.retry_factor);
   dead.retry_delay := nullif(_fixed_interval(saved.retry_delay), origin.retry_delay);
   dead.retry_max_delay := nullif(_fixed_interval(saved.retry_max_delay),
-    _max_retry_delay(dead.retry_delay, null, origin.retry_delay, origin.retry_max_delay));
+    _max_retry_delay(dead.retry_delay, null, origin));
   dead.retry_jitter := nullif(saved.retry_jitter, origin.retry_jitter);
   return dead;
 exception

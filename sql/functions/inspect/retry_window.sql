@@ -19,7 +19,7 @@ declare
   low constant double precision := lower(target.retry_jitter)::double precision;
   high constant double precision := upper(target.retry_jitter)::double precision;
   ceiling constant double precision := least(date_part('epoch', target.expires_in), 9007199254.74);
-  cap constant interval := _max_retry_delay(null, null, target.retry_delay, target.retry_max_delay);
+  cap constant interval := _max_retry_delay(null, null, target);
   last_delay constant interval := _backoff(
     greatest(retries, 1), target.retry_backoff, target.retry_factor, target.retry_delay, cap,
     '[1,1]');

@@ -45,6 +45,8 @@ as $$
       '(id, keep_until)'),
     ('done_job_permanent_pkey', 'done_job_permanent', 'primary',
       '(id, keep_until)'),
+    ('given_retry_limit_pkey', 'given_retry_limit', 'primary',
+      '(version)'),
     ('group_cursor_pkey', 'group_cursor', 'primary',
       '(lane_id, step, writer)'),
     ('group_setting_pkey', 'group_setting', 'primary',

@@ -47,7 +47,7 @@ begin
       coalesce(a.group_key, case when a.dedup_mode <> 'ignore' then a.dedup_key end), 0),
     max_attempts => 2147483647,
     retry_max_delay => least(
-      _max_retry_delay(null, null, source.retry_delay, source.retry_max_delay),
+      _max_retry_delay(null, null, source),
       greatest(source.retry_delay, '1 minute')))).job_id;
 end
 $$;

@@ -61,12 +61,13 @@ begin
   created.name := queue;
   created.paused := false;
   created.created_at := _now();
-  created := _limit_retry_delay(created, given);
   insert into queue overriding system value values (created.*)
   on conflict (name) where current do nothing;
   if not found then
     return false;
   end if;
+  insert into given_retry_limit select created.version where retry_max_delay = '5 min';
+  perform _warn_of_capped_delay(created, retry_delay, retry_max_delay);
   insert into lane (id) values (_lane_id(created.id));
   perform _set_queue_options(created.id, options, '{}');
   return true;
@@ -90,8 +91,7 @@ Arguments:
   retry_factor: The growth factor of exponential backoff, 1 to 1000. Null means 2.
   retry_delay: The delay before the first retry. Null means 500 ms.
   retry_max_delay: The longest retry delay, before jitter. Null means 5 min or the `retry_delay` of
-    the job, whichever is longer. A value below `retry_delay` applies, with a warning. An explicit
-    5 min lowers a longer `retry_delay` of the queue, and then counts as null.
+    the job, whichever is longer. A value below `retry_delay` applies, with a warning.
   retry_jitter: The range of a random factor on each retry delay, within `[0,10]`. Null means
     `[0.8,1.2]`.
   expires_in: How long after its run time an unfinished job expires. Null means never.

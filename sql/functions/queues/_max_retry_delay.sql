@@ -3,15 +3,16 @@
 --
 -- Locks:  none.
 -- Raises: nothing.
--- Notes:  A queue's limit of 5 minutes is the default, which does not shorten retry_delay.
+-- Notes:  The default limit does not shorten retry_delay.
 create or replace function _max_retry_delay(
   own_delay interval,
   own_max_delay interval,
-  queue_delay interval,
-  queue_max_delay interval
+  settings queue
 )
 returns interval
 language sql
-immutable
-return coalesce(own_max_delay, greatest(queue_max_delay,
-  case when queue_max_delay = '5 min' then coalesce(own_delay, queue_delay) end));
+stable
+return coalesce(own_max_delay, case
+  when coalesce(own_delay, settings.retry_delay) > settings.retry_max_delay
+    and settings.retry_max_delay = '5 min' and not _has_given_retry_limit(settings.version)
+  then coalesce(own_delay, settings.retry_delay) else settings.retry_max_delay end);

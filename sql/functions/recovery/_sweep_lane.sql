@@ -129,7 +129,7 @@ begin
         select _backoff(
           j.attempt, coalesce(j.retry_backoff, q.retry_backoff),
           coalesce(j.retry_factor, q.retry_factor), coalesce(j.retry_delay, q.retry_delay),
-          _max_retry_delay(j.retry_delay, j.retry_max_delay, q.retry_delay, q.retry_max_delay),
+          _max_retry_delay(j.retry_delay, j.retry_max_delay, q),
           coalesce(j.retry_jitter, q.retry_jitter))
         from queue q where q.version = j.settings) else '0' end,
       lease_until = null, worker = null,

@@ -82,7 +82,7 @@ begin
           coalesce(j.retry_backoff, q.retry_backoff),
           coalesce(j.retry_factor, q.retry_factor),
           coalesce(j.retry_delay, q.retry_delay),
-          _max_retry_delay(j.retry_delay, j.retry_max_delay, q.retry_delay, q.retry_max_delay),
+          _max_retry_delay(j.retry_delay, j.retry_max_delay, q),
           coalesce(j.retry_jitter, q.retry_jitter))),
       lease_until = null,
       resume_at = case when j.group_key is not null then coalesce(j.resume_at, j.run_at) end,

@@ -59,7 +59,8 @@ begin
   select _to_record('queue', q.name, to_jsonb(q) - 'name' || jsonb_build_object('options', (
     select coalesce(jsonb_object_agg(o.name, o.value), '{}')
     from queue_option o
-    where o.queue_id = q.id and q.current)))::text
+    where o.queue_id = q.id and q.current),
+    'retry_limit_given', nullif(_has_given_retry_limit(q.version), false)))::text
   from unnest(described) n (id), lateral (select * from queue v where v.id = n.id offset 0) q
   order by q.version;
 

@@ -65,6 +65,11 @@ begin
     returning id, current
   )
   insert into lane (id) select _lane_id(i.id) from inserted i where i.current;
+  insert into given_retry_limit
+  select _imported_id((l.fields ->> 'version')::bigint, 'settings')
+  from import_line l
+  where l.type = 'queue' and (l.fields ->> 'retry_limit_given')::boolean
+    and (l.fields ->> 'retry_max_delay')::interval = '5 min';
 
   -- This changes nothing, but rejects a cycle.
   perform alter_queue(q.name, dead_letter_queue => d.name)

@@ -37,6 +37,8 @@ begin
   group by t.added;
   if not found then
     raise exception 'unknown record type "%"', left(type, 200) using errcode = '22023';
+  elsif type = 'queue' then
+    known := known || '{retry_limit_given}'::text[];  -- a row of given_retry_limit
   elsif type = 'step' then
     known := known || '{signals,sleep,abandoned}'::text[];  -- the columns of job_wait
   end if;

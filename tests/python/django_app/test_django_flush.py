@@ -4,7 +4,7 @@ from pgq_sql.django.management.commands.flush import JOB_TABLES
 
 KEPT = """
     access_grant alembic_version import_id import_line lane mark queue queue_option
-    remote_subscription routine subscription
+    given_retry_limit remote_subscription routine subscription
 """.split()  # noqa: SIM905
 
 

@@ -35,6 +35,7 @@ QUEUE_TABLES = {
 }
 PERMANENT_TABLES = {
     "queue",
+    "given_retry_limit",
     "access_grant",
     "alembic_version",
     "routine",

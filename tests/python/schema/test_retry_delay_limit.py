@@ -9,6 +9,7 @@ from pgq_sql.client._new_queues import creation_order
 MINUTE = timedelta(minutes=1)
 HOUR = timedelta(hours=1)
 LONG = {"retry_delay": HOUR}
+FIVE = {"retry_max_delay": 5 * MINUTE}
 FROZEN = "create or replace function pgq_sql._now() returns timestamptz volatile return now()"
 
 
@@ -40,6 +41,10 @@ def first_delay(conn):
         (LONG | {"retry_max_delay": MINUTE}, {"reset": ["retry_max_delay"]}, HOUR, 5 * MINUTE, 1),
         (LONG, {"retry_max_delay": 5 * MINUTE}, 5 * MINUTE, 5 * MINUTE, 1),
         ({"retry_max_delay": MINUTE}, LONG, MINUTE, MINUTE, 1),
+        (FIVE, LONG, 5 * MINUTE, 5 * MINUTE, 1),
+        (LONG | FIVE, {"notify": False}, 5 * MINUTE, 5 * MINUTE, 1),
+        (LONG | FIVE, {"retry_max_delay": 2 * HOUR}, HOUR, 2 * HOUR, 1),
+        (LONG | FIVE, {"reset": ["retry_max_delay"]}, HOUR, 5 * MINUTE, 1),
         ({"retry_max_delay": 0 * MINUTE}, {}, 0 * MINUTE, 0 * MINUTE, 0),
     ],
 )
@@ -60,6 +65,7 @@ def test_queue(client, conn, warned, created, altered, delay, limit, warnings):
         ({}, LONG, HOUR),
         ({"retry_delay": 30 * MINUTE}, LONG, HOUR),
         ({"retry_max_delay": MINUTE}, LONG, MINUTE),
+        (FIVE, LONG, 5 * MINUTE),
         ({}, LONG | {"retry_max_delay": 5 * MINUTE}, 5 * MINUTE),
         (LONG, {"retry_max_delay": MINUTE}, MINUTE),
     ],
@@ -76,6 +82,24 @@ def test_job(client, conn, warned, way, queue, job, delay):
     if way == "schedule":
         client.run_schedule("s", conn=conn)
     assert first_delay(conn) == delay
+
+
+def test_jobs_keep_the_limit_of_their_enqueue_also_in_an_export(client, conn):
+    client.create_queue("r", **LONG, retry_jitter=(1, 1))
+    for change in FIVE, {"reset": ["retry_max_delay"]}, FIVE:
+        client.enqueue("r")
+        assert client.alter_queue("r", **change) is True
+        assert client.alter_queue("r", **change) is False
+    lines = list(client.export_jobs(["r"]))
+    client.purge_queue("r")
+    client.drop_queue("r")
+    client.import_jobs(lines)
+    client.enqueue("r")
+    with conn.transaction():
+        conn.execute(FROZEN)
+        conn.execute("select pgq_sql.retry(job_id, token) from pgq_sql.claim('r', 'w', 4)")
+        delays = "select array(select run_at - now() from pgq_sql.jobs order by job_id)"
+        assert conn.execute(delays).fetchone() == ([HOUR, 5 * MINUTE] * 2,)
 
 
 @pytest.mark.parametrize(("limit", "delay"), [(None, HOUR), (5 * MINUTE, 5 * MINUTE)])

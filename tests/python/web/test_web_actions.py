@@ -154,12 +154,16 @@ def test_a_copy_has_the_jobs_own_keep_dead(client, database, keep_dead):
     assert client.get_keep_dead(2) == keep_dead
 
 
-def test_a_copy_keeps_a_long_retry_delay(client, database):
+@pytest.mark.parametrize("limit", [None, timedelta(minutes=5)])
+def test_a_copy_keeps_a_long_retry_delay(client, conn, database, limit):
+    client.alter_queue("q", retry_max_delay=limit, retry_jitter=(1, 1))
     client.enqueue("q", retry_delay=timedelta(hours=1))
     with opened(database, auth=lambda _: True) as web:
         submit(web, web.get("/jobs/1/copy"), "Enqueue a copy")
+    conn.execute("select pgq_sql.retry(job_id, token) from pgq_sql.claim('q', 'w', 2)")
     copy = client.get_job(2)
-    assert copy.retry_delay == copy.retry_max_delay == timedelta(hours=1)
+    assert copy.retry_delay == timedelta(hours=1)
+    assert (copy.run_at - copy.enqueued_at < copy.retry_delay) == (limit is not None)
 
 
 def test_a_copy_needs_the_producer_capability(client, role):
