@@ -42,7 +42,7 @@ def check_configuration(**_: Any) -> list[checks.CheckMessage]:
             return [checks.Error(str(error), id="pgq_sql.E002")]
         hint = "No task of pgq_sql.django.tasks can be enqueued. Silence this in test settings."
         return [checks.Warning(str(error), hint=hint, id="pgq_sql.W004")]
-    return [] if is_migrate() else _import_errors() or list(_annotation_errors())
+    return [] if is_migrate() else _import_errors() or [*_annotation_errors(), *_lifespan_errors()]
 
 
 def check_database(databases: Collection[str] | None = None, **_: Any) -> list[checks.CheckMessage]:
@@ -118,6 +118,13 @@ def _import_errors() -> list[checks.CheckMessage]:
         hinted = hint if "Queue" in str(error) else None
         return [checks.Error(f"a task is not valid: {error}", hint=hinted, id="pgq_sql.E003")]
     return []
+
+
+def _lifespan_errors() -> Iterator[checks.Error]:
+    try:
+        tasks._get_lifespan()
+    except (ImportError, TypeError) as error:
+        yield checks.Error(f'PGQ["LIFESPAN"]: {error}', id="pgq_sql.E001")
 
 
 def _annotation_errors() -> Iterator[checks.Error]:

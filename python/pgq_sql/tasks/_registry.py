@@ -8,6 +8,7 @@ from collections.abc import Callable, Coroutine, Iterable, Iterator, Mapping
 from contextlib import AbstractAsyncContextManager, AbstractContextManager, contextmanager
 from dataclasses import fields, replace
 from datetime import timedelta
+from types import GenericAlias
 from typing import TYPE_CHECKING, Any, Generic, Protocol, TypeAlias, TypeVar, Unpack, cast, overload
 from uuid import UUID
 
@@ -54,7 +55,18 @@ class Decorator(Protocol):
     def __call__(self, function: Callable[P, T], /) -> Task[P, T, T]: ...
 
 
-class Tasks(TaskRegistry, Generic[S]):
+if TYPE_CHECKING:
+
+    class _Registry(TaskRegistry, Generic[S]): ...
+
+else:
+    # With the base Generic, a subclass could not have the bases `Generic[T], Tasks`.
+    class _Registry(TaskRegistry):
+        def __class_getitem__(cls, item):
+            return cls if cls is _Registry else GenericAlias(cls, item)
+
+
+class Tasks(_Registry[S]):
     """Registers tasks and creates workers for them.
 
     One client serves both sync and async calls, unless it uses a pool or is a subclass. In that

@@ -8,6 +8,7 @@ WRONG = [
     ({"DATABASE": "jobs"}, "E001", "'jobs', which is not a key of DATABASES"),
     ({"SCHEMA": ""}, "E001", 'PGQ["SCHEMA"] must be a name'),
     ({"TASK_MODULES": "shop.tasks"}, "E001", "must be a list of module names"),
+    ({"LIFESPAN": "shop.missing"}, "E001", 'PGQ["LIFESPAN"]: '),
     ({"QUEUES": ["mail"]}, "E001", "must map names to settings"),
     ({"QUEUES": {"q": {"attempts": 1}}}, "E001", "has no key 'attempts'"),
     ({"QUEUES": {"q": {"retry_delay": 5}}}, "E001", "retry_delay must be"),

@@ -6,7 +6,7 @@ import os
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import asynccontextmanager, contextmanager, nullcontext
 from contextvars import ContextVar
-from typing import get_type_hints
+from typing import Generic, TypeVar, get_origin, get_type_hints
 
 import pytest
 
@@ -210,3 +210,13 @@ def test_the_typed_options_are_those_of_the_workers(kind):
     hints, parameters = get_type_hints(kind.__init__), inspect.signature(kind).parameters.values()
     keywords = {one.name: hints[one.name] for one in parameters if one.kind is one.KEYWORD_ONLY}
     assert get_type_hints(WorkerOptions) == keywords
+
+
+def test_a_generic_subclass_may_list_its_bases_in_any_order():
+    kind = TypeVar("kind")
+
+    class First(Generic[kind], Tasks): ...
+
+    class Last(Tasks, Generic[kind]): ...
+
+    assert [get_origin(one[int]) for one in (First, Last, Tasks)] == [First, Last, Tasks]
