@@ -21,6 +21,8 @@ NAMES = {
     "AsyncCursor": "Cursor",
     "AsyncJoinable": "Joinable",
     "AsyncPool": "Pool",
+    "AsyncPortableConnection": "PortableConnection",
+    "async_check_loop_for": "check_loop_for",
     "async_default_of": "default_of",
     "async_evaluated": "evaluated",
     "async_joined": "joined",

@@ -7,11 +7,28 @@ import inspect
 import threading
 import time
 from collections.abc import Callable
-from typing import Any, TypeVar, cast
+from typing import TYPE_CHECKING, Any, TypeAlias, TypeVar, cast
+
+import psycopg
+
+from .._db import _proactor
 
 T = TypeVar("T")
 
 sleep, async_sleep = time.sleep, asyncio.sleep
+
+if TYPE_CHECKING:
+    PortableConnection: TypeAlias = psycopg.Connection[Any]
+else:
+    PortableConnection = psycopg.Connection
+AsyncPortableConnection: TypeAlias = _proactor.AsyncPortableConnection
+
+
+def check_loop_for(pool: object) -> None:
+    """Do nothing, because a sync pool needs no event loop."""
+
+
+async_check_loop_for = _proactor.check_loop_for
 
 
 def evaluated(setting: object) -> Any:

@@ -52,8 +52,8 @@ def run_worker(worker: Worker | AsyncWorker, until_idle: bool) -> Result:
             with _unopened_pool(client), client:
                 report = worker.run(signals=True, until_idle=until_idle)
         else:
-            # psycopg rejects the default loop of Windows. Elsewhere, the default is a selector loop
-            # unless the application has installed another.
+            # The application's own psycopg connections reject the default loop of Windows.
+            # Elsewhere, the default is a selector loop unless the application has installed one.
             factory = asyncio.SelectorEventLoop if sys.platform == "win32" else None
             with event_loop(partial(exit_deadline, worker), factory) as runner:
                 report = run_resuming(runner, _run_async(worker, client, until_idle))

@@ -18,7 +18,7 @@ from ..._db._conninfo import AsyncPool, check_pool, discard, is_null_pool
 from ..._db._psycopg_private import idle_connections, pool_callback
 from ..._db._sessions import REFUSALS, Sessions
 from ...errors import InvalidState
-from .._variants import async_shared
+from .._variants import async_check_loop_for, async_shared
 from .connector import failing_as_outage
 from .isolation import is_behind_pooler
 
@@ -280,6 +280,7 @@ class PoolConnections:
 
     @asynccontextmanager
     async def _borrow(self) -> AsyncIterator[AsyncConnection[Any]]:
+        async_check_loop_for(self._pool)
         while True:
             async with self._pool.connection() as conn:
                 if self._sessions.can_serve(conn):

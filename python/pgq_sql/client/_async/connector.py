@@ -21,7 +21,7 @@ from ..._db._conninfo import AnyConnection, AsyncPool, options_for_dsn, with_def
 from ..._db._psycopg_private import pool_callback, share_prepared_statements
 from ..._db._server_warnings import log_warning
 from ...errors import VersionMismatch
-from .._variants import async_evaluated
+from .._variants import AsyncPortableConnection, async_evaluated
 from .isolation import inspect_session, set_session_default
 
 Guard: TypeAlias = Callable[[AnyConnection], AbstractContextManager[object]]
@@ -30,7 +30,7 @@ FORK_RETRIES = 2
 """The number of times a connection is replaced because the process forked while it was opening."""
 
 
-class OwnConnection(AsyncConnection[Any]):
+class OwnConnection(AsyncPortableConnection):
     """A connection that belongs to one client, which can therefore reuse a cursor across calls."""
 
     cached_cursor: AsyncCursor[Any] | None = None
@@ -115,7 +115,9 @@ class Connector:
         if self.pool is None:
             with failing_as_outage("cannot get the password"):
                 login = {"password": self.password()} if self.password else {}
-            return await self._connect(AsyncConnection, self.dsn, {"autocommit": True, **login})
+            return await self._connect(
+                AsyncPortableConnection, self.dsn, {"autocommit": True, **login}
+            )
         with failing_as_outage("cannot connect with the pool's settings"):
             return await self._open_like(self.pool)
 
@@ -128,7 +130,7 @@ class Connector:
         if self.dsn is not None:
             dsn, options = self.dsn, options_for_dsn(self.dsn, dsn, options)
             if options is None:
-                return await self._connect(AsyncConnection, dsn, {"autocommit": True})
+                return await self._connect(AsyncPortableConnection, dsn, {"autocommit": True})
         conn = await self._connect(pool.connection_class, dsn, options)
         async with self._setting_up(conn):
             if configure := pool_callback(pool, "configure"):

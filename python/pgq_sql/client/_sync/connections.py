@@ -18,7 +18,7 @@ from ..._db._conninfo import Pool, check_pool, discard, is_null_pool
 from ..._db._psycopg_private import idle_connections, pool_callback
 from ..._db._sessions import REFUSALS, Sessions
 from ...errors import InvalidState
-from .._variants import shared
+from .._variants import check_loop_for, shared
 from .connector import failing_as_outage
 from .isolation import is_behind_pooler
 
@@ -277,6 +277,7 @@ class PoolConnections:
 
     @contextmanager
     def _borrow(self) -> Iterator[Connection[Any]]:
+        check_loop_for(self._pool)
         while True:
             with self._pool.connection() as conn:
                 if self._sessions.can_serve(conn):

@@ -20,7 +20,7 @@ from ..._db._conninfo import AnyConnection, Pool, options_for_dsn, with_defaults
 from ..._db._psycopg_private import pool_callback, share_prepared_statements
 from ..._db._server_warnings import log_warning
 from ...errors import VersionMismatch
-from .._variants import evaluated
+from .._variants import PortableConnection, evaluated
 from .isolation import inspect_session, set_session_default
 
 Guard: TypeAlias = Callable[[AnyConnection], AbstractContextManager[object]]
@@ -29,7 +29,7 @@ FORK_RETRIES = 2
 """The number of times a connection is replaced because the process forked while it was opening."""
 
 
-class OwnConnection(Connection[Any]):
+class OwnConnection(PortableConnection):
     """A connection that belongs to one client, which can therefore reuse a cursor across calls."""
 
     cached_cursor: Cursor[Any] | None = None
@@ -114,7 +114,7 @@ class Connector:
         if self.pool is None:
             with failing_as_outage("cannot get the password"):
                 login = {"password": self.password()} if self.password else {}
-            return self._connect(Connection, self.dsn, {"autocommit": True, **login})
+            return self._connect(PortableConnection, self.dsn, {"autocommit": True, **login})
         with failing_as_outage("cannot connect with the pool's settings"):
             return self._open_like(self.pool)
 
@@ -127,7 +127,7 @@ class Connector:
         if self.dsn is not None:
             dsn, options = self.dsn, options_for_dsn(self.dsn, dsn, options)
             if options is None:
-                return self._connect(Connection, dsn, {"autocommit": True})
+                return self._connect(PortableConnection, dsn, {"autocommit": True})
         conn = self._connect(pool.connection_class, dsn, options)
         with self._setting_up(conn):
             if configure := pool_callback(pool, "configure"):

@@ -8,6 +8,7 @@ from typing import Any, TypeVar
 
 import psycopg
 
+from ..._db._proactor import AsyncPortableConnection
 from ...client import AsyncClient, Client
 from ...client._internal import database_of, joining
 from ...errors import InvalidState
@@ -30,7 +31,7 @@ class _Connection(psycopg.Connection[Any]):
         """Do not warn that the session is open, because it belongs to the test."""
 
 
-class _AsyncConnection(psycopg.AsyncConnection[Any]):
+class _AsyncConnection(AsyncPortableConnection):
     def __del__(self, *_: object) -> None:
         """See `_Connection`."""
 
