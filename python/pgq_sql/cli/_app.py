@@ -139,6 +139,10 @@ class _LazyGroup(Group):
         if host := current_host.get():
             _adapt_parameters(self, host)
 
+    def main(self, *arguments: Any, **options: Any) -> Any:
+        # On Windows, Typer would expand variables and wildcards even in a quoted payload.
+        return super().main(*arguments, **options | {"windows_expand_args": False})
+
     def get_params(self, ctx: Any) -> list[Any]:
         # The shell cannot complete the arguments of a host.
         omitted = _COMPLETION_OPTIONS if current_host.get() else ()

@@ -59,6 +59,11 @@ def _stdin_has_input() -> bool:
     with suppress(OSError, ValueError, AttributeError):  # stdin may be closed or None
         status = os.fstat(sys.stdin.fileno())
         if stat.S_ISFIFO(status.st_mode):
+            if sys.platform == "win32":
+                import _winapi
+                import msvcrt
+
+                return bool(_winapi.PeekNamedPipe(msvcrt.get_osfhandle(sys.stdin.fileno()))[0])
             poll = select.poll()
             poll.register(sys.stdin)
             return any(events & select.POLLIN for _, events in poll.poll(0))

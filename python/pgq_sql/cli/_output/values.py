@@ -113,9 +113,9 @@ def print_json_array(items: Iterable[object]) -> None:
 
 
 def use_utf8() -> None:
-    """Make stdout write UTF-8, regardless of the locale."""
+    """Make stdout write UTF-8 and LF, regardless of the locale and the system."""
     if isinstance(sys.stdout, io.TextIOWrapper):
-        sys.stdout.reconfigure(encoding="utf-8")
+        sys.stdout.reconfigure(encoding="utf-8", newline="\n")
 
 
 def format_duration(span: timedelta) -> str:
