@@ -3,10 +3,10 @@
 from functools import partial
 
 from starlette.routing import Mount, Route
-from starlette.staticfiles import StaticFiles
 
 from . import _changes, _group_actions, _groups, _jobs, _monitor, _new_jobs, _settings, _signals
 from ._endpoint import Action
+from ._static import Static
 
 ACTIONS = [
     Action(
@@ -113,7 +113,7 @@ ROUTES: list[Route | Mount] = [
     Route("/jobs/{job_id}", _jobs.job),
     Route("/dead", _jobs.dead),
     *(action.route() for action in ACTIONS),
-    Mount("/static", StaticFiles(packages=[("pgq_sql.web", "static")])),
+    Mount("/static", Static()),
 ]
 
 SECTIONS = sorted({route.path.split("/")[1] for route in ROUTES} - {""})

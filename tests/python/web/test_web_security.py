@@ -1,6 +1,7 @@
 """Authentication, CSRF protection, limits and database errors."""
 
 import asyncio
+import mimetypes
 import re
 from contextlib import ExitStack, closing
 from datetime import timedelta
@@ -147,6 +148,18 @@ def test_headers_of_an_error_page():
     }
     assert response.headers["cache-control"] == "no-store"
     assert response.headers["set-cookie"].endswith("; HttpOnly; SameSite=Lax; Secure")
+
+
+@pytest.mark.parametrize(
+    ("name", "kind"),
+    [("app.js", "text/javascript"), ("app.css", "text/css"), ("icon.svg", "image/svg+xml")],
+)
+def test_static_types_ignore_the_system(monkeypatch, name, kind):
+    """Windows takes the types from its registry, and a browser obeys `nosniff`."""
+    mimetypes.init()
+    monkeypatch.setitem(mimetypes.types_map, name[name.index(".") :], "text/plain")
+    assert mimetypes.guess_type(name)[0] == "text/plain"
+    assert opened().get(f"/static/{name}").headers["content-type"].partition(";")[0] == kind
 
 
 def test_outage(proxy):
