@@ -98,6 +98,7 @@ def test_outcomes_and_logs_reach_the_parent(client, conn, caplog):
 
 def test_a_large_call_reaches_a_child_that_is_sending_a_large_log_record(client, monkeypatch):
     force_prefetch(monkeypatch, 2)
+    monkeypatch.setattr("socket.MSG_DONTWAIT", 0)  # macOS ignores it in `send`
     client.enqueue_many("q", ["", "x" * 900_000], max_attempts=2)
     consumer = Consumer(app.log_between_calls, timeout=5 * SECOND)
     report = Worker(client, {"q": consumer}, processes=1).run(until_idle=True)

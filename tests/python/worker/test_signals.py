@@ -78,3 +78,16 @@ def test_signal_in_another_thread_while_the_loop_sleeps(client, database):
     client.enqueue("q")
     worker = AsyncWorker(AsyncClient(database), {"q": handle})
     assert asyncio.run(worker.run(signals=True)) == Report(claimed=1, acked=1)
+
+
+def test_ctrl_break_of_windows_stops_the_worker(client, database):
+    program = """
+import signal, sys
+signal.SIGBREAK = signal.SIGUSR1
+from pgq_sql import Client, Worker
+with Client(sys.argv[1]) as client:
+    worker = Worker(client, {"q": lambda job: signal.raise_signal(signal.SIGBREAK)})
+    print(worker.run(signals=True).acked)
+"""
+    client.enqueue("q")
+    assert subprocess.check_output([sys.executable, "-c", program, database], timeout=60) == b"1\n"

@@ -11,7 +11,10 @@ from typing import Any
 
 from ._exit import limit_exit
 
-STOP_SIGNALS = (signal.SIGTERM, signal.SIGINT)
+STOP_SIGNALS = tuple(
+    getattr(signal, name) for name in ("SIGTERM", "SIGINT", "SIGBREAK") if hasattr(signal, name)
+)
+"""On Windows, another process cannot send SIGTERM, and sends Ctrl-Break instead."""
 
 _active: list[tuple[Callable[[], float | None], Callable[[], None] | None]] = []
 """The arguments of the open `handle_signals` contexts."""
