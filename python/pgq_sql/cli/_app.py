@@ -141,7 +141,8 @@ class _LazyGroup(Group):
 
     def main(self, *arguments: Any, **options: Any) -> Any:
         # On Windows, Typer would expand variables and wildcards even in a quoted payload.
-        return super().main(*arguments, **options | {"windows_expand_args": False})
+        options["windows_expand_args"] = False
+        return super().main(*arguments, **options)
 
     def get_params(self, ctx: Any) -> list[Any]:
         # The shell cannot complete the arguments of a host.
