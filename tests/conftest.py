@@ -19,7 +19,7 @@ from pgq_sql import Client
 from pgq_sql.worker._services._sweeper import Sweeper
 from support import pgtap, targets
 from support.cluster import routed_cluster, server_with_plproxy
-from support.fixtures import CHOICE, dbname_of, no_session_left
+from support.fixtures import CHOICE, LABEL, dbname_of, no_session_left
 from support.proxy import Proxy
 from support.servers import Choice, install, wait_until
 
@@ -31,7 +31,6 @@ pytest.register_assert_rewrite(
 )
 
 MAX_PROCESSES = 16  # each runs its own server
-LABEL = pytest.StashKey[str]()
 
 
 def pytest_addoption(parser):

@@ -23,7 +23,7 @@ COMMON_OPTIONS = ("seed", "minutes", "pg", "save")
 
 def main(argv):
     if not argv:
-        return max(main([command]) for command in ("slow", *EXPERIMENTS))
+        return max(main([command]) for command in ("slow", *runnable_experiments()))
     if argv[0] == "slow":
         return subprocess.call([sys.executable, "-m", "pytest", "-m", "slow", *argv[1:]], cwd=ROOT)
     options = build_parser().parse_args(argv)
@@ -31,6 +31,14 @@ def main(argv):
         page.write()
         return 0
     return run_experiment(options)
+
+
+def runnable_experiments():
+    for name, experiment in EXPERIMENTS.items():
+        if missing := getattr(experiment, "missing_programs", list)():
+            print(f"{name} is skipped. Not installed: {', '.join(missing)}", flush=True)
+        else:
+            yield name
 
 
 def build_parser():

@@ -9,6 +9,8 @@ from psycopg.conninfo import conninfo_to_dict
 
 from support.servers import Choice, Connection, Server, wait_until
 
+LABEL = pytest.StashKey[str]()
+"""The version of the server under test, for the summary."""
 CHOICE = pytest.StashKey[Choice]()
 
 

@@ -7,6 +7,7 @@ MINUTES           the default of --minutes, if its duration is adjustable
 PROMISES          the numbers of the promises in docs/explanation/promises.md that it tests
 TRIALS            the label of the figure that counts the opportunities for a violation
 add_options(add)  adds command-line options; `add` is argparse's `add_argument`
+missing_programs  returns the programs that it lacks; a run of all experiments then skips it
 """
 
 from importlib import import_module
@@ -29,5 +30,6 @@ NAMES = (
     "privileges",
     "cron",
     "schedules",
+    "windows",
 )
 EXPERIMENTS = {name: import_module(f"{__name__}.{name}") for name in NAMES}

@@ -3,8 +3,8 @@
 import pytest
 
 from lab import page, records
-from lab.__main__ import main
-from lab.experiments import crashes
+from lab.__main__ import main, runnable_experiments
+from lab.experiments import EXPERIMENTS, crashes
 
 
 def test_the_page_is_current():
@@ -25,3 +25,12 @@ def test_only_a_passing_standard_run_is_saved(monkeypatch, tmp_path, arguments, 
 
     written = {path.name for path in tmp_path.iterdir()}
     assert written == ({"crashes.json", "page.md"} if saved else set())
+
+
+def test_without_wine_only_an_explicit_run_fails(monkeypatch, tmp_path, capsys):
+    monkeypatch.setenv("PATH", str(tmp_path))
+
+    assert set(EXPERIMENTS) - set(runnable_experiments()) == {"windows"}
+    assert "windows is skipped. Not installed: wine" in capsys.readouterr().out
+    with pytest.raises(SystemExit, match="not installed: wine"):
+        main(["windows"])
