@@ -46,13 +46,17 @@ def check_loop_for(pool: AsyncPool) -> None:
 
     The pool itself would retry until its timeout.
     """
-    if _is_proactor() and pool.connection_class is psycopg.AsyncConnection:
+    if _is_proactor() and _connects_as_psycopg(pool.connection_class):
         raise InvalidState(
             "psycopg's AsyncConnectionPool does not work under the default event loop of Windows",
             hint="Give AsyncClient a connection string instead of the pool. To keep the pool, use"
             " asyncio.Runner(loop_factory=asyncio.SelectorEventLoop).run(main()), or start uvicorn"
             " with --loop asyncio:SelectorEventLoop.",
         )
+
+
+def _connects_as_psycopg(kind: Any) -> bool:
+    return getattr(kind.connect, "__module__", "").partition(".")[0] == "psycopg"
 
 
 def _is_proactor() -> bool:

@@ -130,9 +130,12 @@ def test_drain_in_the_transaction_of_a_test(shared, client, connect):
     assert run(async_drain(shared, {"q": handler}, conn=conn, reraise=True)).acked == 1
 
 
-def test_a_pool_is_rejected_with_the_remedy(database):
+@pytest.mark.parametrize("kind", [psycopg.AsyncConnection, psycopg.AsyncConnection[dict]])
+def test_a_pool_is_rejected_with_the_remedy(database, kind):
     async def scenario():
-        await AsyncClient(AsyncConnectionPool(database, open=False)).enqueue("q")
+        await AsyncClient(AsyncConnectionPool(database, connection_class=kind, open=False)).enqueue(
+            "q"
+        )
 
     with pytest.raises(InvalidState, match="default event loop of Windows") as raised:
         run(scenario())
