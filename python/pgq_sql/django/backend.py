@@ -9,15 +9,18 @@ from __future__ import annotations
 
 import re
 from collections.abc import Mapping, Sequence
-from typing import Any, ParamSpec, TypeVar
+from datetime import UTC, datetime
+from typing import Any, ParamSpec, TypeVar, cast
 
-from django.utils import timezone
+from django.apps import apps
+from django.core import checks
 
 from .._text._task_names import task_name
 from ..errors import InvalidArgument
 from ..tasks import Call
 from ._backend import _results
-from ._backend._api import TaskResultDoesNotExist, base, signals
+from ._backend._api import TaskResultDoesNotExist, base, task_backends
+from ._backend._backport import Task, send, shared_exceptions, task_classes
 from ._backend._jobs import as_json, job_options
 from ._backend._options import ConfiguredBackend
 from ._backend._registration import find, register
@@ -39,11 +42,13 @@ class PgqBackend(ConfiguredBackend):
     by default, or the queue's `keep_done` if it is None.
     """
 
+    task_class = Task
     supports_defer = True
     supports_async_task = True
     supports_get_result = True
     supports_priority = True
 
+    @shared_exceptions()
     def validate_task(self, task: base.Task[..., Any]) -> None:
         """Check a task and register it. Django calls this method when a task is defined."""
         super().validate_task(task)
@@ -55,24 +60,20 @@ class PgqBackend(ConfiguredBackend):
         """Add a job that calls the task."""
         self.validate_task(task)
         args, kwargs = as_json(args), as_json(kwargs)
-        job = register(task, self).using(**job_options(task, self)).enqueue(*args, **kwargs)
-        result = base.TaskResult(
-            task=task,
-            id=str(job.job_id),
-            status=base.TaskResultStatus.READY,
-            enqueued_at=timezone.now(),
-            started_at=None,
-            last_attempted_at=None,
-            finished_at=None,
-            args=list(args),
-            kwargs=dict(kwargs),
-            backend=self.alias,
-            errors=[],
-            worker_ids=[],
+        options = job_options(task, self, enqueued_at=datetime.now(UTC))
+        job = register(task, self).using(**options).enqueue(*args, **kwargs)
+        stored = _results.Snapshot(
+            job_id=job.job_id,
+            state="ready",
+            queue=task.queue_name,
+            headers=options["headers"],
+            payload={"args": args, "kwargs": kwargs},
         )
-        signals.task_enqueued.send(type(self), task_result=result)
-        return result
+        result = _results.result_of(task, self.alias, stored)
+        send("task_enqueued", type(self), result)
+        return cast("base.TaskResult[P, R]", result)
 
+    @shared_exceptions()
     def get_result(self, result_id: str) -> base.TaskResult[..., Any]:
         """Return the current state of a job, whose task this process must have imported."""
         valid = re.fullmatch(r"[0-9]{1,19}", str(result_id)) and int(result_id) <= _MAX_ID
@@ -87,10 +88,19 @@ class PgqBackend(ConfiguredBackend):
         except InvalidArgument as error:
             raise TaskResultDoesNotExist(f"job {result_id}: {error}") from None
 
+    def check(self, **_: Any) -> list[checks.CheckMessage]:
+        """Warn if the app is missing. Its own checks do not run in that case."""
+        # On Django 6, django_tasks checks an instance of its own.
+        if apps.is_installed("pgq_sql.django") or task_backends[self.alias] is not self:
+            return []
+        message = f"TASKS[{self.alias!r}] uses PgqBackend, but migrate does not create its queues"
+        hint = 'Add "pgq_sql.django" to INSTALLED_APPS.'
+        return [checks.Warning(message, hint=hint, id="pgq_sql.W009")]
+
 
 def prepare(task: base.Task[P, Any], /, *args: P.args, **kwargs: P.kwargs) -> Call:
     """Return a call of a Django task, for `Tasks.schedule` or the test helpers."""
-    if not isinstance(task, base.Task):
+    if not isinstance(task, task_classes()):
         raise TypeError(f"task must be a Django task, not {type(task).__name__}")
     backend = task.get_backend()
     # A module that declares a schedule must still load if the settings select another backend.

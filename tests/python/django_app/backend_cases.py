@@ -13,6 +13,7 @@ from django.conf import settings
 from django.core.exceptions import ImproperlyConfigured
 from django.db import connection, transaction
 from django.test import override_settings
+from django.test.utils import CaptureQueriesContext
 
 from pgq_sql import InvalidJson, JobFailed, NotAllowed
 from pgq_sql.django import client, tasks
@@ -73,6 +74,54 @@ def test_a_result_goes_from_ready_to_successful(sent):
     assert result.worker_ids == [client.get_job(int(result.id)).worker]
     assert result.enqueued_at <= result.started_at == result.last_attempted_at <= result.finished_at
     assert sent == ["enqueued READY", "started RUNNING", "finished SUCCESSFUL"]
+
+
+@pytest.mark.parametrize("use_tz", [True, False])
+@pytest.mark.parametrize("options", [{}, {"run_after": LATER, "priority": 3, "queue_name": "mail"}])
+def test_a_producer_gets_the_stored_result_from_one_statement(use_tz, options):
+    with override_settings(USE_TZ=use_tz, TIME_ZONE="Asia/Tokyo"):
+        connection.close()
+        with patch.dict(connection.settings_dict, settings.PRODUCER):
+            with CaptureQueriesContext(connection) as queries:
+                result = shop.add.using(**options).enqueue((1, 2.0), b={1: None})
+            connection.close()
+        assert len(queries) == 1
+        assert result == shop.add.get_result(result.id)
+
+
+@pytest.mark.parametrize("queue", ["default", "mail"])
+@pytest.mark.parametrize("skew", [timedelta(hours=-1), timedelta(hours=1)])
+def test_enqueued_at_does_not_change_and_precedes_the_other_times(queue, skew):
+    seen = []
+
+    def record(task_result, **_):
+        seen.append(task_result)
+
+    with patch("pgq_sql.django.backend.datetime") as clock:
+        clock.now.return_value = enqueued_at = datetime.now(UTC) + skew
+        result = shop.fail.using(queue_name=queue, priority=3).enqueue()
+    signals.task_finished.connect(record)
+    drain(client, tasks)
+    (sent,) = seen
+    for one in sent, shop.fail.get_result(result.id):
+        assert (one.task, one.enqueued_at) == (result.task, enqueued_at)
+        assert one.enqueued_at <= one.started_at <= one.last_attempted_at <= one.finished_at
+
+
+@pytest.mark.parametrize("header", [None, 1, "soon", "2020-01-01T00:00"])
+def test_a_job_without_a_valid_time_in_its_headers_reports_the_time_of_the_server(header):
+    headers = {"task": "shop.tasks.fail"} | ({"django_enqueued_at": header} if header else {})
+    job_id = client.enqueue("mail", {"args": [], "kwargs": {}}, headers=headers).job_id
+    stored = client.get_job(job_id).enqueued_at
+    result = shop.fail.get_result(str(job_id))
+    assert result.enqueued_at == stored
+    assert finished(result).enqueued_at == stored
+
+
+def test_another_backend_that_cannot_be_imported_does_not_hide_results():
+    with override_settings(TASKS=settings.TASKS | {"broken": {"BACKEND": "no.such.Backend"}}):
+        result = shop.add.enqueue(1)
+        assert shop.add.get_result(result.id) == result
 
 
 def test_enqueue_joins_the_transaction():

@@ -78,9 +78,10 @@ def shop(project):
 
 
 def test_the_backend_follows_the_task_api(shop, as_role):
-    worker = as_role("worker").info
-    login = {"USER": worker.user, "PASSWORD": worker.password}
-    shop.write("settings.py", f"WORKER = {login}")
+    for capability in ("worker", "producer"):
+        role = as_role(capability).info
+        login = {"USER": role.user, "PASSWORD": role.password}
+        shop.write("settings.py", f"{capability.upper()} = {login}\n")
     shop.write("cases.py", Path(__file__).with_name("backend_cases.py").read_text("utf-8"))
     done = shop.python(
         *("-m", "pytest", "-q", "-p", "no:django", "-W", "error", "cases.py"),

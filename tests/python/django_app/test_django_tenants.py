@@ -12,6 +12,7 @@ SETTINGS = """
 from datetime import timedelta
 
 SHARED_APPS = ["django_tenants", "customers", "django.contrib.contenttypes"]
+SHARED_APPS += ["django_tasks"] * (django.VERSION < (6,))
 TENANT_APPS = ["shop"]
 TENANT_MODEL, TENANT_DOMAIN_MODEL = "customers.Customer", "customers.Domain"
 DATABASE_ROUTERS = ["django_tenants.routers.TenantSyncRouter"]

@@ -154,6 +154,13 @@ def test_a_copy_has_the_jobs_own_keep_dead(client, database, keep_dead):
     assert client.get_keep_dead(2) == keep_dead
 
 
+def test_a_copy_of_a_django_task_has_its_own_enqueue_time(client, database):
+    client.enqueue("q", headers={"task": "f", "django_enqueued_at": "2020-01-01T00:00Z"})
+    with opened(database, auth=lambda _: True) as web:
+        submit(web, web.get("/jobs/1/copy"), "Enqueue a copy")
+    assert client.get_job(2).headers == {"task": "f"}
+
+
 @pytest.mark.parametrize("limit", [None, timedelta(minutes=5)])
 def test_a_copy_keeps_a_long_retry_delay(client, conn, database, limit):
     client.alter_queue("q", retry_max_delay=limit, retry_jitter=(1, 1))

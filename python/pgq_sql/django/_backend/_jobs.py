@@ -2,6 +2,9 @@
 
 The payload is `{"args": [...], "kwargs": {...}}`. The headers hold the task's module path, the
 backend's alias and, for a deferred task, `run_after`, because each retry changes `run_at`.
+
+They also hold the `enqueued_at` that `enqueue` has returned. Reading the job's own time would take
+a second statement, and the `observer` capability.
 """
 
 from __future__ import annotations
@@ -21,6 +24,7 @@ from .._admins import BACKEND_HEADER as BACKEND
 from ._api import base, normalize_json
 from ._options import ConfiguredBackend
 
+ENQUEUED_AT = "django_enqueued_at"
 RUN_AFTER = "django_run_after"
 
 
@@ -55,9 +59,13 @@ def as_json(value: object) -> Any:
     return converted
 
 
-def job_options(task: base.Task[..., Any], backend: ConfiguredBackend) -> dict[str, Any]:
+def job_options(
+    task: base.Task[..., Any], backend: ConfiguredBackend, enqueued_at: datetime | None = None
+) -> dict[str, Any]:
     """Return the options with which a backend enqueues a task."""
     headers = {BACKEND: backend.alias}
+    if enqueued_at is not None:
+        headers[ENQUEUED_AT] = enqueued_at.isoformat()
     if (run_at := task.run_after) is not None:
         run_at = run_at if timezone.is_aware(run_at) else timezone.make_aware(run_at)
         headers[RUN_AFTER] = run_at.isoformat()
@@ -76,10 +84,11 @@ def alias_in(headers: object) -> str:
     return alias if isinstance(alias, str) else ""
 
 
-def run_after_in(headers: Any) -> datetime | None:
-    """Return the `run_after` with which a job was enqueued."""
+def time_in(headers: Any, name: str) -> datetime | None:
+    """Return the aware time that a header holds, if it holds one."""
     with suppress(KeyError, TypeError, ValueError):
-        return project_time(datetime.fromisoformat(headers[RUN_AFTER]))
+        if timezone.is_aware(time := datetime.fromisoformat(headers[name])):
+            return time
     return None
 
 

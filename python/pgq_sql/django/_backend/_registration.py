@@ -13,6 +13,7 @@ from ...worker import Consumer
 from .._discovery import import_views
 from .._registry import tasks
 from ._api import InvalidTask, base, task_backends
+from ._backport import task_classes
 from ._jobs import Codec, alias_in
 from ._options import ConfiguredBackend, configured
 
@@ -84,11 +85,12 @@ class FromSettings:
 
 
 def _imported_tasks() -> Iterator[base.Task[..., Any]]:
+    classes = task_classes()
     for module in sys.modules.copy().values():
         # vars() and isinstance() would load lazy modules and objects.
         if issubclass(type(module), ModuleType):
             members = object.__getattribute__(module, "__dict__").copy().values()
-            yield from (one for one in members if issubclass(type(one), base.Task))
+            yield from (one for one in members if issubclass(type(one), classes))
 
 
 tasks._backends = FromSettings()

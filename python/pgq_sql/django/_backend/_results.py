@@ -13,7 +13,7 @@ from ...client import Client
 from ...errors import JobFailed
 from ...models import FailedAttempt
 from ._api import base
-from ._jobs import Codec, project_time, run_after_in
+from ._jobs import ENQUEUED_AT, RUN_AFTER, Codec, project_time, time_in
 
 Status = base.TaskResultStatus
 
@@ -69,9 +69,12 @@ def read(client: Client, job_id: int) -> Snapshot | None:
         ended = client.get_result(job_id)
         if not (ended and ended.letter_id and (letter := client.get_job(ended.letter_id))):
             return None
+        saved = letter.payload.get("restore_data") or {}
         return Snapshot(
             job_id=job_id,
             state="dead",
+            priority=saved.get("priority"),
+            enqueued_at=time_in(saved, "enqueued_at"),
             ended_at=letter.enqueued_at,
             errors=[one for one in client.get_job_errors(job_id) if one.failed_job_id == job_id],
             **{
@@ -91,14 +94,20 @@ def result_of(task: base.Task[..., Any], alias: str, job: Snapshot) -> base.Task
     # Only a running or final attempt has a start time. For another, its end is the best estimate.
     times = [one.failed_at for one in job.errors if one.attempt] + [job.started_at]
     known = [time for time in times if time is not None]
+    enqueued_at = time_in(job.headers, ENQUEUED_AT) or job.enqueued_at
+
+    def after_enqueue(time: datetime | None) -> datetime | None:
+        # The producer's clock may be ahead of the server's.
+        return project_time(max(time, enqueued_at) if time and enqueued_at else time)
+
     result: base.TaskResult[..., Any] = base.TaskResult(
         task=_as_enqueued(task, alias, job),
         id=str(job.job_id),
         status=status,
-        enqueued_at=project_time(job.enqueued_at),
-        started_at=project_time(min(known, default=None)),
-        last_attempted_at=project_time(job.started_at or max(known, default=None)),
-        finished_at=project_time(job.ended_at),
+        enqueued_at=project_time(enqueued_at),
+        started_at=after_enqueue(min(known, default=None)),
+        last_attempted_at=after_enqueue(job.started_at or max(known, default=None)),
+        finished_at=after_enqueue(job.ended_at),
         backend=alias,
         errors=errors,
         worker_ids=_workers(job),
@@ -120,8 +129,8 @@ def _as_enqueued(task: base.Task[..., Any], alias: str, job: Snapshot) -> base.T
     update(clone, **{one.name: getattr(task, one.name) for one in fields(task)})
     priority = task.priority if job.priority is None else job.priority
     update(clone, backend=alias, queue_name=job.queue, priority=priority)
-    update(clone, run_after=run_after_in(job.headers))
-    return clone
+    update(clone, run_after=project_time(time_in(job.headers, RUN_AFTER)))
+    return task if clone == task else clone
 
 
 def _error(failed: FailedAttempt) -> base.TaskError:

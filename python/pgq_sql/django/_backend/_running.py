@@ -17,7 +17,8 @@ from ...worker._internal import result_encoder
 from ...worker._job._held_job import is_suspended
 from ...worker._job._outcomes import members
 from .._failures import is_final
-from ._api import base, signals
+from ._api import base
+from ._backport import send
 from ._jobs import as_json
 from ._options import ConfiguredBackend
 from ._results import Status, read, result_of, snapshot_of, update
@@ -29,7 +30,7 @@ def run(
     """Call the task and return its result as a JSON value."""
     result = _running_result(task, backend.alias, job, client)
     # A receiver's exception is logged, and does not change the outcome of the job.
-    signals.task_started.send_robust(type(backend), task_result=result)
+    send("task_started", type(backend), result, robust=True)
     context = [base.TaskContext(task_result=result)] if task.takes_context else []
     retries = backend.retry
     encode = result_encoder.get()
@@ -89,5 +90,6 @@ def _finish(
         return  # the job waits, and will run again
     # Another attempt decides the outcome of a job whose lease is lost.
     if not job.lost or job._claim.is_acked:
-        update(result, finished_at=timezone.now(), **values)
-        signals.task_finished.send_robust(type(backend), task_result=result)
+        now = timezone.now()
+        update(result, finished_at=max(now, result.last_attempted_at or now), **values)
+        send("task_finished", type(backend), result, robust=True)
