@@ -2982,7 +2982,7 @@ begin
   returning id into job_id;
   if r.dedup_key is not null and taken_id is null then
     perform _assign_key(target.id, r.dedup_key, job_id, since, window_for);
-    if replaced.turn = _turn_holds_slot() and replaced.attempt = 0 and replaced.lane_id = lane
+    if replaced.turn = _turn_holds_slot() and replaced.lane_id = lane
       and r.dedup_mode = 'replace' and num_nonnulls(r.delay, r.run_at) = 0
       and (replaced.expires_at <= clock) is not true
     then

@@ -20,7 +20,6 @@ class Feature:
     """The payloads that claim_group returns after the job."""
     waits = False
     """The job waits for a signal."""
-    in_backoff = False
 
     def __init__(self, queue=None, **job):
         self.queue, self.job = queue or {}, job
@@ -88,7 +87,7 @@ class Delayed(Feature):
 
     def __init__(self, how, queue=None, **job):
         super().__init__(queue, **job)
-        self.how, self.in_backoff = how, how == "retry"
+        self.how = how
 
     def after_enqueue(self, cell):
         client, expected = cell.client, cell.expected
