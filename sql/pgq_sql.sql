@@ -2380,44 +2380,6 @@ return lane_id >> 16;
 
 comment on function _queue_of is 'Private: returns the id of the queue that a lane belongs to.';
 
--- _can_run: returns whether a job is live and can still run. Only such a job absorbs new work.
---
--- Locks:  none.
--- Raises: nothing.
--- Notes:  A job cannot run if it has expired and has no lease, or if the lease of its last attempt
---         has expired. It stays in table job until a sweep or claim ends it.
---         A job with a failed dependency can run until on_dead cancels it, because that dependency
---         may be redriven.
-create or replace function _can_run(job_id bigint)
-returns boolean
-language plpgsql
-volatile
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-declare
-  clock constant timestamptz := _now();
-  subject record;
-begin
-  select j.expires_at, j.lease_until, j.attempt, j.max_attempts, j.settings into subject
-  from job j where j.id = _can_run.job_id;
-  if subject.lease_until > clock then
-    return true;
-  elsif not found or subject.expires_at <= clock then
-    return false;
-  elsif subject.lease_until <= clock then
-    return subject.attempt < coalesce(subject.max_attempts,
-      (select q.max_attempts from queue q where q.version = subject.settings));
-  end if;
-  return true;
-end
-$$;
-
-comment on function _can_run is 'Private: returns whether a job is live and can still run. Only such a job absorbs new work.';
-
 -- _cancelled_by: returns the child or dependency whose failure cancelled a job, or null. The
 -- argument is the column of done_job.
 --
@@ -6766,6 +6728,48 @@ end
 $$;
 
 comment on function _reset_side_rows is 'Private: deletes the side rows that describe the earlier attempts of jobs. With `options`, it also deletes those that hold their options.';
+
+-- _can_run: returns whether a job is live and can still run. Only such a job absorbs new work.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  A job cannot run if it has no lease and expires before it is due, or if the lease of its
+--         last attempt has expired. It stays in table job until a sweep or claim ends it.
+--         A job with a failed dependency can run until on_dead cancels it, because that dependency
+--         may be redriven.
+create or replace function _can_run(job_id bigint)
+returns boolean
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+  subject record;
+begin
+  select j.expires_at, j.lease_until, j.attempt, j.max_attempts, j.settings,
+    -- A signal, or the end of a group's pause, can make a job due earlier.
+    case when j.run_at >= j.expires_at and j.run_at < 'infinity'
+      then _own_run_at(j) >= j.expires_at and not _is_in_wait(j.id) end as is_due_too_late
+  into subject
+  from job j where j.id = _can_run.job_id;
+  if subject.lease_until > clock then
+    return true;
+  elsif not found or subject.expires_at <= clock then
+    return false;
+  elsif subject.lease_until <= clock then
+    return subject.attempt < coalesce(subject.max_attempts,
+      (select q.max_attempts from queue q where q.version = subject.settings));
+  end if;
+  return subject.is_due_too_late is not true;
+end
+$$;
+
+comment on function _can_run is 'Private: returns whether a job is live and can still run. Only such a job absorbs new work.';
 
 -- _make_due: returns the run_at and resume_at with which a job is due at a new time.
 --

@@ -3,7 +3,7 @@ begin;
 set local search_path = pgq_sql, tap, public;
 \ir support/frozen_clock.sql
 \ir support/helpers.sql
-select plan(130);
+select plan(133);
 
 create function pg_temp.pass(duration interval) returns void language sql as $$
   select pg_temp.at((_now() + duration)::text)
@@ -62,6 +62,17 @@ select is(
 from unnest('{expired,expired lease,last lease}'::text[]) cause,
   unnest(array['dedup_mode => ''replace''', 'dedup_mode => ''debounce'', dedup_for => ''0''',
     'dedup_for => ''1 h''']) arguments;
+
+-- A job that expires before its retry holds no key, unlike one that a signal can wake.
+select create_queue('late', expires_in => '1 min');
+select enqueue('late', dedup_key => k) from unnest('{soon,late,waiting}'::text[]) k;
+select case j.dedup_key
+    when 'waiting' then (select outcome from wait_for(c.job_id, c.token, 'go'))
+    else retry(c.job_id, c.token, delay => case j.dedup_key when 'soon' then '1 s' else '1 h' end::interval)
+  end
+from claim('late', 'w', 3) c join jobs j using (job_id);
+select is((select outcome from enqueue('late', dedup_key => k)), expected, 'a job that is ' || k)
+from (values ('soon', 'existing'), ('late', 'inserted'), ('waiting', 'existing')) v (k, expected);
 
 -- release_dedup_key agrees with enqueue.
 create temp table prepared as

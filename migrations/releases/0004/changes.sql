@@ -458,7 +458,11 @@ declare
   clock constant timestamptz := _now();
   subject record;
 begin
-  select j.expires_at, j.lease_until, j.attempt, j.max_attempts, j.settings into subject
+  select j.expires_at, j.lease_until, j.attempt, j.max_attempts, j.settings,
+    -- A signal, or the end of a group's pause, can make a job due earlier.
+    case when j.run_at >= j.expires_at and j.run_at < 'infinity'
+      then _own_run_at(j) >= j.expires_at and not _is_in_wait(j.id) end as is_due_too_late
+  into subject
   from job j where j.id = _can_run.job_id;
   if subject.lease_until > clock then
     return true;
@@ -468,7 +472,7 @@ begin
     return subject.attempt < coalesce(subject.max_attempts,
       (select q.max_attempts from queue q where q.version = subject.settings));
   end if;
-  return true;
+  return subject.is_due_too_late is not true;
 end
 $$;
 

@@ -2,8 +2,8 @@
 --
 -- Locks:  none.
 -- Raises: nothing.
--- Notes:  A job cannot run if it has expired and has no lease, or if the lease of its last attempt
---         has expired. It stays in table job until a sweep or claim ends it.
+-- Notes:  A job cannot run if it has no lease and expires before it is due, or if the lease of its
+--         last attempt has expired. It stays in table job until a sweep or claim ends it.
 --         A job with a failed dependency can run until on_dead cancels it, because that dependency
 --         may be redriven.
 create or replace function _can_run(job_id bigint)
@@ -20,7 +20,11 @@ declare
   clock constant timestamptz := _now();
   subject record;
 begin
-  select j.expires_at, j.lease_until, j.attempt, j.max_attempts, j.settings into subject
+  select j.expires_at, j.lease_until, j.attempt, j.max_attempts, j.settings,
+    -- A signal, or the end of a group's pause, can make a job due earlier.
+    case when j.run_at >= j.expires_at and j.run_at < 'infinity'
+      then _own_run_at(j) >= j.expires_at and not _is_in_wait(j.id) end as is_due_too_late
+  into subject
   from job j where j.id = _can_run.job_id;
   if subject.lease_until > clock then
     return true;
@@ -30,6 +34,6 @@ begin
     return subject.attempt < coalesce(subject.max_attempts,
       (select q.max_attempts from queue q where q.version = subject.settings));
   end if;
-  return true;
+  return subject.is_due_too_late is not true;
 end
 $$;
