@@ -32,6 +32,22 @@ async def async_lifespan():
     note("stop")
 
 
+@asynccontextmanager
+async def lifespan_that_fails_once():
+    async def fail():
+        await asyncio.sleep(0.05)
+        if Path(os.environ["LIFESPAN_EVENTS"]).read_text().count("start") == 1:
+            raise OSError("no mail server")
+
+    note("start")
+    try:
+        async with asyncio.TaskGroup() as group:
+            group.create_task(fail())
+            yield None
+    finally:
+        note("stop")
+
+
 def create(lifespan):
     tasks = Tasks(Client(), lifespan=lifespan)
 
@@ -50,3 +66,4 @@ def create(lifespan):
 
 
 sync_tasks, async_tasks = create(sync_lifespan), create(async_lifespan)
+failing_tasks = create(lifespan_that_fails_once)

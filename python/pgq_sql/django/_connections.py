@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import threading
 from collections.abc import Callable, Mapping
-from functools import partial
-from typing import Any
+from functools import partial, wraps
+from typing import TYPE_CHECKING, Any
 
 from django.conf import settings
 from django.db import connections
@@ -18,11 +18,21 @@ from ._test_isolation import autocommit_connection
 
 
 class _ThreadState(threading.local):
-    before_use: Callable[[], None] | None = None
-    """Prepares the database for `client` while this thread runs `migrate`."""
+    before_use: Callable[[str | None], None] | None = None
+    """Prepares the schema, and the queue that it is given, while this thread runs `migrate`."""
+    headers: Mapping[str, object] | None = None
+    """Further headers for the jobs that this thread enqueues."""
 
 
 this_thread = _ThreadState()
+
+
+def _before_enqueue(queue: str, keywords: dict[str, Any]) -> dict[str, Any]:
+    if this_thread.before_use is not None:
+        this_thread.before_use(queue)
+    if this_thread.headers:
+        keywords["headers"] = {**(keywords.get("headers") or {}), **this_thread.headers}
+    return keywords
 
 
 def _password(alias: str) -> str | None:
@@ -79,8 +89,19 @@ class DjangoClient(_FromSettings, Client):  # type: ignore[override]
 
     def _resolved(self) -> Any:
         if this_thread.before_use is not None:
-            this_thread.before_use()
+            this_thread.before_use(None)
         return super()._resolved()
+
+    if not TYPE_CHECKING:
+
+        @wraps(Client.enqueue)
+        def enqueue(self, queue, *arguments, **keywords):
+            return super().enqueue(queue, *arguments, **_before_enqueue(queue, keywords))
+
+        @wraps(Client.enqueue_many)
+        def enqueue_many(self, queue, *arguments, **keywords):
+            _before_enqueue(queue, {})
+            return super().enqueue_many(queue, *arguments, **keywords)
 
     def close(self) -> None:
         """Do nothing, because the client keeps no connection of its own."""

@@ -22,6 +22,7 @@ from starlette.authentication import SimpleUser, UnauthenticatedUser
 
 from ..web import create_app
 from . import _asgi, _settings
+from ._permissions import ACTIONS, is_permitted
 
 
 @csrf_exempt  # the dashboard checks the origin and its own token
@@ -39,7 +40,7 @@ def dashboard(request: HttpRequest, /, pgq_page: str = "", **_prefix: object) ->
         _settings.conninfo(),
         schema=_settings.current().schema,
         auth=lambda _: True,
-        read_only=options["READ_ONLY"] or not _is_permitted(request, "change"),
+        read_only=options["READ_ONLY"] or not is_permitted(request, "change"),
         hide_payloads=options["HIDE_PAYLOADS"],
     )
     name = _user_name(request)
@@ -65,38 +66,18 @@ def _user_name(request: HttpRequest) -> str | None:
     return str(user.get_username()) if user is not None and user.is_authenticated else None
 
 
-def admits(request: HttpRequest) -> bool:
-    """Return whether the user can open the dashboard."""
-    try:
-        return _decision(request) is True
-    except PermissionDenied:
-        return False
-
-
-def _decision(request: HttpRequest) -> object:
-    auth = _options()["AUTH"]
-    result = (_is_staff if auth is None else imported_auth(auth))(request)
-    return _is_permitted(request, "view", "change") if result is True else result
-
-
-def _is_permitted(request: HttpRequest, *actions: str) -> bool:
-    """Return whether the user has one of these permissions, or needs none."""
-    if not _options()["PERMISSIONS"]:
-        return True
-    user: Any = getattr(request, "user", None)
-    return user is not None and any(user.has_perm(f"pgq_sql.{one}_job") for one in actions)
-
-
 def _rejection(request: HttpRequest, root: str) -> HttpResponseBase | None:
     """Return the response for a request that is not accepted, or raise PermissionDenied."""
-    result = _decision(request)
+    auth = _options()["AUTH"]
+    result = (_is_staff if auth is None else imported_auth(auth))(request)
+    if result is True:
+        result = is_permitted(request, *ACTIONS)
     if isinstance(result, HttpResponseBase):
         return result
     if result is True:
         return None
     if result:
         # An anonymous user object, or a method that was not called, is also true.
-        auth = _options()["AUTH"]
         raise TypeError(f"{auth} must return a bool or a response, not {type(result).__name__}")
     if not hasattr(request, "user") or request.user.is_authenticated:
         raise PermissionDenied("You do not have access to this dashboard.")

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 from importlib import import_module
-from importlib.util import find_spec
+from pathlib import Path
 from traceback import walk_tb
 
 from django.apps import AppConfig, apps
@@ -13,7 +13,9 @@ from django.utils.module_loading import import_string, module_has_submodule
 
 from . import _settings
 
-_TASK_PACKAGES = re.compile(r"\b(pgq_sql|django[._]tasks)\b|from django import .*\btasks\b")
+_OUR_TASKS = re.compile(
+    r"\b(pgq_sql|django[._]tasks)\b|from django import .*\btasks\b|\btasks\.(task|schedule)\("
+)
 
 skipped: dict[str, str] = {}
 """The error of each `tasks` module that is meant for another queue and cannot be imported."""
@@ -36,8 +38,8 @@ def discover() -> None:
             continue
         try:
             import_module(name)
-        except Exception as error:
-            if not _is_foreign(app, name, error):
+        except (Exception, SystemExit) as error:
+            if not _is_foreign(app, error):
                 raise
             skipped[name] = f"{type(error).__name__}: {error}"
 
@@ -51,9 +53,10 @@ def import_views() -> None:
         import_module(urls)
 
 
-def _is_foreign(app: AppConfig, name: str, error: Exception) -> bool:
-    """Return whether a module that failed to import shows no sign of having tasks for this queue.
+def _is_foreign(app: AppConfig, error: BaseException) -> bool:
+    """Return whether an app's `tasks`, which failed to import, is meant for another queue.
 
+    Neither its source nor that of the project's modules in the traceback may refer to our tasks.
     An app of the project must also have failed for lack of a whole package, such as Celery.
     """
     from ..worker._internal import is_library
@@ -61,15 +64,11 @@ def _is_foreign(app: AppConfig, name: str, error: Exception) -> bool:
     lacks_package = isinstance(error, ModuleNotFoundError) and "." not in (error.name or ".")
     if not (lacks_package or is_library(app.path)):
         return False
+    package = Path(app.path, "tasks")
+    files = {package.with_suffix(".py"), *package.rglob("*.py")}
     for frame, _ in walk_tb(error.__traceback__):
-        # The module may have imported the registry or a task from another module.
-        if f"{frame.f_globals.get('__name__')}.".startswith(f"{name}.") and any(
-            _TASK_PACKAGES.match(str(type(one).__module__)) for one in frame.f_globals.values()
-        ):
-            return False
-    return not _TASK_PACKAGES.search(_source(name))
-
-
-def _source(name: str) -> str:
-    loader = getattr(find_spec(name), "loader", None)
-    return getattr(loader, "get_source", lambda _: None)(name) or ""
+        file = frame.f_code.co_filename
+        if file != __file__ and (file.startswith(app.path) or not is_library(file)):
+            files.add(Path(file))
+    sources = (one.read_text(errors="replace") for one in files if one.is_file())
+    return not any(map(_OUR_TASKS.search, sources))

@@ -1,13 +1,14 @@
 """Lets other apps enqueue during `migrate`, before the queue's own migrations and receivers run.
 
-The first use of the client installs a missing schema and creates the queues that are known by then.
-It does not upgrade the schema, whose locks another app's long migration would then hold. Nor does
-it import task modules, which may need tables that do not exist yet.
+The first use of the client installs a missing schema, and an enqueue creates its queue if that is
+declared. The schema is not upgraded, because another app's long migration would hold its locks.
+Task modules are not imported, because they may need tables that do not exist yet.
 """
 
 from __future__ import annotations
 
 from contextlib import suppress
+from functools import partial
 from typing import Any
 
 from django.db import connections, transaction
@@ -40,11 +41,11 @@ class _Preparation:
         self._is_installed = False
         self._created: set[str] = set()
 
-    def __call__(self) -> None:
+    def __call__(self, queue: str | None) -> None:
         this_thread.before_use = None  # the calls below use the client too
         try:
             self._install()
-            self._create_queues()
+            self._create(queue)
         finally:
             this_thread.before_use = self
 
@@ -52,13 +53,17 @@ class _Preparation:
         if self._is_installed:
             return
         with transaction.atomic(self._connection.alias), _migrating.runner(self._connection) as run:
-            if _install.reported(run, _settings.current().schema) == BASE:
-                _migrating.upgrade(self._connection, _migrating.NEWEST)
+            schema = _settings.current().schema
+            if _install.reported(run, schema) == BASE:
+                _install.apply(run, schema, partial(_install.at_least, _migrating.NEWEST))
         self._is_installed = True
 
-    def _create_queues(self) -> None:
-        for name, arguments in tasks._creation_order().items():
-            if name not in self._created:
-                with suppress(NotAllowed), transaction.atomic(self._connection.alias):
-                    client.create_queue(name, **arguments, conn=self._connection)
-                self._created.add(name)
+    def _create(self, queue: str | None) -> None:
+        if queue is None or queue in self._created:
+            return
+        if (arguments := tasks._creation_order().get(queue)) is None:
+            return
+        self._create(arguments.get("dead_letter_queue"))
+        with suppress(NotAllowed), transaction.atomic(self._connection.alias):
+            client.create_queue(queue, **arguments, conn=self._connection)
+        self._created.add(queue)

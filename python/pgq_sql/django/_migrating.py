@@ -54,7 +54,7 @@ class Migration(migrations.Migration):
     def __init__(self, name: str, app_label: str) -> None:
         super().__init__(name, app_label)
         self.release = Release(name.partition("_")[0])
-        self.operations = [self.release, *self.operations]
+        self.operations = [self.release]
 
 
 class Release(Operation):

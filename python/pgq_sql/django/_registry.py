@@ -8,6 +8,7 @@ from datetime import timedelta
 from typing import TYPE_CHECKING, Any, Protocol
 
 from django.apps import apps
+from django.conf import settings
 from django.utils.module_loading import import_string
 
 from ..errors import InvalidArgument
@@ -65,7 +66,8 @@ class DjangoTasks(Tasks):
         if apps.ready:
             discover()
             import_views()
-        for module in sorted(skipped.keys() - self._reported):
+        silenced = skipped and "pgq_sql.W003" in settings.SILENCED_SYSTEM_CHECKS
+        for module in () if silenced else sorted(skipped.keys() - self._reported):
             log.warning("%s is ignored, because it cannot be imported: %s", module, skipped[module])
             self._reported.add(module)
         if self._backends:
@@ -105,8 +107,8 @@ class DjangoTasks(Tasks):
     def _declared_settings(self) -> dict[str, dict[str, Any]]:
         """Add `PGQ["QUEUES"]`, whose keys take precedence."""
         declared = super()._declared_settings()
-        for name, settings in _settings.current().queues.items():
-            declared[name] = {**declared.get(name, {}), **settings}
+        for name, keywords in _settings.current().queues.items():
+            declared[name] = {**declared.get(name, {}), **keywords}
         return declared
 
     def _default_worker(self, queues: Iterable[str] | None) -> Worker:

@@ -96,7 +96,14 @@ def unchecked_conninfo() -> str:
 
 def has_backend() -> bool:
     """Return whether `TASKS` has a `PgqBackend`, which cannot work without the queue."""
-    backends = [import_string(one["BACKEND"]) for one in getattr(settings, "TASKS", {}).values()]
-    return any(
-        kind.__module__.startswith("pgq_sql.") for backend in backends for kind in backend.__mro__
-    )
+    return any(map(is_our_backend, getattr(settings, "TASKS", {}).values()))
+
+
+def is_our_backend(entry: Mapping[str, Any]) -> bool:
+    """Return whether an entry of `TASKS` names `PgqBackend` or a subclass."""
+    # As in Django, another backend that cannot be loaded affects only the tasks that use it.
+    try:
+        kind = import_string(entry["BACKEND"])
+    except ImportError:
+        return False
+    return any(base.__module__.startswith("pgq_sql.") for base in getattr(kind, "__mro__", ()))

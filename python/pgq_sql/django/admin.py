@@ -9,6 +9,7 @@ from django.core.exceptions import PermissionDenied
 from django.http import HttpRequest, HttpResponse, HttpResponseRedirect
 
 from ._dashboard_checks import dashboard_url
+from ._permissions import ACTIONS, is_permitted
 from .models import Job
 
 __all__: list[str] = []
@@ -16,17 +17,13 @@ __all__: list[str] = []
 
 @admin.register(Job)
 class _DashboardLink(admin.ModelAdmin):  # type: ignore[type-arg]
-    """Appears only if the project has the dashboard, and the user can open it."""
+    """Appears only if the project has the dashboard, and the user has any permission it needs."""
 
     def has_module_permission(self, request: HttpRequest) -> bool:
         return self.has_view_permission(request)
 
     def has_view_permission(self, request: HttpRequest, *_: Any, **__: Any) -> bool:
-        if dashboard_url() is None:
-            return False
-        from ._dashboard import admits  # it needs the web extra
-
-        return admits(request)
+        return dashboard_url() is not None and is_permitted(request, *ACTIONS)
 
     def has_add_permission(self, *_: Any, **__: Any) -> bool:
         return False

@@ -6,7 +6,7 @@ from django.apps import AppConfig
 from django.core import checks
 from django.db.models.signals import post_migrate, pre_migrate
 
-from . import _checks, _dashboard_checks, _first_migrate, _migrating, _queues
+from . import _checks, _dashboard_checks, _first_migrate, _migrating, _permissions, _queues
 
 
 class PgqConfig(AppConfig):
@@ -23,6 +23,7 @@ class PgqConfig(AppConfig):
         post_migrate.connect(_first_migrate.end, sender=self)
         post_migrate.connect(_migrating.catch_up, sender=self)
         post_migrate.connect(_queues.apply_declarations, sender=self)
+        post_migrate.connect(_permissions.create, sender=self)
         checks.register(_checks.check_configuration, self.label)
         checks.register(_checks.check_environment, self.label)
         checks.register(_dashboard_checks.check_urls, self.label)

@@ -1,29 +1,26 @@
-"""The model that carries the dashboard's permissions. The queue's own tables have no models."""
+"""The model that the dashboard's permissions and its link in the admin refer to.
+
+The queue's own tables have no models. Django sends `post_migrate` only for apps with this module.
+"""
 
 from __future__ import annotations
 
 from django.db import models
 
 
-class _NoRows(models.Manager["Job"]):
-    """Keeps `dumpdata` and similar commands from reading a table that does not exist."""
-
-    def get_queryset(self) -> models.QuerySet[Job]:
-        return super().get_queryset().none()
-
-
 class Job(models.Model):
-    """Gives the app the permissions `view_job` and `change_job`, and an entry in the admin."""
+    """Has no table and no rows."""
 
     id = models.BigIntegerField(primary_key=True)
-    objects = _NoRows()
 
     class Meta:
-        """Django creates no table."""
+        """`auto_created` hides the model from migrations, `dumpdata` and the shell.
+
+        It also gets no content type by itself, which would change the ids in a project's fixtures.
+        """
 
         managed = False
-        default_permissions = ("view", "change")
-        base_manager_name = "objects"
+        auto_created = True
 
     def __str__(self) -> str:
         return f"job {self.id}"

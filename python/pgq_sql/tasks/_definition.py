@@ -80,7 +80,10 @@ def check(name: str, function: Callable[..., object]) -> None:
         raise TypeError(f"task {name} must not be a generator")
     for one in signature(function).parameters.values():
         if one.kind not in (one.POSITIONAL_OR_KEYWORD, one.KEYWORD_ONLY):
-            raise TypeError(f"task {name}: parameter {one.name} is {one.kind.description}")
+            raise TypeError(
+                f"task {name}: parameter {one.name} is {one.kind.description}; a job stores each"
+                " argument by name, so use a named parameter, such as a list or a dict"
+            )
         if isinstance(one.default, getattr(sys.modules.get("fastapi.params"), "Depends", ())):
             warn(
                 UserWarning(

@@ -84,10 +84,11 @@ class Tasks(_Registry[S]):
     returns. If it requires an argument, it receives this object. Each process that runs tasks
     enters it before the first task, and leaves it when its last worker or drain ends. An async
     lifespan runs in the event loop of the async tasks, so workers in different loops each have
-    their own. If it fails, the worker stops and raises InvalidState with the cause.
+    their own. If it fails, the worker stops and raises InvalidState with the cause. If it fails
+    in a child process after its start-up, the worker logs that and replaces the child.
 
-    Shutdown does not wait for a task that outlasts `drain_timeout`. A child process has 10 seconds
-    for it. A child that is killed, or that is still starting when the worker stops, skips it.
+    The lifespan ends without waiting for a task that outlasts `drain_timeout`. A child process has
+    10 seconds to end it, and does not end it if the child is killed or is still starting.
     """
 
     _queue_defaults: Mapping[str, Any] = {}

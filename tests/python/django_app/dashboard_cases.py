@@ -9,11 +9,13 @@ from urllib.parse import parse_qs, urlencode, urlsplit
 
 import pytest
 from asgiref.sync import sync_to_async
+from django.apps import apps
 from django.conf import settings
 from django.contrib import admin
 from django.contrib.auth.models import Permission, User
 from django.core.exceptions import ImproperlyConfigured
 from django.core.management import call_command
+from django.core.management.sql import emit_post_migrate_signal
 from django.db import connections
 from django.http import HttpResponse
 from django.test import Client, TestCase, modify_settings, override_settings
@@ -112,7 +114,10 @@ class DashboardTests(TestCase):
             self.staff.user_permissions.set(Permission.objects.filter(codename=codename))
 
         form = form_of(self.client.get(QUEUE))
+        assert not Permission.objects.filter(content_type__app_label="pgq_sql")
         with options(PERMISSIONS=True):
+            emit_post_migrate_signal(0, False, "default")
+            call_command("remove_stale_contenttypes", interactive=False)
             assert self.client.get(QUEUE).status_code == 403
             grant("view_job")
             assert self.client.get(QUEUE).status_code == 200
@@ -124,15 +129,18 @@ class DashboardTests(TestCase):
     def test_the_admin_links_to_the_dashboard_for_users_who_can_open_it(self):
         def links():
             request = self.client.get("/jobs/mine/").wsgi_request
-            apps = admin.site.get_app_list(request)
-            return [model["admin_url"] for app in apps for model in app["models"]]
+            listed = admin.site.get_app_list(request)
+            return [model["admin_url"] for app in listed for model in app["models"]]
 
         (link,) = links()
         assert self.client.get(link)["Location"] == "/jobs/"
         with options(PERMISSIONS=True):
             assert links() == []
+        with options(AUTH="cases.missing"):
+            assert links() == [link]
 
     def test_the_model_of_the_permissions_needs_no_table_and_no_migration(self):
+        assert not list(apps.get_app_config("pgq_sql").get_models())
         call_command("dumpdata", all=True, stdout=io.StringIO())
         call_command("dumpdata", stdout=io.StringIO())
         call_command("makemigrations", check=True, dry_run=True, stdout=io.StringIO())

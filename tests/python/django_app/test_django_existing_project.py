@@ -24,6 +24,7 @@ DJANGO_TASK = """
         return a + b
 """
 BACKEND = 'TASKS = {"default": {"BACKEND": "pgq_sql.django.backend.PgqBackend"}}\n'
+ADMINS = 'ADMINS = ["a@example.com" if django.VERSION >= (6,) else ("A", "a@example.com")]\n'
 WORKER = ("pgq", "worker", "--until-idle")
 FAILURES = """
     from pgq_sql import Snooze
@@ -64,12 +65,14 @@ def test_the_broken_tasks_of_another_queue_are_ignored(project):
     "text",
     [
         "import no_such_package\nfrom pgq_sql.django import tasks",
-        "from shop.tasks import tasks\nimport no_such_package",
+        "import no_such_package\nfrom shop.tasks import tasks\n@tasks.task()\ndef own(): ...",
+        "from shop.reports import monthly",
         "from .no_such_package import tasks",
     ],
 )
 def test_broken_tasks_of_the_project_stop_the_worker(project, text):
     project.write("shop/tasks.py", TASK)
+    project.write("shop/reports.py", "import no_such_package\nimport pgq_sql.django")
     add_app(project, "own", text)
     assert "no_such_package" in project.manage(*WORKER, "--skip-checks", status=1).stderr
 
@@ -87,15 +90,22 @@ def test_other_apps_enqueue_during_the_first_migrate(tmp_path, server):
         project = Project(tmp_path, server.dsn(name))
         add_app(project, "accounts", TASK)
         project.write("settings.py", "INSTALLED_APPS.reverse()\n")
+        project.write("settings.py", 'DATABASES["default"]["OPTIONS"] = {"isolation_level": 3}\n')
+        project.write("accounts/tasks.py", 'tasks.queue("own")\n')
         project.write("accounts/migrations/__init__.py", "")
         project.write(
             "accounts/migrations/0001_seed.py",
             """
             from django.db import migrations
             from accounts.tasks import reindex
+            from pgq_sql.django import client
+
+            def seed(*_):
+                reindex.enqueue("migration")
+                assert client.create_queue("own", max_attempts=1)
 
             class Migration(migrations.Migration):
-                operations = [migrations.RunPython(lambda *_: reindex.enqueue("migration"))]
+                operations = [migrations.RunPython(seed)]
             """,
         )
         project.write(
@@ -117,16 +127,14 @@ def test_other_apps_enqueue_during_the_first_migrate(tmp_path, server):
         )
         printed = project.manage("migrate").stdout
         assert printed.index("accounts.0001") < printed.index("pgq_sql.0001")
-        printed = project.manage(*WORKER, "--queue", "*").stdout
+        printed = project.manage(*WORKER, "--queue", "*", "--concurrency", "1").stdout
         assert "indexed migration" in printed
         assert "indexed receiver" in printed
 
 
 @pytest.mark.parametrize(("pool", "together"), [({}, 8), ({"max_size": 2, "min_size": 1}, 2)])
 def test_a_small_pool_fails_no_task(project, pool, together):
-    project.write(
-        "settings.py", f"DATABASES['default']['OPTIONS'] = {{'pool': {pool | {'timeout': 20}}}}"
-    )
+    project.write("settings.py", f"DATABASES['default']['OPTIONS'] = {{'pool': {pool or True}}}")
     project.write(
         "shop/tasks.py",
         f"""
@@ -139,7 +147,7 @@ def test_a_small_pool_fails_no_task(project, pool, together):
         @tasks.task(max_attempts=1)
         def report() -> None:
             connection.ensure_connection()
-            assert connection.pool.timeout > 20 or connection.pool.max_size == 8
+            assert connection.pool.timeout > 30 or connection.pool.max_size > 8
             barrier.wait()
         """,
     )
@@ -150,9 +158,8 @@ def test_a_small_pool_fails_no_task(project, pool, together):
         tasks.create_queues()
         report.enqueue_many([report.prepare()] * 8)
         connection.close()
-        size = connection.pool.max_size
         assert tasks.worker().run(until_idle=True).acked == 8
-        assert (connection.pool.max_size, connection.pool.timeout) == (size, 20)
+        assert connection.pool.timeout == 30
     """)
     assert ("has 2 connections, but the worker's concurrency is 8" in done.stderr) == bool(pool)
 
@@ -198,9 +205,7 @@ def test_tests_run_on_sqlite(project):
 def test_a_final_failure_is_mailed_once(project, run):
     project.write(
         "settings.py",
-        BACKEND
-        + 'ADMINS = ["a@example.com" if django.VERSION >= (6,) else ("A", "a@example.com")]\n'
-        + 'EMAIL_BACKEND = "django.core.mail.backends.console.EmailBackend"\n',
+        BACKEND + ADMINS + 'EMAIL_BACKEND = "django.core.mail.backends.console.EmailBackend"\n',
     )
     project.write("shop/tasks.py", "from datetime import timedelta\n")
     project.write("shop/tasks.py", DJANGO_TASK + FAILURES)
@@ -215,7 +220,33 @@ def test_a_final_failure_is_mailed_once(project, run):
     assert printed.count("Subject: [Django] ERROR: Task fail of job 1 failed") == 1
     assert 'raise KeyError("missing")' in printed
     assert "snooze of job" not in printed
-    assert "add of job" not in printed
+    assert printed.count("Subject: ") == 2
+
+
+def test_a_failed_error_mail_causes_no_further_mail(project):
+    project.write("settings.py", ADMINS + 'EMAIL_BACKEND = "shop.tasks.Backend"\n')
+    project.write(
+        "shop/tasks.py",
+        """
+        from django.core.mail.backends.base import BaseEmailBackend
+        from pgq_sql.django import tasks
+
+        @tasks.task(max_attempts=1)
+        def send() -> None:
+            raise OSError("no mail server")
+
+        class Backend(BaseEmailBackend):
+            def send_messages(self, messages):
+                send.enqueue()
+        """,
+    )
+    project.script("""
+        from shop.tasks import send, tasks
+
+        tasks.create_queues()
+        send.enqueue()
+        assert tasks.worker().run(until_idle=True).dead == 2
+    """)
 
 
 def test_checks_name_a_half_finished_configuration(project):

@@ -15,6 +15,7 @@ from pgq_sql.tasks import Tasks
 from pgq_sql.tasks._options import WorkerOptions
 from pgq_sql.testing import async_drain, drain, drain_on_wait
 from support import lifespan_app as app
+from support.servers import wait_until
 
 WAYS = ["drain", "async_drain", "worker", "async_worker", "child", "async_child"]
 
@@ -95,6 +96,32 @@ def test_a_failed_shutdown_is_reported(way, tasks, client, database, events, mon
         run(way, tasks, client, database)
     assert "drain" in way or message in caplog.text
     assert list(events().values()) == [["start", "plain", "coroutine", "stop"]]
+
+
+@pytest.mark.parametrize("way", ["child", "async_child"])
+def test_a_failure_in_an_idle_child_fails_no_job(way, client, database, events, caplog):
+    tasks = app.failing_tasks
+
+    def enqueue_after_the_failure(worker):
+        try:
+            wait_until(lambda: "the lifespan failed while the worker ran" in caplog.text, 30)
+            client.enqueue("q", {}, headers={"task": "plain"}, max_attempts=1)
+            wait_until(lambda: any("plain" in seen for seen in events().values()), 30)
+        finally:
+            worker.stop()
+
+    async def in_loop():
+        async with AsyncClient(database) as async_client:
+            with tasks.bind(async_client):
+                pool.submit(enqueue_after_the_failure, worker := tasks.async_worker(processes=1))
+                return await worker.run()
+
+    with ThreadPoolExecutor() as pool, tasks.bind(client):
+        if way == "child":
+            pool.submit(enqueue_after_the_failure, worker := tasks.worker(processes=1))
+        report = worker.run() if way == "child" else asyncio.run(in_loop())
+    assert (report.acked, report.dead) == (1, 0)
+    assert list(events().values()) == [["start", "stop"], ["start", "plain", "stop"]]
 
 
 def test_the_users_in_a_process_share_one_run(tasks, client, events):

@@ -2,13 +2,12 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
 from datetime import timedelta
 from typing import Any, cast
 
 from django.core.exceptions import ImproperlyConfigured
-from django.utils.module_loading import import_string
 
+from .._settings import is_our_backend
 from ._api import BaseTaskBackend, task_backends
 
 DEFAULTS: dict[str, Any] = {"RETRY": False, "KEEP_RESULTS": timedelta(days=7)}
@@ -42,14 +41,5 @@ class ConfiguredBackend(BaseTaskBackend):
 
 def configured() -> dict[str, ConfiguredBackend]:
     """Return this package's backends in the current settings, by alias."""
-    ours = [alias for alias, entry in task_backends.settings.items() if _is_ours(entry)]
+    ours = [alias for alias, entry in task_backends.settings.items() if is_our_backend(entry)]
     return {alias: cast("ConfiguredBackend", task_backends[alias]) for alias in ours}
-
-
-def _is_ours(entry: Mapping[str, Any]) -> bool:
-    # As in Django, another backend that cannot be loaded affects only the tasks that use it.
-    try:
-        kind = import_string(entry["BACKEND"])
-    except ImportError:
-        return False
-    return isinstance(kind, type) and issubclass(kind, ConfiguredBackend)

@@ -75,25 +75,27 @@ async def call_async(
 def pools_for(concurrency: int) -> Iterator[None]:
     """Keep handlers from failing because Django's pools are smaller than the worker.
 
-    A pool whose size is not configured grows. Handlers wait for the connections of any other.
+    A pool whose size is not configured grows, with one more connection for a lifespan. Handlers
+    wait for the connections of any other pool, unless its timeout is configured.
     """
     with ExitStack() as stack:
-        for alias, pool, options in _pools():
-            if options is True or not options.keys() & {"min_size", "max_size"}:
-                stack.callback(pool.resize, pool.min_size, pool.max_size)
-                pool.resize(pool.min_size, max(pool.max_size, min(concurrency, _LARGEST_POOL)))
-            if pool.max_size < concurrency:
+        for alias, pool, configured in _pools():
+            if not configured & {"min_size", "max_size"}:
+                pool.resize(pool.min_size, max(pool.max_size, min(concurrency + 1, _LARGEST_POOL)))
+            if pool.max_size >= concurrency:
+                continue
+            log.warning(
+                "the pool of Django's database %r has %d connections, but the worker's concurrency"
+                " is %d; handlers will wait for them unless you raise its max_size",
+                *(alias, pool.max_size, concurrency),
+            )
+            if "timeout" not in configured and pool.timeout < _POOL_TIMEOUT:
                 stack.callback(setattr, pool, "timeout", pool.timeout)
-                pool.timeout = max(pool.timeout, _POOL_TIMEOUT)
-                log.warning(
-                    "the pool of Django's database %r has %d connections, but the worker's"
-                    " concurrency is %d; handlers will wait for them unless you raise its max_size",
-                    *(alias, pool.max_size, concurrency),
-                )
+                pool.timeout = _POOL_TIMEOUT
         yield
 
 
-def _pools() -> Iterator[tuple[str, Any, Any]]:
+def _pools() -> Iterator[tuple[str, Any, set[str]]]:
     connections = _connections()
     for alias, entry in connections.settings.items() if connections else ():
         options = entry["OPTIONS"].get("pool")
@@ -102,7 +104,7 @@ def _pools() -> Iterator[tuple[str, Any, Any]]:
             and (pool := getattr(connections[alias], "pool", None))
             and hasattr(pool, "resize")
         ):
-            yield alias, pool, options
+            yield alias, pool, set() if options is True else set(options)
 
 
 def close_connections() -> None:

@@ -20,8 +20,8 @@ import signal
 import socket
 import threading
 import time
-from collections.abc import Callable, Iterator, Sequence
-from contextlib import ExitStack, suppress
+from collections.abc import Callable, Sequence
+from contextlib import ExitStack, nullcontext, suppress
 from contextvars import copy_context
 from functools import partial
 from multiprocessing import current_process, spawn
@@ -93,10 +93,10 @@ def main(calls: int, notices: int, logs: int, started: int) -> None:
             return
         new_thread(parent.listen, "pgq-parent", log_failure).start()
         parent.send("ready")
-        for rows, has_timeout in parent.calls():
-            executor.call(rows, has_timeout)
-            if executor.failed:
-                return  # the parent starts another child
+        # After a failed lifespan, the parent releases the jobs and starts another child.
+        while (call := executor.while_idle(parent.next_call)) and not executor.failed:
+            parent.start(call[0])
+            executor.call(*call)
 
 
 def _open_channel(descriptor: int) -> Channel:
@@ -148,14 +148,18 @@ class Parent:
             self.lost = {}
             self.send("finished", settlements)
 
-    def calls(self) -> Iterator[tuple[Sequence[Row], bool]]:
-        """Start each call, and yield its job rows and whether it has a timeout."""
+    def next_call(self) -> tuple[Sequence[Row], bool] | None:
+        """Return the job rows of the next call and whether it has a timeout, or None to exit."""
         with suppress(EOFError, OSError):
-            while (message := self._channel.receive()) != ("exit",):
+            if (message := self._channel.receive()) != ("exit",):
                 _, rows, has_timeout = message
-                self.lost = {key_of(row): Lost() for row in rows}
-                self._started.set(True)
-                yield rows, has_timeout
+                return rows, has_timeout
+        return None
+
+    def start(self, rows: Sequence[Row]) -> None:
+        """Mark the call as started, so that its jobs use an attempt if the child ends."""
+        self.lost = {key_of(row): Lost() for row in rows}
+        self._started.set(True)
 
     def listen(self) -> None:
         """Receive the messages that arrive during calls."""
@@ -214,10 +218,14 @@ class Executor:
             run(pool.open)
             stack.callback(run, pool.close)
         self.failed = False
+        self.while_idle: Callable[..., Any] = operator.call
         lifespan = self._consumers.lifespan(self._fail)
         if isinstance(client, AsyncClient):
             run(lifespan.__aenter__)
             stack.callback(run, lifespan.__aexit__, None, None, None)
+            if not isinstance(lifespan, nullcontext):
+                # The lifespan's timers and background tasks need the loop between calls too.
+                self.while_idle = partial(run, asyncio.to_thread)
         else:
             stack.enter_context(lifespan)
 
