@@ -4719,12 +4719,7 @@ begin
     where w.id is not null
   )
   select
-    array_agg(w.id) filter (where j.id is null and d.id is null
-      and not exists (select from _stored_job(w.id, clock) s where s.state = 'cancelled' offset 0)
-      and not exists (
-        select from link l
-        where l.on_id = w.id and l.on_id > 0 and _is_letter_link(l.child, l.outcome)
-        offset 0)),
+    array_agg(w.id) filter (where j.id is null and d.id is null),
     array_agg(j.waits_for) filter (where j.turn = _turn_parked_dependency() and o.id is null),
     array_agg(d.id) filter (where d.dead_at > clock - interval '1 day')
   into gone, awaited, parents
@@ -4759,7 +4754,17 @@ begin
   if orphans is not null then
     perform _dead_letter_jobs(orphans, 'parent died');
   end if;
-  perform _delete_links(gone);
+  if gone is not null then
+    -- A separate statement, so that most sweeps take no lock on history.
+    perform _delete_links(array(
+      select g.id
+      from unnest(gone) g (id)
+      where not exists (select from _stored_job(g.id, clock) s where s.state <> 'acked' offset 0)
+        and not exists (
+          select from link l
+          where l.on_id = g.id and l.on_id > 0 and _is_letter_link(l.child, l.outcome)
+          offset 0)));
+  end if;
   if awaited is not null then
     awaited := array(
       select a.id from unnest(awaited) a (id)

@@ -68,7 +68,7 @@ class TestClient:
 
     @pytest.mark.parametrize(
         ("on_dead", "state"),
-        [(None, None), ("cancel", None), ("run", "running"), ("hold", "suspended")],
+        [(None, "cancelled"), ("cancel", "cancelled"), ("run", "running"), ("hold", "suspended")],
     )
     def test_dependencies(self, client, on_dead, state):
         client.enqueue_many("q", ["a", "b"])
@@ -82,8 +82,7 @@ class TestClient:
         assert [job.payload for job in client.claim("q", "me")] == (
             ["c"] if on_dead == "run" else []
         )
-        left = client.get_job(enqueued.job_id)
-        assert (left and left.state) == state
+        assert client.get_job(enqueued.job_id).state == state
 
     def test_enqueue_tree(self, client, conn):
         client.create_queue("r")

@@ -114,8 +114,8 @@ class TestSharedLoop:
             loop.stop()
             await loop.create_future()
 
-        first = _bridge.run_in_loop(self.current(), Lost())
+        first = _bridge.run_in_loop(self.current(), Lost(), lambda: False)
         with pytest.raises(InvalidState, match="event loop has ended"):
-            _bridge.run_in_loop(end(), Lost())
-        assert _bridge.run_in_loop(self.current(), Lost()) is not first
+            _bridge.run_in_loop(end(), Lost(), lambda: False)
+        assert _bridge.run_in_loop(self.current(), Lost(), lambda: False) is not first
         wait_until(lambda: "pgq-tasks-loop was ended by ZeroDivisionError" in caplog.text)

@@ -28,7 +28,7 @@ dead_tree = [ENQUEUE, CLAIM, ADD_CHILD, ADD_CHILD, "dead_letter(1, 1)"]
     ("end", "result", "final_jobs"),
     [
         ("ack(1, 1)", "acked", [(2, "running", 1, 1)]),
-        ("dead_letter(1, 1)", "dead", [(1, "dead", 1, 1)]),
+        ("dead_letter(1, 1)", "dead", [(1, "dead", 1, 1), (2, "cancelled", 0, 0)]),
         ("retry(1, 1)", "retried", [(1, "running", 2, 2), (2, "waiting", 0, 0)]),
     ],
 )
@@ -77,11 +77,12 @@ def test_dependency_is_redriven_while_its_dependent_is_claimed(stage, commits):
 
 
 def test_parent_moves_to_the_dead_letter_queue_while_its_child_is_acked(stage):
-    """dead_letter skips the link that the ack has locked, and a sweep deletes it later."""
+    """dead_letter does not wait for the ack, whose outcome the replayed parent has."""
     letter = (3, "ready", 0, 0)
     given = [*LETTERS, *child_running]
     stage.race(Race(given, "ack(2, 1)", "dead_letter(1, 1)", "dead", [letter]))
-    assert stage.select("sweep()", "count(*) from link") == 0
+    stage.select("sweep()", "redrive_queue('letters')")
+    assert stage.select("outcome from child_results(1)") == "acked"
 
 
 def test_sweep_skips_a_locked_child_of_a_dead_parent(stage):

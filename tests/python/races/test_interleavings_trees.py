@@ -210,7 +210,7 @@ def test_uncommitted_dependent_does_not_block_its_dependency(
     stage, given, end, expected, commits, then
 ):
     dead = [(1, "dead", 1, 1)] if expected == "dead" else []
-    left = [(2, "running", 1, 1)] if then else []
+    left = [(2, "running", 1, 1)] if then else [(2, "cancelled", 0, 0)] * commits
     race = Race(given, DEPEND, end, expected, [*dead, *left], commits=commits, then={CLAIM: then})
     stage.race(race)
 
