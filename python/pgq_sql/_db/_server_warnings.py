@@ -12,10 +12,12 @@ from typing import Any
 
 from psycopg.errors import Diagnostic
 
+from .._text._controls import escape_message
+
 log = logging.getLogger("pgq_sql.client")
+log.addFilter(escape_message)
 
 SQLSTATE = "01JQ1"
-"""These warnings have only numbers and queue names as values, so they need no escaping."""
 REPEAT_AFTER = 300
 """The length in seconds of the periods in which a process logs the same warning only once."""
 

@@ -12,13 +12,14 @@ from support.cli import pgq
 
 TEXT = "ä%s\x1b[35m\x07\x7f\x9b\u061c\u200f\u2028\u202e\u2066\rY"
 ESCAPED = r"ä%s\x1b[35m\x07\x7f\x9b\u061c\u200f\u2028\u202e\u2066\rY"
+NOT_IMPORTABLE = ("__main__", "django.admin", "django.models")
 
 
 def test_every_logger(caplog):
     modules = (
         importlib.import_module(found.name)
         for found in pkgutil.walk_packages(pgq_sql.__path__, "pgq_sql.")
-        if not found.name.endswith("__main__") and "._migrations" not in found.name
+        if not found.name.endswith(NOT_IMPORTABLE) and "._migrations" not in found.name
     )
     values = (value for module in modules for value in vars(module).values())
     # isinstance would evaluate the lazy settings of Django.
