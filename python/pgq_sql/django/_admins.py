@@ -10,6 +10,7 @@ from inspect import iscoroutinefunction
 from typing import Any
 
 import django
+from django.conf import settings
 from django.core import mail
 
 from .._text._task_names import shown_task
@@ -29,41 +30,42 @@ def reporting_failures(handler: Callable[[Any], Any]) -> Callable[[Any], Any]:
         try:
             return handler(job)
         except Exception as error:
-            _report(job, error)
+            if _needs_mail(job, error):
+                _send(job, error)
             raise
 
     async def async_handle(job: Any) -> Any:
         try:
             return await handler(job)
         except Exception as error:
-            await asyncio.to_thread(_report, job, error)
+            if _needs_mail(job, error):
+                await asyncio.to_thread(_send, job, error)
             raise
 
     return async_handle if iscoroutinefunction(handler) else handle
 
 
-def _report(job: Any, error: Exception) -> None:
-    """Use only the mail handlers, because the worker logs the failure to all others."""
+def _needs_mail(job: Any, error: Exception) -> bool:
     from ..worker._job._held_job import is_suspended
     from ._failures import is_final
 
     headers = job.headers if isinstance(job.headers, dict) else {}
     # A test that counts mails expects none. A mail about a failed mail would fail again.
-    if hasattr(mail, "outbox") or _ERROR_MAIL in headers:
-        return
-    # Django 6 logs the failures of its own tasks below the logger "django", but the backport not.
-    if BACKEND_HEADER in headers and (
-        django.VERSION >= (6,) or any(_mail_handlers("django_tasks"))
-    ):
-        return
-    if job.lost or job._claim.is_acked or is_suspended(job) or not is_final(error, job):
-        return
-    if any(_mail_handlers("pgq_sql.worker")):
-        return
-    values, exc_info = (
-        (shown_task(job.headers), job.job_id),
-        (type(error), error, error.__traceback__),
-    )
+    if not settings.ADMINS or hasattr(mail, "outbox") or _ERROR_MAIL in headers:
+        return False
+    # These loggers get a record of the failure, which may already cause a mail.
+    loggers = ["pgq_sql.worker"]
+    if BACKEND_HEADER in headers:
+        loggers.append("django.tasks" if django.VERSION >= (6,) else "django_tasks")
+    if any(any(_mail_handlers(name)) for name in loggers):
+        return False
+    return not (job.lost or job._claim.is_acked or is_suspended(job)) and is_final(error, job)
+
+
+def _send(job: Any, error: Exception) -> None:
+    """Use only the mail handlers, because the worker logs the failure to all others."""
+    values = shown_task(job.headers), job.job_id
+    exc_info = type(error), error, error.__traceback__
     record = logging.LogRecord(
         "pgq_sql.worker", logging.ERROR, __file__, 0, MESSAGE, values, exc_info
     )

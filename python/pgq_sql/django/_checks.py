@@ -65,7 +65,7 @@ def _environment_warnings() -> Iterator[checks.Warning]:
     for module, error in skipped.items():
         yield checks.Warning(
             f"{module} is ignored, because it cannot be imported: {error}",
-            hint='To import only yours, list them in PGQ["TASK_MODULES"].',
+            hint='To import only your own task modules, list them in PGQ["TASK_MODULES"].',
             id="pgq_sql.W003",
         )
     if not settings.is_overridden("TASKS") and _has_django_tasks():
