@@ -122,6 +122,7 @@ check: $(VENV)/.installed-node ## run the linters and type checkers, and verify 
 sql: $(VENV)/.installed-dev ## build the installation files and the Python description of sql/
 	$(BIN)/python tools/build_sql_indexes.py
 	$(BIN)/python tools/build_sql.py
+	$(BIN)/python tools/build_plain_sql.py
 	$(BIN)/python tools/build_sql_interface.py
 
 sync: $(VENV)/.installed-dev ## generate the synchronous client from the asynchronous one
@@ -145,8 +146,9 @@ format: $(VENV)/.installed-dev ## format the Python sources
 	$(BIN)/ruff check --fix-only --quiet .
 	$(BIN)/ruff format .
 
-dist: $(VENV)/.installed-dev ## build the wheel and the source archive
+dist: $(VENV)/.installed-dev ## build the wheel, the source archive and the archive of SQL files
 	$(BIN)/python -m build --outdir dist .
+	$(BIN)/python tools/build_plain_sql.py --archive dist
 
 clean: ## remove .venv and all caches and build output
 	rm -rf $(VENV) build dist .mypy_cache .pytest_cache .ruff_cache .hypothesis *.egg-info python/*.egg-info

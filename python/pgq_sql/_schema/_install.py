@@ -133,8 +133,13 @@ def _number(release: str) -> int:
 
 def prelude(schema: str) -> Iterator[str]:
     """Yield the first statements of a migration: checks, lock, schema and search_path."""
-    yield f"set local pgq_install.schema = {_literal(schema)};"
-    yield from _releases.read("prelude.sql")
+    yield f"set local pgq_install.schema = {literal(schema)};"
+    yield from checks()
+
+
+def checks() -> tuple[str, ...]:
+    """Return the statements of the prelude that follow the choice of the schema."""
+    return _releases.read("prelude.sql")
 
 
 def changes(start: str, end: str) -> Iterator[str]:
@@ -296,7 +301,7 @@ def can_call(run: Run, schema: str, function: str) -> bool:
     """Return whether the function exists and the current role may call it."""
     found = run(
         "select 1 from pg_proc p join pg_namespace n on n.oid = p.pronamespace"
-        f" where n.nspname = {_literal(schema)} and p.proname = '{function}'"
+        f" where n.nspname = {literal(schema)} and p.proname = '{function}'"
         " and has_function_privilege(p.oid, 'execute')"
     )
     return found.fetchone() is not None
@@ -375,7 +380,8 @@ def _named(schema: str) -> str:
     return schema
 
 
-def _literal(schema: str) -> str:
+def literal(schema: str) -> str:
+    """Return the name of a schema as a string literal."""
     # E'…' does not depend on standard_conforming_strings.
     quoted = _named(schema).replace("\\", "\\\\").replace("'", "''")
     return f"E'{quoted}'" if "\\" in schema else f"'{quoted}'"

@@ -5,7 +5,7 @@ from typing import Annotated
 
 import typer
 
-from ..._schema import _indexes, _install
+from ..._schema import _indexes, _install, _plain
 from ..._schema._releases import BASE, path
 from ..._schema._storage import Storage
 from ...client import Client
@@ -39,6 +39,13 @@ Shard = Annotated[
 Unlogged = Annotated[
     bool,
     typer.Option("--unlogged", help="Use unlogged tables. A crash or failover deletes all jobs."),
+]
+NoTransaction = Annotated[
+    bool,
+    typer.Option(
+        "--no-transaction",
+        help="Print one statement for a migration tool, without BEGIN and COMMIT.",
+    ),
 ]
 
 
@@ -128,15 +135,21 @@ def sql(
     to: End = _install.HEAD,
     shard: Shard = None,
     unlogged: Unlogged = False,
+    no_transaction: NoTransaction = False,
 ) -> Result:
     """Print the SQL script that migrate would run."""
     first, last = _install.resolve(start), _install.resolve(to)
-    statements = _install.script(ctx.schema, first, last, Storage(shard, unlogged))
-    script = ["begin;", _install.READ_COMMITTED, *statements, "commit;"]
+    storage = Storage(shard, unlogged)
+    if no_transaction:
+        header, script = [], [_plain.script(ctx.schema, first, last, storage)]
+    else:
+        header = ["-- One transaction. With psql: psql -v ON_ERROR_STOP=1 -f FILE"]
+        statements = _install.script(ctx.schema, first, last, storage)
+        script = ["begin;", _install.READ_COMMITTED, *statements, "commit;"]
     use_utf8()  # the locale may not cover the schema's name
     return Result(
         {"schema": ctx.schema, "start": first, "end": last, "statements": script},
-        "\n\n".join(["-- One transaction. With psql: psql -v ON_ERROR_STOP=1 -f FILE", *script]),
+        "\n\n".join([*header, *script]),
     )
 
 

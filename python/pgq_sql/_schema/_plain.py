@@ -1,0 +1,88 @@
+"""Builds a migration as one SQL statement, for migration tools that manage the transaction."""
+
+from __future__ import annotations
+
+from . import _install
+from ._releases import BASE
+from ._storage import UNCHANGED, Storage
+
+# knex replaces every question mark with a parameter, even in a function's body.
+_QUESTION_MARK = "<question mark>"
+
+_TEMPLATE = """\
+-- {summary}
+--
+-- This is one statement. It runs in the caller's transaction if there is one, and changes no
+-- setting. It does nothing if the schema is already at {reached}.
+do $pgq_sql$
+declare
+  schema_name constant text := {schema};
+  installed text;
+begin
+perform set_config('pgq_install.schema', schema_name, true);
+
+{prelude}
+
+installed := current_setting('pgq_install.release');
+if to_regproc('queue_shard') is not null then
+  raise exception 'schema % is a router', quote_ident(schema_name)
+    using errcode = 'JQ006', hint = 'Connect to a shard.';
+elsif installed <> 'base' and to_regproc('schema_version') is null then
+  raise exception 'schema % has the migrations of another application', quote_ident(schema_name)
+    using errcode = 'JQ006', hint = 'Choose another schema name.';
+elsif installed = '{start}' then
+-- Some tools replace question marks, and some checkouts change line endings.
+execute replace(replace($changes$
+
+{changes}
+
+$changes$, '{question_mark}', chr(63)), chr(13), '');
+elsif replace(installed, 'base', '0000') {short_of} '{end}' then
+  raise exception 'schema % is at %, this script starts from {start}',
+    quote_ident(schema_name), installed
+    using errcode = 'JQ006', hint = {hint};
+{removal}end if;
+
+{postlude}
+end $pgq_sql$;"""
+
+_UPGRADE_HINT = """case installed when 'base' then 'Run install.sql.'
+      else format('Run upgrade_from_%s.sql.', installed) end"""
+_DOWNGRADE_HINT = "format('Generate a script with: pgq sql --from %s.', installed)"
+
+
+def script(schema: str, start: str, end: str, storage: Storage = UNCHANGED) -> str:
+    """Return the statement. It accepts a schema at `start`, and one that has reached `end`."""
+    is_upgrade = _install.at_least(start, end) == end != BASE
+    changes = "\n\n".join(_install.changes(start, end))
+    # The prelude has created the schema if it was missing.
+    removal = "\n".join(("else", *_install.remove(), "")) if end == BASE else ""
+    return _TEMPLATE.format(
+        summary=_summary(start, end),
+        reached=f"{end} or {'a later' if is_upgrade else 'an earlier'} release",
+        schema=_literal(schema),
+        prelude="\n\n".join(_install.checks()),
+        start=start,
+        changes=changes.replace("?", _QUESTION_MARK),
+        question_mark=_QUESTION_MARK,
+        short_of="<" if is_upgrade else ">",
+        end=end.replace(BASE, "0000"),
+        hint=_UPGRADE_HINT if is_upgrade else _DOWNGRADE_HINT,
+        removal=removal,
+        postlude="\n\n".join((*_install.configure(storage, end), *_install.postlude())),
+    )
+
+
+def _summary(start: str, end: str) -> str:
+    if end == BASE:
+        return "Removes the job queue pgq_sql and all its jobs."
+    if start == BASE:
+        return f"Installs release {end} of the job queue pgq_sql. Requires PostgreSQL 15 or later."
+    return f"Migrates the job queue pgq_sql from release {start} to {end}."
+
+
+def _literal(schema: str) -> str:
+    """Return a string literal without the characters that have a meaning around it."""
+    literal = _install.literal(schema)
+    escaped = literal.replace("$", r"\044").replace("?", r"\077")
+    return literal if escaped == literal else "E" + escaped.removeprefix("E")

@@ -1,0 +1,74 @@
+"""Build the files for migration tools in sql/plain from migrations/releases.
+
+sql/plain has the installation and the upgrade from the previous release. --check fails if they are
+out of date. --archive writes an archive that also has the upgrades from all earlier releases.
+"""
+
+from __future__ import annotations
+
+import argparse
+import shutil
+import sys
+import tempfile
+from collections.abc import Iterable, Sequence
+from pathlib import Path
+
+from pgq_sql._schema import _install, _plain, _releases
+from pgq_sql._schema._releases import BASE
+from pgq_sql._schema._versions import PACKAGE
+
+ROOT = Path(__file__).resolve().parents[1]
+PLAIN = ROOT / "sql/plain"
+*EARLIER, CURRENT = _releases.path()
+
+
+def scripts(starts: Iterable[str]) -> dict[str, bytes]:
+    """Return the scripts that lead from the given releases to the current one, by file name."""
+    return {
+        "install.sql" if start == BASE else f"upgrade_from_{start}.sql": (
+            _plain.script(_install.SCHEMA, start, CURRENT).encode("ascii") + b"\n"
+        )
+        for start in starts
+    }
+
+
+def write(folder: Path, files: dict[str, bytes]) -> None:
+    """Replace the contents of a folder."""
+    shutil.rmtree(folder, ignore_errors=True)
+    folder.mkdir()
+    for name, content in files.items():
+        (folder / name).write_bytes(content)
+
+
+def archive(folder: Path) -> str:
+    """Write the archive into a folder, and return its path."""
+    name = f"pgq_sql-{PACKAGE}-sql"
+    with tempfile.TemporaryDirectory() as scratch:
+        write(Path(scratch, name), scripts(EARLIER) | {"LICENSE": (ROOT / "LICENSE").read_bytes()})
+        return shutil.make_archive(str(folder.resolve() / name), "gztar", scratch, name)
+
+
+def main(arguments: Sequence[str] | None = None) -> int:
+    """Run from the command line."""
+    assert __doc__
+    parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
+    action = parser.add_mutually_exclusive_group()
+    action.add_argument("--check", action="store_true")
+    action.add_argument("--archive", type=Path, metavar="FOLDER")
+    options = parser.parse_args(arguments)
+    if options.archive:
+        print(f"wrote {archive(options.archive)}")
+        return 0
+    wanted = scripts([BASE, EARLIER[-1]])
+    if wanted == {path.name: path.read_bytes() for path in PLAIN.glob("*")}:
+        return 0
+    if options.check:
+        print("out of date: sql/plain. Run: make sql", file=sys.stderr)
+        return 1
+    write(PLAIN, wanted)
+    print("wrote sql/plain")
+    return 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())
