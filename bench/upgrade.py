@@ -116,6 +116,14 @@ def migrate(server: Server, release: str, *options: str) -> None:
     subprocess.run([*command, *options], check=True, stdout=subprocess.DEVNULL)
 
 
+def run_plain_sql(server: Server, start: str, end: str) -> None:
+    """Run the script for migration tools through a driver, in a transaction."""
+    command = [sys.executable, "-m", "pgq_sql", "sql", "--no-transaction"]
+    script = subprocess.check_output([*command, "--from", start, "--to", end])
+    with server.connect() as conn, conn.transaction():
+        conn.execute(script)
+
+
 @contextmanager
 def filled_database(server: Server, release: str, jobs: int, history: int) -> Generator[Connection]:
     """Create a database at a release whose jobs have the ids 1 to `history + jobs`."""
@@ -169,7 +177,10 @@ def measure(server: Server, old_package: Path, options: argparse.Namespace) -> b
             load.calls.clear()  # Exclude the sessions' first calls from the baseline.
             time.sleep(seconds)
             start = time.monotonic()
-            migrate(server, last, *(["--downgrade"] if options.downgrade else []))
+            if options.plain:
+                run_plain_sql(server, first, last)
+            else:
+                migrate(server, last, *(["--downgrade"] if options.downgrade else []))
             end = time.monotonic()
             time.sleep(seconds)
             load.enqueued.append(value(producer, PRODUCERS["enqueue"]))
@@ -223,6 +234,7 @@ def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--release", choices=COMMITS, default="0001", help="the older release")
     parser.add_argument("--downgrade", action="store_true", help="migrate to the older release")
+    parser.add_argument("--plain", action="store_true", help="use the script for migration tools")
     parser.add_argument("--jobs", type=int, default=1_000_000, help="queued jobs")
     parser.add_argument("--history", type=int, default=100_000, help="history rows")
     parser.add_argument("--runs", type=int, default=3, help="migrations, each in a new database")

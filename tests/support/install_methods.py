@@ -16,6 +16,7 @@ from pathlib import Path
 from textwrap import dedent
 from types import MappingProxyType
 
+import psycopg
 import pytest
 
 from pgq_sql._schema import _releases
@@ -111,6 +112,10 @@ def _migrate_sql(dsn: str, start: str, end: str, _: Path) -> None:
     _sql(dsn, "pgq_sql", "--from", start, "--to", end)
 
 
+def _migrate_plain(dsn: str, start: str, end: str, _: Path) -> None:
+    _plain(dsn, "pgq_sql", "--from", start, "--to", end)
+
+
 def _migrate_cli(dsn: str, start: str, end: str, _: Path) -> None:
     pgq(dsn, "migrate", "--to", end, *(["--downgrade"] if end < start else []))
 
@@ -150,6 +155,12 @@ def _sql(dsn: str, schema: str, *arguments: str) -> None:
     psql(dsn, text=pgq(None, "sql", "--schema", schema, *arguments).out)
 
 
+def _plain(dsn: str, schema: str, *arguments: str) -> None:
+    script = pgq(None, "sql", "--no-transaction", "--schema", schema, *arguments).out
+    with psycopg.connect(dsn) as conn:
+        conn.execute(script.encode())
+
+
 def _alembic_offline(dsn: str, schema: str, *arguments: str) -> None:
     psql(dsn, text=alembic(None, "-x", f"schema={schema}", *arguments, "--sql").out)
 
@@ -175,12 +186,17 @@ INSTALL_METHODS = {
     "psql -f pgq_sql.sql": InstallMethod(
         lambda dsn, schema, _: psql(dsn, "-v", f"schema={schema}", "-f", SINGLE_FILE),
         lambda dsn, schema, _: _sql(dsn, schema, "--from", NEWEST, "--to", "base"),
-        _migrate_sql,  # The single file only installs; psql users upgrade with `pgq sql`.
+        _migrate_sql,  # The single file only installs.
     ),
     "pgq sql": InstallMethod(
         lambda dsn, schema, _: _sql(dsn, schema),
         lambda dsn, schema, _: _sql(dsn, schema, "--from", NEWEST, "--to", "base"),
         _migrate_sql,
+    ),
+    "plain SQL": InstallMethod(
+        lambda dsn, schema, _: _plain(dsn, schema),
+        lambda dsn, schema, _: _plain(dsn, schema, "--from", NEWEST, "--to", "base"),
+        _migrate_plain,
     ),
     "pgq migrate": InstallMethod(
         lambda dsn, schema, _: pgq(dsn, "migrate", "--schema", schema),

@@ -1,0 +1,122 @@
+"""The files in sql/plain run through a driver, in the transaction of a migration tool."""
+
+import sys
+import tarfile
+from concurrent.futures import ThreadPoolExecutor
+
+import psycopg
+import pytest
+
+from pgq_sql._schema._versions import PACKAGE
+from support import catalog
+from support.install_methods import NEWEST, pgq, run
+from support.servers import ROOT, wait_for_lock
+from support.upgrade import OLDER, PREVIOUS, column, migrate, value
+
+INSTALL = (ROOT / "sql/plain/install.sql").read_bytes()
+UPGRADE = (ROOT / f"sql/plain/upgrade_from_{PREVIOUS}.sql").read_bytes()
+
+# The first DO block of a session defines the settings of PL/pgSQL.
+SETTINGS = "select name || '=' || setting from pg_settings where name !~ '^plpgsql' order by name"
+# The transactions that last wrote the schema's functions, relations and records.
+WRITERS = """
+    select xmin::text from pg_proc where pronamespace = 'pgq_sql'::regnamespace
+    union select xmin::text from pg_class where relnamespace = 'pgq_sql'::regnamespace
+    union select xmin::text from pgq_sql.alembic_version
+    union select xmin::text from pgq_sql.routine
+    order by 1"""
+
+
+@pytest.fixture
+def empty(empty_database):
+    with psycopg.connect(empty_database, autocommit=True) as conn:
+        yield conn
+
+
+def test_the_caller_keeps_its_transaction_and_settings(empty):
+    empty.execute("set search_path = public; set lock_timeout = 0")
+    before = column(empty, SETTINGS)
+    with empty.transaction(force_rollback=True):
+        empty.execute("create table earlier ()")
+        empty.execute(INSTALL + b"create table later ();")
+        assert column(empty, SETTINGS) == before
+        assert value(empty, "select to_regclass('public.later') is not null")
+    assert catalog.leftovers(empty) == {}
+
+
+def test_an_upgrade_rolls_back_and_can_be_repeated(empty):
+    migrate(empty, PREVIOUS)
+    empty.execute("select pgq_sql.create_queue('q'); select pgq_sql.enqueue('q', '7')")
+    settings, old = column(empty, SETTINGS), catalog.read(empty)
+    with pytest.raises(psycopg.errors.DivisionByZero):
+        empty.execute(UPGRADE + b"select 1 / 0;")
+    assert catalog.read(empty) == old
+    empty.execute(UPGRADE)
+    assert column(empty, SETTINGS) == settings
+    assert value(empty, "select pgq_sql.schema_version()") == NEWEST
+    assert value(empty, "select payload from pgq_sql.claim('q', 'w')") == 7
+
+
+@pytest.mark.parametrize("release", [NEWEST, "0099"])
+def test_a_schema_that_has_reached_the_release_is_not_changed(conn, release):
+    conn.execute("update pgq_sql.alembic_version set version_num = %s", [release])
+    before = column(conn, WRITERS)
+    conn.execute(INSTALL)
+    conn.execute(UPGRADE)
+    assert column(conn, WRITERS) == before
+
+
+def test_a_tool_may_rewrite_question_marks_and_line_endings(empty, conn):
+    empty.execute(INSTALL.replace(b"?", b"$1").replace(b"\n", b"\r\n"))
+    assert catalog.read(empty) == catalog.read(conn)
+
+
+def test_the_error_names_the_file_for_the_installed_release(empty):
+    with pytest.raises(psycopg.Error, match=r"is at base.*\nHINT:  Run install\.sql") as error:
+        empty.execute(UPGRADE)
+    assert error.value.sqlstate == "JQ006"
+    assert catalog.leftovers(empty) == {}
+    migrate(empty, "0001")
+    for script in (INSTALL, UPGRADE):
+        with pytest.raises(psycopg.Error, match=r"HINT:  Run upgrade_from_0001\.sql"):
+            empty.execute(script)
+
+
+def test_the_version_table_of_an_application_is_not_taken_for_a_release(empty):
+    empty.execute("create schema pgq_sql")
+    empty.execute("create table pgq_sql.alembic_version as select '0007' as version_num")
+    with pytest.raises(psycopg.Error, match="has the migrations of another application"):
+        empty.execute(INSTALL)
+
+
+def test_concurrent_deployments_install_once(empty_database, empty):
+    with psycopg.connect(empty_database, autocommit=True) as other, ThreadPoolExecutor(1) as pool:
+        with empty.transaction():
+            empty.execute(INSTALL)
+            second = pool.submit(other.execute, INSTALL)
+            wait_for_lock(empty, other.info.backend_pid)
+        second.result()
+    assert column(empty, "select version_num from pgq_sql.alembic_version") == [NEWEST]
+
+
+def test_a_schema_name_can_have_the_characters_that_tools_rewrite(empty):
+    script = pgq(None, "sql", "--no-transaction", "--schema", "a?$pgq_sql$", "--shard", "3").out
+    assert "?" not in script
+    empty.execute(script.encode())
+    assert value(empty, 'select "a?$pgq_sql$".shard_number()') == 3
+
+
+def test_a_removal_can_be_repeated(conn):
+    script = pgq(None, "sql", "--no-transaction", "--from", NEWEST, "--to", "base").out.encode()
+    for _ in range(2):
+        conn.execute(script)
+        assert catalog.leftovers(conn) == {}
+
+
+def test_the_archive_has_what_the_command_prints_for_every_release(tmp_path):
+    run(sys.executable, "tools/build_plain_sql.py", "--archive", tmp_path)
+    starts = {"install.sql": "base"} | {f"upgrade_from_{old}.sql": old for old in OLDER}
+    with tarfile.open(tmp_path / f"pgq_sql-{PACKAGE}-sql.tar.gz") as archive:
+        for name, start in starts.items():
+            text = archive.extractfile(f"pgq_sql-{PACKAGE}-sql/{name}").read().decode()
+            assert text == pgq(None, "sql", "--no-transaction", "--from", start).out
