@@ -3430,6 +3430,7 @@ as $$
       ('schema_version', 'function', '{producer,worker,observer,admin}', '0001', 'local'),
       ('min_client_version', 'function', '{producer,worker,observer,admin}', '0002', 'local'),
       ('shard_number', 'function', '{producer,worker,observer,admin}', '0002', 'local'),
+      ('repair', 'function', '{owner}', '0004', 'custom'),
       ('set_storage', 'function', '{owner}', '0002', 'shard'),
       ('set_shard', 'function', '{owner}', '0002', 'shard'),
       ('grant_access', 'function', '{owner}', '0001', 'custom'),
@@ -3481,8 +3482,8 @@ begin
     raise exception 'permission denied for function %', called
       using errcode = '42501',
         detail = format('role "%s" does not have the required capability', caller),
-        hint = 'The function is open to PUBLIC, as after a restore without privileges. Run pgq '
-          'migrate as the owner of the schema.';
+        hint = format('The function is open to PUBLIC, as after a restore without privileges. As '
+          'the owner of the schema, run: select %I.repair();', current_schema());
   end if;
 end
 $$;
@@ -16850,7 +16851,8 @@ begin
   return query
   select 'error', 'schedule fails', format('schedule "%s"', s.name),
     coalesce(s.last_error, format('no such queue: queue "%s"', s.queue)),
-    'The tick is retried every minute. Fix the cause or call unschedule.'
+    format('The tick is retried every minute. Fix the cause, or to delete the schedule, run: '
+      'select %I.unschedule(%L);', current_schema(), s.name)
   from schedule s
   where s.last_error is not null
     or not exists (select from queue q where q.name = s.queue and q.current);
@@ -16858,8 +16860,8 @@ begin
   return query
   select 'error', 'nobody makes the jobs of schedules', format('queue "%s"', s.queue),
     format('due at %s: %s', min(s.due_at), string_agg(s.name, ', ' order by s.name)),
-    'Run a Python worker with sweeps on, claim from the queue under READ COMMITTED, or call '
-    'sweep() every minute.'
+    format('Start a worker with sweeps on, claim from the queue under READ COMMITTED, or every '
+      'minute run: select %I.sweep();', current_schema())
   from schedule s
   where s.due_at < clock - interval '2 minutes'
   group by s.queue;
@@ -16867,7 +16869,8 @@ begin
   return query
   select 'warning', 'undeclared schedule', format('schedule "%s"', s.name),
     format('application "%s" no longer declares it, but it still exists', o.application),
-    'Call unschedule, or start a worker with --prune-schedules.'
+    format('Start a worker with --prune-schedules, or run: '
+      'select %I.unschedule(%L);', current_schema(), s.name)
   from schedule s
   join schedule_owner o on o.schedule = s.name and o.changed_at = s.changed_at
   where o.state = 'undeclared';
@@ -16877,8 +16880,9 @@ begin
     format('application "%s" %s it, and a direct call of schedule %s it at %s', o.application,
       case o.state when 'pruned' then 'pruned' else 'declared' end,
       case o.state when 'pruned' then 'created' else 'changed' end, s.changed_at),
-    'A worker of package 0.2 or earlier does this when it starts. Restart a current worker, or '
-      'call unschedule if the application no longer declares the schedule.'
+    format('A worker of package 0.2 or earlier does this when it starts. Restart a current worker '
+      'or call declare_schedules. If the application no longer declares the schedule, run: '
+      'select %I.unschedule(%L);', current_schema(), s.name)
   from schedule s
   join schedule_owner o on o.schedule = s.name and o.changed_at <> s.changed_at
   where o.state <> 'pruned' or s.changed_at < o.changed_at + _rollout_period();
@@ -16886,7 +16890,8 @@ begin
   return query
   select 'warning', 'refused schedules', format('application "%s"', d.application),
     format('a worker declared an earlier list of schedules at %s', max(d.refused_at)),
-    'This is expected during a rollout. After a rollback, start a worker with --force-schedules.'
+    'This is expected during a rollout. After a rollback, start a worker with --force-schedules, '
+      'or call declare_schedules with force.'
   from schedule_declaration d
   where d.refused_at > clock - interval '1 day'
   group by d.application;
@@ -25851,43 +25856,117 @@ $$;
 
 comment on function _has_jobs is 'Private: returns whether the installation has a live, dead or retained job.';
 
--- _installation_findings: returns the findings of doctor that _repair fixes.
+-- _index_repair: returns the statements that repair a row of _broken_indexes, in order.
 --
 -- Locks:  none.
 -- Raises: nothing.
-create or replace function _installation_findings()
-returns table (severity text, finding text, subject text, detail text, hint text)
-language sql
+-- Notes:  A statement with `blocks` changes only the catalog, but calls queue behind its request
+--         for a table lock. The others cannot run in a transaction block. A partitioned index
+--         cannot be built concurrently, but it adopts the indexes of its partitions.
+create or replace function _index_repair(
+  index_name text, table_name text, kind text, definition text
+)
+returns table (statement text, blocks boolean)
+language plpgsql
 stable
 set search_path from current
+set jit = off
 as $$
-  with granted as (select * from _granted_privileges())
-  select 'error', f.finding, f.subject, f.detail, 'Run pgq migrate as the owner of the schema.'
-  from (
-    select 'functions open to PUBLIC', format('schema "%s"', current_schema()),
-      format('%s functions run as their owner for any role that can use the schema', count(*))
-    from granted g
-    where g.grantee = 0
-      and g.privilege = 'EXECUTE'
-      and g.object in (select p.object from _capability_privileges() p where p.name <> '_now')
-    having count(*) > 0
-    union all
-    select 'privileges missing', format('role "%s"', pg_get_userbyid(m.grantee)),
-      format('the role lacks %s privileges of its capabilities', count(*))
+declare
+  qualified_index constant text := format('%I.%I', current_schema(), index_name);
+  qualified_table constant text := format('%I.%I', current_schema(), table_name);
+  partitioned boolean;
+  leaf record;
+begin
+  if kind = 'leftover' then
+    return query select 'drop index concurrently if exists ' || qualified_index, false;
+    return;
+  end if;
+  select c.relkind = 'p' into partitioned
+  from pg_class c where c.oid = to_regclass(qualified_table);
+  if partitioned and to_regclass(qualified_index) is not null then
+    return query select 'drop index ' || qualified_index, true;
+  end if;
+  for leaf in
+    select n.table_name, n.index_name, (
+      select i.indisvalid from pg_index i
+      where i.indexrelid = to_regclass(format('%I.%I', current_schema(), n.index_name))
+        -- The indexes that are attached to a partitioned index are dropped with it.
+        and not (select c.relispartition from pg_class c where c.oid = i.indexrelid)) as valid
     from (
-      select * from _required_privileges()
-      except
-      select g.grantee, g.object, g.privilege from granted g
-    ) m
-    group by m.grantee
-    union all
-    select 'installation record missing', format('schema "%s"', current_schema()),
-      'table routine is empty, as after TRUNCATE or a schema-only restore'
-    where not exists (select from routine) and not _is_subscriber()
-  ) f (finding, subject, detail)
+      select table_name, index_name where partitioned is not true
+      union all
+      select p.name, p.name || '_' || index_name
+      from pg_partition_tree(to_regclass(qualified_table)) t
+      cross join lateral (
+        select c.relname::text as name from pg_class c where c.oid = t.relid offset 0
+      ) p
+      where t.isleaf and t.level > 0
+    ) n (table_name, index_name)
+    order by 1
+  loop
+    if leaf.valid is null then
+      return query select format('create %sindex concurrently %I on %I.%I %s',
+        case when kind <> 'plain' then 'unique ' end, leaf.index_name, current_schema(),
+        leaf.table_name, definition), false;
+    elsif not leaf.valid then
+      return query
+      select format('reindex index concurrently %I.%I', current_schema(), leaf.index_name), false;
+    end if;
+  end loop;
+  if partitioned then
+    return query
+    select format('create index %I on %s %s', index_name, qualified_table, definition), true;
+  elsif kind = 'primary' then
+    return query
+    select format('alter table %s add primary key using index %I', qualified_table, index_name),
+      true;
+  end if;
+end
 $$;
 
-comment on function _installation_findings is 'Private: returns the findings of doctor that _repair fixes.';
+comment on function _index_repair is 'Private: returns the statements that repair a row of _broken_indexes, in order.';
+
+-- repair: restores the privileges and records of the installation without a migration.
+--
+-- Locks:  the advisory lock of migrations; as _repair.
+-- Raises: 25001 above READ COMMITTED, where an old snapshot could restore revoked privileges.
+-- Notes:  In a migration, prelude.sql takes the lock and fills the version table.
+create or replace function repair()
+returns void
+language plpgsql
+volatile
+security definer
+set search_path from current
+set quote_all_identifiers = off
+set jit = off
+as $$
+begin
+  perform _check_caller('repair');
+  perform _require_read_committed('repair');
+  perform pg_advisory_xact_lock(hashtextextended('pgq_sql install ' || current_schema(), 0));
+  insert into alembic_version (version_num)
+  select schema_version() where not exists (select from alembic_version) and not _is_subscriber();
+  -- _repair leaves the privileges alone unless some are missing or open to PUBLIC.
+  perform _sync_access_grants();
+  perform _apply_grants();
+  perform _repair();
+end
+$$;
+
+comment on function repair is $comment$
+Restores the privileges and the installation record after a restore or `TRUNCATE`.
+
+It closes the functions to PUBLIC, gives each role the privileges of its capabilities, and revokes
+all others except read privileges. If the record of the release is missing, it records the functions
+as they are now. It changes no job, queue, index or function, and can be called at any time. Only
+the owner of the schema may call it.
+
+Errors: 25001 above READ COMMITTED.
+
+Example:
+  select pgq_sql.repair();
+$comment$;
 
 -- _repair: restores the privileges and records that a restore or TRUNCATE removed.
 --
@@ -26186,6 +26265,45 @@ $$;
 
 comment on function _broken_indexes is 'Private: returns the indexes that are missing or invalid, for doctor and pgq migrate.';
 
+-- _installation_findings: returns the findings of doctor that _repair fixes.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _installation_findings()
+returns table (severity text, finding text, subject text, detail text, hint text)
+language sql
+stable
+set search_path from current
+as $$
+  with granted as (select * from _granted_privileges())
+  select 'error', f.finding, f.subject, f.detail,
+    format('As the owner of the schema, run: select %I.repair();', current_schema())
+  from (
+    select 'functions open to PUBLIC', format('schema "%s"', current_schema()),
+      format('%s functions run as their owner for any role that can use the schema', count(*))
+    from granted g
+    where g.grantee = 0
+      and g.privilege = 'EXECUTE'
+      and g.object in (select p.object from _capability_privileges() p where p.name <> '_now')
+    having count(*) > 0
+    union all
+    select 'privileges missing', format('role "%s"', pg_get_userbyid(m.grantee)),
+      format('the role lacks %s privileges of its capabilities', count(*))
+    from (
+      select * from _required_privileges()
+      except
+      select g.grantee, g.object, g.privilege from granted g
+    ) m
+    group by m.grantee
+    union all
+    select 'installation record missing', format('schema "%s"', current_schema()),
+      'table routine is empty, as after TRUNCATE or a schema-only restore'
+    where not exists (select from routine) and not _is_subscriber()
+  ) f (finding, subject, detail)
+$$;
+
+comment on function _installation_findings is 'Private: returns the findings of doctor that _repair fixes.';
+
 -- _storage_findings: returns the findings of doctor about unlogged tables and the range of job ids.
 --
 -- Locks:  none.
@@ -26198,12 +26316,15 @@ set search_path from current
 as $$
   select 'info', 'unlogged storage', format('schema "%s"', current_schema()),
     'a server crash or a failover deletes all jobs',
-    'If the jobs must survive, call set_storage(''logged'').'
+    format('A change blocks all calls while it rewrites the tables. If the jobs must survive, run: '
+      'select %I.set_storage(''logged'');', current_schema())
   where _is_unlogged()
   union all
   select 'error', 'mixed storage', format('schema "%s"', current_schema()),
     'these relations have the wrong storage: ' || string_agg(c.relname, ', ' order by c.relname),
-    'Call set_storage. Otherwise a crash leaves the tables inconsistent.'
+    format('A crash would leave the tables inconsistent. As the owner of the schema, run: '
+      'select %I.set_storage(%L);', current_schema(),
+      case when _is_unlogged() then 'unlogged' else 'logged' end)
   from _storage_classes(_is_unlogged()) s
   cross join lateral (select * from pg_class r where r.oid = s.relation offset 0) c
   where (c.relpersistence = 'u') <> s.unlogged
@@ -29403,6 +29524,46 @@ $$;
 
 comment on function _backlog_hint is 'Private: returns doctor''s advice for a backlog, which differs for a dead-letter queue.';
 
+-- _function_findings: returns doctor's findings about functions that were changed, added or
+-- dropped.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  The database has no copy of the released definitions, so the hint names the source file.
+--         A function that is created again is open to PUBLIC until repair has run.
+create or replace function _function_findings()
+returns table (severity text, finding text, subject text, detail text, hint text)
+language sql
+stable
+set search_path from current
+set jit = off
+as $$
+  select 'error', 'function changed', coalesce(i.signature, r.signature),
+    case when r.signature is null then 'new since the release was installed'
+      when i.signature is null then 'missing' else 'not as the release installed it' end,
+    case when r.signature is null
+      then format('Keep your own functions in another schema. To drop this one, run: '
+        'drop routine %s;',
+        (pg_identify_object('pg_proc'::regclass, to_regprocedure(i.signature), 0)).identity)
+      when r.signature ~ '_committed[(][)]$'
+      then format('Find out why this trigger function changed. As the owner of the schema, set '
+        'search_path to %I, pg_temp. Then repeat its definition from sql/tables of release %s with '
+        'CREATE OR REPLACE, and call repair.', current_schema(), schema_version())
+      else format('Find out why the function changed. To restore it, start psql as the owner of '
+        'the schema in the folder of sql/functions that has %1$s.sql of release %2$s, and run: '
+        'begin; set local search_path = %3$I, pg_temp; %4$si %1$s.sql %4$s%4$s '
+        'select %3$I.repair(); commit;',
+        substring(r.signature from '([a-z0-9_]+)"?[(]'), schema_version(), current_schema(),
+        -- A backslash in a literal would depend on standard_conforming_strings.
+        chr(92))
+    end
+  from _function_hashes() i
+  full join routine r on r.signature = i.signature
+  where i.hash is distinct from r.hash and exists (select from routine)
+$$;
+
+comment on function _function_findings is 'Private: returns doctor''s findings about functions that were changed, added or dropped.';
+
 -- _group_backlog: returns when the waiting jobs of a group became due, for its first n jobs in each
 -- state. Running, scheduled and suspended jobs do not count.
 --
@@ -29508,7 +29669,8 @@ begin
         left(w.key, 200), date_trunc('second', w.waited),
         case when count(*) over () > 1
           then format('; jobs wait in %s or more such groups', count(*) over ()) end),
-      'List the paused groups in the view group_settings. Call resume_group, or cancel the jobs.'
+      format('The view group_settings lists the paused groups. Cancel the jobs, or run: '
+        'select %I.resume_group(%L, %L);', current_schema(), target.name, w.key)
     from waiting w
     where w.paused_until = 'infinity' and w.waited > interval '5 minutes'
     order by w.waited desc, w.key
@@ -29613,7 +29775,11 @@ begin
         when 'leftover' then 'a REINDEX on table %s was interrupted'
         else 'calls can fail or store duplicates in table %s'
       end, b.table_name),
-    'Run pgq migrate as the owner of the schema. It repairs indexes while the queues run.'
+    'Use pgq migrate, or as the owner of the schema, one statement at a time, run: ' || (
+      select string_agg(format(case when s.blocks
+          then 'begin; set local statement_timeout = 800; %s; commit;' else '%s;' end,
+        s.statement), ' ' order by s.ordinality)
+      from _index_repair(b.index_name, b.table_name, b.kind, b.definition) with ordinality s)
   from _broken_indexes() b
   order by b.index_name;
 
@@ -29678,7 +29844,8 @@ begin
       else format('%s%s jobs wait behind dead jobs that block their groups, such as job %s',
         w.jobs, case when w.jobs = 1000 then ' or more' end, w.blocker)
     end,
-    'List the groups with pgq blocked. Redrive or discard each dead job, or call unblock_group.'
+    format('Call redrive or discard_dead for each dead job, or unblock_group. To list them, run: '
+      'select * from %I.blocked_groups() where queue = %L;', current_schema(), q.name)
   from queue q
   cross join lateral (
     select array_agg(d.id) as ids, array_agg(d.group_key) as keys
@@ -29715,7 +29882,8 @@ begin
         s.task, count(*), min(s.id))
     end,
     case when s.task is null
-      then 'Read the error with pgq job. Check that the target is up and has the queue and grants.'
+      then format('Check that the target is up and has the queue and grants. To read the error, '
+        'run: select last_error from %I.get_job(%s);', current_schema(), min(s.id))
       else 'Start a worker that imports the module of the task, or cancel the jobs.'
     end
   from (select distinct i.id from lane i) l
@@ -29865,8 +30033,8 @@ begin
   )
   (select 'error', 'nobody sweeps', format('queue "%s"', q.name),
     format('a lease expired at %s', q.lease_until),
-    'Run a Python worker with sweeps on, claim from the queue under READ COMMITTED, or call '
-    'sweep() every minute.'
+    format('Start a worker with sweeps on, claim from the queue under READ COMMITTED, or every '
+      'minute run: select %I.sweep();', current_schema())
   from late q
   where q.lease_until < clock - interval '1 minute'
   order by q.name)
@@ -29876,7 +30044,9 @@ begin
     format('queue "%s"', q.name),
     format('%s ready%s, the first for %s', s.ready, case when not s.exact then ' or more' end,
       date_trunc('second', s.oldest_ready)),
-    case when q.paused then 'Call resume_queue to continue processing.'
+    case when q.paused
+      then format('To continue processing, run: select %I.resume_queue(%L);',
+        current_schema(), q.name)
       else (select * from _backlog_hint(q.id,
         'Check that workers are running, add workers, or claim larger batches.')) end
   from late q
@@ -29918,8 +30088,8 @@ begin
   return query
   select 'warning', 'long transaction', format('pid %s', a.pid),
     format('%s, open for %s: %s', a.usename, date_trunc('second', clock - a.xact_start), a.state),
-    'Tables grow because vacuum cannot remove rows that the transaction can see. End it, or call '
-      'pg_terminate_backend(pid).'
+    format('Tables grow because vacuum cannot remove rows that the transaction can see. End it, '
+      'or run: select pg_terminate_backend(%s);', a.pid)
   from pg_stat_activity a
   where a.xact_start < clock - interval '5 minutes'
     -- Transactions in other databases do not delay vacuum here. A walsender has no database.
@@ -29956,7 +30126,8 @@ begin
 
   return query
   select 'warning', 'prepared transaction', p.gid, format('since %s', p.prepared),
-    'The transaction delays vacuum. Run COMMIT PREPARED or ROLLBACK PREPARED.'
+    format('The transaction delays vacuum. Finish it with COMMIT PREPARED, or to discard it, run: '
+      'rollback prepared %L;', p.gid)
   from pg_prepared_xacts p
   where p.database = current_database() and p.prepared < clock - interval '5 minutes';
 
@@ -29966,7 +30137,8 @@ begin
       else 'not active' end,
     case when s.active
       then 'End the long transaction on the standby, or turn off its hot_standby_feedback.'
-      else 'Drop the slot if it is no longer needed.' end
+      else format('If the slot is no longer needed, run: select pg_drop_replication_slot(%L);',
+        s.slot_name) end
   from pg_replication_slots s
   where case when s.active then age(s.xmin) >= old_age
     else num_nonnulls(s.xmin, s.catalog_xmin) > 0 end;
@@ -30153,22 +30325,15 @@ begin
     and t.n_dead_tup > 100000
     and t.n_dead_tup > t.n_live_tup;
 
-  return query
-  select 'error', 'function changed', coalesce(i.signature, r.signature),
-    case when r.signature is null then 'new since the release was installed'
-      when i.signature is null then 'missing' else 'not as the release installed it' end,
-    'Find out why the function changed. Then restore it, or downgrade and upgrade again.'
-  from _function_hashes() i
-  full join routine r on r.signature = i.signature
-  where i.hash is distinct from r.hash and exists (select from routine);
-
+  return query select * from _function_findings();
   return query select * from _installation_findings();
   return query select * from _storage_findings();
   return query select * from _index_findings();
 
   return query
   select 'error', 'autovacuum is off', s.name, format('%s = %s', s.name, s.setting),
-    'Turn the setting on. Queue tables grow without autovacuum.'
+    format('Queue tables grow without autovacuum. Turn the setting on, or as a superuser run: '
+      'alter system set %s = on; select pg_reload_conf();', s.name)
   from pg_settings s
   where s.name in ('autovacuum', 'track_counts') and s.setting = 'off';
 end
@@ -30177,7 +30342,8 @@ $$;
 comment on function doctor is $comment$
 Returns one row per problem of the installation, or none.
 
-`severity` is `error`, `warning` or `info`, and `hint` suggests a remedy.
+`severity` is `error`, `warning` or `info`, and `hint` suggests a remedy. If a hint contains
+`run: `, the rest of it is SQL for psql.
 
 It checks what holds back vacuum, backlogs, blocked and paused groups, failing outboxes, unknown
 tasks, workers, sweeps, schedules, indexes, storage, and the functions and privileges of the

@@ -92,7 +92,7 @@ TASKS = {
     "Monitor": "doctor queue_stats queue_series list_workers report_worker",
     "Run maintenance": "sweep sweep_queue reserve_sweep raise_epoch",
     "Export and import": "export_jobs import_jobs",
-    "Manage the installation": """grant_access revoke_access set_storage schema_version
+    "Manage the installation": """grant_access revoke_access set_storage repair schema_version
         min_client_version""",
     "Manage shards": "set_shard shard_number job_moved_to set_remote_subscriptions",
 }

@@ -48924,6 +48924,37 @@ comment on column dedup_keys.until is
   'End of the dedup window; null if the key is held for the life of the job.';
 end if;
 
+create or replace function _check_caller(called regproc)
+returns void
+language plpgsql
+stable
+set search_path from current
+as $$
+declare
+  caller name;
+begin
+  if not has_function_privilege('public', called, 'execute') then
+    return;
+  end if;
+  caller := coalesce(nullif(current_setting('role'), 'none')::name, session_user);
+  if not pg_has_role(caller, current_user, 'usage') and not exists (
+    select
+    from _role_capabilities() r
+    join _capabilities() c on c.capability = r.capability
+    join pg_proc p on p.proname = c.name
+    where p.oid = called and pg_has_role(caller, r.grantee, 'usage'))
+  then
+    raise exception 'permission denied for function %', called
+      using errcode = '42501',
+        detail = format('role "%s" does not have the required capability', caller),
+        hint = format('The function is open to PUBLIC, as after a restore without privileges. As '
+          'the owner of the schema, run: select %I.repair();', current_schema());
+  end if;
+end
+$$;
+
+comment on function _check_caller is 'Private: rejects a caller that can execute a function only because it is open to PUBLIC.';
+
 if to_regclass('queues') is null then
 create or replace view queues as
 select
@@ -51588,6 +51619,67 @@ $$;
 
 comment on function _fire_schedule is 'Private: enqueues up to n jobs for the due ticks of a schedule, and returns the count.';
 
+create or replace function _schedule_findings()
+returns table (severity text, finding text, subject text, detail text, hint text)
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  clock constant timestamptz := _now();
+begin
+  return query
+  select 'error', 'schedule fails', format('schedule "%s"', s.name),
+    coalesce(s.last_error, format('no such queue: queue "%s"', s.queue)),
+    format('The tick is retried every minute. Fix the cause, or to delete the schedule, run: '
+      'select %I.unschedule(%L);', current_schema(), s.name)
+  from schedule s
+  where s.last_error is not null
+    or not exists (select from queue q where q.name = s.queue and q.current);
+
+  return query
+  select 'error', 'nobody makes the jobs of schedules', format('queue "%s"', s.queue),
+    format('due at %s: %s', min(s.due_at), string_agg(s.name, ', ' order by s.name)),
+    format('Start a worker with sweeps on, claim from the queue under READ COMMITTED, or every '
+      'minute run: select %I.sweep();', current_schema())
+  from schedule s
+  where s.due_at < clock - interval '2 minutes'
+  group by s.queue;
+
+  return query
+  select 'warning', 'undeclared schedule', format('schedule "%s"', s.name),
+    format('application "%s" no longer declares it, but it still exists', o.application),
+    format('Start a worker with --prune-schedules, or run: '
+      'select %I.unschedule(%L);', current_schema(), s.name)
+  from schedule s
+  join schedule_owner o on o.schedule = s.name and o.changed_at = s.changed_at
+  where o.state = 'undeclared';
+
+  return query
+  select 'warning', 'overwritten schedule', format('schedule "%s"', s.name),
+    format('application "%s" %s it, and a direct call of schedule %s it at %s', o.application,
+      case o.state when 'pruned' then 'pruned' else 'declared' end,
+      case o.state when 'pruned' then 'created' else 'changed' end, s.changed_at),
+    format('A worker of package 0.2 or earlier does this when it starts. Restart a current worker '
+      'or call declare_schedules. If the application no longer declares the schedule, run: '
+      'select %I.unschedule(%L);', current_schema(), s.name)
+  from schedule s
+  join schedule_owner o on o.schedule = s.name and o.changed_at <> s.changed_at
+  where o.state <> 'pruned' or s.changed_at < o.changed_at + _rollout_period();
+
+  return query
+  select 'warning', 'refused schedules', format('application "%s"', d.application),
+    format('a worker declared an earlier list of schedules at %s', max(d.refused_at)),
+    'This is expected during a rollout. After a rollback, start a worker with --force-schedules, '
+      'or call declare_schedules with force.'
+  from schedule_declaration d
+  where d.refused_at > clock - interval '1 day'
+  group by d.application;
+end
+$$;
+
+comment on function _schedule_findings is 'Private: returns the findings of doctor about schedules.';
+
 create or replace function schedule(
   name text,
   queue text,
@@ -53230,6 +53322,41 @@ Example:
   -- 5 | 2 | dependency
 $comment$;
 
+create or replace function _installation_findings()
+returns table (severity text, finding text, subject text, detail text, hint text)
+language sql
+stable
+set search_path from current
+as $$
+  with granted as (select * from _granted_privileges())
+  select 'error', f.finding, f.subject, f.detail,
+    format('As the owner of the schema, run: select %I.repair();', current_schema())
+  from (
+    select 'functions open to PUBLIC', format('schema "%s"', current_schema()),
+      format('%s functions run as their owner for any role that can use the schema', count(*))
+    from granted g
+    where g.grantee = 0
+      and g.privilege = 'EXECUTE'
+      and g.object in (select p.object from _capability_privileges() p where p.name <> '_now')
+    having count(*) > 0
+    union all
+    select 'privileges missing', format('role "%s"', pg_get_userbyid(m.grantee)),
+      format('the role lacks %s privileges of its capabilities', count(*))
+    from (
+      select * from _required_privileges()
+      except
+      select g.grantee, g.object, g.privilege from granted g
+    ) m
+    group by m.grantee
+    union all
+    select 'installation record missing', format('schema "%s"', current_schema()),
+      'table routine is empty, as after TRUNCATE or a schema-only restore'
+    where not exists (select from routine) and not _is_subscriber()
+  ) f (finding, subject, detail)
+$$;
+
+comment on function _installation_findings is 'Private: returns the findings of doctor that _repair fixes.';
+
 create or replace function _storage_classes(unlogged_jobs boolean)
 returns table (relation regclass, unlogged boolean)
 language sql
@@ -53268,6 +53395,37 @@ as $$
 $$;
 
 comment on function _storage_classes is 'Private: returns each table and sequence, and whether it is unlogged in an installation with the given storage.';
+
+create or replace function _storage_findings()
+returns table (severity text, finding text, subject text, detail text, hint text)
+language sql
+volatile
+set search_path from current
+as $$
+  select 'info', 'unlogged storage', format('schema "%s"', current_schema()),
+    'a server crash or a failover deletes all jobs',
+    format('A change blocks all calls while it rewrites the tables. If the jobs must survive, run: '
+      'select %I.set_storage(''logged'');', current_schema())
+  where _is_unlogged()
+  union all
+  select 'error', 'mixed storage', format('schema "%s"', current_schema()),
+    'these relations have the wrong storage: ' || string_agg(c.relname, ', ' order by c.relname),
+    format('A crash would leave the tables inconsistent. As the owner of the schema, run: '
+      'select %I.set_storage(%L);', current_schema(),
+      case when _is_unlogged() then 'unlogged' else 'logged' end)
+  from _storage_classes(_is_unlogged()) s
+  cross join lateral (select * from pg_class r where r.oid = s.relation offset 0) c
+  where (c.relpersistence = 'u') <> s.unlogged
+  having count(*) > 0
+  union all
+  select 'warning', 'few job ids left', format('shard %s', shard_number()),
+    format('%s ids are left', s.seqmax - i.last_value),
+    'Move the queues to an installation with an unused shard number.'
+  from pg_sequence s, job_id_seq i
+  where s.seqrelid = 'job_id_seq'::regclass and s.seqmax - i.last_value < (s.seqmax - s.seqmin) / 10
+$$;
+
+comment on function _storage_findings is 'Private: returns the findings of doctor about unlogged tables and the range of job ids.';
 
 create or replace function _apply_import()
 returns table (item text, count bigint)
@@ -54093,6 +54251,183 @@ $$;
 
 comment on function _purge_dead_jobs is 'Private: deletes up to n dead jobs older than their own or their queue''s keep_dead, and returns their number.';
 
+create or replace function _queue_findings()
+returns table (severity text, finding text, subject text, detail text, hint text)
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_column
+declare
+  clock constant timestamptz := _now();
+  most constant integer := 1000;
+begin
+  return query
+  select 'warning', 'open producer', format('queue "%s"', q.name),
+    format('priority %s, since %s, pids %s', _priority_of(l.id), m.tail, p.pids),
+    'A transaction that enqueued jobs is still open. It delays those jobs and slows down sweeps.'
+  from (select distinct i.id from lane i) l
+  join queue q on q.id = _queue_of(l.id) and q.current
+  cross join _watermark(l.id) m
+  left join lateral (
+    select j.id from job j
+    where j.lane_id = l.id and j.lane_id > 0 and j.run_at <= m.tail
+    limit 1
+  ) j on true
+  cross join lateral (
+    select array_to_string(array_agg(distinct k.pid), ', ') as pids
+    from pg_locks k
+    where k.locktype = 'advisory'
+      and k.objsubid = 1
+      and k.mode = 'ShareLock'
+      and (k.classid::bigint << 32) | k.objid::bigint in (_lane_lock_key(l.id), _lane_lock_key(0))
+      and k.database = (select d.oid from pg_database d where d.datname = current_database())
+  ) p
+  where m.tail < least(m.head, clock - interval '1 minute')
+    and j.id is null
+    and p.pids is not null;
+
+  return query
+  with late as materialized (
+    select q.id, q.name, q.paused, due.*
+    from queue q
+    cross join lateral (
+      select min(x.lease_until) as lease_until, sum(x.ready)::bigint as ready,
+        max(x.total) < most as exact, clock - min(x.since) as oldest_ready
+      from (
+        select distinct i.id from lane i where i.id between _first_lane(q.id) and _last_lane(q.id)
+      ) l
+      left join _watermark(l.id) m on m.tail <= clock
+      cross join lateral (
+        select count(*) as total, min(j.lease_until) as lease_until,
+          count(*) filter (where j.since <= clock) as ready, min(j.since) as since
+        from (
+          select r.lease_until, coalesce(r.lease_until, r.run_at) as since
+          from job r
+          where r.lane_id = l.id
+            and r.lane_id > 0
+            and r.run_at between coalesce(m.tail, '-infinity') and clock
+          order by r.run_at, r.id
+          limit most
+        ) j
+      ) x
+    ) due
+    where q.current and due.oldest_ready > interval '1 minute'
+  )
+  (select 'error', 'nobody sweeps', format('queue "%s"', q.name),
+    format('a lease expired at %s', q.lease_until),
+    format('Start a worker with sweeps on, claim from the queue under READ COMMITTED, or every '
+      'minute run: select %I.sweep();', current_schema())
+  from late q
+  where q.lease_until < clock - interval '1 minute'
+  order by q.name)
+  union all
+  (select case when q.paused then 'info' else 'warning' end,
+    case when q.paused then 'paused with jobs waiting' else 'backlog' end,
+    format('queue "%s"', q.name),
+    format('%s ready%s, the first for %s', s.ready, case when not s.exact then ' or more' end,
+      date_trunc('second', s.oldest_ready)),
+    case when q.paused
+      then format('To continue processing, run: select %I.resume_queue(%L);',
+        current_schema(), q.name)
+      else (select * from _backlog_hint(q.id,
+        'Check that workers are running, add workers, or claim larger batches.')) end
+  from late q
+  cross join lateral (select * from _has_group_limits(q.id) offset 0) g (limited)
+  cross join lateral (
+    select q.ready, q.exact, q.oldest_ready where not g.limited
+    union all
+    select x.ready, x.exact, x.oldest_ready from queue_stats(q.name, most) x where g.limited
+    offset 0
+  ) s
+  where s.oldest_ready > interval '5 minutes'
+  order by q.name);
+end
+$$;
+
+comment on function _queue_findings is 'Private: returns doctor''s findings about open producers, unswept leases and backlogs.';
+
+create or replace function _snapshot_findings()
+returns table (severity text, finding text, subject text, detail text, hint text)
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_column
+declare
+  clock constant timestamptz := _now();
+  old_age constant integer := _old_xid_age(clock);
+begin
+  return query
+  select 'warning', 'long transaction', format('pid %s', a.pid),
+    format('%s, open for %s: %s', a.usename, date_trunc('second', clock - a.xact_start), a.state),
+    format('Tables grow because vacuum cannot remove rows that the transaction can see. End it, '
+      'or run: select pg_terminate_backend(%s);', a.pid)
+  from pg_stat_activity a
+  where a.xact_start < clock - interval '5 minutes'
+    -- Transactions in other databases do not delay vacuum here. A walsender has no database.
+    and (a.datname is null or a.datname = current_database())
+    and (a.backend_xmin is not null or a.backend_xid is not null)
+    and a.pid <> pg_backend_pid();
+
+  return query
+  select case when max(h.age) >= old_age then 'warning' else 'info' end,
+    'cannot see transactions', format('role "%s"', current_user),
+    format('%s open transactions have a hidden start; the oldest, pid %s, is %s transactions old',
+      count(*), (array_agg(h.pid order by h.age desc, h.pid))[1], max(h.age)),
+    format('Long transactions go unreported. Keep track_activities on, and as an administrator '
+      'run: grant pg_read_all_stats to %I;', current_user)
+  from (
+    select a.pid, greatest(age(a.backend_xmin), age(a.backend_xid)) as age
+    from pg_stat_activity a
+    where (a.query = '<insufficient privilege>' or a.state = 'disabled')
+      and a.datname = current_database()
+      -- Autovacuum has no role, and does not delay other vacuums.
+      and a.usesysid is not null
+      and a.pid <> pg_backend_pid()
+  ) h
+  where h.age is not null
+  having count(*) > 0;
+
+  return query
+  select 'warning', 'standby holds back vacuum', format('pid %s', r.pid),
+    format('standby "%s" needs a snapshot that is %s transactions old', r.application_name,
+      age(r.backend_xmin)),
+    'End the long transaction on the standby, or turn off its hot_standby_feedback.'
+  from pg_stat_replication r
+  where age(r.backend_xmin) >= old_age;
+
+  return query
+  select 'warning', 'prepared transaction', p.gid, format('since %s', p.prepared),
+    format('The transaction delays vacuum. Finish it with COMMIT PREPARED, or to discard it, run: '
+      'rollback prepared %L;', p.gid)
+  from pg_prepared_xacts p
+  where p.database = current_database() and p.prepared < clock - interval '5 minutes';
+
+  return query
+  select 'warning', 'replication slot holds back vacuum', s.slot_name::text,
+    case when s.active then format('active, and %s transactions behind', age(s.xmin))
+      else 'not active' end,
+    case when s.active
+      then 'End the long transaction on the standby, or turn off its hot_standby_feedback.'
+      else format('If the slot is no longer needed, run: select pg_drop_replication_slot(%L);',
+        s.slot_name) end
+  from pg_replication_slots s
+  where case when s.active then age(s.xmin) >= old_age
+    else num_nonnulls(s.xmin, s.catalog_xmin) > 0 end;
+end
+$$;
+
+comment on function _snapshot_findings is 'Private: returns doctor''s findings about transactions, standbys and slots that delay vacuum.';
+
 create or replace function _sweep_lane(
   lane_id bigint,
   n integer,
@@ -54231,6 +54566,65 @@ end
 $$;
 
 comment on function _sweep_lane is 'Private: recovers a lane''s expired leases and the jobs committed below its head.';
+
+create or replace function doctor()
+returns table (severity text, finding text, subject text, detail text, hint text)
+language plpgsql
+volatile
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_column
+begin
+  return query select * from _snapshot_findings();
+  return query select * from _queue_findings();
+  return query select * from _job_findings();
+  return query select * from _group_findings();
+  return query select * from _worker_findings();
+  return query select * from _schedule_findings();
+
+  return query
+  select 'warning', 'dead rows pile up', t.relname::text,
+    format('%s dead, %s live, last autovacuum %s', t.n_dead_tup, t.n_live_tup,
+      coalesce(t.last_autovacuum::text, 'never')),
+    'Check that autovacuum is on and that no long transaction or replication slot delays it.'
+  from pg_stat_user_tables t
+  where t.schemaname = current_schema()
+    and t.n_dead_tup > 100000
+    and t.n_dead_tup > t.n_live_tup;
+
+  return query select * from _function_findings();
+  return query select * from _installation_findings();
+  return query select * from _storage_findings();
+  return query select * from _index_findings();
+
+  return query
+  select 'error', 'autovacuum is off', s.name, format('%s = %s', s.name, s.setting),
+    format('Queue tables grow without autovacuum. Turn the setting on, or as a superuser run: '
+      'alter system set %s = on; select pg_reload_conf();', s.name)
+  from pg_settings s
+  where s.name in ('autovacuum', 'track_counts') and s.setting = 'off';
+end
+$$;
+
+comment on function doctor is $comment$
+Returns one row per problem of the installation, or none.
+
+`severity` is `error`, `warning` or `info`, and `hint` suggests a remedy. If a hint contains
+`run: `, the rest of it is SQL for psql.
+
+It checks what holds back vacuum, backlogs, blocked and paused groups, failing outboxes, unknown
+tasks, workers, sweeps, schedules, indexes, storage, and the functions and privileges of the
+installation. It also reports transactions that the owner of the schema cannot see. Later versions
+may add findings.
+
+Example:
+  select severity, finding, subject, hint from pgq_sql.doctor() where severity <> 'info';
+$comment$;
 
 create or replace function sweep(n integer default 1000)
 returns table (task text, count bigint)
@@ -55476,6 +55870,77 @@ $$;
 
 comment on function _group_can_start is 'Private: returns whether a claim could lease a job of a group now.';
 
+create or replace function _group_findings()
+returns table (severity text, finding text, subject text, detail text, hint text)
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+  most constant integer := 10000;
+  target queue;
+  tail timestamptz;
+begin
+  for target in
+    select q.* from queue q, _has_group_limits(q.id) g (limited)
+    where q.current and g.limited
+    order by q.name
+  loop
+    tail := _queue_tail(target.id, clock);
+    return query
+    with waiting as materialized (
+      select g.key, l.paused_until, l.rate_limit, l.rate_interval, clock - b.since as waited
+      from _waiting_groups(target.id, clock) g (key)
+      cross join lateral _group_limits(target, g.key, clock) l
+      cross join lateral (
+        select min(j.since) as since
+        from _group_backlog(target.id, g.key, 1, tail, clock) j
+        where l.paused_until = 'infinity' or l.paused_until is null and l.rate_limit is not null
+      ) b
+      where b.since is not null
+    )
+    (select 'info', 'paused group', format('queue "%s"', target.name),
+      format('group "%s" is paused without end, and a job has waited for %s%s',
+        left(w.key, 200), date_trunc('second', w.waited),
+        case when count(*) over () > 1
+          then format('; jobs wait in %s or more such groups', count(*) over ()) end),
+      format('The view group_settings lists the paused groups. Cancel the jobs, or run: '
+        'select %I.resume_group(%L, %L);', current_schema(), target.name, w.key)
+    from waiting w
+    where w.paused_until = 'infinity' and w.waited > interval '5 minutes'
+    order by w.waited desc, w.key
+    limit 1)
+    union all
+    (select 'warning', 'group backlog', format('queue "%s"', target.name),
+      format('group "%s" has %s%s jobs waiting at a rate of %s per %s, the first for %s',
+        left(w.key, 200), b.jobs, case when b.jobs = most then ' or more' end, w.rate_limit,
+        w.rate_interval, date_trunc('second', w.waited)),
+      'Raise the group''s rate with set_group_limits, or enqueue fewer jobs for it.'
+    from (
+      select x.*, greatest(x.rate_interval, interval '1 hour') as period
+      from waiting x
+      where x.paused_until is null
+      order by x.waited desc, x.key
+      limit 10
+    ) w
+    cross join lateral (
+      select count(*) as jobs
+      from (select from _group_backlog(target.id, w.key, most, tail, clock) limit most) j
+    ) b
+    where b.jobs * extract(epoch from w.rate_interval) > w.rate_limit * extract(epoch from w.period)
+      or b.jobs = most and w.waited > w.period
+    order by w.waited desc, w.key);
+  end loop;
+end
+$$;
+
+comment on function _group_findings is 'Private: returns doctor''s findings about groups that are paused without end, or have more jobs than their rate allows in an hour.';
+
 create or replace function _group_limits_lock_key(queue_id bigint)
 returns bigint
 language sql
@@ -55638,6 +56103,68 @@ end
 $$;
 
 comment on function _import_schedules is 'Private: stores the result of _export_schedules, after the jobs have been imported.';
+
+create or replace function _index_findings()
+returns table (severity text, finding text, subject text, detail text, hint text)
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_column
+begin
+  return query
+  select case when b.kind in ('primary', 'unique') then 'error' else 'warning' end,
+    case when b.present then 'index invalid' else 'index missing' end,
+    format('index "%s"', b.index_name),
+    format(case b.kind
+        when 'plain' then 'calls that need it read more of table %s'
+        when 'leftover' then 'a REINDEX on table %s was interrupted'
+        else 'calls can fail or store duplicates in table %s'
+      end, b.table_name),
+    'Use pgq migrate, or as the owner of the schema, one statement at a time, run: ' || (
+      select string_agg(format(case when s.blocks
+          then 'begin; set local statement_timeout = 800; %s; commit;' else '%s;' end,
+        s.statement), ' ' order by s.ordinality)
+      from _index_repair(b.index_name, b.table_name, b.kind, b.definition) with ordinality s)
+  from _broken_indexes() b
+  order by b.index_name;
+
+  return query
+  select case when c.bytes >= 100 * 2 ^ 20 then 'warning' else 'info' end,
+    'index bloated', format('index "%s"', c.relname),
+    format('%s for about %s rows', pg_size_pretty(c.bytes), t.tuples),
+    format('As the owner of the schema, run: reindex index concurrently %I.%I;',
+      current_schema(), c.relname)
+  from (
+    select r.oid, r.relname, r.relpages * current_setting('block_size')::bigint as bytes
+    from pg_class r
+    where r.relnamespace = to_regnamespace(quote_ident(current_schema())) and r.relkind = 'i'
+    offset 0
+  ) c
+  cross join lateral (
+    select r.relname, greatest(r.reltuples::bigint,
+      pg_stat_get_live_tuples(r.oid) + pg_stat_get_dead_tuples(r.oid)) as tuples
+    from pg_class r
+    where r.oid = (select i.indrelid from pg_index i where i.indexrelid = c.oid and i.indisvalid)
+    offset 0
+  ) t
+  where c.bytes >= 10 * 2 ^ 20
+    and c.bytes > 5 * t.tuples * (64 + (
+      select coalesce(sum(coalesce((
+        select max(s.avg_width) from pg_stats s
+        where s.schemaname = current_schema() and s.tablename = t.relname and s.attname = a.attname
+      ), 1000)), 0)
+      from pg_attribute a
+      where a.attrelid = c.oid and a.atttypid = 'text'::regtype))
+  order by c.relname;
+end
+$$;
+
+comment on function _index_findings is 'Private: returns doctor''s findings about missing, invalid and bloated indexes.';
 
 create or replace function _insert_job(
   target queue,
@@ -55921,6 +56448,7 @@ as $$
       ('schema_version', 'function', '{producer,worker,observer,admin}', '0001', 'local'),
       ('min_client_version', 'function', '{producer,worker,observer,admin}', '0002', 'local'),
       ('shard_number', 'function', '{producer,worker,observer,admin}', '0002', 'local'),
+      ('repair', 'function', '{owner}', '0004', 'custom'),
       ('set_storage', 'function', '{owner}', '0002', 'shard'),
       ('set_shard', 'function', '{owner}', '0002', 'shard'),
       ('grant_access', 'function', '{owner}', '0001', 'custom'),
@@ -55941,6 +56469,111 @@ as $$
 $$;
 
 comment on function _interface is 'Private: returns one row for each public function and view, and one for _now.';
+
+create or replace function _job_findings()
+returns table (severity text, finding text, subject text, detail text, hint text)
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_column
+declare
+  clock constant timestamptz := _now();
+begin
+  return query
+  select 'warning', 'blocked group', format('queue "%s"', q.name),
+    case when w.jobs = 0 then '1000 or more dead jobs block their groups'
+      else format('%s%s jobs wait behind dead jobs that block their groups, such as job %s',
+        w.jobs, case when w.jobs = 1000 then ' or more' end, w.blocker)
+    end,
+    format('Call redrive or discard_dead for each dead job, or unblock_group. To list them, run: '
+      'select * from %I.blocked_groups() where queue = %L;', current_schema(), q.name)
+  from queue q
+  cross join lateral (
+    select array_agg(d.id) as ids, array_agg(d.group_key) as keys
+    from (
+      select x.id, x.group_key from dead_job x where x.queue_id = q.id and x.blocks limit 1000
+    ) d
+  ) b
+  cross join lateral (
+    select count(*) as jobs, min(s.id) as blocker
+    from (
+      select g.id
+      from (select min(u.id) as id, u.key from unnest(b.ids, b.keys) u (id, key) group by u.key) g
+      cross join lateral (
+        select from job j
+        where _queue_of(j.lane_id) = q.id and j.group_key = g.key and j.turn <> _turn_holds_slot()
+        union all
+        select from job j
+        where _queue_of(j.lane_id) = q.id and j.group_key = g.key and j.turn = _turn_holds_slot()
+          and j.lease_until is null
+        limit 1000
+      ) behind
+      limit 1000
+    ) s
+  ) w
+  where q.current and (w.jobs > 0 or cardinality(b.ids) = 1000)
+  order by q.name;
+
+  return query
+  select 'warning', case when s.task is null then 'outbox fails' else 'unknown task' end,
+    format('queue "%s"', q.name),
+    case when s.task is null
+      then format('%s or more deliveries keep failing, such as job %s', count(*), min(s.id))
+      else format('a worker does not know the task "%s" of %s or more jobs, such as job %s',
+        s.task, count(*), min(s.id))
+    end,
+    case when s.task is null
+      then format('Check that the target is up and has the queue and grants. To read the error, '
+        'run: select last_error from %I.get_job(%s);', current_schema(), min(s.id))
+      else 'Start a worker that imports the module of the task, or cancel the jobs.'
+    end
+  from (select distinct i.id from lane i) l
+  join queue q on q.id = _queue_of(l.id) and q.current
+  left join _watermark(l.id) m on m.tail <= clock
+  cross join lateral (
+    select j.id,
+      -- After a day, a worker retries the job instead of releasing it.
+      case when j.token > 0 and j.lease_until is null and j.headers <question mark> 'task'
+        and (starts_with(j.last_error, 'unknown task ') or (
+          select a.unknown_task from attempt_start a where a.job_id = j.id and a.token = j.token))
+        -- A job that has reached a wait since then keeps its last error.
+        then (
+          select left(j.headers ->> 'task', 200)
+          where not exists (
+            select from _pending_wait(j.id, j.run_at, clock) w where w.sets_run_time))
+      end as task,
+      -- enqueue_outbox sets this header and the largest max_attempts.
+      j.max_attempts = 2147483647 and j.attempt >= 3 and j.headers <question mark> 'queue' as undelivered
+    from (
+      (select r.id, r.last_error, r.headers, r.max_attempts, r.attempt, r.lease_until, r.token,
+        r.run_at
+      from job r
+      where r.lane_id = l.id
+        and r.lane_id > 0
+        and r.run_at between coalesce(m.tail, '-infinity') and clock
+      order by r.run_at, r.id
+      limit 250)
+      union all
+      (select r.id, r.last_error, r.headers, r.max_attempts, r.attempt, r.lease_until, r.token,
+        r.run_at
+      from job r
+      where r.lane_id = l.id and r.lane_id > 0 and r.run_at > clock and r.run_at < 'infinity'
+      order by r.run_at, r.id
+      limit 250)
+    ) j
+  ) s
+  where s.task is not null or s.undelivered
+  group by q.name, s.task
+  order by q.name, s.task;
+end
+$$;
+
+comment on function _job_findings is 'Private: returns doctor''s findings about blocked groups, failing outboxes and unknown tasks.';
 
 create or replace function _pending_wait(job_id bigint, due timestamptz, clock timestamptz)
 returns table (name text, signal text, deadline timestamptz, sets_run_time boolean)
@@ -57566,6 +58199,39 @@ $$;
 
 comment on function _flag_links_on_replica is 'Private: does the work of the trigger link_committed now, if it will not fire because session_replication_role is replica.';
 
+create or replace function _function_findings()
+returns table (severity text, finding text, subject text, detail text, hint text)
+language sql
+stable
+set search_path from current
+set jit = off
+as $$
+  select 'error', 'function changed', coalesce(i.signature, r.signature),
+    case when r.signature is null then 'new since the release was installed'
+      when i.signature is null then 'missing' else 'not as the release installed it' end,
+    case when r.signature is null
+      then format('Keep your own functions in another schema. To drop this one, run: '
+        'drop routine %s;',
+        (pg_identify_object('pg_proc'::regclass, to_regprocedure(i.signature), 0)).identity)
+      when r.signature ~ '_committed[(][)]$'
+      then format('Find out why this trigger function changed. As the owner of the schema, set '
+        'search_path to %I, pg_temp. Then repeat its definition from sql/tables of release %s with '
+        'CREATE OR REPLACE, and call repair.', current_schema(), schema_version())
+      else format('Find out why the function changed. To restore it, start psql as the owner of '
+        'the schema in the folder of sql/functions that has %1$s.sql of release %2$s, and run: '
+        'begin; set local search_path = %3$I, pg_temp; %4$si %1$s.sql %4$s%4$s '
+        'select %3$I.repair(); commit;',
+        substring(r.signature from '([a-z0-9_]+)"<question mark>[(]'), schema_version(), current_schema(),
+        -- A backslash in a literal would depend on standard_conforming_strings.
+        chr(92))
+    end
+  from _function_hashes() i
+  full join routine r on r.signature = i.signature
+  where i.hash is distinct from r.hash and exists (select from routine)
+$$;
+
+comment on function _function_findings is 'Private: returns doctor''s findings about functions that were changed, added or dropped.';
+
 create or replace function _has_given_retry_limit(version bigint)
 returns boolean
 language plpgsql
@@ -57622,6 +58288,70 @@ end
 $$;
 
 comment on function _ids_to_lock is 'Private: returns the live jobs, and optionally their descendants, in the order of _subtree_ids.';
+
+create or replace function _index_repair(
+  index_name text, table_name text, kind text, definition text
+)
+returns table (statement text, blocks boolean)
+language plpgsql
+stable
+set search_path from current
+set jit = off
+as $$
+declare
+  qualified_index constant text := format('%I.%I', current_schema(), index_name);
+  qualified_table constant text := format('%I.%I', current_schema(), table_name);
+  partitioned boolean;
+  leaf record;
+begin
+  if kind = 'leftover' then
+    return query select 'drop index concurrently if exists ' || qualified_index, false;
+    return;
+  end if;
+  select c.relkind = 'p' into partitioned
+  from pg_class c where c.oid = to_regclass(qualified_table);
+  if partitioned and to_regclass(qualified_index) is not null then
+    return query select 'drop index ' || qualified_index, true;
+  end if;
+  for leaf in
+    select n.table_name, n.index_name, (
+      select i.indisvalid from pg_index i
+      where i.indexrelid = to_regclass(format('%I.%I', current_schema(), n.index_name))
+        -- The indexes that are attached to a partitioned index are dropped with it.
+        and not (select c.relispartition from pg_class c where c.oid = i.indexrelid)) as valid
+    from (
+      select table_name, index_name where partitioned is not true
+      union all
+      select p.name, p.name || '_' || index_name
+      from pg_partition_tree(to_regclass(qualified_table)) t
+      cross join lateral (
+        select c.relname::text as name from pg_class c where c.oid = t.relid offset 0
+      ) p
+      where t.isleaf and t.level > 0
+    ) n (table_name, index_name)
+    order by 1
+  loop
+    if leaf.valid is null then
+      return query select format('create %sindex concurrently %I on %I.%I %s',
+        case when kind <> 'plain' then 'unique ' end, leaf.index_name, current_schema(),
+        leaf.table_name, definition), false;
+    elsif not leaf.valid then
+      return query
+      select format('reindex index concurrently %I.%I', current_schema(), leaf.index_name), false;
+    end if;
+  end loop;
+  if partitioned then
+    return query
+    select format('create index %I on %s %s', index_name, qualified_table, definition), true;
+  elsif kind = 'primary' then
+    return query
+    select format('alter table %s add primary key using index %I', qualified_table, index_name),
+      true;
+  end if;
+end
+$$;
+
+comment on function _index_repair is 'Private: returns the statements that repair a row of _broken_indexes, in order.';
 
 create or replace function _inherit_delay(replaced job, expires_in interval, clock timestamptz)
 returns void
@@ -59290,6 +60020,42 @@ Example:
   select pgq_sql.wait_for_any(job_id => 1, token => 1, name => 'review', signals => '{yes,no}');
   select name, outcome, cardinality(signals) from pgq_sql.get_waits(job_id => 1);
   -- review | waiting | 2
+$comment$;
+
+create or replace function repair()
+returns void
+language plpgsql
+volatile
+security definer
+set search_path from current
+set quote_all_identifiers = off
+set jit = off
+as $$
+begin
+  perform _check_caller('repair');
+  perform _require_read_committed('repair');
+  perform pg_advisory_xact_lock(hashtextextended('pgq_sql install ' || current_schema(), 0));
+  insert into alembic_version (version_num)
+  select schema_version() where not exists (select from alembic_version) and not _is_subscriber();
+  -- _repair leaves the privileges alone unless some are missing or open to PUBLIC.
+  perform _sync_access_grants();
+  perform _apply_grants();
+  perform _repair();
+end
+$$;
+
+comment on function repair is $comment$
+Restores the privileges and the installation record after a restore or `TRUNCATE`.
+
+It closes the functions to PUBLIC, gives each role the privileges of its capabilities, and revokes
+all others except read privileges. If the record of the release is missing, it records the functions
+as they are now. It changes no job, queue, index or function, and can be called at any time. Only
+the owner of the schema may call it.
+
+Errors: 25001 above READ COMMITTED.
+
+Example:
+  select pgq_sql.repair();
 $comment$;
 
 create or replace function restart_attempts(job_id bigint, token bigint)

@@ -948,7 +948,6 @@ $$;
 comment on function _check_bound is 'Private: validates the number of rows that a count may read.';
 end if;
 
-if current_setting('pgq_install.committed') = '0003' then
 create or replace function _check_caller(called regproc)
 returns void
 language plpgsql
@@ -972,13 +971,13 @@ begin
     raise exception 'permission denied for function %', called
       using errcode = '42501',
         detail = format('role "%s" does not have the required capability', caller),
-        hint = 'The function is open to PUBLIC, as after a restore without privileges. Run pgq '
-          'migrate as the owner of the schema.';
+        hint = format('The function is open to PUBLIC, as after a restore without privileges. As '
+          'the owner of the schema, run: select %I.repair();', current_schema());
   end if;
 end
 $$;
+
 comment on function _check_caller is 'Private: rejects a caller that can execute a function only because it is open to PUBLIC.';
-end if;
 
 if current_setting('pgq_install.committed') = '0003' then
 create or replace function _check_choice(what text, value text, choices text[])
@@ -8710,7 +8709,6 @@ return coalesce(
 comment on function _next_tick is 'Private: returns the first tick after a given time, or infinity if there is none. times is the result of _parse_cron, or null with `every`.';
 end if;
 
-if current_setting('pgq_install.committed') = '0003' then
 create or replace function _schedule_findings()
 returns table (severity text, finding text, subject text, detail text, hint text)
 language plpgsql
@@ -8723,7 +8721,8 @@ begin
   return query
   select 'error', 'schedule fails', format('schedule "%s"', s.name),
     coalesce(s.last_error, format('no such queue: queue "%s"', s.queue)),
-    'The tick is retried every minute. Fix the cause or call unschedule.'
+    format('The tick is retried every minute. Fix the cause, or to delete the schedule, run: '
+      'select %I.unschedule(%L);', current_schema(), s.name)
   from schedule s
   where s.last_error is not null
     or not exists (select from queue q where q.name = s.queue and q.current);
@@ -8731,8 +8730,8 @@ begin
   return query
   select 'error', 'nobody makes the jobs of schedules', format('queue "%s"', s.queue),
     format('due at %s: %s', min(s.due_at), string_agg(s.name, ', ' order by s.name)),
-    'Run a Python worker with sweeps on, claim from the queue under READ COMMITTED, or call '
-    'sweep() every minute.'
+    format('Start a worker with sweeps on, claim from the queue under READ COMMITTED, or every '
+      'minute run: select %I.sweep();', current_schema())
   from schedule s
   where s.due_at < clock - interval '2 minutes'
   group by s.queue;
@@ -8740,7 +8739,8 @@ begin
   return query
   select 'warning', 'undeclared schedule', format('schedule "%s"', s.name),
     format('application "%s" no longer declares it, but it still exists', o.application),
-    'Call unschedule, or start a worker with --prune-schedules.'
+    format('Start a worker with --prune-schedules, or run: '
+      'select %I.unschedule(%L);', current_schema(), s.name)
   from schedule s
   join schedule_owner o on o.schedule = s.name and o.changed_at = s.changed_at
   where o.state = 'undeclared';
@@ -8750,8 +8750,9 @@ begin
     format('application "%s" %s it, and a direct call of schedule %s it at %s', o.application,
       case o.state when 'pruned' then 'pruned' else 'declared' end,
       case o.state when 'pruned' then 'created' else 'changed' end, s.changed_at),
-    'A worker of package 0.2 or earlier does this when it starts. Restart a current worker, or '
-      'call unschedule if the application no longer declares the schedule.'
+    format('A worker of package 0.2 or earlier does this when it starts. Restart a current worker '
+      'or call declare_schedules. If the application no longer declares the schedule, run: '
+      'select %I.unschedule(%L);', current_schema(), s.name)
   from schedule s
   join schedule_owner o on o.schedule = s.name and o.changed_at <> s.changed_at
   where o.state <> 'pruned' or s.changed_at < o.changed_at + _rollout_period();
@@ -8759,14 +8760,15 @@ begin
   return query
   select 'warning', 'refused schedules', format('application "%s"', d.application),
     format('a worker declared an earlier list of schedules at %s', max(d.refused_at)),
-    'This is expected during a rollout. After a rollback, start a worker with --force-schedules.'
+    'This is expected during a rollout. After a rollback, start a worker with --force-schedules, '
+      'or call declare_schedules with force.'
   from schedule_declaration d
   where d.refused_at > clock - interval '1 day'
   group by d.application;
 end
 $$;
+
 comment on function _schedule_findings is 'Private: returns the findings of doctor about schedules.';
-end if;
 
 if current_setting('pgq_install.committed') = '0003' then
 create or replace function _tick_headers(headers jsonb, schedule text, tick timestamptz)
@@ -14218,7 +14220,6 @@ $$;
 comment on function _has_jobs is 'Private: returns whether the installation has a live, dead or retained job.';
 end if;
 
-if current_setting('pgq_install.committed') = '0003' then
 create or replace function _installation_findings()
 returns table (severity text, finding text, subject text, detail text, hint text)
 language sql
@@ -14226,7 +14227,8 @@ stable
 set search_path from current
 as $$
   with granted as (select * from _granted_privileges())
-  select 'error', f.finding, f.subject, f.detail, 'Run pgq migrate as the owner of the schema.'
+  select 'error', f.finding, f.subject, f.detail,
+    format('As the owner of the schema, run: select %I.repair();', current_schema())
   from (
     select 'functions open to PUBLIC', format('schema "%s"', current_schema()),
       format('%s functions run as their owner for any role that can use the schema', count(*))
@@ -14250,8 +14252,8 @@ as $$
     where not exists (select from routine) and not _is_subscriber()
   ) f (finding, subject, detail)
 $$;
+
 comment on function _installation_findings is 'Private: returns the findings of doctor that _repair fixes.';
-end if;
 
 if current_setting('pgq_install.committed') = '0003' then
 create or replace function _repair()
@@ -14429,7 +14431,6 @@ Example:
 $comment$;
 end if;
 
-if current_setting('pgq_install.committed') = '0003' then
 create or replace function _storage_findings()
 returns table (severity text, finding text, subject text, detail text, hint text)
 language sql
@@ -14438,12 +14439,15 @@ set search_path from current
 as $$
   select 'info', 'unlogged storage', format('schema "%s"', current_schema()),
     'a server crash or a failover deletes all jobs',
-    'If the jobs must survive, call set_storage(''logged'').'
+    format('A change blocks all calls while it rewrites the tables. If the jobs must survive, run: '
+      'select %I.set_storage(''logged'');', current_schema())
   where _is_unlogged()
   union all
   select 'error', 'mixed storage', format('schema "%s"', current_schema()),
     'these relations have the wrong storage: ' || string_agg(c.relname, ', ' order by c.relname),
-    'Call set_storage. Otherwise a crash leaves the tables inconsistent.'
+    format('A crash would leave the tables inconsistent. As the owner of the schema, run: '
+      'select %I.set_storage(%L);', current_schema(),
+      case when _is_unlogged() then 'unlogged' else 'logged' end)
   from _storage_classes(_is_unlogged()) s
   cross join lateral (select * from pg_class r where r.oid = s.relation offset 0) c
   where (c.relpersistence = 'u') <> s.unlogged
@@ -14455,8 +14459,8 @@ as $$
   from pg_sequence s, job_id_seq i
   where s.seqrelid = 'job_id_seq'::regclass and s.seqmax - i.last_value < (s.seqmax - s.seqmin) / 10
 $$;
+
 comment on function _storage_findings is 'Private: returns the findings of doctor about unlogged tables and the range of job ids.';
-end if;
 
 create or replace function _apply_import()
 returns table (item text, count bigint)
@@ -15700,7 +15704,6 @@ $$;
 
 comment on function _purge_dead_jobs is 'Private: deletes up to n dead jobs older than their own or their queue''s keep_dead, and returns their number.';
 
-if current_setting('pgq_install.committed') = '0003' then
 create or replace function _queue_findings()
 returns table (severity text, finding text, subject text, detail text, hint text)
 language plpgsql
@@ -15770,8 +15773,8 @@ begin
   )
   (select 'error', 'nobody sweeps', format('queue "%s"', q.name),
     format('a lease expired at %s', q.lease_until),
-    'Run a Python worker with sweeps on, claim from the queue under READ COMMITTED, or call '
-    'sweep() every minute.'
+    format('Start a worker with sweeps on, claim from the queue under READ COMMITTED, or every '
+      'minute run: select %I.sweep();', current_schema())
   from late q
   where q.lease_until < clock - interval '1 minute'
   order by q.name)
@@ -15781,7 +15784,9 @@ begin
     format('queue "%s"', q.name),
     format('%s ready%s, the first for %s', s.ready, case when not s.exact then ' or more' end,
       date_trunc('second', s.oldest_ready)),
-    case when q.paused then 'Call resume_queue to continue processing.'
+    case when q.paused
+      then format('To continue processing, run: select %I.resume_queue(%L);',
+        current_schema(), q.name)
       else (select * from _backlog_hint(q.id,
         'Check that workers are running, add workers, or claim larger batches.')) end
   from late q
@@ -15796,8 +15801,8 @@ begin
   order by q.name);
 end
 $$;
+
 comment on function _queue_findings is 'Private: returns doctor''s findings about open producers, unswept leases and backlogs.';
-end if;
 
 if current_setting('pgq_install.committed') = '0003' then
 create or replace function _record_suspects(job_ids bigint[])
@@ -15925,7 +15930,6 @@ $$;
 comment on function _run_maintenance is 'Private: runs the steps of _maintain_queue, and returns whether work is left.';
 end if;
 
-if current_setting('pgq_install.committed') = '0003' then
 create or replace function _snapshot_findings()
 returns table (severity text, finding text, subject text, detail text, hint text)
 language plpgsql
@@ -15944,8 +15948,8 @@ begin
   return query
   select 'warning', 'long transaction', format('pid %s', a.pid),
     format('%s, open for %s: %s', a.usename, date_trunc('second', clock - a.xact_start), a.state),
-    'Tables grow because vacuum cannot remove rows that the transaction can see. End it, or call '
-      'pg_terminate_backend(pid).'
+    format('Tables grow because vacuum cannot remove rows that the transaction can see. End it, '
+      'or run: select pg_terminate_backend(%s);', a.pid)
   from pg_stat_activity a
   where a.xact_start < clock - interval '5 minutes'
     -- Transactions in other databases do not delay vacuum here. A walsender has no database.
@@ -15982,7 +15986,8 @@ begin
 
   return query
   select 'warning', 'prepared transaction', p.gid, format('since %s', p.prepared),
-    'The transaction delays vacuum. Run COMMIT PREPARED or ROLLBACK PREPARED.'
+    format('The transaction delays vacuum. Finish it with COMMIT PREPARED, or to discard it, run: '
+      'rollback prepared %L;', p.gid)
   from pg_prepared_xacts p
   where p.database = current_database() and p.prepared < clock - interval '5 minutes';
 
@@ -15992,14 +15997,15 @@ begin
       else 'not active' end,
     case when s.active
       then 'End the long transaction on the standby, or turn off its hot_standby_feedback.'
-      else 'Drop the slot if it is no longer needed.' end
+      else format('If the slot is no longer needed, run: select pg_drop_replication_slot(%L);',
+        s.slot_name) end
   from pg_replication_slots s
   where case when s.active then age(s.xmin) >= old_age
     else num_nonnulls(s.xmin, s.catalog_xmin) > 0 end;
 end
 $$;
+
 comment on function _snapshot_findings is 'Private: returns doctor''s findings about transactions, standbys and slots that delay vacuum.';
-end if;
 
 if current_setting('pgq_install.committed') = '0003' then
 create or replace function _sweep_batch(queue_id bigint, n integer)
@@ -16431,7 +16437,6 @@ $$;
 comment on function _worker_findings is 'Private: returns doctor''s findings about missing and stalled workers and max_backlog.';
 end if;
 
-if current_setting('pgq_install.committed') = '0003' then
 create or replace function doctor()
 returns table (severity text, finding text, subject text, detail text, hint text)
 language plpgsql
@@ -16462,30 +16467,25 @@ begin
     and t.n_dead_tup > 100000
     and t.n_dead_tup > t.n_live_tup;
 
-  return query
-  select 'error', 'function changed', coalesce(i.signature, r.signature),
-    case when r.signature is null then 'new since the release was installed'
-      when i.signature is null then 'missing' else 'not as the release installed it' end,
-    'Find out why the function changed. Then restore it, or downgrade and upgrade again.'
-  from _function_hashes() i
-  full join routine r on r.signature = i.signature
-  where i.hash is distinct from r.hash and exists (select from routine);
-
+  return query select * from _function_findings();
   return query select * from _installation_findings();
   return query select * from _storage_findings();
   return query select * from _index_findings();
 
   return query
   select 'error', 'autovacuum is off', s.name, format('%s = %s', s.name, s.setting),
-    'Turn the setting on. Queue tables grow without autovacuum.'
+    format('Queue tables grow without autovacuum. Turn the setting on, or as a superuser run: '
+      'alter system set %s = on; select pg_reload_conf();', s.name)
   from pg_settings s
   where s.name in ('autovacuum', 'track_counts') and s.setting = 'off';
 end
 $$;
+
 comment on function doctor is $comment$
 Returns one row per problem of the installation, or none.
 
-`severity` is `error`, `warning` or `info`, and `hint` suggests a remedy.
+`severity` is `error`, `warning` or `info`, and `hint` suggests a remedy. If a hint contains
+`run: `, the rest of it is SQL for psql.
 
 It checks what holds back vacuum, backlogs, blocked and paused groups, failing outboxes, unknown
 tasks, workers, sweeps, schedules, indexes, storage, and the functions and privileges of the
@@ -16495,7 +16495,6 @@ may add findings.
 Example:
   select severity, finding, subject, hint from pgq_sql.doctor() where severity <> 'info';
 $comment$;
-end if;
 
 if current_setting('pgq_install.committed') = '0003' then
 create or replace function raise_epoch(at_least bigint default null)
@@ -20299,7 +20298,6 @@ $$;
 
 comment on function _group_can_start is 'Private: returns whether a claim could lease a job of a group now.';
 
-if current_setting('pgq_install.committed') = '0003' then
 create or replace function _group_findings()
 returns table (severity text, finding text, subject text, detail text, hint text)
 language plpgsql
@@ -20339,7 +20337,8 @@ begin
         left(w.key, 200), date_trunc('second', w.waited),
         case when count(*) over () > 1
           then format('; jobs wait in %s or more such groups', count(*) over ()) end),
-      'List the paused groups in the view group_settings. Call resume_group, or cancel the jobs.'
+      format('The view group_settings lists the paused groups. Cancel the jobs, or run: '
+        'select %I.resume_group(%L, %L);', current_schema(), target.name, w.key)
     from waiting w
     where w.paused_until = 'infinity' and w.waited > interval '5 minutes'
     order by w.waited desc, w.key
@@ -20367,8 +20366,8 @@ begin
   end loop;
 end
 $$;
+
 comment on function _group_findings is 'Private: returns doctor''s findings about groups that are paused without end, or have more jobs than their rate allows in an hour.';
-end if;
 
 if current_setting('pgq_install.committed') = '0003' then
 create or replace function _group_limits(target queue, key text, clock timestamptz)
@@ -20808,7 +20807,6 @@ $$;
 comment on function _imported_job is 'Private: converts the record of a live job to a row of job, with the ids of this database.';
 end if;
 
-if current_setting('pgq_install.committed') = '0003' then
 create or replace function _index_findings()
 returns table (severity text, finding text, subject text, detail text, hint text)
 language plpgsql
@@ -20830,7 +20828,11 @@ begin
         when 'leftover' then 'a REINDEX on table %s was interrupted'
         else 'calls can fail or store duplicates in table %s'
       end, b.table_name),
-    'Run pgq migrate as the owner of the schema. It repairs indexes while the queues run.'
+    'Use pgq migrate, or as the owner of the schema, one statement at a time, run: ' || (
+      select string_agg(format(case when s.blocks
+          then 'begin; set local statement_timeout = 800; %s; commit;' else '%s;' end,
+        s.statement), ' ' order by s.ordinality)
+      from _index_repair(b.index_name, b.table_name, b.kind, b.definition) with ordinality s)
   from _broken_indexes() b
   order by b.index_name;
 
@@ -20864,8 +20866,8 @@ begin
   order by c.relname;
 end
 $$;
+
 comment on function _index_findings is 'Private: returns doctor''s findings about missing, invalid and bloated indexes.';
-end if;
 
 if current_setting('pgq_install.committed') = '0003' then
 create or replace function _insert_batch(
@@ -21367,6 +21369,7 @@ as $$
       ('schema_version', 'function', '{producer,worker,observer,admin}', '0001', 'local'),
       ('min_client_version', 'function', '{producer,worker,observer,admin}', '0002', 'local'),
       ('shard_number', 'function', '{producer,worker,observer,admin}', '0002', 'local'),
+      ('repair', 'function', '{owner}', '0004', 'custom'),
       ('set_storage', 'function', '{owner}', '0002', 'shard'),
       ('set_shard', 'function', '{owner}', '0002', 'shard'),
       ('grant_access', 'function', '{owner}', '0001', 'custom'),
@@ -21468,7 +21471,6 @@ return hashtextextended(
 comment on function _job_digest is 'Private: returns a hash by which a move recognizes a job that it has copied.';
 end if;
 
-if current_setting('pgq_install.committed') = '0003' then
 create or replace function _job_findings()
 returns table (severity text, finding text, subject text, detail text, hint text)
 language plpgsql
@@ -21489,7 +21491,8 @@ begin
       else format('%s%s jobs wait behind dead jobs that block their groups, such as job %s',
         w.jobs, case when w.jobs = 1000 then ' or more' end, w.blocker)
     end,
-    'List the groups with pgq blocked. Redrive or discard each dead job, or call unblock_group.'
+    format('Call redrive or discard_dead for each dead job, or unblock_group. To list them, run: '
+      'select * from %I.blocked_groups() where queue = %L;', current_schema(), q.name)
   from queue q
   cross join lateral (
     select array_agg(d.id) as ids, array_agg(d.group_key) as keys
@@ -21526,7 +21529,8 @@ begin
         s.task, count(*), min(s.id))
     end,
     case when s.task is null
-      then 'Read the error with pgq job. Check that the target is up and has the queue and grants.'
+      then format('Check that the target is up and has the queue and grants. To read the error, '
+        'run: select last_error from %I.get_job(%s);', current_schema(), min(s.id))
       else 'Start a worker that imports the module of the task, or cancel the jobs.'
     end
   from (select distinct i.id from lane i) l
@@ -21569,8 +21573,8 @@ begin
   order by q.name, s.task;
 end
 $$;
+
 comment on function _job_findings is 'Private: returns doctor''s findings about blocked groups, failing outboxes and unknown tasks.';
-end if;
 
 if current_setting('pgq_install.committed') = '0003' then
 create or replace function _job_of_dead(d dead_job)
@@ -25979,6 +25983,39 @@ $$;
 
 comment on function _flag_links_on_replica is 'Private: does the work of the trigger link_committed now, if it will not fire because session_replication_role is replica.';
 
+create or replace function _function_findings()
+returns table (severity text, finding text, subject text, detail text, hint text)
+language sql
+stable
+set search_path from current
+set jit = off
+as $$
+  select 'error', 'function changed', coalesce(i.signature, r.signature),
+    case when r.signature is null then 'new since the release was installed'
+      when i.signature is null then 'missing' else 'not as the release installed it' end,
+    case when r.signature is null
+      then format('Keep your own functions in another schema. To drop this one, run: '
+        'drop routine %s;',
+        (pg_identify_object('pg_proc'::regclass, to_regprocedure(i.signature), 0)).identity)
+      when r.signature ~ '_committed[(][)]$'
+      then format('Find out why this trigger function changed. As the owner of the schema, set '
+        'search_path to %I, pg_temp. Then repeat its definition from sql/tables of release %s with '
+        'CREATE OR REPLACE, and call repair.', current_schema(), schema_version())
+      else format('Find out why the function changed. To restore it, start psql as the owner of '
+        'the schema in the folder of sql/functions that has %1$s.sql of release %2$s, and run: '
+        'begin; set local search_path = %3$I, pg_temp; %4$si %1$s.sql %4$s%4$s '
+        'select %3$I.repair(); commit;',
+        substring(r.signature from '([a-z0-9_]+)"<question mark>[(]'), schema_version(), current_schema(),
+        -- A backslash in a literal would depend on standard_conforming_strings.
+        chr(92))
+    end
+  from _function_hashes() i
+  full join routine r on r.signature = i.signature
+  where i.hash is distinct from r.hash and exists (select from routine)
+$$;
+
+comment on function _function_findings is 'Private: returns doctor''s findings about functions that were changed, added or dropped.';
+
 create or replace function _has_given_retry_limit(version bigint)
 returns boolean
 language plpgsql
@@ -26035,6 +26072,70 @@ end
 $$;
 
 comment on function _ids_to_lock is 'Private: returns the live jobs, and optionally their descendants, in the order of _subtree_ids.';
+
+create or replace function _index_repair(
+  index_name text, table_name text, kind text, definition text
+)
+returns table (statement text, blocks boolean)
+language plpgsql
+stable
+set search_path from current
+set jit = off
+as $$
+declare
+  qualified_index constant text := format('%I.%I', current_schema(), index_name);
+  qualified_table constant text := format('%I.%I', current_schema(), table_name);
+  partitioned boolean;
+  leaf record;
+begin
+  if kind = 'leftover' then
+    return query select 'drop index concurrently if exists ' || qualified_index, false;
+    return;
+  end if;
+  select c.relkind = 'p' into partitioned
+  from pg_class c where c.oid = to_regclass(qualified_table);
+  if partitioned and to_regclass(qualified_index) is not null then
+    return query select 'drop index ' || qualified_index, true;
+  end if;
+  for leaf in
+    select n.table_name, n.index_name, (
+      select i.indisvalid from pg_index i
+      where i.indexrelid = to_regclass(format('%I.%I', current_schema(), n.index_name))
+        -- The indexes that are attached to a partitioned index are dropped with it.
+        and not (select c.relispartition from pg_class c where c.oid = i.indexrelid)) as valid
+    from (
+      select table_name, index_name where partitioned is not true
+      union all
+      select p.name, p.name || '_' || index_name
+      from pg_partition_tree(to_regclass(qualified_table)) t
+      cross join lateral (
+        select c.relname::text as name from pg_class c where c.oid = t.relid offset 0
+      ) p
+      where t.isleaf and t.level > 0
+    ) n (table_name, index_name)
+    order by 1
+  loop
+    if leaf.valid is null then
+      return query select format('create %sindex concurrently %I on %I.%I %s',
+        case when kind <> 'plain' then 'unique ' end, leaf.index_name, current_schema(),
+        leaf.table_name, definition), false;
+    elsif not leaf.valid then
+      return query
+      select format('reindex index concurrently %I.%I', current_schema(), leaf.index_name), false;
+    end if;
+  end loop;
+  if partitioned then
+    return query
+    select format('create index %I on %s %s', index_name, qualified_table, definition), true;
+  elsif kind = 'primary' then
+    return query
+    select format('alter table %s add primary key using index %I', qualified_table, index_name),
+      true;
+  end if;
+end
+$$;
+
+comment on function _index_repair is 'Private: returns the statements that repair a row of _broken_indexes, in order.';
 
 create or replace function _inherit_delay(replaced job, expires_in interval, clock timestamptz)
 returns void
@@ -27703,6 +27804,42 @@ Example:
   select pgq_sql.wait_for_any(job_id => 1, token => 1, name => 'review', signals => '{yes,no}');
   select name, outcome, cardinality(signals) from pgq_sql.get_waits(job_id => 1);
   -- review | waiting | 2
+$comment$;
+
+create or replace function repair()
+returns void
+language plpgsql
+volatile
+security definer
+set search_path from current
+set quote_all_identifiers = off
+set jit = off
+as $$
+begin
+  perform _check_caller('repair');
+  perform _require_read_committed('repair');
+  perform pg_advisory_xact_lock(hashtextextended('pgq_sql install ' || current_schema(), 0));
+  insert into alembic_version (version_num)
+  select schema_version() where not exists (select from alembic_version) and not _is_subscriber();
+  -- _repair leaves the privileges alone unless some are missing or open to PUBLIC.
+  perform _sync_access_grants();
+  perform _apply_grants();
+  perform _repair();
+end
+$$;
+
+comment on function repair is $comment$
+Restores the privileges and the installation record after a restore or `TRUNCATE`.
+
+It closes the functions to PUBLIC, gives each role the privileges of its capabilities, and revokes
+all others except read privileges. If the record of the release is missing, it records the functions
+as they are now. It changes no job, queue, index or function, and can be called at any time. Only
+the owner of the schema may call it.
+
+Errors: 25001 above READ COMMITTED.
+
+Example:
+  select pgq_sql.repair();
 $comment$;
 
 create or replace function restart_attempts(job_id bigint, token bigint)

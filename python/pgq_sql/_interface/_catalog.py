@@ -212,6 +212,7 @@ FUNCTIONS = {
         "dedup_key"), ()),
     "release_many": Function("0001", "worker", {"job_ids": "bigint[]", "tokens": "bigint[]",
         "delays": "interval[]"}, ("job_ids", "tokens"), ("ordinal", "job_id", "outcome")),
+    "repair": Function("0004", "custom", {}, (), ()),
     "report_worker": Function("0002", "worker", {"worker": "text", "queues": "text[]",
         "instance": "text", "seq": "bigint", "host": "text", "pid": "bigint", "version": "text",
         "concurrency": "integer", "running": "integer", "counts": "jsonb", "problem": "text",

@@ -5,7 +5,7 @@ from __future__ import annotations
 import time
 from collections.abc import Iterator
 from contextlib import contextmanager
-from dataclasses import dataclass
+from dataclasses import astuple, dataclass
 from typing import Any
 
 import psycopg
@@ -88,43 +88,14 @@ def _repairing(conn: _Connection, schema: str) -> Iterator[None]:
 
 
 def _repair(conn: _Connection, schema: str, index: BrokenIndex) -> None:
-    name = sql.Identifier(index.name).as_string(conn)
-    qualified = sql.Identifier(schema, index.name).as_string(conn)
-    table = sql.Identifier(schema, index.table).as_string(conn)
-    if index.kind == "leftover":
-        conn.execute(f"drop index concurrently if exists {qualified}".encode())
-        return
-    partitions = conn.execute(
-        "select c.relname from pg_partition_tree(%s::regclass) t"
-        " join pg_class c on c.oid = t.relid where t.isleaf and t.level > 0 order by 1",
-        [table],
-    ).fetchall()
-    if partitions:
-        # A partitioned index cannot be built concurrently, but it adopts those of its partitions.
-        _briefly(conn, f"drop index if exists {qualified}")
-        for (partition,) in partitions:
-            part = BrokenIndex(f"{partition}_{index.name}", partition, index.kind, index.definition)
-            _build(conn, schema, part)
-        _briefly(conn, f"create index {name} on {table} {index.definition}")
-        return
-    _build(conn, schema, index)
-    if index.kind == "primary":
-        _briefly(conn, f"alter table {table} add primary key using index {name}")
-
-
-def _build(conn: _Connection, schema: str, index: BrokenIndex) -> None:
-    """Build the index of one table without blocking writes, unless it exists and is valid."""
-    qualified = sql.Identifier(schema, index.name).as_string(conn)
-    state = "select indisvalid from pg_index where indexrelid = to_regclass(%s)"
-    found = conn.execute(state, [qualified]).fetchone()
-    if found is None:
-        unique = "" if index.kind == "plain" else "unique "
-        name = sql.Identifier(index.name).as_string(conn)
-        table = sql.Identifier(schema, index.table).as_string(conn)
-        create = f"create {unique}index concurrently {name} on {table} {index.definition}"
-        conn.execute(create.encode())
-    elif not found[0]:
-        conn.execute(f"reindex index concurrently {qualified}".encode())
+    """Run the statements that doctor's hint shows."""
+    query = sql.SQL("select statement, blocks from {}({}, {}, {}, {})")
+    call = query.format(sql.Identifier(schema, "_index_repair"), *astuple(index))
+    for statement, blocks in conn.execute(call).fetchall():
+        if blocks:
+            _briefly(conn, statement)
+        else:
+            conn.execute(statement.encode())
 
 
 def _briefly(conn: _Connection, statement: str) -> None:

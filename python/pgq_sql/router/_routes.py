@@ -104,6 +104,7 @@ _CUSTOM: dict[str, Route] = {
     "grant_access": Body("grant_access"),
     "publish": Body("publish"),
     "queue_series": Body("queue_series"),
+    "repair": Body("repair"),
     "revoke_access": Body("revoke_access"),
     "schedule": Body("schedule"),
 }

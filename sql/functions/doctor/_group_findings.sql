@@ -45,7 +45,8 @@ begin
         left(w.key, 200), date_trunc('second', w.waited),
         case when count(*) over () > 1
           then format('; jobs wait in %s or more such groups', count(*) over ()) end),
-      'List the paused groups in the view group_settings. Call resume_group, or cancel the jobs.'
+      format('The view group_settings lists the paused groups. Cancel the jobs, or run: '
+        'select %I.resume_group(%L, %L);', current_schema(), target.name, w.key)
     from waiting w
     where w.paused_until = 'infinity' and w.waited > interval '5 minutes'
     order by w.waited desc, w.key

@@ -27,7 +27,11 @@ begin
         when 'leftover' then 'a REINDEX on table %s was interrupted'
         else 'calls can fail or store duplicates in table %s'
       end, b.table_name),
-    'Run pgq migrate as the owner of the schema. It repairs indexes while the queues run.'
+    'Use pgq migrate, or as the owner of the schema, one statement at a time, run: ' || (
+      select string_agg(format(case when s.blocks
+          then 'begin; set local statement_timeout = 800; %s; commit;' else '%s;' end,
+        s.statement), ' ' order by s.ordinality)
+      from _index_repair(b.index_name, b.table_name, b.kind, b.definition) with ordinality s)
   from _broken_indexes() b
   order by b.index_name;
 

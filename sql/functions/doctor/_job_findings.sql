@@ -26,7 +26,8 @@ begin
       else format('%s%s jobs wait behind dead jobs that block their groups, such as job %s',
         w.jobs, case when w.jobs = 1000 then ' or more' end, w.blocker)
     end,
-    'List the groups with pgq blocked. Redrive or discard each dead job, or call unblock_group.'
+    format('Call redrive or discard_dead for each dead job, or unblock_group. To list them, run: '
+      'select * from %I.blocked_groups() where queue = %L;', current_schema(), q.name)
   from queue q
   cross join lateral (
     select array_agg(d.id) as ids, array_agg(d.group_key) as keys
@@ -63,7 +64,8 @@ begin
         s.task, count(*), min(s.id))
     end,
     case when s.task is null
-      then 'Read the error with pgq job. Check that the target is up and has the queue and grants.'
+      then format('Check that the target is up and has the queue and grants. To read the error, '
+        'run: select last_error from %I.get_job(%s);', current_schema(), min(s.id))
       else 'Start a worker that imports the module of the task, or cancel the jobs.'
     end
   from (select distinct i.id from lane i) l

@@ -73,8 +73,8 @@ begin
   )
   (select 'error', 'nobody sweeps', format('queue "%s"', q.name),
     format('a lease expired at %s', q.lease_until),
-    'Run a Python worker with sweeps on, claim from the queue under READ COMMITTED, or call '
-    'sweep() every minute.'
+    format('Start a worker with sweeps on, claim from the queue under READ COMMITTED, or every '
+      'minute run: select %I.sweep();', current_schema())
   from late q
   where q.lease_until < clock - interval '1 minute'
   order by q.name)
@@ -84,7 +84,9 @@ begin
     format('queue "%s"', q.name),
     format('%s ready%s, the first for %s', s.ready, case when not s.exact then ' or more' end,
       date_trunc('second', s.oldest_ready)),
-    case when q.paused then 'Call resume_queue to continue processing.'
+    case when q.paused
+      then format('To continue processing, run: select %I.resume_queue(%L);',
+        current_schema(), q.name)
       else (select * from _backlog_hint(q.id,
         'Check that workers are running, add workers, or claim larger batches.')) end
   from late q

@@ -22,8 +22,8 @@ begin
   return query
   select 'warning', 'long transaction', format('pid %s', a.pid),
     format('%s, open for %s: %s', a.usename, date_trunc('second', clock - a.xact_start), a.state),
-    'Tables grow because vacuum cannot remove rows that the transaction can see. End it, or call '
-      'pg_terminate_backend(pid).'
+    format('Tables grow because vacuum cannot remove rows that the transaction can see. End it, '
+      'or run: select pg_terminate_backend(%s);', a.pid)
   from pg_stat_activity a
   where a.xact_start < clock - interval '5 minutes'
     -- Transactions in other databases do not delay vacuum here. A walsender has no database.
@@ -60,7 +60,8 @@ begin
 
   return query
   select 'warning', 'prepared transaction', p.gid, format('since %s', p.prepared),
-    'The transaction delays vacuum. Run COMMIT PREPARED or ROLLBACK PREPARED.'
+    format('The transaction delays vacuum. Finish it with COMMIT PREPARED, or to discard it, run: '
+      'rollback prepared %L;', p.gid)
   from pg_prepared_xacts p
   where p.database = current_database() and p.prepared < clock - interval '5 minutes';
 
@@ -70,7 +71,8 @@ begin
       else 'not active' end,
     case when s.active
       then 'End the long transaction on the standby, or turn off its hot_standby_feedback.'
-      else 'Drop the slot if it is no longer needed.' end
+      else format('If the slot is no longer needed, run: select pg_drop_replication_slot(%L);',
+        s.slot_name) end
   from pg_replication_slots s
   where case when s.active then age(s.xmin) >= old_age
     else num_nonnulls(s.xmin, s.catalog_xmin) > 0 end;

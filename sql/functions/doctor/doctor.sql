@@ -34,22 +34,15 @@ begin
     and t.n_dead_tup > 100000
     and t.n_dead_tup > t.n_live_tup;
 
-  return query
-  select 'error', 'function changed', coalesce(i.signature, r.signature),
-    case when r.signature is null then 'new since the release was installed'
-      when i.signature is null then 'missing' else 'not as the release installed it' end,
-    'Find out why the function changed. Then restore it, or downgrade and upgrade again.'
-  from _function_hashes() i
-  full join routine r on r.signature = i.signature
-  where i.hash is distinct from r.hash and exists (select from routine);
-
+  return query select * from _function_findings();
   return query select * from _installation_findings();
   return query select * from _storage_findings();
   return query select * from _index_findings();
 
   return query
   select 'error', 'autovacuum is off', s.name, format('%s = %s', s.name, s.setting),
-    'Turn the setting on. Queue tables grow without autovacuum.'
+    format('Queue tables grow without autovacuum. Turn the setting on, or as a superuser run: '
+      'alter system set %s = on; select pg_reload_conf();', s.name)
   from pg_settings s
   where s.name in ('autovacuum', 'track_counts') and s.setting = 'off';
 end
@@ -58,7 +51,8 @@ $$;
 comment on function doctor is $comment$
 Returns one row per problem of the installation, or none.
 
-`severity` is `error`, `warning` or `info`, and `hint` suggests a remedy.
+`severity` is `error`, `warning` or `info`, and `hint` suggests a remedy. If a hint contains
+`run: `, the rest of it is SQL for psql.
 
 It checks what holds back vacuum, backlogs, blocked and paused groups, failing outboxes, unknown
 tasks, workers, sweeps, schedules, indexes, storage, and the functions and privileges of the

@@ -9,7 +9,8 @@ stable
 set search_path from current
 as $$
   with granted as (select * from _granted_privileges())
-  select 'error', f.finding, f.subject, f.detail, 'Run pgq migrate as the owner of the schema.'
+  select 'error', f.finding, f.subject, f.detail,
+    format('As the owner of the schema, run: select %I.repair();', current_schema())
   from (
     select 'functions open to PUBLIC', format('schema "%s"', current_schema()),
       format('%s functions run as their owner for any role that can use the schema', count(*))

@@ -10,12 +10,15 @@ set search_path from current
 as $$
   select 'info', 'unlogged storage', format('schema "%s"', current_schema()),
     'a server crash or a failover deletes all jobs',
-    'If the jobs must survive, call set_storage(''logged'').'
+    format('A change blocks all calls while it rewrites the tables. If the jobs must survive, run: '
+      'select %I.set_storage(''logged'');', current_schema())
   where _is_unlogged()
   union all
   select 'error', 'mixed storage', format('schema "%s"', current_schema()),
     'these relations have the wrong storage: ' || string_agg(c.relname, ', ' order by c.relname),
-    'Call set_storage. Otherwise a crash leaves the tables inconsistent.'
+    format('A crash would leave the tables inconsistent. As the owner of the schema, run: '
+      'select %I.set_storage(%L);', current_schema(),
+      case when _is_unlogged() then 'unlogged' else 'logged' end)
   from _storage_classes(_is_unlogged()) s
   cross join lateral (select * from pg_class r where r.oid = s.relation offset 0) c
   where (c.relpersistence = 'u') <> s.unlogged

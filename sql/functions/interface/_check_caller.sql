@@ -28,8 +28,8 @@ begin
     raise exception 'permission denied for function %', called
       using errcode = '42501',
         detail = format('role "%s" does not have the required capability', caller),
-        hint = 'The function is open to PUBLIC, as after a restore without privileges. Run pgq '
-          'migrate as the owner of the schema.';
+        hint = format('The function is open to PUBLIC, as after a restore without privileges. As '
+          'the owner of the schema, run: select %I.repair();', current_schema());
   end if;
 end
 $$;

@@ -134,6 +134,7 @@ as $$
       ('schema_version', 'function', '{producer,worker,observer,admin}', '0001', 'local'),
       ('min_client_version', 'function', '{producer,worker,observer,admin}', '0002', 'local'),
       ('shard_number', 'function', '{producer,worker,observer,admin}', '0002', 'local'),
+      ('repair', 'function', '{owner}', '0004', 'custom'),
       ('set_storage', 'function', '{owner}', '0002', 'shard'),
       ('set_shard', 'function', '{owner}', '0002', 'shard'),
       ('grant_access', 'function', '{owner}', '0001', 'custom'),

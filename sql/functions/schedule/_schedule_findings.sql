@@ -14,7 +14,8 @@ begin
   return query
   select 'error', 'schedule fails', format('schedule "%s"', s.name),
     coalesce(s.last_error, format('no such queue: queue "%s"', s.queue)),
-    'The tick is retried every minute. Fix the cause or call unschedule.'
+    format('The tick is retried every minute. Fix the cause, or to delete the schedule, run: '
+      'select %I.unschedule(%L);', current_schema(), s.name)
   from schedule s
   where s.last_error is not null
     or not exists (select from queue q where q.name = s.queue and q.current);
@@ -22,8 +23,8 @@ begin
   return query
   select 'error', 'nobody makes the jobs of schedules', format('queue "%s"', s.queue),
     format('due at %s: %s', min(s.due_at), string_agg(s.name, ', ' order by s.name)),
-    'Run a Python worker with sweeps on, claim from the queue under READ COMMITTED, or call '
-    'sweep() every minute.'
+    format('Start a worker with sweeps on, claim from the queue under READ COMMITTED, or every '
+      'minute run: select %I.sweep();', current_schema())
   from schedule s
   where s.due_at < clock - interval '2 minutes'
   group by s.queue;
@@ -31,7 +32,8 @@ begin
   return query
   select 'warning', 'undeclared schedule', format('schedule "%s"', s.name),
     format('application "%s" no longer declares it, but it still exists', o.application),
-    'Call unschedule, or start a worker with --prune-schedules.'
+    format('Start a worker with --prune-schedules, or run: '
+      'select %I.unschedule(%L);', current_schema(), s.name)
   from schedule s
   join schedule_owner o on o.schedule = s.name and o.changed_at = s.changed_at
   where o.state = 'undeclared';
@@ -41,8 +43,9 @@ begin
     format('application "%s" %s it, and a direct call of schedule %s it at %s', o.application,
       case o.state when 'pruned' then 'pruned' else 'declared' end,
       case o.state when 'pruned' then 'created' else 'changed' end, s.changed_at),
-    'A worker of package 0.2 or earlier does this when it starts. Restart a current worker, or '
-      'call unschedule if the application no longer declares the schedule.'
+    format('A worker of package 0.2 or earlier does this when it starts. Restart a current worker '
+      'or call declare_schedules. If the application no longer declares the schedule, run: '
+      'select %I.unschedule(%L);', current_schema(), s.name)
   from schedule s
   join schedule_owner o on o.schedule = s.name and o.changed_at <> s.changed_at
   where o.state <> 'pruned' or s.changed_at < o.changed_at + _rollout_period();
@@ -50,7 +53,8 @@ begin
   return query
   select 'warning', 'refused schedules', format('application "%s"', d.application),
     format('a worker declared an earlier list of schedules at %s', max(d.refused_at)),
-    'This is expected during a rollout. After a rollback, start a worker with --force-schedules.'
+    'This is expected during a rollout. After a rollback, start a worker with --force-schedules, '
+      'or call declare_schedules with force.'
   from schedule_declaration d
   where d.refused_at > clock - interval '1 day'
   group by d.application;

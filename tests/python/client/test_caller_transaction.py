@@ -93,6 +93,7 @@ def call_every_method(call, role, forever):
     record("set_shard", 0)
     record("shard_number")
     record("set_storage", "logged")
+    record("repair")
     record("create_queue", "dead")
     record("create_queue", "kept", **every_setting, keep_done=forever, keep_dead=timedelta(1))
     record("alter_queue", "kept", keep_dead=forever, notify=False, max_payload=10_000)

@@ -163,7 +163,8 @@ def test_doctor_reports_what_was_created_behind_the_router(cluster, routed):
     found = set(routed.execute("select finding, subject from doctor()"))
     assert found >= {("misplaced queue", "stray"), ("duplicate schedule", "s")}
     assert "stray" not in column(routed, "queue from queues")
-    assert router.place(cluster.dsn, "stray", 1)
+    (hint,) = column(routed, "hint from doctor() where finding = 'misplaced queue'")
+    assert routed.execute(hint.partition("run: ")[2]).fetchone() == (True,)
     assert "stray" in column(routed, "queue from queues")
 
 

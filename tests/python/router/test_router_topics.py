@@ -1,5 +1,6 @@
 """A publish on a shard reaches every subscriber or raises an error."""
 
+import psycopg
 import pytest
 from psycopg.conninfo import make_conninfo
 
@@ -70,6 +71,20 @@ def test_missed_changes_are_reported_and_repaired(cluster, front):
     assert outdated(front) == ["shard 0", "shard 2"]
     router.upgrade(cluster.dsn)
     assert (outdated(front), publish_on(cluster.shards[0])) == ([], None)
+
+
+def test_the_hint_repairs_the_subscriptions(cluster, front):
+    with Client(cluster.shards[1]) as shard:
+        shard.subscribe(pattern="*", queue="b")
+    with psycopg.connect(cluster.shards[2]) as shard:
+        shard.execute("truncate pgq_sql.routine")
+    hints = {each.finding: each.hint.partition("run: ")[2] for each in front.doctor()}
+    assert hints["outdated subscriptions"] == hints["installation record missing"]
+    with psycopg.connect(cluster.dsn) as owner:
+        owner.execute(hints["outdated subscriptions"])
+    assert not {"outdated subscriptions", "installation record missing"} & {
+        each.finding for each in front.doctor()
+    }
 
 
 def test_router_of_release_0002_warns_and_still_publishes(cluster, front, router_server):

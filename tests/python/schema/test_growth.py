@@ -232,6 +232,7 @@ CALLS = {
     "child_counts": "child_counts(array[{parent}])",
     "grant_access": "grant_access({role}, 'worker')",
     "revoke_access": "revoke_access({role}, 'worker')",
+    "repair": "repair()",
     "set_shard": "set_shard(0)",
     "set_storage": "set_storage('logged')",
     **{

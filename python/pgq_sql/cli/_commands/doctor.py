@@ -41,7 +41,10 @@ def doctor(ctx: Invocation) -> Result:
         else:
             findings += _check_notifications(ctx.client)
     except VersionMismatch as error:
-        findings = [Finding("error", "does not fit", "schema", str(error), error.hint or "")]
+        hint = error.hint or ""
+        if "pgq migrate" in hint:
+            hint += " The files in sql/plain install and upgrade the schema without Python."
+        findings = [Finding("error", "does not fit", "schema", str(error), hint)]
     names = ("severity", "finding", "subject", "detail", "hint")
     table = Table(names, map(attrgetter(*names), findings), wrap=True)
     text = table if findings else "no problems found in the schema, notifications or clocks"

@@ -308,6 +308,13 @@ class Controlling(BaseClient):
         """
         await self._value(conn, "set_storage", storage=storage)
 
+    async def repair(self, *, conn: AsyncJoinable | None = None) -> None:
+        """Restore the privileges and the installation record after a restore or `TRUNCATE`.
+
+        Only the owner of the schema can call it. Requires schema release 0004.
+        """
+        await self._value(conn, "repair")
+
     async def raise_epoch(
         self, at_least: int | None = None, *, conn: AsyncJoinable | None = None
     ) -> int:

@@ -292,6 +292,13 @@ class Controlling(BaseClient):
         """
         self._value(conn, "set_storage", storage=storage)
 
+    def repair(self, *, conn: Joinable | None = None) -> None:
+        """Restore the privileges and the installation record after a restore or `TRUNCATE`.
+
+        Only the owner of the schema can call it. Requires schema release 0004.
+        """
+        self._value(conn, "repair")
+
     def raise_epoch(self, at_least: int | None = None, *, conn: Joinable | None = None) -> int:
         """Raise the epoch in the high bits of lease tokens, and return the new epoch.
 

@@ -31,12 +31,13 @@ begin
     union all
     select 'warning', 'shard release', target.label,
       format('the shard has release %s and the router %s', target.schema_version, schema_version()),
-      'Run pgq migrate on every shard, then pgq router upgrade.'
+      'Upgrade every shard with pgq migrate or a file of sql/plain. Then run pgq router upgrade.'
     where target.schema_version <> schema_version()
     union all
     select 'warning', 'misplaced queue', q.queue,
       format('it exists on %s but is routed to shard %s', target.label, _placed_on(q.queue)),
-      'Run pgq router place, or drain the queue and drop it on that shard.'
+      format('Drain the queue and drop it on that shard, or as the owner of the router run: '
+        'select %I.place_queue(%L, %s);', current_schema(), q.queue, target.shard)
     from _on_queues(target.shard, true) q
     where _placed_on(q.queue) <> target.shard and q.queue <> all (moving);
   end loop;
@@ -51,6 +52,8 @@ begin
   select 'warning', 'outdated subscriptions', 'shard ' || o.holder,
     format('its copy of the subscriptions of shard %s is outdated, so a publish on it can miss '
       'a subscriber or fail', o.origin),
-    'Run pgq router upgrade. Change subscriptions only through the router.'
+    'Change subscriptions only through the router. ' || case
+      when to_regproc('repair') is null then 'Run pgq router upgrade.'
+      else format('As its owner, run: select %I.repair();', current_schema()) end
   from _outdated_patterns(reached) o;
 end

@@ -1,0 +1,37 @@
+-- _function_findings: returns doctor's findings about functions that were changed, added or
+-- dropped.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  The database has no copy of the released definitions, so the hint names the source file.
+--         A function that is created again is open to PUBLIC until repair has run.
+create or replace function _function_findings()
+returns table (severity text, finding text, subject text, detail text, hint text)
+language sql
+stable
+set search_path from current
+set jit = off
+as $$
+  select 'error', 'function changed', coalesce(i.signature, r.signature),
+    case when r.signature is null then 'new since the release was installed'
+      when i.signature is null then 'missing' else 'not as the release installed it' end,
+    case when r.signature is null
+      then format('Keep your own functions in another schema. To drop this one, run: '
+        'drop routine %s;',
+        (pg_identify_object('pg_proc'::regclass, to_regprocedure(i.signature), 0)).identity)
+      when r.signature ~ '_committed[(][)]$'
+      then format('Find out why this trigger function changed. As the owner of the schema, set '
+        'search_path to %I, pg_temp. Then repeat its definition from sql/tables of release %s with '
+        'CREATE OR REPLACE, and call repair.', current_schema(), schema_version())
+      else format('Find out why the function changed. To restore it, start psql as the owner of '
+        'the schema in the folder of sql/functions that has %1$s.sql of release %2$s, and run: '
+        'begin; set local search_path = %3$I, pg_temp; %4$si %1$s.sql %4$s%4$s '
+        'select %3$I.repair(); commit;',
+        substring(r.signature from '([a-z0-9_]+)"?[(]'), schema_version(), current_schema(),
+        -- A backslash in a literal would depend on standard_conforming_strings.
+        chr(92))
+    end
+  from _function_hashes() i
+  full join routine r on r.signature = i.signature
+  where i.hash is distinct from r.hash and exists (select from routine)
+$$;
