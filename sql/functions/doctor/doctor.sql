@@ -36,6 +36,7 @@ begin
 
   return query select * from _function_findings();
   return query select * from _installation_findings();
+  return query select * from _privilege_findings();
   return query select * from _storage_findings();
   return query select * from _index_findings();
 

@@ -1,0 +1,73 @@
+-- _excess_privileges: returns the privileges that exceed a role's capabilities and the read
+-- privileges that a DBA may grant.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  Grantee 0 is PUBLIC. object is written as in _granted_privileges, or names a column, or
+--         is the kind of object of a default privilege. held is true if only the grant option is in
+--         excess. Default privileges for all schemas are left out: they can only be removed for all
+--         schemas, and a migration revokes what they grant here before it commits.
+--         Sequential scans are enabled as in _function_hashes.
+create or replace function _excess_privileges()
+returns table (grantee oid, kind text, object text, privilege text, held boolean)
+language sql
+stable
+set search_path from current
+set quote_all_identifiers = off
+set enable_seqscan = on
+set jit = off
+as $$
+  with installation as (
+    select n.oid, n.nspowner from pg_namespace n where n.nspname = current_schema()
+  ),
+  grantable as (
+    select x.grantee, format('function %s', p.oid::regprocedure) as object
+    from installation n
+    join pg_proc p on p.pronamespace = n.oid
+    cross join lateral aclexplode(p.proacl) x
+    where x.is_grantable
+  ),
+  granted as materialized (
+    select distinct g.grantee, g.object, g.privilege from _granted_privileges() g where not g.reads
+  ),
+  excess as materialized (
+    table granted
+    except
+    select * from _required_privileges()
+    except
+    select u.grantee, p.object, p.privilege
+    from _unrecorded_capabilities() u
+    join _capability_privileges() p on p.capability = u.capability
+  )
+  select x.grantee, split_part(x.object, ' ', 1), x.object, x.privilege, false from excess x
+  union all
+  select x.grantee, 'function', x.object, 'EXECUTE', true
+  from (
+    table grantable
+    intersect
+    select g.grantee, g.object from granted g
+    except
+    select e.grantee, e.object from excess e
+  ) x
+  union
+  select x.grantee, 'column', format('column %I.%I', c.relname, a.attname), x.privilege_type, false
+  from installation n
+  join pg_class c on c.relnamespace = n.oid and c.relkind in ('r', 'p', 'v')
+  cross join lateral (
+    select t.attname, t.attacl from pg_attribute t
+    where t.attrelid = c.oid and not t.attisdropped
+    offset 0
+  ) a
+  cross join lateral aclexplode(a.attacl) x
+  where x.grantee <> c.relowner and x.privilege_type <> 'SELECT'
+  union
+  select x.grantee, 'default',
+    case d.defaclobjtype when 'r' then 'tables' when 'S' then 'sequences' else 'routines' end,
+    x.privilege_type, false
+  from installation n
+  join pg_default_acl d on d.defaclnamespace = n.oid and d.defaclrole = n.nspowner
+  cross join lateral aclexplode(d.defaclacl) x
+  where d.defaclobjtype in ('r', 'S', 'f')
+    and x.grantee <> n.nspowner
+    and x.privilege_type <> 'SELECT'
+$$;

@@ -1,0 +1,111 @@
+-- _privilege_findings: returns a finding of doctor for each role that has excess privileges.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  The hint consists of SQL only. Its length does not depend on the number of tables or
+--         private functions. If it must grant functions again, it is one transaction, so that no
+--         call of the role fails meanwhile. A REVOKE on a table also applies to its columns.
+--         _installation_findings reports the public functions that are open to PUBLIC.
+create or replace function _privilege_findings()
+returns table (severity text, finding text, subject text, detail text, hint text)
+language sql
+stable
+set search_path from current
+set quote_all_identifiers = off
+set enable_seqscan = on
+set jit = off
+as $$
+  with found as materialized (select * from _excess_privileges()),
+  excess as materialized (
+    select x.*, case x.grantee when 0 then 'public' else x.grantee::regrole::text end as role
+    from found x
+    where x.grantee <> 0 or x.kind <> 'function' or not exists (
+      select from found f
+      where f.grantee = 0
+        and f.object in (select p.object from _capability_privileges() p where p.name <> '_now'))
+  ),
+  routines as materialized (
+    select p.proacl, format('function %s', p.oid::regprocedure) as object,
+      case when to_regproc(quote_ident(p.proname)) = p.oid
+        then format('%I.%I', current_schema(), p.proname)
+        else (pg_identify_object('pg_proc'::regclass, p.oid, 0)).identity
+      end as name
+    from pg_proc p
+    where p.pronamespace = to_regnamespace(quote_ident(current_schema()))
+  ),
+  callers as materialized (
+    select x.grantee, x.role, count(*) > 10 as revoke_all,
+      string_agg(r.name, ', ' order by r.name) as names,
+      string_agg(r.name, ', ' order by r.name) filter (where x.held) as held_names
+    from excess x
+    join routines r on r.object = x.object
+    group by x.grantee, x.role
+  ),
+  kept as (
+    select k.grantee, string_agg(r.name, ', ' order by r.name) as names
+    from (
+      select g.grantee, g.object from _granted_privileges() g
+      except
+      select x.grantee, x.object from excess x where not x.held
+    ) k
+    join routines r on r.object = k.object
+    group by k.grantee
+  ),
+  statements (grantee, step, statement) as (
+    select x.grantee, 1,
+      format('revoke %s on %s %I from %s cascade;',
+        lower(string_agg(distinct x.privilege, ', ' order by x.privilege)),
+        o.objects, current_schema(), x.role)
+    from excess x
+    join (
+      values ('schema', 'schema'), ('sequence', 'all sequences in schema'),
+        ('table', 'all tables in schema'), ('column', 'all tables in schema')
+    ) o (kind, objects) on o.kind = x.kind
+    group by x.grantee, x.role, o.objects
+    union all
+    select x.grantee, 2,
+      format('alter default privileges for role %I in schema %I revoke %s on %s from %s;',
+        (select pg_get_userbyid(n.nspowner) from pg_namespace n where n.nspname = current_schema()),
+        current_schema(), lower(string_agg(x.privilege, ', ' order by x.privilege)), x.object,
+        x.role)
+    from excess x
+    where x.kind = 'default'
+    group by x.grantee, x.role, x.object
+    union all
+    select c.grantee, 3,
+      format(case when s.regranted is null then 'revoke execute on %1$s from %2$s cascade;'
+          else 'begin; revoke execute on %1$s from %2$s cascade; '
+            'grant execute on routine %3$s to %2$s; commit;'
+        end, s.revoked, c.role, s.regranted)
+    from callers c
+    left join kept k on k.grantee = c.grantee
+    cross join lateral (
+      select format('all routines in schema %I', current_schema()), k.names where c.revoke_all
+      union all
+      select 'routine ' || c.names, c.held_names where not c.revoke_all
+    ) s (revoked, regranted)
+  ),
+  counts as (
+    select x.grantee, x.kind, count(distinct x.object) as objects
+    from excess x
+    group by x.grantee, x.kind
+  )
+  select 'warning', 'excess privileges',
+    case d.grantee when 0 then 'PUBLIC' else format('role "%s"', pg_get_userbyid(d.grantee)) end,
+    'no capability gives its privileges on ' || d.objects, h.hint
+  from (
+    select c.grantee, string_agg(
+        case c.kind when 'schema' then 'the schema' when 'default' then 'future objects'
+          else format('%s %s%s', c.objects, c.kind, case when c.objects > 1 then 's' end)
+        end, ', ' order by c.kind) as objects
+    from counts c
+    group by c.grantee
+  ) d
+  join (
+    select s.grantee, string_agg(s.statement, ' ' order by s.step, s.statement) as hint
+    from statements s
+    group by s.grantee
+  ) h on h.grantee = d.grantee
+  order by 3
+  limit 100
+$$;
