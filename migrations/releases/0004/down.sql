@@ -37,7 +37,7 @@ begin
   end if;
 end $$;
 
-delete from job_wait;
+delete from job_wait where true;
 
 alter table import_line enable trigger import_committed;
 

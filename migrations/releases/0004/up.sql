@@ -18,13 +18,13 @@ create table if not exists job_wait (
   abandoned boolean not null default false,
   primary key (job_id, depth, name)
 );
-delete from job_wait;
+delete from job_wait where true;
 
 create table if not exists pruned_pause (
   schedule text collate "C" primary key,
   queue text collate "C" not null
 );
-delete from pruned_pause;
+delete from pruned_pause where true;
 
 -- Its rows stay valid, because a version of a queue's settings keeps its retry_max_delay.
 create table if not exists given_retry_limit (

@@ -21,7 +21,7 @@ begin
   perform _sync_access_grants();
   perform _apply_grants();
   if not _is_subscriber() then
-    delete from routine r;
+    delete from routine r where true;
     insert into routine (signature, hash) select r.signature, r.hash from _function_hashes() r;
   end if;
 end

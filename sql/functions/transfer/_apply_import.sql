@@ -120,11 +120,11 @@ begin
   from queue q
   where q.id = any (existing) and q.current;
 
-  delete from import_id;
+  delete from import_id where true;
   return query
   with removed as (
     -- A queue has one record for each version of its settings.
-    delete from import_line l
+    delete from import_line l where true
     returning l.type, case when l.type = 'queue' then l.fields ->> 'queue' end as name
   )
   select r.type, case when r.type = 'queue' then count(distinct r.name) else count(*) end

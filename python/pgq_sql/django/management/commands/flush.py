@@ -53,7 +53,7 @@ def _delete_jobs(connection: Any) -> None:
         tables = [sql.Identifier(schema, name).as_string() for (name,) in cursor.fetchall()]
         if not tables:
             return
-        cursor.execute(";".join(f"delete from {table}" for table in tables))  # noqa: S608
+        cursor.execute(";".join(f"delete from {table} where true" for table in tables))  # noqa: S608
         cursor.execute(PAUSED.format(queues=sql.Identifier(schema, "queues").as_string()))
         for (queue,) in cursor.fetchall():
             client.resume_queue(queue, conn=connection)
