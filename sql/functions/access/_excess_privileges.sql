@@ -31,13 +31,13 @@ as $$
     select distinct g.grantee, g.object, g.privilege from _granted_privileges() g where not g.reads
   ),
   excess as materialized (
-    table granted
-    except
-    select * from _required_privileges()
-    except
-    select u.grantee, p.object, p.privilege
-    from _unrecorded_capabilities() u
-    join _capability_privileges() p on p.capability = u.capability
+    select x.*
+    from (table granted except select * from _required_privileges()) x
+    -- Unlike EXCEPT, this runs the subquery only if there is a row to test.
+    where (x.grantee, x.object, x.privilege) not in (
+      select u.grantee, p.object, p.privilege
+      from _unrecorded_capabilities() u
+      join _capability_privileges() p on p.capability = u.capability)
   )
   select x.grantee, split_part(x.object, ' ', 1), x.object, x.privilege, false from excess x
   union all
