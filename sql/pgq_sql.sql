@@ -24406,9 +24406,7 @@ comment on function _revoke_reads is 'Private: revokes the read privileges that 
 --
 -- Locks:  access_grant against other writers.
 -- Raises: nothing.
--- Notes:  Deletes the rows of dropped roles. Records a capability for a role that has no row but
---         holds all of its privileges: the role was renamed, or the table was truncated or restored
---         without data.
+-- Notes:  Deletes the rows of dropped roles, and records _unrecorded_capabilities.
 create or replace function _sync_access_grants()
 returns void
 language plpgsql
@@ -24427,29 +24425,8 @@ begin
     select from _role_capabilities() r
     where r.grantee = to_regrole(a.role) and r.capability = a.capability);
 
-  with granted as materialized (
-    select g.grantee, array_agg(g.privilege || g.object) as privileges
-    from _granted_privileges() g
-    where g.grantee <> 0 and g.grantee not in (select r.grantee from _role_capabilities() r)
-    group by g.grantee
-    -- A privilege on a private function comes from GRANT ON ALL FUNCTIONS, not from grant_access.
-    having not bool_or(g.object = 'function _apply_grants()')
-  ),
-  held as (
-    select g.grantee, p.capability
-    from granted g
-    cross join _capability_privileges() p
-    -- An upgrade can start at any release, and no role has the objects of later ones yet. Only the
-    -- objects of the first release are therefore required.
-    where p.capability <> 'owner'
-      and p.name not in (select i.name from _interface() i where i.release <> '0001')
-    group by g.grantee, p.capability
-    having bool_and(p.privilege || p.object = any (g.privileges))
-  )
   insert into access_grant (role, capability)
-  select h.grantee::regrole::text, h.capability
-  from held h
-  where h.capability <> 'observer' or (h.grantee, 'admin') not in (table held);
+  select u.grantee::regrole::text, u.capability from _unrecorded_capabilities() u;
 
   update access_grant a
   set role_oid = to_regrole(a.role), table_oid = a.tableoid
@@ -24577,6 +24554,121 @@ as $$
 $$;
 
 comment on function _required_privileges is 'Private: returns the privileges that the recorded capabilities call for.';
+
+-- _unrecorded_capabilities: returns the capabilities of roles that have no row in access_grant but
+-- hold all privileges of a capability.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  Such a role was renamed, or the table was truncated or restored without data.
+create or replace function _unrecorded_capabilities()
+returns table (grantee oid, capability text)
+language sql
+stable
+set search_path from current
+set jit = off
+as $$
+  with granted as materialized (
+    select g.grantee, array_agg(g.privilege || g.object) as privileges
+    from _granted_privileges() g
+    where g.grantee <> 0 and g.grantee not in (select r.grantee from _role_capabilities() r)
+    group by g.grantee
+    -- A privilege on a private function comes from GRANT ON ALL FUNCTIONS, not from grant_access.
+    having not bool_or(g.object = 'function _apply_grants()')
+  ),
+  held as (
+    select g.grantee, p.capability
+    from granted g
+    cross join _capability_privileges() p
+    -- An upgrade can start at any release, and no role has the objects of later ones yet. Only the
+    -- objects of the first release are therefore required.
+    where p.capability <> 'owner'
+      and p.name not in (select i.name from _interface() i where i.release <> '0001')
+    group by g.grantee, p.capability
+    having bool_and(p.privilege || p.object = any (g.privileges))
+  )
+  select h.grantee, h.capability
+  from held h
+  where h.capability <> 'observer' or (h.grantee, 'admin') not in (table held)
+$$;
+
+comment on function _unrecorded_capabilities is 'Private: returns the capabilities of roles that have no row in access_grant but hold all privileges of a capability.';
+
+-- _excess_privileges: returns the privileges that exceed a role's capabilities and the read
+-- privileges that a DBA may grant.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  Grantee 0 is PUBLIC. object is written as in _granted_privileges, or names a column, or
+--         is the kind of object of a default privilege. held is true if only the grant option is in
+--         excess. Default privileges for all schemas are left out: they can only be removed for all
+--         schemas, and a migration revokes what they grant here before it commits.
+--         Sequential scans are enabled as in _function_hashes.
+create or replace function _excess_privileges()
+returns table (grantee oid, kind text, object text, privilege text, held boolean)
+language sql
+stable
+set search_path from current
+set quote_all_identifiers = off
+set enable_seqscan = on
+set jit = off
+as $$
+  with installation as (
+    select n.oid, n.nspowner from pg_namespace n where n.nspname = current_schema()
+  ),
+  grantable as (
+    select x.grantee, format('function %s', p.oid::regprocedure) as object
+    from installation n
+    join pg_proc p on p.pronamespace = n.oid
+    cross join lateral aclexplode(p.proacl) x
+    where x.is_grantable
+  ),
+  granted as materialized (
+    select distinct g.grantee, g.object, g.privilege from _granted_privileges() g where not g.reads
+  ),
+  excess as materialized (
+    select x.*
+    from (table granted except select * from _required_privileges()) x
+    -- Unlike EXCEPT, this runs the subquery only if there is a row to test.
+    where (x.grantee, x.object, x.privilege) not in (
+      select u.grantee, p.object, p.privilege
+      from _unrecorded_capabilities() u
+      join _capability_privileges() p on p.capability = u.capability)
+  )
+  select x.grantee, split_part(x.object, ' ', 1), x.object, x.privilege, false from excess x
+  union all
+  select x.grantee, 'function', x.object, 'EXECUTE', true
+  from (
+    table grantable
+    intersect
+    select g.grantee, g.object from granted g
+    except
+    select e.grantee, e.object from excess e
+  ) x
+  union
+  select x.grantee, 'column', format('column %I.%I', c.relname, a.attname), x.privilege_type, false
+  from installation n
+  join pg_class c on c.relnamespace = n.oid and c.relkind in ('r', 'p', 'v')
+  cross join lateral (
+    select t.attname, t.attacl from pg_attribute t
+    where t.attrelid = c.oid and not t.attisdropped
+    offset 0
+  ) a
+  cross join lateral aclexplode(a.attacl) x
+  where x.grantee <> c.relowner and x.privilege_type <> 'SELECT'
+  union
+  select x.grantee, 'default',
+    case d.defaclobjtype when 'r' then 'tables' when 'S' then 'sequences' else 'routines' end,
+    x.privilege_type, false
+  from installation n
+  join pg_default_acl d on d.defaclnamespace = n.oid and d.defaclrole = n.nspowner
+  cross join lateral aclexplode(d.defaclacl) x
+  where d.defaclobjtype in ('r', 'S', 'f')
+    and x.grantee <> n.nspowner
+    and x.privilege_type <> 'SELECT'
+$$;
+
+comment on function _excess_privileges is 'Private: returns the privileges that exceed a role''s capabilities and the read privileges that a DBA may grant.';
 
 -- _action_filter: validates an action and its filter. Returns the filter, restricted to the states
 -- that the action applies to, and for a replay to dead letters.
@@ -25806,7 +25898,7 @@ begin
   perform _sync_access_grants();
   perform _apply_grants();
   if not _is_subscriber() then
-    delete from routine r;
+    delete from routine r where true;
     insert into routine (signature, hash) select r.signature, r.hash from _function_hashes() r;
   end if;
 end
@@ -26461,11 +26553,11 @@ begin
   from queue q
   where q.id = any (existing) and q.current;
 
-  delete from import_id;
+  delete from import_id where true;
   return query
   with removed as (
     -- A queue has one record for each version of its settings.
-    delete from import_line l
+    delete from import_line l where true
     returning l.type, case when l.type = 'queue' then l.fields ->> 'queue' end as name
   )
   select r.type, case when r.type = 'queue' then count(distinct r.name) else count(*) end
@@ -29958,6 +30050,121 @@ $$;
 
 comment on function _old_xid_age is 'Private: returns the age from which a transaction id counts as holding back vacuum.';
 
+-- _privilege_findings: returns a finding of doctor for each role that has excess privileges.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  The length of a hint does not depend on the number of tables or private functions. If it
+--         must grant functions again, it does so in the transaction that revokes them, so that no
+--         call of the role fails meanwhile. A REVOKE on a table also applies to its columns.
+--         _installation_findings reports the public functions that are open to PUBLIC.
+create or replace function _privilege_findings()
+returns table (severity text, finding text, subject text, detail text, hint text)
+language sql
+stable
+set search_path from current
+set quote_all_identifiers = off
+set enable_seqscan = on
+set jit = off
+as $$
+  with found as materialized (select * from _excess_privileges()),
+  excess as materialized (
+    select x.*, case x.grantee when 0 then 'public' else x.grantee::regrole::text end as role
+    from found x
+    where x.grantee <> 0 or x.kind <> 'function' or not exists (
+      select from found f
+      where f.grantee = 0
+        and f.object in (select p.object from _capability_privileges() p where p.name <> '_now'))
+  ),
+  routines as materialized (
+    select p.proacl, format('function %s', p.oid::regprocedure) as object,
+      case when to_regproc(quote_ident(p.proname)) = p.oid
+        then format('%I.%I', current_schema(), p.proname)
+        else (pg_identify_object('pg_proc'::regclass, p.oid, 0)).identity
+      end as name
+    from pg_proc p
+    where p.pronamespace = to_regnamespace(quote_ident(current_schema()))
+  ),
+  callers as materialized (
+    select x.grantee, x.role, count(*) > 10 as revoke_all,
+      string_agg(r.name, ', ' order by r.name) as names,
+      string_agg(r.name, ', ' order by r.name) filter (where x.held) as held_names
+    from excess x
+    join routines r on r.object = x.object
+    group by x.grantee, x.role
+  ),
+  kept as (
+    select k.grantee, string_agg(r.name, ', ' order by r.name) as names
+    from (
+      select g.grantee, g.object from _granted_privileges() g
+      except
+      select x.grantee, x.object from excess x where not x.held
+    ) k
+    join routines r on r.object = k.object
+    group by k.grantee
+  ),
+  statements (grantee, step, statement) as (
+    select x.grantee, 1,
+      format('revoke %s on %s %I from %s cascade;',
+        lower(string_agg(distinct x.privilege, ', ' order by x.privilege)),
+        o.objects, current_schema(), x.role)
+    from excess x
+    join (
+      values ('schema', 'schema'), ('sequence', 'all sequences in schema'),
+        ('table', 'all tables in schema'), ('column', 'all tables in schema')
+    ) o (kind, objects) on o.kind = x.kind
+    group by x.grantee, x.role, o.objects
+    union all
+    select x.grantee, 2,
+      format('alter default privileges for role %I in schema %I revoke %s on %s from %s;',
+        (select pg_get_userbyid(n.nspowner) from pg_namespace n where n.nspname = current_schema()),
+        current_schema(), lower(string_agg(x.privilege, ', ' order by x.privilege)), x.object,
+        x.role)
+    from excess x
+    where x.kind = 'default'
+    group by x.grantee, x.role, x.object
+    union all
+    select c.grantee, 3,
+      format(case when s.regranted is null then 'revoke execute on %1$s from %2$s cascade;'
+          else 'begin; revoke execute on %1$s from %2$s cascade; '
+            'grant execute on routine %3$s to %2$s; commit;'
+        end, s.revoked, c.role, s.regranted)
+    from callers c
+    left join kept k on k.grantee = c.grantee
+    cross join lateral (
+      select format('all routines in schema %I', current_schema()), k.names where c.revoke_all
+      union all
+      select 'routine ' || c.names, c.held_names where not c.revoke_all
+    ) s (revoked, regranted)
+  ),
+  counts as (
+    select x.grantee, x.kind, count(distinct x.object) as objects
+    from excess x
+    group by x.grantee, x.kind
+  )
+  select 'warning', 'excess privileges',
+    case d.grantee when 0 then 'PUBLIC' else format('role "%s"', pg_get_userbyid(d.grantee)) end,
+    'no capability gives its privileges on ' || d.objects,
+    'As the owner of the schema, run: ' || h.hint
+  from (
+    select c.grantee, string_agg(
+        case c.kind when 'schema' then 'the schema' when 'default' then 'future objects'
+          else format('%s %s%s', c.objects, c.kind, case when c.objects > 1 then 's' end)
+        end, ', ' order by c.kind) as objects
+    from counts c
+    group by c.grantee
+  ) d
+  join (
+    select s.grantee, string_agg(s.statement, ' ' order by s.step, s.statement) as hint
+    from statements s
+    group by s.grantee
+  ) h on h.grantee = d.grantee
+  order by 3
+  limit 100
+$$;
+
+comment on function _privilege_findings is 'Private: returns a finding of doctor for each role that has excess privileges.';
+
 -- _queue_findings: returns doctor's findings about open producers, unswept leases and backlogs.
 --
 -- Locks:  none.
@@ -30327,6 +30534,7 @@ begin
 
   return query select * from _function_findings();
   return query select * from _installation_findings();
+  return query select * from _privilege_findings();
   return query select * from _storage_findings();
   return query select * from _index_findings();
 

@@ -2,8 +2,8 @@
 --
 -- Locks:  none.
 -- Raises: nothing.
--- Notes:  The hint consists of SQL only. Its length does not depend on the number of tables or
---         private functions. If it must grant functions again, it is one transaction, so that no
+-- Notes:  The length of a hint does not depend on the number of tables or private functions. If it
+--         must grant functions again, it does so in the transaction that revokes them, so that no
 --         call of the role fails meanwhile. A REVOKE on a table also applies to its columns.
 --         _installation_findings reports the public functions that are open to PUBLIC.
 create or replace function _privilege_findings()
@@ -92,7 +92,8 @@ as $$
   )
   select 'warning', 'excess privileges',
     case d.grantee when 0 then 'PUBLIC' else format('role "%s"', pg_get_userbyid(d.grantee)) end,
-    'no capability gives its privileges on ' || d.objects, h.hint
+    'no capability gives its privileges on ' || d.objects,
+    'As the owner of the schema, run: ' || h.hint
   from (
     select c.grantee, string_agg(
         case c.kind when 'schema' then 'the schema' when 'default' then 'future objects'

@@ -50,7 +50,7 @@ def repair(conn):
     ((severity, subject, detail, hint),) = conn.execute(FOUND)
     assert severity == "warning"
     assert len(hint) < 2000
-    conn.execute(hint)
+    conn.execute(hint.partition("run: ")[2])
     assert conn.execute(FOUND).fetchall() == []
     return subject, detail
 
@@ -78,7 +78,7 @@ def test_all_functions(conn, name, capability):
     conn.execute(f"grant all on all routines in schema pgq_sql to {name}")
 
     ((*_, hint),) = conn.execute(FOUND)
-    conn.execute(hint)
+    conn.execute(hint.partition("run: ")[2])
 
     assert privileges(conn) == before
 
