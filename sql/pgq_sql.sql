@@ -24213,6 +24213,11 @@ volatile
 set search_path from current
 as $$
 declare
+  -- pg_dump prints grants in the order in which they were made. A function that an upgrade adds
+  -- gets them in the order in which the roles were given access, as in a new installation.
+  known_roles constant oid[] := array(
+    select a.grantee from pg_namespace n, aclexplode(n.nspacl) a
+    where n.nspname = current_schema());
   statement text;
 begin
   for statement in
@@ -24233,6 +24238,7 @@ begin
       except
       select g.grantee, g.object, g.privilege from _granted_privileges() g
     ) x
+    order by array_position(known_roles, x.grantee)
   loop
     execute statement;
   end loop;
@@ -33471,6 +33477,484 @@ Example:
     queues => '{emails}', worker => 'worker-1', n => 10, job_ids => '{1}', tokens => '{1}');
   -- {acked,claimed} | {1,2}
 $comment$;
+
+-- Retired functions, which only calls of the previous release use.
+
+set local check_function_bodies = off;
+
+create or replace function _check_dead_letter(
+  letter_id bigint,
+  queue text,
+  payload jsonb,
+  headers jsonb
+)
+returns void
+language plpgsql
+stable
+set search_path from current
+as $$
+declare
+  detail text;
+  hint text;
+begin
+  -- Avoid the subtransaction for a valid dead letter.
+  if exists (
+    select
+    from queue q
+    where q.name = _check_dead_letter.queue collate "C"
+      and q.current
+      and _is_valid_job(payload, headers, 0, null, null, q.max_payload, _now()))
+  then
+    return;
+  end if;
+  begin
+    perform _check_job(_find_queue(queue), payload, headers, 0, null, null);
+  exception when others then
+    get stacked diagnostics detail = pg_exception_detail, hint = pg_exception_hint;
+    raise exception '%', sqlerrm
+      using errcode = sqlstate, hint = hint,
+        detail = concat_ws(': ', format('letter %s', letter_id), nullif(detail, ''));
+  end;
+end
+$$;
+
+create or replace function _apply_group_limits(
+  target queue,
+  states group_state[],
+  started text[],
+  clock timestamptz,
+  out changed boolean,
+  out crowded boolean
+)
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  held text[];
+  others text[];
+  free loose_end[];
+  key text;
+begin
+  changed := false;
+  crowded := false;
+  -- test point: record group starts
+  with state as materialized (
+    select l.*, cardinality(array_positions(coalesce(started, '{}'), l.group_key)) as n,
+      cardinality(l.starts) as last,
+      l.started_at[cardinality(l.starts)] >= date_bin(
+        l.rate_interval / 100, clock, timestamptz '2000-01-01 00:00:00+00') as shared
+    from unnest(states) l
+  ), superseded as (
+    delete from group_throttle t
+    where t.ctid = any (array(
+      select x.ctid from group_throttle x
+      where x.ctid = any (array(select s.usage from state s where s.n > 0))
+      for update skip locked))
+  ), recorded as (
+    insert into group_throttle (queue_id, group_key, counted_until, started_at, starts)
+    select target.id, s.group_key,
+      greatest(clock + s.rate_interval, s.counted_until + interval '1 microsecond'),
+      case when s.shared then s.started_at[:s.last - 1] || greatest(clock, s.started_at[s.last])
+        else s.started_at || clock end,
+      case when s.shared then s.starts[:s.last - 1] || (s.starts[s.last] + s.n)
+        else s.starts || s.n end
+    from state s
+    where s.n > 0 and s.rate_limit is not null
+  )
+  select array_agg(s.group_key) filter (where s.allowance <= s.n),
+    array_agg(s.group_key) filter (where (s.allowance <= s.n) is not true)
+  into held, others
+  from state s
+  where s.n = 0 or s.slots > 1;
+
+  if others is not null then
+    select array_agg(_slot_item(target.id, g.key)) into free
+    from unnest(others) g (key)
+    where case when (select * from _has_parked_jobs(target.id, g.key))
+      then _free_slots(target, g.key) > 0 end;
+  end if;
+  foreach key in array coalesce(held, '{}') loop
+    if _hold_group(target, key, greatest(1000 / cardinality(held), 20)) then
+      changed := true;
+      crowded := crowded or _has_queued_jobs(target.id, key, clock);
+    elsif key = any (started) then
+      -- The limits may be changing. A later claim holds the unparked job.
+      free := free || _slot_item(target.id, key);
+    end if;
+  end loop;
+  if free is not null and _unpark_group_jobs(free) > 0 then
+    changed := true;
+  end if;
+end
+$$;
+
+create or replace function _rotate_candidates(
+  target queue,
+  n integer,
+  linked boolean,
+  limited boolean,
+  out candidates tid[],
+  out states group_state[],
+  out passed integer,
+  out enough boolean
+)
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+  lane record;
+  front record;
+  rotating boolean;
+  wanted integer;
+  share integer;
+  groups text[];
+  locked text[] := array[]::text[];
+  within record;
+begin
+  candidates := array[]::tid[];
+  passed := 0;
+  enough := false;
+  for lane in
+    select l.id, coalesce(m.head, '-infinity') as head, coalesce(m.head_id, 0) as head_id,
+      min(coalesce(m.tail, '-infinity')) over () as tail
+    from (
+      select distinct i.id from lane i
+      where i.id between _first_lane(target.id) and _last_lane(target.id)
+    ) l
+    left join _watermark(l.id) m on m.head <= clock
+    order by l.id desc
+  loop
+    foreach rotating in array array[true, false] loop
+      select count(*) as jobs,
+        array_agg(r.ctid) filter (where r.free and r.ctid <> all (candidates)) as free,
+        array_agg(r.group_key) filter (where not rotating and r.group_key is not null) as keys
+      into front
+      from (
+        select j.ctid, j.group_key, j.group_key is null
+          and (j.turn is null or not _needs_evaluation(j.linked, j.children)) as free
+        from job j
+        where j.lane_id = lane.id
+          and j.lane_id > 0
+          and (j.run_at, j.id) >= (lane.head, lane.head_id)
+          and j.run_at <= clock
+          and j.lease_until is null
+          and (j.expires_at is null or j.expires_at > clock)
+        order by j.run_at, j.id
+        limit case when rotating then n - cardinality(candidates) else 1000 end
+      ) r;
+      exit when front.jobs = 0;
+      if front.free is not null then
+        candidates := candidates || _try_lock_ready(front.free, n - cardinality(candidates), clock);
+      end if;
+      wanted := least(n - cardinality(candidates), 250 - cardinality(locked));
+      if rotating and wanted > 0 then
+        groups := _rotate_groups(target, lane.id, wanted, locked, lane.tail, clock);
+      else
+        passed := passed + coalesce(cardinality(front.keys), 0);
+        groups := array(
+          select k.key
+          from (
+            select u.key
+            from unnest(front.keys) with ordinality u (key, idx)
+            group by u.key
+            having u.key <> all (locked)
+            order by min(u.idx)
+            offset 0
+          ) k
+          where case when _first_in_groups(target, array[k.key], lane.tail, clock) <> '{}'
+            then pg_try_advisory_xact_lock(_group_lock_key(target.id, k.key)) end
+          limit wanted);
+      end if;
+      if linked then
+        perform _evaluate_group_heads(target, groups);
+      end if;
+      -- Read the tail under the group locks: a slot holder may be in a lane that was just added.
+      wanted := n - cardinality(candidates);
+      if limited then
+        -- Start with equal shares, so that the work is not n jobs for each of n groups.
+        share := greatest(wanted - 1, 0) / greatest(cardinality(groups), 1) + 1;
+        loop
+          within := _next_within_limits(
+            target, groups, array_fill(share, array[coalesce(cardinality(groups), 0)]),
+            _queue_tail(target.id, clock), _now());
+          exit when cardinality(within.candidates) not between share and wanted - 1;
+          share := 4 * share;
+        end loop;
+        candidates := candidates || within.candidates[:wanted];
+        states := states || within.states;
+      else
+        candidates := candidates
+          || _interleave_groups(target, groups, wanted, _queue_tail(target.id, clock), _now());
+      end if;
+      perform _spend_locks(coalesce(cardinality(groups), 0));
+      locked := locked || groups;
+      enough := cardinality(candidates) >= n or cardinality(locked) >= 250;
+      if enough then
+        return;
+      end if;
+    end loop;
+  end loop;
+end
+$$;
+
+create or replace function _scan_lanes(
+  target queue,
+  n integer,
+  together boolean,
+  round integer,
+  limited boolean,
+  out free bigint[],
+  out groups text[],
+  out shares integer[],
+  out unevaluated bigint[],
+  out passed integer,
+  out enough boolean
+)
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+  further constant bigint := greatest(round - 2, 0)::bigint;
+  wanted constant bigint := n + 100 * further * further;
+  max_groups integer := case when together then 1 else least(n, 250) end;
+  max_scanned bigint := n::bigint + 5000;
+  max_stopped constant bigint := 250 + 250 * further;
+  ready record;
+  keys bigint[] := array[]::bigint[];
+  busy bigint[] := array[]::bigint[];
+  idx integer;
+  own queue;
+  caps integer[];
+  cap integer := target.group_limit;
+  tail timestamptz;
+  stopped integer := 0;
+  found bigint := 0::bigint;
+  scanned bigint := 0::bigint;
+begin
+  free := array[]::bigint[];
+  groups := array[]::text[];
+  shares := array[]::integer[];
+  unevaluated := array[]::bigint[];
+  passed := 0;
+  for ready in
+    select r.id, r.group_key, r.key, r.runs, r.unevaluated
+    from (
+      select distinct l.id
+      from lane l
+      where l.id between _first_lane(target.id) and _last_lane(target.id)
+      order by l.id desc
+    ) lane
+    left join _watermark(lane.id) m on m.head <= clock
+    cross join lateral (
+      select j.id, j.group_key, _group_lock_key(target.id, j.group_key) as key,
+        j.lease_until is not null as runs,
+        j.turn is not null and _needs_evaluation(j.linked, j.children) as unevaluated
+      from job j
+      where j.lane_id = lane.id
+        and j.lane_id > 0
+        and (j.run_at, j.id) >= (coalesce(m.head, '-infinity'), coalesce(m.head_id, 0))
+        and j.run_at <= clock
+        and (j.expires_at is null or j.expires_at > clock)
+        and (j.lease_until is null or j.group_key is not null and target.group_limit = 1)
+      order by j.run_at, j.id
+    ) r
+  loop
+    if ready.runs then
+      if limited then
+        continue when exists (
+          select from group_setting s
+          where s.queue_id = target.id and s.group_key = ready.group_key and s.group_limit > 1);
+      end if;
+      -- A running job occupies its group's only slot.
+      busy := busy || ready.key;
+      continue;
+    end if;
+    scanned := scanned + 1;
+    if ready.unevaluated then
+      unevaluated := unevaluated || ready.id;
+    elsif ready.group_key is null then
+      free := free || ready.id;
+      found := found + 1;
+    elsif together and further = 0 and cardinality(free) > 0 or ready.key = any (busy) then
+      passed := passed + 1;
+    else
+      idx := array_position(keys, ready.key);
+      if limited then
+        own := target;
+        cap := caps[idx];
+        if cap is null and (idx is not null or round > 1) then
+          select l.slots, least(l.slots, l.allowance) into own.group_limit, cap
+          from _group_limits(target, ready.group_key, clock) l;
+        end if;
+      end if;
+      if idx is null and further > 0 and cap > 0 then
+        tail := coalesce(tail, _queue_tail(target.id, clock));
+        if not _group_can_start(coalesce(own, target), ready.group_key, tail) then
+          busy := busy || ready.key;
+          stopped := stopped + 1;
+          exit when stopped = max_stopped;
+          continue;
+        end if;
+      end if;
+      if idx is null and pg_try_advisory_xact_lock(ready.key) then
+        keys := keys || ready.key;
+        groups := groups || ready.group_key;
+        shares := shares || 1;
+        found := found + 1;
+      elsif shares[idx] < cap then
+        shares[idx] := shares[idx] + 1;
+        found := found + 1;
+      else
+        -- The group has reached its limit, or another claim holds its lock.
+        busy := busy || ready.key;
+      end if;
+      if limited then
+        idx := array_position(keys, ready.key);
+        if idx is not null and caps[idx] is null then
+          caps[idx] := cap;
+          if cap = 0 then
+            found := found - 1;
+            max_groups := least(max_groups + 1, 250);
+            max_scanned := n::bigint + 1000;
+          end if;
+        end if;
+      end if;
+    end if;
+    exit when found >= wanted
+      or cardinality(groups) >= max_groups
+      or scanned >= max_scanned;
+  end loop;
+  enough := found >= wanted or cardinality(groups) >= max_groups or stopped = max_stopped;
+end
+$$;
+
+create or replace function _select_grouped(
+  target queue,
+  n integer,
+  linked boolean,
+  together boolean,
+  round integer,
+  inout rotate boolean,
+  out free bigint[],
+  out candidates tid[],
+  out clock timestamptz,
+  out passed integer,
+  out enough boolean,
+  out more boolean,
+  out states group_state[],
+  out ids bigint[],
+  out keys text[]
+)
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  -- One statement, because most queues have none of these rows.
+  features constant text[] := array(
+    select o.name from queue_option o where o.queue_id = target.id and o.value <> '"fifo"'
+    union all
+    (select 'group_setting' from group_setting s where s.queue_id = target.id limit 1));
+  limited constant boolean := features && '{group_rate_limit,group_setting}';
+  front record;
+  within record;
+  several boolean := target.group_limit > 1;
+  shares integer[];
+  ungrouped bigint[];
+  tail timestamptz;
+begin
+  if rotate or round = 1 and 'group_order' = any (features) then
+    rotate := true;
+    front := _rotate_candidates(target, case when together then 1 else n end, linked, limited);
+    free := '{}';
+    candidates := front.candidates;
+    states := front.states;
+    more := true;
+    clock := _now();
+    tail := case when together then _queue_tail(target.id, clock) end;
+  else
+    clock := _now();
+    front := _scan_lanes(target, n, together, round, limited);
+    perform _spend_locks(cardinality(front.groups));
+    free := front.free;
+    -- Read the tail under the group locks: a slot holder may be in a lane that was just added.
+    tail := _queue_tail(target.id, clock);
+    more := front.enough;
+    if cardinality(front.unevaluated) > 0 then
+      more := _evaluate_deps(front.unevaluated[:1000]) > 0 or more;
+    end if;
+    if linked then
+      perform _evaluate_group_heads(target, front.groups);
+    end if;
+    -- test point: grouped claim clock
+    clock := _now();
+    if limited or several then
+      shares := case when front.enough then front.shares
+        else array_fill(n, array[cardinality(front.groups)]) end;
+      if limited then
+        within := _next_within_limits(target, front.groups, shares, tail, clock);
+        candidates := within.candidates;
+        several := within.several;
+        states := within.states;
+      else
+        candidates := _next_in_groups(target, front.groups, shares, tail, clock, null);
+      end if;
+    else
+      candidates := _first_in_groups(target, front.groups, tail, clock);
+    end if;
+    if round > 2 or several then
+      -- A widened scan or a group with several slots can yield more than n candidates.
+      candidates := _order_candidates(free, candidates, not several);
+      ungrouped := free;
+      free := '{}';
+    end if;
+  end if;
+  if together and cardinality(candidates) > 0 then
+    candidates := _choose_batch(target, candidates, ungrouped, n, tail, clock);
+    clock := _now();
+  end if;
+  if n > 1 and _max_bytes() is not null then
+    if cardinality(free) > 0 then
+      candidates := _order_candidates(free, candidates, not several);
+      free := '{}';
+    end if;
+    candidates := _candidates_within_bytes(_try_lock_ready(candidates, n, clock));
+  end if;
+  passed := front.passed;
+  enough := front.enough;
+  if states is not null then
+    select array_agg(j.id), array_agg(j.group_key) into ids, keys
+    from job j where j.ctid = any (candidates);
+  end if;
+end
+$$;
+
+comment on function _check_dead_letter is 'Private: rejects a dead letter that its original queue cannot accept.';
+
+comment on function _apply_group_limits is 'Private: updates the locked groups after a round of a claim has leased its jobs. `started` has the group of each attempt that began at `clock`.';
+
+comment on function _rotate_candidates is 'Private: returns the ctids of up to n jobs to claim under round robin.';
+
+comment on function _scan_lanes is 'Private: scans a queue in claim order until it has enough candidates for n jobs.';
+
+comment on function _select_grouped is 'Private: selects the jobs that one round of _claim_grouped should try to lease.';
 
 do $$ begin perform _finish_release(); end $$;
 

@@ -165,7 +165,8 @@ def build(root: Path) -> dict[str, str]:
     release = current(root)
     folder = f"{RELEASES}/{release}"
     tables = _join(source.text for source in found if source.section in TABLES)
-    routines = _join([*(_described(each) for each in found if each.section in ROUTINES), FINISH])
+    defined = _join(_described(each) for each in found if each.section in ROUTINES)
+    routines = _join([defined, *_retired(root, tables + defined), FINISH])
     files: dict[str, str] = {}
     if release == FIRST:
         made = [made for source in found for made in source.created]
@@ -174,7 +175,7 @@ def build(root: Path) -> dict[str, str]:
         files[f"{folder}/up.sql"] = BANNER + "\n" + tables
         files[f"{folder}/down.sql"] = BANNER + "\n" + drops
     else:
-        files[f"{folder}/{CHANGES}"] = _join([BANNER, *_changes(root, tables + routines)])
+        files[f"{folder}/{CHANGES}"] = _join([BANNER, *_changes(root, tables + defined)])
     prelude = (root / RELEASES / "prelude.sql").read_text("utf-8")
     files[SINGLE] = _join([
         BANNER + HEADER.format(release=release),
@@ -189,12 +190,26 @@ def build(root: Path) -> dict[str, str]:
     return files
 
 
+def _previous(root: Path) -> Definitions:
+    """Return the definitions of the release before the current one."""
+    old: Definitions = {}
+    for each in _folders(root)[:-1]:
+        old = _definitions.load(each, old)
+    return old
+
+
+def _retired(root: Path, text: str) -> Iterator[str]:
+    """Yield the statements that create the previous release's functions which `text` lacks."""
+    if retired := _definitions.retired(current(root), _previous(root), _definitions.parse(text)):
+        yield "-- Retired functions, which only calls of the previous release use."
+        yield "set local check_function_bodies = off;"
+        yield from (retired[key] for key in _definitions.in_creation_order(retired))
+        yield from (retired[key] for key in retired if key.kind == "comment")
+
+
 def _changes(root: Path, text: str) -> Iterable[str]:
     """Return the definitions in `text` that differ from those of the previous release."""
-    *earlier, folder = _folders(root)
-    old: Definitions = {}
-    for each in earlier:
-        old = _definitions.load(each, old)
+    folder, old = _folders(root)[-1], _previous(root)
     changes = _definitions.difference(old, _definitions.parse(text))
     # Replacing a view or a comment locks the relation. Only _lock_for_migration limits that wait.
     relations = _relations(changes) & _relations(old)

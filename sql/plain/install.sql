@@ -132,6 +132,8 @@ do $release$
 
 declare check_bodies constant text := current_setting('check_function_bodies');
 
+  messages constant text := current_setting('client_min_messages');
+
 begin
 
 -- Locks relations for a migration while applications use them. The installer creates this function
@@ -1291,6 +1293,8 @@ comment on column queue_state.exact is
   'False if a figure reached the bound: it is a lower limit then.';
 
 set local check_function_bodies = off;
+
+set local client_min_messages = warning;
 
 create or replace function _link_committed()
 returns trigger
@@ -11606,6 +11610,8 @@ comment on column queue_state.dead_last_minute is 'Jobs that died in the last mi
 comment on column queue_state.exact is
   'False if a figure reached the bound: it is a lower limit then.';
 
+perform set_config('client_min_messages', messages, true);
+
 perform set_config('check_function_bodies', check_bodies, true);
 
 drop function _lock_for_migration;
@@ -11656,6 +11662,8 @@ insert into alembic_version (version_num) values ('0001');
 do $release$
 
 declare check_bodies constant text := current_setting('check_function_bodies');
+
+  messages constant text := current_setting('client_min_messages');
 
 begin
 
@@ -12106,6 +12114,8 @@ create type job_link as (
 );
 
 set local check_function_bodies = off;
+
+set local client_min_messages = warning;
 
 create or replace function _replacement_committed()
 returns trigger
@@ -30110,6 +30120,8 @@ drop function if exists
   _exact;
 end if;
 
+perform set_config('client_min_messages', messages, true);
+
 perform set_config('check_function_bodies', check_bodies, true);
 
 drop function _lock_for_migration;
@@ -30123,6 +30135,8 @@ update alembic_version set version_num = '0002' where version_num = '0001';
 do $release$
 
 declare check_bodies constant text := current_setting('check_function_bodies');
+
+  messages constant text := current_setting('client_min_messages');
 
 begin
 
@@ -30480,6 +30494,8 @@ begin
 end $$;
 
 set local check_function_bodies = off;
+
+set local client_min_messages = warning;
 
 create or replace function _apply_job_options(target queue, options jsonb)
 returns queue
@@ -48737,6 +48753,8 @@ drop function if exists
   _restore_lanes;
 end if;
 
+perform set_config('client_min_messages', messages, true);
+
 perform set_config('check_function_bodies', check_bodies, true);
 
 -- After the definitions.
@@ -48768,6 +48786,8 @@ update alembic_version set version_num = '0003' where version_num = '0002';
 do $release$
 
 declare check_bodies constant text := current_setting('check_function_bodies');
+
+  messages constant text := current_setting('client_min_messages');
 
 begin
 
@@ -48905,6 +48925,8 @@ begin
 end $$;
 
 set local check_function_bodies = off;
+
+set local client_min_messages = warning;
 
 if to_regclass('dedup_keys') is null then
 create or replace view dedup_keys as
@@ -52838,6 +52860,47 @@ Example:
   select pgq_sql.schema_version();
   -- 0004
 $comment$;
+
+create or replace function _apply_grants()
+returns void
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  -- pg_dump prints grants in the order in which they were made. A function that an upgrade adds
+  -- gets them in the order in which the roles were given access, as in a new installation.
+  known_roles constant oid[] := array(
+    select a.grantee from pg_namespace n, aclexplode(n.nspacl) a
+    where n.nspname = current_schema());
+  statement text;
+begin
+  for statement in
+    select format('revoke %s on %s from %s cascade', x.privilege, x.object,
+      case x.grantee when 0 then 'public' else x.grantee::regrole::text end)
+    from (
+      select g.grantee, g.object, g.privilege from _granted_privileges() g where not g.reads
+      except
+      select * from _required_privileges()
+    ) x
+  loop
+    execute statement;
+  end loop;
+  for statement in
+    select format('grant %s on %s to %s', x.privilege, x.object, x.grantee::regrole)
+    from (
+      select * from _required_privileges()
+      except
+      select g.grantee, g.object, g.privilege from _granted_privileges() g
+    ) x
+    order by array_position(known_roles, x.grantee)
+  loop
+    execute statement;
+  end loop;
+end
+$$;
+
+comment on function _apply_grants is 'Private: grants what the recorded capabilities call for, and revokes all other privileges except read privileges.';
 
 create or replace function _sync_access_grants()
 returns void
@@ -60689,14 +60752,7 @@ drop function if exists
   _restore_lanes;
 end if;
 
-if current_setting('pgq_install.committed') = any ('{base,0004}') then
-drop function if exists
-  _select_grouped,
-  _scan_lanes,
-  _rotate_candidates,
-  _apply_group_limits,
-  _check_dead_letter;
-end if;
+perform set_config('client_min_messages', messages, true);
 
 perform set_config('check_function_bodies', check_bodies, true);
 

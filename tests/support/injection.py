@@ -15,6 +15,7 @@ from psycopg.rows import namedtuple_row
 
 from support.servers import Connection, wait_for_lock
 from support.sql import Call
+from support.upgrade import RETIRED
 
 Change = Callable[[Connection], None]
 
@@ -130,7 +131,8 @@ def _redefine(conn, function, body):
 def _edit(conn, point, rewrite):
     marker = f"-- test point: {point}\n"
     query = "select pg_get_functiondef(oid) from pg_proc where strpos(prosrc, %s) > 0"
-    source = ";".join(definition for (definition,) in conn.execute(query, [marker]))
+    rows = conn.execute(f"{query} and proname <> all (%s)", [marker, RETIRED])
+    source = ";".join(definition for (definition,) in rows)
     edited, found = re.subn(f"(?P<marker>{re.escape(marker)}).*", rewrite, source)
     if found != 1:
         raise LookupError(f"expected one test point named {point!r}, found {found}")

@@ -21,6 +21,9 @@ OLDER = _releases.path()[1:-1]
 
 PREVIOUS = OLDER[-1]
 
+RETIRED = [key.name for key in _releases.retired(NEWEST) if key.kind == "function"]
+"""The functions that the newest release has only for running calls of the previous one."""
+
 
 def release_cases(first, *others):
     """Return test parameters for releases. CI repeats only the first on a second server.

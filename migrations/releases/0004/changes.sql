@@ -105,6 +105,45 @@ begin
 end
 $$;
 
+create or replace function _apply_grants()
+returns void
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  -- pg_dump prints grants in the order in which they were made. A function that an upgrade adds
+  -- gets them in the order in which the roles were given access, as in a new installation.
+  known_roles constant oid[] := array(
+    select a.grantee from pg_namespace n, aclexplode(n.nspacl) a
+    where n.nspname = current_schema());
+  statement text;
+begin
+  for statement in
+    select format('revoke %s on %s from %s cascade', x.privilege, x.object,
+      case x.grantee when 0 then 'public' else x.grantee::regrole::text end)
+    from (
+      select g.grantee, g.object, g.privilege from _granted_privileges() g where not g.reads
+      except
+      select * from _required_privileges()
+    ) x
+  loop
+    execute statement;
+  end loop;
+  for statement in
+    select format('grant %s on %s to %s', x.privilege, x.object, x.grantee::regrole)
+    from (
+      select * from _required_privileges()
+      except
+      select g.grantee, g.object, g.privilege from _granted_privileges() g
+    ) x
+    order by array_position(known_roles, x.grantee)
+  loop
+    execute statement;
+  end loop;
+end
+$$;
+
 create or replace function _apply_import()
 returns table (item text, count bigint)
 language plpgsql

@@ -16,6 +16,9 @@ from ._split import split
 
 CHANGES = "changes.sql"
 
+# The packages of earlier releases installed no retired functions.
+_RETIRED_SINCE = "0004"
+
 _STATEMENT = re.compile(
     r"""(?:\s|--[^\n]*\n)*
     (?P<text>
@@ -89,6 +92,18 @@ def difference(old: Definitions, new: Definitions) -> Definitions:
     """Return the contents of changes.sql for a release that has `new` and follows `old`."""
     changed = {key: new[key] for key in sorted(new, key=_by_subject) if new[key] != old.get(key)}
     return changed | {key: key.removal for key in sorted(old.keys() - new.keys())}
+
+
+def retired(release: str, old: Definitions, new: Definitions) -> Definitions:
+    """Return the functions of `old` that a release installs although `new` no longer has them.
+
+    Calls that began before the upgrade need them. A new installation has them too, so that its
+    dump equals that of an upgraded one.
+    """
+    if release < _RETIRED_SINCE:
+        return {}
+    removed = {key for key in old.keys() - new.keys() if key.kind == "function"}
+    return {key: text for key, text in old.items() if key.subject in removed}
 
 
 def _by_subject(key: Key) -> tuple[Key, bool, Key]:

@@ -136,6 +136,15 @@ def definitions(release: str) -> Definitions:
     return _definitions.load(_folder().joinpath(release), definitions(before(release)))
 
 
+def retired(release: str) -> Definitions:
+    """Return the functions, with comments, that a release has only for calls of the one before."""
+    return _definitions.retired(release, definitions(before(release)), definitions(release))
+
+
+def _with_retired(release: str) -> Definitions:
+    return {} if release == BASE else definitions(release) | retired(release)
+
+
 def _install(start: str, end: str, first_step: bool) -> Iterator[str]:
     """Yield the statements that replace the definitions of one release with those of a neighbour.
 
@@ -145,7 +154,7 @@ def _install(start: str, end: str, first_step: bool) -> Iterator[str]:
     would block its readers.
     """
     complete = _definitions.is_complete(_folder().joinpath(max(start, end, key=path().index)))
-    old, new = {} if complete else definitions(start), definitions(end)
+    old, new = {} if complete else _with_retired(start), _with_retired(end)
     statements: dict[Key, list[str]] = defaultdict(list)
     for key in sorted(new, key=lambda key: key.kind == "comment"):
         statements[key.subject].append(new[key])
@@ -164,11 +173,13 @@ def _drop_retired(release: str) -> Iterator[str]:
     """Yield the statements that drop the functions and views that only older releases have.
 
     Running calls may need those of the committed release, and of the releases that the same
-    transaction passes through. These stay until the next upgrade. A new installation keeps none.
+    transaction passes through. After an upgrade by several releases, more than the retired
+    functions therefore stay until the next upgrade.
     """
     for older in path()[1 : path().index(release)]:
         later = path()[path().index(older) + 1 : path().index(release) + 1]
-        if drops := list(_drop(older, {key for each in later for key in definitions(each)})):
+        kept = {key for each in later for key in definitions(each)} | retired(release).keys()
+        if drops := list(_drop(older, kept)):
             yield _when(f"{_COMMITTED} = any ('{{{','.join([BASE, *later])}}}')", drops)
 
 
@@ -192,11 +203,14 @@ def _online(tables: tuple[str, ...], changes: tuple[str, ...], end: str) -> str:
     return "\n\n".join((
         "do $release$",
         "declare check_bodies constant text := current_setting('check_function_bodies');",
+        "  messages constant text := current_setting('client_min_messages');",
         "begin",
         *read("lock.sql"),
         *first,
         "set local check_function_bodies = off;",
+        "set local client_min_messages = warning;",  # `drop if exists` reports each absent name
         *changes,
+        "perform set_config('client_min_messages', messages, true);",
         "perform set_config('check_function_bodies', check_bodies, true);",
         *tables[len(first) :],
         "drop function _lock_for_migration;",

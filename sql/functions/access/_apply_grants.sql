@@ -13,6 +13,11 @@ volatile
 set search_path from current
 as $$
 declare
+  -- pg_dump prints grants in the order in which they were made. A function that an upgrade adds
+  -- gets them in the order in which the roles were given access, as in a new installation.
+  known_roles constant oid[] := array(
+    select a.grantee from pg_namespace n, aclexplode(n.nspacl) a
+    where n.nspname = current_schema());
   statement text;
 begin
   for statement in
@@ -33,6 +38,7 @@ begin
       except
       select g.grantee, g.object, g.privilege from _granted_privileges() g
     ) x
+    order by array_position(known_roles, x.grantee)
   loop
     execute statement;
   end loop;

@@ -1,18 +1,25 @@
-"""A restored database has the same schema and rows, and its queues keep working."""
+"""A restored database has the same schema and rows, and its queues keep working.
+
+An upgraded schema has the same dump as a new one.
+"""
 
 from __future__ import annotations
 
+import re
+import subprocess
 from typing import TYPE_CHECKING, LiteralString
 
 import psycopg
 import pytest
 
 from pgq_sql._db._launcher import installations
+from pgq_sql._schema import _releases
 from support.catalog import read
 from support.fixtures import CHOICE
 from support.restore import assert_queues_work, copy, login, move, populate, programs, same_rows
 from support.servers import Choice
 from support.sql import scalar
+from support.upgrade import OLDER, PREVIOUS, installed, migrate
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -107,6 +114,55 @@ def test_the_checks_detect_lost_data(
     conn.execute(fault)
     with pytest.raises((AssertionError, psycopg.errors.UniqueViolation)):
         assert_queues_work(conn, worker, before)
+
+
+@pytest.mark.parametrize("start", [OLDER[0], PREVIOUS])
+def test_an_upgraded_schema_dumps_like_a_new_one(
+    start: str,
+    server: Server,
+    conn: Connection,
+    database: str,
+    role: Callable[[], str],
+    bindir: Path,
+) -> None:
+    grants = {login(role())[0]: each for each in ("admin", "worker", "observer") * 2}
+    setup = "".join(f"select pgq_sql.grant_access{grant};" for grant in grants.items())
+    setup += """
+        select pgq_sql.create_queue('q', keep_done => '3 days'), pgq_sql.enqueue('q');
+        select pgq_sql.cancel(job_id) from pgq_sql.enqueue('q')"""
+    conn.execute(setup.encode())
+    with installed(server, start, setup) as name:
+        dsn = server.dsn(name, server.owner)
+        with psycopg.connect(dsn, autocommit=True) as old:
+            migrate(old)
+        upgraded, new = dump_entries(dsn, bindir), dump_entries(database, bindir)
+
+    if start == PREVIOUS:
+        assert upgraded == new
+        return
+    # Running calls need the private functions of the skipped releases. Release 0001 has stored the
+    # cancelled job in a daily table.
+    skipped = {key.name for release in OLDER[:-1] for key in _releases.definitions(release)}
+    found_entries, new_entries = (set(map(sort_grants, each)) for each in (upgraded, new))
+    assert new_entries - found_entries == set()
+    for entry in found_entries - new_entries:
+        found = re.match(r"(?:FUNCTION |COLUMN )?(?:(_\w+)\(|done_job_\d{8}[ _.;])", entry)
+        assert found, entry
+        assert found[1] is None or found[1] in skipped, entry
+
+
+def sort_grants(entry: str) -> str:
+    """Sort the statements of an ACL. The upgrades to 0002 and 0003 grant in no fixed order."""
+    title, *lines = entry.splitlines()
+    return "\n".join([title, *sorted(lines)]) if "; Type: ACL;" in title else entry
+
+
+def dump_entries(dsn: str, bindir: Path) -> list[str]:
+    """Return the output of pg_dump --schema-only, split before the name of each object."""
+    text = subprocess.check_output([bindir / "pg_dump", "--schema-only", dsn], text=True)
+    # The key of \restrict is random, and the defaults precede whichever table comes first.
+    text = re.sub(r"(?m)^(\\(un)?restrict |SET default_table).*\n+", "", text)
+    return text.split("--\n-- Name: ")
 
 
 def schema(conn: Connection) -> Catalog:

@@ -190,7 +190,7 @@ def test_every_method_gives_the_catalog_of_a_direct_installation(
 ):
     before = catalog.read(conn)
     method(database, older, NEWEST, tmp_path)
-    assert without_retired(conn, fresh_catalog, older) == fresh_catalog
+    assert without_skipped(conn, fresh_catalog, older) == fresh_catalog
     method(database, NEWEST, older, tmp_path)
     assert without_kept(conn, older) == before
 
@@ -252,10 +252,10 @@ def without_kept(conn, release):
         return catalog.read(conn)
 
 
-def without_retired(conn, fresh, start):
-    """Return the catalog without the private functions that stay after an upgrade from `start`."""
+def without_skipped(conn, fresh, start):
+    """Return the catalog without the private functions that stay after skipping a release."""
     upgraded = catalog.read(conn)
-    releases = OLDER[OLDER.index(start) :]
+    releases = OLDER[OLDER.index(start) : -1]
     needed = {key.name for release in releases for key in _releases.definitions(release)}
     for signature in upgraded["functions"].keys() - fresh["functions"].keys():
         assert signature.startswith("_")
@@ -268,7 +268,7 @@ def without_retired(conn, fresh, start):
 def test_each_upgrade_drops_the_functions_that_the_one_before_it_kept(conn, fresh_catalog):
     for release in (*OLDER[1:], NEWEST):
         migrate(conn, release)
-    assert without_retired(conn, fresh_catalog, OLDER[-1]) == fresh_catalog
+    assert catalog.read(conn) == fresh_catalog
 
 
 def test_upgrade_restores_edited_and_dropped_functions(older, conn, fresh_catalog):
@@ -276,7 +276,7 @@ def test_upgrade_restores_edited_and_dropped_functions(older, conn, fresh_catalo
     conn.execute("alter function ack reset search_path")
     conn.execute("alter function _link_committed set jit = on")  # created with its table
     migrate(conn)
-    assert without_retired(conn, fresh_catalog, older) == fresh_catalog
+    assert without_skipped(conn, fresh_catalog, older) == fresh_catalog
     assert conn.execute("select * from doctor()").fetchall() == []
 
 
@@ -308,7 +308,7 @@ def test_empty_catalog_equals_a_fresh_one(
     previous = catalog.read(conn)
     for _ in range(2):
         migrate(conn)
-        assert without_retired(conn, fresh_catalog, older) == fresh_catalog
+        assert without_skipped(conn, fresh_catalog, older) == fresh_catalog
         migrate(conn, older)
         assert without_kept(conn, older) == previous
 
@@ -319,7 +319,7 @@ def test_upgrade_drops_empty_partitions(
 ) -> None:
     conn.execute("select create_queue('q', keep_done => '3 days')")
     migrate(conn)
-    assert without_retired(conn, fresh_catalog, older) == fresh_catalog
+    assert without_skipped(conn, fresh_catalog, older) == fresh_catalog
 
 
 def test_upgrade_rewrites_no_table_or_index(conn: Connection) -> None:

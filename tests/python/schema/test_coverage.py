@@ -10,6 +10,7 @@ import pytest
 from support import pgtap
 from support.fixtures import CHOICE
 from support.servers import Choice, install, psql
+from support.upgrade import RETIRED
 
 STATEMENTS = 0.95
 BRANCHES = 0.90
@@ -22,7 +23,7 @@ COVERAGE = """
       checker.plpgsql_coverage_branches(p.oid)
     from pg_proc p
     join pg_language l on l.oid = p.prolang and l.lanname = 'plpgsql'
-    where p.pronamespace = 'pgq_sql'::regnamespace
+    where p.pronamespace = 'pgq_sql'::regnamespace and p.proname <> all (%s)
       -- The profiler fails on polymorphic functions.
       and 'anyarray'::regtype <> all (p.proargtypes::oid[])
     order by 3, 4, 1"""
@@ -67,7 +68,7 @@ def test_coverage(profiled, admin):
         )
 
     admin.execute("set search_path = pgq_sql")  # the profiler ignores the functions' SET clauses
-    rows = admin.execute(COVERAGE).fetchall()
+    rows = admin.execute(COVERAGE, [RETIRED]).fetchall()
 
     total = sum(count for _, count, _, _ in rows)
     statements = sum(count * share for _, count, share, _ in rows) / total
