@@ -18,6 +18,12 @@ SUFFIXES = (".py", ".sql", ".sh")
 TIMEOUT = 120
 
 
+def require(found, remedy):
+    """Skip a test whose toolchain is missing. In CI, fail it."""
+    if not found:
+        (pytest.fail if os.getenv("PGQ_TEST_EXAMPLES") == "required" else pytest.skip)(remedy)
+
+
 def programs(release="*"):
     return sorted(path for path in FOLDER.glob(f"{release}/*") if path.suffix in SUFFIXES)
 

@@ -19,6 +19,7 @@ from psycopg.conninfo import conninfo_to_dict
 from psycopg.types.json import Jsonb
 
 from support.injection import inject, redefine
+from support.programs import require
 from support.releases import tree, versions
 from support.servers import ROOT, wait_until
 
@@ -26,11 +27,6 @@ CONSUMERS = {"fastapi": "examples/fastapi/worker.py", "node": "examples/node", "
 NODE_MODULES = ROOT / "examples/node/node_modules"
 GO_DRIVER = Path("/usr/share/gocode/src/github.com/lib/pq")
 FOREVER = 600  # seconds; longer than any test
-
-
-def require(found, remedy):
-    if not found:
-        (pytest.fail if os.getenv("PGQ_TEST_EXAMPLES") == "required" else pytest.skip)(remedy)
 
 
 @pytest.fixture(
