@@ -3810,7 +3810,8 @@ returns boolean
 language sql
 immutable
 return case when jsonb_typeof(value) = 'number'
-  then value::numeric between low and high and (not whole or value::numeric = trunc(value::numeric))
+  then value::numeric >= low and value::numeric <= high
+    and (not whole or value::numeric = trunc(value::numeric))
   else false end;
 
 comment on function _is_number_between is 'Private: returns whether a JSON value is a number in a range, and an integer if whole.';
@@ -3823,7 +3824,7 @@ create or replace function _is_valid_duration(duration interval)
 returns boolean
 language sql
 immutable
-return duration between '0' and '9007199254740 ms'
+return duration >= '0' and duration <= '9007199254740 ms'
   and date_part('epoch', duration) between 0 and 9007199254.74;
 
 comment on function _is_valid_duration is 'Private: returns whether a duration is in range; see _check_duration.';
@@ -22827,6 +22828,8 @@ comment on function _count_by_error is 'Private: counts the latest dead jobs and
 --         traceback. An id is a UUID, a hexadecimal word, or a word with two runs of digits.
 --         The result is null if there is no message. It has no trailing white space, which a user
 --         could not copy from a table.
+--         A dump prints these literals unescaped. They have no carriage return, and no space before
+--         a newline, because some tools remove those.
 create or replace function _error_pattern(error text)
 returns text
 language sql
@@ -22836,11 +22839,11 @@ return nullif(rtrim(left(regexp_replace(
     case when starts_with(error collate "C", 'Traceback (')
       then regexp_replace(error collate "C", E'^[^\n]*(?:\n [^\n]*)*\n', '')
       else error
-    end, E' \r\n'), E'\n', 1), 1000),
+    end, E'\n ' || chr(13)), E'\n', 1), 1000),
   '[[:xdigit:]]{8}(?:-[[:xdigit:]]{4}){4}[[:xdigit:]]{8}|0x[[:xdigit:]]+'
     '|[[:<:]](?:[[:xdigit:]]{7,}|[a-f]*[0-9][a-f0-9]*)[[:>:]]'
     '|[[:alnum:]]*[0-9][[:alpha:]]+[0-9][[:alnum:]]*|[0-9]+(?:[.,][0-9]+)*',
-  '#', 'g'), 200), E' \t\r'), '');
+  '#', 'g'), 200), E' \t' || chr(13)), '');
 
 comment on function _error_pattern is 'Private: returns the message of an error, with # in place of ids and numbers.';
 

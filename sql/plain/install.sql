@@ -6,6 +6,7 @@ do $pgq_sql$
 declare
   schema_name constant text := 'pgq_sql';
   installed text;
+  messages constant text := current_setting('client_min_messages');
 begin
 perform set_config('pgq_install.schema', schema_name, true);
 
@@ -120,6 +121,8 @@ elsif installed <> 'base' and to_regproc('schema_version') is null then
   raise exception 'schema % has the migrations of another application', quote_ident(schema_name)
     using errcode = 'JQ006', hint = 'Choose another schema name.';
 elsif installed = 'base' then
+-- DROP IF EXISTS would send hundreds of notices.
+perform set_config('client_min_messages', 'warning', true);
 -- Some tools replace question marks, and some checkouts change line endings.
 execute replace(replace($changes$
 
@@ -49038,6 +49041,26 @@ comment on column queues.paused is 'Whether the queue is paused.';
 comment on column queues.created_at is 'When these settings took effect.';
 end if;
 
+create or replace function _is_number_between(value jsonb, low numeric, high numeric, whole boolean)
+returns boolean
+language sql
+immutable
+return case when jsonb_typeof(value) = 'number'
+  then value::numeric >= low and value::numeric <= high
+    and (not whole or value::numeric = trunc(value::numeric))
+  else false end;
+
+comment on function _is_number_between is 'Private: returns whether a JSON value is a number in a range, and an integer if whole.';
+
+create or replace function _is_valid_duration(duration interval)
+returns boolean
+language sql
+immutable
+return duration >= '0' and duration <= '9007199254740 ms'
+  and date_part('epoch', duration) between 0 and 9007199254.74;
+
+comment on function _is_valid_duration is 'Private: returns whether a duration is in range; see _check_duration.';
+
 create or replace function _delete_history(part regclass, today date)
 returns bigint
 language plpgsql
@@ -52776,6 +52799,23 @@ Example:
   select pgq_sql.release_dedup_key('emails', 'digest:42');
   -- t
 $comment$;
+
+create or replace function _error_pattern(error text)
+returns text
+language sql
+immutable
+return nullif(rtrim(left(regexp_replace(
+  left(split_part(ltrim(
+    case when starts_with(error collate "C", 'Traceback (')
+      then regexp_replace(error collate "C", E'^[^\n]*(<question mark>:\n [^\n]*)*\n', '')
+      else error
+    end, E'\n ' || chr(13)), E'\n', 1), 1000),
+  '[[:xdigit:]]{8}(<question mark>:-[[:xdigit:]]{4}){4}[[:xdigit:]]{8}|0x[[:xdigit:]]+'
+    '|[[:<:]](<question mark>:[[:xdigit:]]{7,}|[a-f]*[0-9][a-f0-9]*)[[:>:]]'
+    '|[[:alnum:]]*[0-9][[:alpha:]]+[0-9][[:alnum:]]*|[0-9]+(<question mark>:[.,][0-9]+)*',
+  '#', 'g'), 200), E' \t' || chr(13)), '');
+
+comment on function _error_pattern is 'Private: returns the message of an error, with # in place of ids and numbers.';
 
 create or replace function get_result(job_id bigint)
 returns table (state text, kept boolean, result jsonb, reason text, error text, letter_id bigint)
@@ -60765,6 +60805,7 @@ end $release$;
 update alembic_version set version_num = '0004' where version_num = '0003';
 
 $changes$, '<question mark>', chr(63)), chr(13), '');
+perform set_config('client_min_messages', messages, true);
 elsif replace(installed, 'base', '0000') < '0004' then
   raise exception 'schema % is at %, this script starts from base',
     quote_ident(schema_name), installed

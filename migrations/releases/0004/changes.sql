@@ -1475,6 +1475,21 @@ $$;
 
 comment on function _enforce_group_limits is 'Private: updates the locked groups after a round of a claim has leased its jobs. `started` has the group of each attempt that began at `clock`.';
 
+create or replace function _error_pattern(error text)
+returns text
+language sql
+immutable
+return nullif(rtrim(left(regexp_replace(
+  left(split_part(ltrim(
+    case when starts_with(error collate "C", 'Traceback (')
+      then regexp_replace(error collate "C", E'^[^\n]*(?:\n [^\n]*)*\n', '')
+      else error
+    end, E'\n ' || chr(13)), E'\n', 1), 1000),
+  '[[:xdigit:]]{8}(?:-[[:xdigit:]]{4}){4}[[:xdigit:]]{8}|0x[[:xdigit:]]+'
+    '|[[:<:]](?:[[:xdigit:]]{7,}|[a-f]*[0-9][a-f0-9]*)[[:>:]]'
+    '|[[:alnum:]]*[0-9][[:alpha:]]+[0-9][[:alnum:]]*|[0-9]+(?:[.,][0-9]+)*',
+  '#', 'g'), 200), E' \t' || chr(13)), '');
+
 create or replace function _evaluate_deps(ids bigint[])
 returns bigint
 language plpgsql
@@ -3650,6 +3665,15 @@ return not child and outcome is not distinct from 'acked';
 
 comment on function _is_letter_link is 'Private: returns whether a row of link leads from a dead letter to the job that died.';
 
+create or replace function _is_number_between(value jsonb, low numeric, high numeric, whole boolean)
+returns boolean
+language sql
+immutable
+return case when jsonb_typeof(value) = 'number'
+  then value::numeric >= low and value::numeric <= high
+    and (not whole or value::numeric = trunc(value::numeric))
+  else false end;
+
 create or replace function _is_small_json(value jsonb)
 returns boolean
 language sql
@@ -3658,6 +3682,13 @@ return case when pg_column_size(value) > 100000 then false
   else length(value::text) - length(translate(value::text, '[{', '')) < 1000 end;
 
 comment on function _is_small_json is 'Private: returns true only if a stored JSON value can become part of another without exceeding the size of jsonb or the stack. It returns null for null.';
+
+create or replace function _is_valid_duration(duration interval)
+returns boolean
+language sql
+immutable
+return duration >= '0' and duration <= '9007199254740 ms'
+  and date_part('epoch', duration) between 0 and 9007199254.74;
 
 create or replace function _job_findings()
 returns table (severity text, finding text, subject text, detail text, hint text)

@@ -18,6 +18,7 @@ do $pgq_sql$
 declare
   schema_name constant text := {schema};
   installed text;
+  messages constant text := current_setting('client_min_messages');
 begin
 perform set_config('pgq_install.schema', schema_name, true);
 
@@ -31,12 +32,15 @@ elsif installed <> 'base' and to_regproc('schema_version') is null then
   raise exception 'schema % has the migrations of another application', quote_ident(schema_name)
     using errcode = 'JQ006', hint = 'Choose another schema name.';
 elsif installed = '{start}' then
+-- DROP IF EXISTS would send hundreds of notices.
+perform set_config('client_min_messages', '{messages}', true);
 -- Some tools replace question marks, and some checkouts change line endings.
 execute replace(replace($changes$
 
 {changes}
 
 $changes$, '{question_mark}', chr(63)), chr(13), '');
+perform set_config('client_min_messages', messages, true);
 elsif replace(installed, 'base', '0000') {short_of} '{end}' then
   raise exception 'schema % is at %, this script starts from {start}',
     quote_ident(schema_name), installed
@@ -63,6 +67,8 @@ def script(schema: str, start: str, end: str, storage: Storage = UNCHANGED) -> s
         schema=_literal(schema),
         prelude="\n\n".join(_install.checks()),
         start=start,
+        # A removal reports a schema that it has to keep.
+        messages="notice" if end == BASE else "warning",
         changes=changes.replace("?", _QUESTION_MARK),
         question_mark=_QUESTION_MARK,
         short_of="<" if is_upgrade else ">",

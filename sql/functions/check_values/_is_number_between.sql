@@ -7,5 +7,6 @@ returns boolean
 language sql
 immutable
 return case when jsonb_typeof(value) = 'number'
-  then value::numeric between low and high and (not whole or value::numeric = trunc(value::numeric))
+  then value::numeric >= low and value::numeric <= high
+    and (not whole or value::numeric = trunc(value::numeric))
   else false end;

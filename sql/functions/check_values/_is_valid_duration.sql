@@ -6,5 +6,5 @@ create or replace function _is_valid_duration(duration interval)
 returns boolean
 language sql
 immutable
-return duration between '0' and '9007199254740 ms'
+return duration >= '0' and duration <= '9007199254740 ms'
   and date_part('epoch', duration) between 0 and 9007199254.74;

@@ -6,6 +6,8 @@
 --         traceback. An id is a UUID, a hexadecimal word, or a word with two runs of digits.
 --         The result is null if there is no message. It has no trailing white space, which a user
 --         could not copy from a table.
+--         A dump prints these literals unescaped. They have no carriage return, and no space before
+--         a newline, because some tools remove those.
 create or replace function _error_pattern(error text)
 returns text
 language sql
@@ -15,8 +17,8 @@ return nullif(rtrim(left(regexp_replace(
     case when starts_with(error collate "C", 'Traceback (')
       then regexp_replace(error collate "C", E'^[^\n]*(?:\n [^\n]*)*\n', '')
       else error
-    end, E' \r\n'), E'\n', 1), 1000),
+    end, E'\n ' || chr(13)), E'\n', 1), 1000),
   '[[:xdigit:]]{8}(?:-[[:xdigit:]]{4}){4}[[:xdigit:]]{8}|0x[[:xdigit:]]+'
     '|[[:<:]](?:[[:xdigit:]]{7,}|[a-f]*[0-9][a-f0-9]*)[[:>:]]'
     '|[[:alnum:]]*[0-9][[:alpha:]]+[0-9][[:alnum:]]*|[0-9]+(?:[.,][0-9]+)*',
-  '#', 'g'), 200), E' \t\r'), '');
+  '#', 'g'), 200), E' \t' || chr(13)), '');

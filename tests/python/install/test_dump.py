@@ -58,6 +58,12 @@ def test_a_restored_queue_works(
             assert_queues_work(restored, server.dsn(name, user, password), before)
 
 
+def test_a_dump_has_no_fragile_white_space(database: str, bindir: Path) -> None:
+    """Git can remove carriage returns, and dbmate trims the lines of its dump."""
+    dump = subprocess.check_output([bindir / "pg_dump", "--schema-only", database])
+    assert [line for line in dump.split(b"\n") if b"\r" in line or line != line.rstrip()] == []
+
+
 def test_grant_access_restores_omitted_privileges(
     server: Server, conn: Connection, database: str, role: Callable[[], str], bindir: Path
 ) -> None:
@@ -166,9 +172,8 @@ def dump_entries(dsn: str, bindir: Path) -> list[str]:
 
 
 def schema(conn: Connection) -> Catalog:
-    """Return the catalog without the parentheses and inheritance flags that a dump changes."""
+    """Return the catalog without the inheritance flags that a dump changes."""
     found = read(conn)
-    for section, key in (("functions", "body"), ("constraints", "inherits")):
-        for one in found[section].values():
-            del one[key]
+    for one in found["constraints"].values():
+        del one["inherits"]
     return found

@@ -44,6 +44,13 @@ def test_the_caller_keeps_its_transaction_and_settings(empty):
     assert catalog.leftovers(empty) == {}
 
 
+def test_an_installation_sends_no_notices(empty):
+    notices = []
+    empty.add_notice_handler(lambda notice: notices.append(notice.message_primary))
+    empty.execute(INSTALL)
+    assert notices == []
+
+
 def test_an_upgrade_rolls_back_and_can_be_repeated(empty):
     migrate(empty, PREVIOUS)
     empty.execute("select pgq_sql.create_queue('q'); select pgq_sql.enqueue('q', '7')")
