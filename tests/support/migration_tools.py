@@ -70,7 +70,7 @@ class Project:
 
 class NodeProject(Project):
     packages = PACKAGES / "lab"
-    remedy = "npm ci --ignore-scripts --prefix tests/migration_tools/lab"
+    remedy = "npm install --ignore-scripts --prefix tests/migration_tools/lab"
 
     def __init__(self, folder):
         (folder / "node_modules").symlink_to(self.packages / "node_modules")
