@@ -6,7 +6,7 @@ from datetime import timedelta
 from typing import TypedDict
 from uuid import UUID
 
-from .words import State
+from .words import State, Substate
 
 
 class JobFilter(TypedDict, total=False):
@@ -20,10 +20,13 @@ class JobFilter(TypedDict, total=False):
     `error_pattern` and `reason` select the dead jobs and dead letters that `count_dead_by_error`
     counts under these values; the pattern "" stands for None. `ids` has at most 1,000 elements.
     These three keys and `parent_id` require schema release 0003.
+
+    With release 0004, `state` also accepts the substates of `count_substates`. If it includes
+    "retrying", `error_pattern` also selects the jobs that `count_retrying_by_error` counts.
     """
 
     queue: str
-    state: State | list[State]
+    state: State | Substate | list[State] | list[Substate] | list[State | Substate]
     ids: list[int]
     parent_id: int
     external_id: str | UUID

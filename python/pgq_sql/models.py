@@ -283,6 +283,31 @@ class ErrorCount:
 
 
 @dataclass(frozen=True, slots=True)
+class RetryingCount:
+    """The number of a queue's retrying jobs with similar errors, and one job's message and id."""
+
+    queue: str
+    pattern: str | None
+    count: int
+    example: str | None
+    job_id: int
+    max_attempt: int
+    next_run_at: datetime
+    exact: bool
+
+
+@dataclass(frozen=True, slots=True)
+class SubstateCount:
+    """The numbers of a queue's jobs in each substate. They are lower bounds unless `exact`."""
+
+    queue: str
+    retrying: int
+    sleeping: int
+    awaiting_signal: int
+    exact: bool
+
+
+@dataclass(frozen=True, slots=True)
 class LetterCount:
     """The number of dead letters from queue `origin` that are in its dead-letter queue."""
 

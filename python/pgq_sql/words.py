@@ -20,6 +20,7 @@ Policy: TypeAlias = Literal["standard", "short", "singleton", "stately", "exclus
 State: TypeAlias = Literal[
     "ready", "scheduled", "waiting", "suspended", "running", "dead", "done", "cancelled"
 ]
+Substate: TypeAlias = Literal["retrying", "sleeping", "awaiting_signal"]
 
 # Outcomes of enqueueing.
 Made: TypeAlias = Literal["inserted", "existing", "replaced"]

@@ -1084,7 +1084,6 @@ $$;
 comment on function _check_duration is 'Private: rejects a duration outside 0 to 9007199254740 ms. Null is accepted, and so is infinity if forever is true.';
 end if;
 
-if current_setting('pgq_install.committed') = '0003' then
 create or replace function _check_filter(queue text, state text)
 returns void
 language plpgsql
@@ -1095,12 +1094,11 @@ begin
   if queue is not null and _queue_ids(queue) = '{}' then
     perform _find_queue(queue);
   end if;
-  perform _check_choice('state', state,
-    '{ready,scheduled,waiting,suspended,running,dead,done,cancelled}');
+  perform _check_choice('state', state, _state_names());
 end
 $$;
+
 comment on function _check_filter is 'Private: rejects an unknown queue or state in a job filter. Null is accepted.';
-end if;
 
 if current_setting('pgq_install.committed') = '0003' then
 create or replace function _check_group(group_key text, item bigint default null)
@@ -1175,7 +1173,6 @@ $$;
 comment on function _check_job is 'Private: validates the payload, headers, priority and run time of a job.';
 end if;
 
-if current_setting('pgq_install.committed') = '0003' then
 create or replace function _check_job_filter(filter jsonb)
 returns void
 language plpgsql
@@ -1234,7 +1231,7 @@ begin
     elsif key = 'queue' then
       perform _check_filter(filter ->> key, null);
     elsif key = 'state' then
-      perform _check_filter(null, coalesce(s, 'null'))
+      perform _check_choice('state', coalesce(s, 'null'), _state_names() || _substate_names())
       from jsonb_array_elements_text('[]' || value) s;
     elsif key in ('older_than', 'newer_than') then
       begin
@@ -1248,8 +1245,8 @@ begin
   end loop;
 end
 $$;
+
 comment on function _check_job_filter is 'Private: validates a filter of find_jobs.';
-end if;
 
 if current_setting('pgq_install.committed') = '0003' then
 create or replace function _check_job_option(name text, value jsonb)
@@ -11314,16 +11311,24 @@ Example:
 $comment$;
 end if;
 
+create or replace function _error_message(error text)
+returns text
+language sql
+immutable
+return nullif(rtrim(left(split_part(ltrim(
+  case when starts_with(error collate "C", 'Traceback (')
+    then regexp_replace(error collate "C", E'^[^\n]*(<question mark>:\n [^\n]*)*\n', '')
+    else error
+  end, E'\n ' || chr(13)), E'\n', 1), 1000), E' \t' || chr(13)), '');
+
+comment on function _error_message is 'Private: returns the message of an error, or null if it has none.';
+
 create or replace function _error_pattern(error text)
 returns text
 language sql
 immutable
 return nullif(rtrim(left(regexp_replace(
-  left(split_part(ltrim(
-    case when starts_with(error collate "C", 'Traceback (')
-      then regexp_replace(error collate "C", E'^[^\n]*(<question mark>:\n [^\n]*)*\n', '')
-      else error
-    end, E'\n ' || chr(13)), E'\n', 1), 1000),
+  _error_message(error) collate "C",
   '[[:xdigit:]]{8}(<question mark>:-[[:xdigit:]]{4}){4}[[:xdigit:]]{8}|0x[[:xdigit:]]+'
     '|[[:<:]](<question mark>:[[:xdigit:]]{7,}|[a-f]*[0-9][a-f0-9]*)[[:>:]]'
     '|[[:alnum:]]*[0-9][[:alpha:]]+[0-9][[:alnum:]]*|[0-9]+(<question mark>:[.,][0-9]+)*',
@@ -11331,7 +11336,14 @@ return nullif(rtrim(left(regexp_replace(
 
 comment on function _error_pattern is 'Private: returns the message of an error, with # in place of ids and numbers.';
 
-if current_setting('pgq_install.committed') = '0003' then
+create or replace function _substate_names()
+returns text[]
+language sql
+immutable
+return '{retrying,sleeping,awaiting_signal}'::text[];
+
+comment on function _substate_names is 'Private: returns the substates that the filter key `state` accepts.';
+
 create or replace function _filter_sources(filter jsonb)
 returns text[]
 language sql
@@ -11340,13 +11352,13 @@ return case
   when filter ->> 'state' is null then '{job,dead_job,done_job,done_job_legacy}'::text[]
   else
     case when filter -> 'state' <question mark>| '{ready,scheduled,waiting,suspended,running}'
-      then array['job'] end
+      or filter -> 'state' <question mark>| _substate_names() then array['job'] end
     || case when filter -> 'state' <question mark> 'dead' then array['dead_job'] end
     || case when filter -> 'state' <question mark>| '{done,cancelled}'
       then array['done_job', 'done_job_legacy'] end
 end;
+
 comment on function _filter_sources is 'Private: returns the tables that can hold jobs in the states that a filter selects.';
-end if;
 
 if current_setting('pgq_install.committed') = '0003' then
 create or replace function _matching_jobs(filter jsonb, after bigint, n integer)
@@ -11436,7 +11448,6 @@ $$;
 comment on function _matching_jobs is 'Private: returns the jobs after an id that match a filter, in no particular order. The result includes the first n by id, and can include others. A null n returns all.';
 end if;
 
-if current_setting('pgq_install.committed') = '0003' then
 create or replace function _page_of_jobs(filter jsonb, after bigint, n integer)
 returns setof all_jobs
 language plpgsql
@@ -11477,7 +11488,8 @@ begin
     select a.*
     from all_jobs a
     where a.job_id = any (ids)
-      and (filter ->> 'state' is null or filter -> 'state' <question mark> a.state)
+      and (filter ->> 'state' is null or filter -> 'state' <question mark> a.state
+        or filter -> 'state' <question mark>| _substate_names() and a.state in ('ready', 'scheduled'))
       -- retry_backoff is a null constant for done jobs, so a page without any skips history.
       and (a.retry_backoff is not null or any_done)
     order by direction * a.job_id;
@@ -11487,8 +11499,8 @@ begin
   end loop;
 end
 $$;
+
 comment on function _page_of_jobs is 'Private: returns the first n jobs after an id that match a filter, in id order or its reverse.';
-end if;
 
 if current_setting('pgq_install.committed') = '0003' then
 create or replace function _scan_dead_letters(queue_id bigint, bound integer)
@@ -11530,7 +11542,6 @@ $$;
 comment on function _scan_dead_letters is 'Private: reads up to `bound` live jobs of a dead-letter queue, latest first.';
 end if;
 
-if current_setting('pgq_install.committed') = '0003' then
 create or replace function _scan_jobs(
   filter jsonb,
   ids bigint[] default null,
@@ -11556,6 +11567,8 @@ declare
   queue_ids constant bigint[] := _queue_ids(queue_name);
   only_sources constant text[] := coalesce(sources, _filter_sources(filter));
   states constant jsonb := nullif(filter -> 'state', 'null');
+  also_states constant jsonb := nullif(filter -> 'also_state', 'null');
+  by_substate constant boolean := states <question mark>| _substate_names();
   payload_has constant jsonb := filter -> 'payload_has';
   headers_has constant jsonb := filter -> 'headers_has';
   error_has constant text := filter ->> 'error_has';
@@ -11581,16 +11594,18 @@ begin
         else 'ready'
       end as state,
       j.worker, j.payload, j.headers, j.last_error, j.group_key, j.enqueued_at, j.parent_id,
-      null as reason
+      null as reason, j.lease_until, _may_have_substate(j, clock) as may_have_substate
     from job j
     union all
     select 'dead_job', d.id, d.queue_id, null, true, 'dead',
-      d.worker, d.payload, d.headers, d.error, d.group_key, d.enqueued_at, d.parent_id, d.reason
+      d.worker, d.payload, d.headers, d.error, d.group_key, d.enqueued_at, d.parent_id, d.reason,
+      null, false
     from dead_job d
     union all
     select d.source, d.id, d.queue_id, null, d.keep_until > clock,
       case d.outcome when 'acked' then 'done' else d.outcome end,
-      d.worker, d.payload, d.headers, d.last_error, d.group_key, d.enqueued_at, d.parent_id, null
+      d.worker, d.payload, d.headers, d.last_error, d.group_key, d.enqueued_at, d.parent_id, null,
+      null, false
     from (
       select 'done_job' as source, * from done_job
       union all
@@ -11624,7 +11639,10 @@ begin
   select s.id, s.state,
     s.visible
       and (queue_name is null or s.queue_id = any (queue_ids))
-      and (states is null or states <question mark> s.state)
+      and (states is null or states <question mark> s.state
+        or by_substate and s.may_have_substate and (states <question mark> _substate(s.id, clock)) is true)
+      and (also_states is null or also_states <question mark> s.state
+        or s.may_have_substate and (also_states <question mark> _substate(s.id, clock)) is true)
       and (only_worker is null or s.worker = only_worker)
       and (only_group is null or s.group_key = only_group collate "C")
       and (older_than is null or clock - s.enqueued_at >= older_than)
@@ -11648,6 +11666,9 @@ begin
       -- This comes last, because it costs the most.
       and (only_pattern is null or case
         when s.source = 'dead_job' then only_pattern = coalesce(_error_pattern(s.last_error), '')
+        when states <question mark> 'retrying' and s.may_have_substate and _substate(s.id, clock) = 'retrying'
+          then only_pattern
+            = coalesce(_error_pattern(_retry_error(s.id, s.lease_until, s.last_error)), '')
         when s.source = 'job' and _is_dead_letter(s.payload)
           then only_pattern = coalesce(_error_pattern(s.payload ->> 'error'), '')
         else false
@@ -11655,8 +11676,8 @@ begin
   from scanned s;
 end
 $$;
+
 comment on function _scan_jobs is 'Private: reads up to n live, dead and done jobs, and tests each against a filter.';
-end if;
 
 if current_setting('pgq_install.committed') = '0003' then
 create or replace function _search_payload_index(source text, payload_has jsonb, n integer)
@@ -11696,7 +11717,6 @@ $$;
 comment on function _search_payload_index is 'Private: returns the ids of up to n jobs of one table whose payload contains a value. Returns null unless the user has created a GIN index on that table''s payload.';
 end if;
 
-if current_setting('pgq_install.committed') = '0003' then
 create or replace function _search_state_index(filter jsonb, n integer)
 returns bigint[]
 language plpgsql
@@ -11713,10 +11733,11 @@ declare
   first_lane bigint;
   last_lane bigint;
   ids bigint[] := '{}'::bigint[];
-  earliest constant timestamptz := case when states <question mark>| '{ready,running}' then '-infinity'
-    when states <question mark> 'scheduled' then _now() else 'infinity' end;
+  earliest constant timestamptz := case when states <question mark>| '{ready,running,retrying}' then '-infinity'
+    when states <question mark>| '{scheduled,sleeping,awaiting_signal}' then _now() else 'infinity' end;
   latest constant timestamptz := case when states <question mark>| '{waiting,suspended}' then 'infinity'
-    when states <question mark> 'scheduled' then '294276-01-01 UTC' else _now() end;
+    when states <question mark> 'scheduled' or states <question mark>| _substate_names() then '294276-01-01 UTC'
+    else _now() end;
 begin
   for first_lane, last_lane in
     select _first_lane(q.id), _last_lane(q.id) from unnest(queue_ids) q (id)
@@ -11749,8 +11770,8 @@ begin
   return ids;
 end
 $$;
+
 comment on function _search_state_index is 'Private: returns the ids of up to n live jobs whose run_at fits a filter''s states.';
-end if;
 
 if current_setting('pgq_install.committed') = '0003' then
 create or replace function child_counts(job_ids bigint[])
@@ -12009,13 +12030,14 @@ Returns a page of the rows of `all_jobs` that match a filter, in id order.
 A job matches if it meets every key of the filter. Unknown keys and null values are rejected.
 
 - `queue`, `group_key`, `worker`, `parent_id`, `external_id`: The job has this value.
-- `state`: One state or an array of states.
+- `state`: One state or an array of states, including the substates of `count_substates`.
 - `ids`: An array of at most 1,000 job ids.
 - `task`: The header of that name, or a dead letter's original one.
 - `payload_has`, `headers_has`: JSON that the payload or the headers contain, tested with `@>`.
 - `error_has`: A substring of the last error, or of a dead letter's original error.
 - `error_pattern`, `reason`: Those of a dead job or dead letter, as `count_dead_by_error` returns
-  them. The empty pattern stands for null.
+  them. The empty pattern stands for null. If `state` includes `retrying`, `error_pattern` also
+  selects retrying jobs, as `count_retrying_by_error` returns it.
 - `older_than`, `newer_than`: An interval since the job was enqueued.
 
 Only this function also accepts the key `order`, which is `ascending` (the default) or `descending`.
@@ -13304,6 +13326,8 @@ declare
     "replay": ["ready"],
     "discard": ["dead"]
   }'::jsonb;
+  valid constant jsonb := (states -> action)
+    || case when states -> action <question mark> 'scheduled' then to_jsonb(_substate_names()) else '[]' end;
 begin
   perform _check_choice('action', coalesce(action, ''), array(select jsonb_object_keys(states)));
   perform _check_job_filter(filter);
@@ -13311,9 +13335,9 @@ begin
     raise exception 'filter, payload_has and headers_has must not be empty objects'
       using errcode = '22023', hint = 'To select the jobs of all queues, set older_than to "0".';
   end if;
-  if not (states -> action) @> (filter -> 'state') then
+  if not valid @> (filter -> 'state') then
     raise exception 'cannot % jobs in state %', action, filter -> 'state'
-      using errcode = '22023', hint = format('Valid states are: %s.', states -> action);
+      using errcode = '22023', hint = format('Valid states are: %s.', valid);
   end if;
   if action = 'replay' then
     -- The group and the headers of the job that died are in the payload of its dead letter.
@@ -13325,6 +13349,9 @@ begin
         ) k (name, value)
         where k.value is not null)
       || coalesce(filter -> 'payload_has', '{}'));
+  end if;
+  if action = 'promote' and filter -> 'state' <question mark> 'retrying' then
+    filter := filter || '{"also_state": "scheduled"}';
   end if;
   return jsonb_build_object('state', states -> action) || filter;
 end
@@ -21346,6 +21373,8 @@ as $$
       ('count_matching', 'function', '{observer,admin}', '0002', 'custom'),
       ('count_matching_by_error', 'function', '{observer,admin}', '0003', 'custom'),
       ('change_jobs', 'function', '{admin}', '0002', 'custom'),
+      ('count_substates', 'function', '{observer,admin}', '0004', 'custom'),
+      ('count_retrying_by_error', 'function', '{observer,admin}', '0004', 'custom'),
       ('count_jobs', 'function', '{observer,admin}', '0001', 'custom'),
       ('child_counts', 'function', '{observer,admin}', '0001', 'custom'),
       ('queue_stats', 'function', '{observer,admin}', '0001', 'queue'),
@@ -25620,6 +25649,42 @@ $$;
 
 comment on function _clear_side_rows is 'Private: deletes the errors, steps and options that remain of a deleted job.';
 
+create or replace function _count_substates(queue text, bound integer)
+returns table (name text, retrying bigint, sleeping bigint, awaiting_signal bigint, exact boolean)
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  queue_ids bigint[];
+begin
+  perform _check_bound(bound);
+  if queue is null then
+    queue_ids := array(select q.id from queue q where q.current);
+  else
+    queue_ids := array[(_find_queue(queue)).id];
+  end if;
+  return query
+  select (select q.name from queue q where q.id = s.queue_id and q.current),
+    count(*) filter (where s.substate = 'retrying'),
+    count(*) filter (where s.substate = 'sleeping'),
+    count(*) filter (where s.substate = 'awaiting_signal'),
+    bool_and(s.job_id is not null)
+  from _scan_substates(queue_ids, bound, waits => true) s
+  group by s.queue_id
+  order by 1;
+  if not found and queue is not null then
+    return query select queue, 0::bigint, 0::bigint, 0::bigint, true;
+  end if;
+end
+$$;
+
+comment on function _count_substates is 'Private: returns the rows of count_substates.';
+
 create or replace function _dead_member(job_id bigint)
 returns table (stored_id bigint, parent_id bigint)
 language plpgsql
@@ -26496,6 +26561,15 @@ return coalesce(own_max_delay, case
 
 comment on function _max_retry_delay is 'Private: returns the limit on retry delays, given the retry_delay and retry_max_delay of a job, which may be null, and the settings of its queue.';
 
+create or replace function _may_have_substate(j job, clock timestamptz)
+returns boolean
+language sql
+immutable
+return (j.attempt > 0 or j.run_at > clock and _has_started(j.token))
+  and j.run_at < 'infinity' and (j.lease_until is null or j.lease_until <= clock);
+
+comment on function _may_have_substate is 'Private: returns false for a live job that cannot have a substate.';
+
 create or replace function _open_waits(job_id bigint)
 returns table (
   name text,
@@ -27005,6 +27079,14 @@ $$;
 
 comment on function _renew_budget is 'Private: gives tasks their rows again, but not their bytes. It returns the most rows that one of them had used.';
 
+create or replace function _retry_error(job_id bigint, lease_until timestamptz, last_error text)
+returns text
+language sql
+stable
+return case when lease_until is null then last_error else (_expiry_errors(array[job_id]))[1] end;
+
+comment on function _retry_error is 'Private: returns the last error of a retrying job.';
+
 create or replace function _scan_in_order(
   target queue,
   n integer,
@@ -27262,6 +27344,79 @@ $$;
 
 comment on function _scan_round_robin is 'Private: returns the ctids of up to n jobs to claim under round robin.';
 
+create or replace function _scan_substates(queue_ids bigint[], bound integer, waits boolean)
+returns table (queue_id bigint, job_id bigint, substate text)
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+  ids bigint[];
+  long_queues bigint[];
+  failed bigint[];
+  with_steps bigint[] := '{}'::bigint[];
+begin
+  with scanned as (
+    select q.id as queue_id, x.*
+    from unnest(queue_ids) q (id)
+    cross join lateral (
+      select distinct i.id from lane i where i.id between _first_lane(q.id) and _last_lane(q.id)
+    ) l
+    left join _watermark(l.id) m on m.tail <= clock
+    cross join lateral (
+      values (coalesce(m.tail, '-infinity'), clock + interval '1 microsecond'),
+        (clock + interval '1 microsecond', 'infinity')
+    ) r (earliest, before)
+    cross join lateral (
+      select count(*) as total, array_agg(s.id) filter (where s.candidate) as ids
+      from (
+        select j.id, _may_have_substate(j, clock) as candidate
+        from job j
+        where j.lane_id = l.id and j.lane_id > 0 and j.run_at >= r.earliest and j.run_at < r.before
+        order by j.run_at, j.id
+        limit bound
+      ) s
+    ) x
+  )
+  select array(select unnest(s.ids) from scanned s),
+    array(select distinct s.queue_id from scanned s where s.total = bound)
+  into ids, long_queues;
+
+  if long_queues <> '{}' then
+    failed := array(
+      select e.job_id from job_error e where e.sweep_at is not null
+      order by e.sweep_at limit bound);
+    if waits then
+      with_steps := array(
+        select s.job_id from job_step s where s.sweep_at is not null
+        order by s.sweep_at limit bound);
+    end if;
+    ids := ids || failed || with_steps;
+    if bound in (cardinality(failed), cardinality(with_steps)) then
+      return query select q.id, null::bigint, null from unnest(long_queues) q (id);
+    end if;
+  end if;
+
+  return query
+  select x.*
+  from (
+    select _queue_of(j.lane_id), j.id, _substate(j.id, clock) as substate
+    from job j
+    where j.id = any (ids) and _may_have_substate(j, clock)
+      and _queue_of(j.lane_id) = any (queue_ids)
+    offset 0
+  ) x
+  where x.substate is not null;
+end
+$$;
+
+comment on function _scan_substates is 'Private: returns the jobs of these queues that have a substate, at a bounded cost.';
+
 create or replace function _select_for_round(
   target queue,
   n integer,
@@ -27374,6 +27529,14 @@ $$;
 
 comment on function _select_for_round is 'Private: selects the jobs that one round of _claim_grouped should try to lease.';
 
+create or replace function _state_names()
+returns text[]
+language sql
+immutable
+return '{ready,scheduled,waiting,suspended,running,dead,done,cancelled}'::text[];
+
+comment on function _state_names is 'Private: returns the states of all_jobs.';
+
 create or replace function _stored_job(job_id bigint, clock timestamptz)
 returns table (state text, token bigint)
 language sql
@@ -27387,6 +27550,54 @@ as $$
 $$;
 
 comment on function _stored_job is 'Private: returns the state and token of a job that is live, dead or in unexpired history. The state is live, dead, acked or cancelled.';
+
+create or replace function _substate(job_id bigint, clock timestamptz)
+returns text
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_variable
+declare
+  subject record;
+  failed_at timestamptz;
+  waits record;
+begin
+  select j.attempt, j.run_at, j.lease_until, j.max_attempts, j.settings,
+    exists (select from job_step s where s.job_id = j.id and s.depth = 0 offset 0) as has_steps
+  into subject
+  from job j where j.id = job_id;
+  if subject.lease_until is not null then
+    -- The lease has expired. Without another attempt, the next sweep dead-letters the job.
+    return case when subject.attempt < coalesce(subject.max_attempts,
+      (select q.max_attempts from queue q where q.version = subject.settings)) then 'retrying' end;
+  elsif subject.has_steps then
+    if subject.attempt > 0 then
+      select e.failed_at into failed_at
+      from job_error e where e.job_id = job_id order by e.number desc limit 1;
+    end if;
+    select
+      bool_or(failed_at is null or w.created_at > failed_at
+        or _is_due_by_wait(subject.run_at, w.created_at, w.deadline)
+          and (w.deadline <= failed_at) is not true) as entered,
+      bool_and(w.sleep) filter (where (w.deadline <= clock) is not true) as only_sleeps
+    into waits
+    from _open_waits(job_id) w
+    where not w.abandoned;
+    if waits.entered then
+      return case when subject.run_at > clock then
+        case waits.only_sleeps when true then 'sleeping' when false then 'awaiting_signal' end end;
+    end if;
+  end if;
+  return case when subject.attempt > 0 then 'retrying' end;
+end
+$$;
+
+comment on function _substate is 'Private: returns retrying, sleeping, awaiting_signal or null for a job that passes _may_have_substate.';
 
 create or replace function _time_to_resume(j job, clock timestamptz)
 returns timestamptz
@@ -27869,6 +28080,126 @@ end
 $$;
 
 comment on function _without_obstacles is 'Private: removes the members that cannot return from the trees of a redrive, unless the caller has selected them.';
+
+create or replace function count_retrying_by_error(
+  filter jsonb default '{}',
+  bound integer default 1000
+)
+returns table (
+  queue text,
+  pattern text,
+  count bigint,
+  example text,
+  job_id bigint,
+  max_attempt integer,
+  next_run_at timestamptz,
+  exact boolean
+)
+language plpgsql
+stable
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  queue_ids bigint[];
+  ids bigint[];
+  inexact bigint[];
+begin
+  perform _check_job_filter(filter);
+  perform _check_bound(bound);
+  if filter <question mark> 'queue' then
+    queue_ids := array[(_find_queue(filter ->> 'queue')).id];
+  else
+    queue_ids := array(select q.id from queue q where q.current);
+  end if;
+  select coalesce(array_agg(s.job_id) filter (where s.substate = 'retrying'), '{}'),
+    coalesce(array_agg(s.queue_id) filter (where s.job_id is null), '{}')
+  into ids, inexact
+  from _scan_substates(queue_ids, bound, waits => false) s;
+  if filter - 'queue' <> '{}' then
+    ids := array(
+      select s.job_id
+      from _scan_jobs(
+        filter || jsonb_build_object('state', 'retrying', 'also_state', filter -> 'state'), ids) s
+      where s.matches);
+  end if;
+  return query
+  select (select q.name from queue q where q.id = g.queue_id and q.current), g.pattern, g.count,
+    (select _error_message(_retry_error(j.id, j.lease_until, j.last_error))
+      from job j where j.id = g.job_id) collate "default",
+    g.job_id, g.max_attempt, g.next_run_at, g.queue_id <> all (inexact)
+  from (
+    select _queue_of(j.lane_id) as queue_id,
+      _error_pattern(_retry_error(j.id, j.lease_until, j.last_error)) as pattern, count(*) as count,
+      max(j.id) as job_id, max(j.attempt) as max_attempt,
+      min(coalesce(_lease_end(j), j.run_at)) as next_run_at
+    from job j
+    where j.id = any (ids)
+    group by 1, 2
+  ) g
+  order by g.count desc, g.job_id desc;
+end
+$$;
+
+comment on function count_retrying_by_error is $comment$
+Counts retrying jobs by their last error, most frequent first.
+
+Returns one row for each `queue` and `pattern`, which is as in `count_dead_by_error`. `example` is
+the unchanged message of the job `job_id`. `max_attempt` is the highest number of attempts that a
+job has used, and `next_run_at` is the earliest time at which one is due.
+
+A filter with this `queue`, the `state` `retrying` and this `error_pattern` selects the jobs of a
+row.
+
+Arguments:
+  filter: A JSON object, as in `find_jobs`.
+  bound: As in `count_substates`. It limits the jobs that are read, whether or not they match.
+
+Errors: JQ001, JQ005, 22023.
+
+Example:
+  select pgq_sql.retry(job_id => 1, token => 1, error => 'no user 42');
+  select pattern, count, example from pgq_sql.count_retrying_by_error('{"queue": "emails"}');
+  -- no user # | 1 | no user 42
+$comment$;
+
+create or replace function count_substates(queue text default null, bound integer default 1000)
+returns table (queue text, retrying bigint, sleeping bigint, awaiting_signal bigint, exact boolean)
+language sql
+stable
+security definer
+set search_path from current
+as $$
+  select * from _count_substates(queue, bound)
+$$;
+
+comment on function count_substates is $comment$
+Counts the jobs that are retrying, sleeping or awaiting a signal.
+
+These substates select some of the `ready` and `scheduled` jobs. A job has at most one.
+
+- `retrying`: The job's last attempt failed or its lease expired, and it waits for the next attempt.
+  A release is not an attempt, so it does not change this. A redriven job is not retrying.
+- `sleeping`: The job was released until the end of a sleep.
+- `awaiting_signal`: The job was released until a signal, whether or not it also sleeps.
+
+Arguments:
+  queue: The queue to count. Null means all queues that have such a job or an inexact count.
+  bound: How many due jobs and how many scheduled jobs to read per priority, at least 1. Further
+    jobs are found by their recorded errors and steps, for up to `bound` jobs of all queues. At both
+    limits, the counts are lower bounds and `exact` is false.
+
+Errors: JQ001, 22023.
+
+Example:
+  select pgq_sql.retry(job_id => 1, token => 1, error => 'timeout');
+  select retrying, sleeping, exact from pgq_sql.count_substates('emails');
+  -- 1 | 0 | t
+$comment$;
 
 create or replace function explain_signal(
   job_id bigint,
@@ -28690,6 +29021,37 @@ Example:
   select pgq_sql.cancel(job_id => 2);
   select pgq_sql.restore_job(job_id => 2);
   -- restored
+$comment$;
+
+comment on function find_jobs is $comment$
+Returns a page of the rows of `all_jobs` that match a filter, in id order.
+
+A job matches if it meets every key of the filter. Unknown keys and null values are rejected.
+
+- `queue`, `group_key`, `worker`, `parent_id`, `external_id`: The job has this value.
+- `state`: One state or an array of states, including the substates of `count_substates`.
+- `ids`: An array of at most 1,000 job ids.
+- `task`: The header of that name, or a dead letter's original one.
+- `payload_has`, `headers_has`: JSON that the payload or the headers contain, tested with `@>`.
+- `error_has`: A substring of the last error, or of a dead letter's original error.
+- `error_pattern`, `reason`: Those of a dead job or dead letter, as `count_dead_by_error` returns
+  them. The empty pattern stands for null. If `state` includes `retrying`, `error_pattern` also
+  selects retrying jobs, as `count_retrying_by_error` returns it.
+- `older_than`, `newer_than`: An interval since the job was enqueued.
+
+Only this function also accepts the key `order`, which is `ascending` (the default) or `descending`.
+
+Arguments:
+  filter: A JSON object with any of the keys above.
+  after: The last id of the previous page, or 0 for the first page. The page has greater ids, or
+    lesser ones in descending order.
+  n: The maximum number of rows, at least 0.
+
+Errors: JQ001, JQ005, 22023.
+
+Example:
+  select job_id, state from pgq_sql.find_jobs('{"queue": "emails", "order": "descending"}', n => 1);
+  -- 4 | done
 $comment$;
 
 comment on function _expires_for is 'Private: returns whether the claims of a queue expire the jobs of a lane before others: those of the queue itself, and those that become its dead letters.';

@@ -17,6 +17,8 @@ declare
     "replay": ["ready"],
     "discard": ["dead"]
   }'::jsonb;
+  valid constant jsonb := (states -> action)
+    || case when states -> action ? 'scheduled' then to_jsonb(_substate_names()) else '[]' end;
 begin
   perform _check_choice('action', coalesce(action, ''), array(select jsonb_object_keys(states)));
   perform _check_job_filter(filter);
@@ -24,9 +26,9 @@ begin
     raise exception 'filter, payload_has and headers_has must not be empty objects'
       using errcode = '22023', hint = 'To select the jobs of all queues, set older_than to "0".';
   end if;
-  if not (states -> action) @> (filter -> 'state') then
+  if not valid @> (filter -> 'state') then
     raise exception 'cannot % jobs in state %', action, filter -> 'state'
-      using errcode = '22023', hint = format('Valid states are: %s.', states -> action);
+      using errcode = '22023', hint = format('Valid states are: %s.', valid);
   end if;
   if action = 'replay' then
     -- The group and the headers of the job that died are in the payload of its dead letter.
@@ -38,6 +40,9 @@ begin
         ) k (name, value)
         where k.value is not null)
       || coalesce(filter -> 'payload_has', '{}'));
+  end if;
+  if action = 'promote' and filter -> 'state' ? 'retrying' then
+    filter := filter || '{"also_state": "scheduled"}';
   end if;
   return jsonb_build_object('state', states -> action) || filter;
 end
@@ -657,6 +662,93 @@ begin
 end
 $$;
 
+create or replace function _check_filter(queue text, state text)
+returns void
+language plpgsql
+stable
+set search_path from current
+as $$
+begin
+  if queue is not null and _queue_ids(queue) = '{}' then
+    perform _find_queue(queue);
+  end if;
+  perform _check_choice('state', state, _state_names());
+end
+$$;
+
+create or replace function _check_job_filter(filter jsonb)
+returns void
+language plpgsql
+stable
+set search_path from current
+as $$
+declare
+  types constant jsonb := '{
+    "queue": ["string"],
+    "state": ["string", "array"],
+    "payload_has": ["object", "array", "string", "number", "boolean"],
+    "headers_has": ["object"],
+    "error_has": ["string"],
+    "error_pattern": ["string"],
+    "reason": ["string"],
+    "ids": ["array"],
+    "parent_id": ["number"],
+    "external_id": ["string"],
+    "task": ["string"],
+    "group_key": ["string"],
+    "worker": ["string"],
+    "older_than": ["string"],
+    "newer_than": ["string"]
+  }'::jsonb;
+  key text;
+  value jsonb;
+  age interval;
+begin
+  if jsonb_typeof(filter) is distinct from 'object' then
+    raise exception 'filter must be a JSON object' using errcode = '22023';
+  end if;
+  for key, value in select * from jsonb_each(filter) loop
+    if not types ? key then
+      raise exception 'unknown filter key'
+        using errcode = 'JQ005',
+          detail = format('key "%s"', left(key, 200)),
+          hint = format('Valid keys are: %s.',
+            (select string_agg(k, ', ' order by k) from jsonb_object_keys(types) k));
+    elsif not types -> key ? jsonb_typeof(value) then
+      raise exception 'filter key % must not be a JSON %', key, jsonb_typeof(value)
+        using errcode = '22023', hint = format('Valid types are: %s.', types -> key);
+    elsif key in ('error_has', 'state', 'task') and value in ('""', '[]') then
+      raise exception 'filter key % must not be empty', key using errcode = '22023';
+    elsif key = 'ids' and jsonb_array_length(value) > 1000 then
+      raise exception 'filter key ids must not have more than 1000 elements'
+        using errcode = '22023', detail = format('%s elements', jsonb_array_length(value));
+    elsif key in ('ids', 'parent_id') then
+      if exists (
+        select from jsonb_array_elements('[]' || value) e
+        where case when e::text ~ '^-?[0-9]+$' then abs(e::numeric) > 9223372036854775807
+          else true end)
+      then
+        raise exception 'filter key % accepts only job ids', key
+          using errcode = '22023', detail = format('%s = %s', key, left(value::text, 200));
+      end if;
+    elsif key = 'queue' then
+      perform _check_filter(filter ->> key, null);
+    elsif key = 'state' then
+      perform _check_choice('state', coalesce(s, 'null'), _state_names() || _substate_names())
+      from jsonb_array_elements_text('[]' || value) s;
+    elsif key in ('older_than', 'newer_than') then
+      begin
+        age := (filter ->> key)::interval;
+      exception when data_exception then
+        raise exception 'filter key % must be an interval', key
+          using errcode = '22023', detail = format('%s = %s', key, left(value::text, 200));
+      end;
+      perform _check_duration(key, age);
+    end if;
+  end loop;
+end
+$$;
+
 create or replace function _check_record(type text, fields jsonb, known text[], required text[])
 returns void
 language plpgsql
@@ -958,6 +1050,42 @@ end
 $$;
 
 comment on function _clear_side_rows is 'Private: deletes the errors, steps and options that remain of a deleted job.';
+
+create or replace function _count_substates(queue text, bound integer)
+returns table (name text, retrying bigint, sleeping bigint, awaiting_signal bigint, exact boolean)
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  queue_ids bigint[];
+begin
+  perform _check_bound(bound);
+  if queue is null then
+    queue_ids := array(select q.id from queue q where q.current);
+  else
+    queue_ids := array[(_find_queue(queue)).id];
+  end if;
+  return query
+  select (select q.name from queue q where q.id = s.queue_id and q.current),
+    count(*) filter (where s.substate = 'retrying'),
+    count(*) filter (where s.substate = 'sleeping'),
+    count(*) filter (where s.substate = 'awaiting_signal'),
+    bool_and(s.job_id is not null)
+  from _scan_substates(queue_ids, bound, waits => true) s
+  group by s.queue_id
+  order by 1;
+  if not found and queue is not null then
+    return query select queue, 0::bigint, 0::bigint, 0::bigint, true;
+  end if;
+end
+$$;
+
+comment on function _count_substates is 'Private: returns the rows of count_substates.';
 
 create or replace function _dead_letter_jobs(ids bigint[], reason text, errors text[] default null)
 returns bigint
@@ -1475,16 +1603,24 @@ $$;
 
 comment on function _enforce_group_limits is 'Private: updates the locked groups after a round of a claim has leased its jobs. `started` has the group of each attempt that began at `clock`.';
 
+create or replace function _error_message(error text)
+returns text
+language sql
+immutable
+return nullif(rtrim(left(split_part(ltrim(
+  case when starts_with(error collate "C", 'Traceback (')
+    then regexp_replace(error collate "C", E'^[^\n]*(?:\n [^\n]*)*\n', '')
+    else error
+  end, E'\n ' || chr(13)), E'\n', 1), 1000), E' \t' || chr(13)), '');
+
+comment on function _error_message is 'Private: returns the message of an error, or null if it has none.';
+
 create or replace function _error_pattern(error text)
 returns text
 language sql
 immutable
 return nullif(rtrim(left(regexp_replace(
-  left(split_part(ltrim(
-    case when starts_with(error collate "C", 'Traceback (')
-      then regexp_replace(error collate "C", E'^[^\n]*(?:\n [^\n]*)*\n', '')
-      else error
-    end, E'\n ' || chr(13)), E'\n', 1), 1000),
+  _error_message(error) collate "C",
   '[[:xdigit:]]{8}(?:-[[:xdigit:]]{4}){4}[[:xdigit:]]{8}|0x[[:xdigit:]]+'
     '|[[:<:]](?:[[:xdigit:]]{7,}|[a-f]*[0-9][a-f0-9]*)[[:>:]]'
     '|[[:alnum:]]*[0-9][[:alpha:]]+[0-9][[:alnum:]]*|[0-9]+(?:[.,][0-9]+)*',
@@ -2273,6 +2409,20 @@ end
 $$;
 
 comment on function _failure_of is 'Private: describes how a child or dependency of a job has failed.';
+
+create or replace function _filter_sources(filter jsonb)
+returns text[]
+language sql
+immutable
+return case
+  when filter ->> 'state' is null then '{job,dead_job,done_job,done_job_legacy}'::text[]
+  else
+    case when filter -> 'state' ?| '{ready,scheduled,waiting,suspended,running}'
+      or filter -> 'state' ?| _substate_names() then array['job'] end
+    || case when filter -> 'state' ? 'dead' then array['dead_job'] end
+    || case when filter -> 'state' ?| '{done,cancelled}'
+      then array['done_job', 'done_job_legacy'] end
+end;
 
 create or replace function _finish_jobs(
   ended job[],
@@ -3596,6 +3746,8 @@ as $$
       ('count_matching', 'function', '{observer,admin}', '0002', 'custom'),
       ('count_matching_by_error', 'function', '{observer,admin}', '0003', 'custom'),
       ('change_jobs', 'function', '{admin}', '0002', 'custom'),
+      ('count_substates', 'function', '{observer,admin}', '0004', 'custom'),
+      ('count_retrying_by_error', 'function', '{observer,admin}', '0004', 'custom'),
       ('count_jobs', 'function', '{observer,admin}', '0001', 'custom'),
       ('child_counts', 'function', '{observer,admin}', '0001', 'custom'),
       ('queue_stats', 'function', '{observer,admin}', '0001', 'queue'),
@@ -4164,6 +4316,15 @@ return coalesce(own_max_delay, case
 
 comment on function _max_retry_delay is 'Private: returns the limit on retry delays, given the retry_delay and retry_max_delay of a job, which may be null, and the settings of its queue.';
 
+create or replace function _may_have_substate(j job, clock timestamptz)
+returns boolean
+language sql
+immutable
+return (j.attempt > 0 or j.run_at > clock and _has_started(j.token))
+  and j.run_at < 'infinity' and (j.lease_until is null or j.lease_until <= clock);
+
+comment on function _may_have_substate is 'Private: returns false for a live job that cannot have a substate.';
+
 create or replace function _move_to_dead(
   ids bigint[],
   reason text,
@@ -4467,6 +4628,58 @@ end
 $$;
 
 comment on function _open_waits is 'Private: returns the waits of a job that have no outcome.';
+
+create or replace function _page_of_jobs(filter jsonb, after bigint, n integer)
+returns setof all_jobs
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+set enable_hashjoin = off
+set enable_mergejoin = off
+as $$
+declare
+  direction constant integer := _filter_direction(filter);
+  last_id bigint := case when direction < 0 and coalesce(after, 0) = 0
+    then 9223372036854775807 else greatest(after, 0) end;
+  wanted integer := n;
+  ids bigint[];
+  any_done boolean;
+  listed integer;
+begin
+  if n is null or n < 0 then
+    raise exception 'n must not be null or negative'
+      using errcode = '22023', detail = format('n = %s', n);
+  end if;
+  -- This repeats only if a job has changed state or expired since the scan read the clock.
+  while wanted > 0 loop
+    select array_agg(m.job_id), direction * max(direction * m.job_id),
+      bool_or(m.job_state in ('done', 'cancelled'))
+    into ids, last_id, any_done
+    from (
+      select * from _matching_jobs(filter, last_id, wanted) x
+      order by direction * x.job_id
+      limit wanted
+    ) m;
+    exit when ids is null;
+    return query
+    select a.*
+    from all_jobs a
+    where a.job_id = any (ids)
+      and (filter ->> 'state' is null or filter -> 'state' ? a.state
+        or filter -> 'state' ?| _substate_names() and a.state in ('ready', 'scheduled'))
+      -- retry_backoff is a null constant for done jobs, so a page without any skips history.
+      and (a.retry_backoff is not null or any_done)
+    order by direction * a.job_id;
+    get diagnostics listed = row_count;
+    exit when cardinality(ids) < wanted;
+    wanted := wanted - listed;
+  end loop;
+end
+$$;
 
 create or replace function _park_dependents(ids bigint[])
 returns void
@@ -5812,6 +6025,14 @@ begin
 end
 $$;
 
+create or replace function _retry_error(job_id bigint, lease_until timestamptz, last_error text)
+returns text
+language sql
+stable
+return case when lease_until is null then last_error else (_expiry_errors(array[job_id]))[1] end;
+
+comment on function _retry_error is 'Private: returns the last error of a retrying job.';
+
 create or replace function _retry_unparks(queue_id bigint, n integer)
 returns bigint
 language plpgsql
@@ -5984,6 +6205,141 @@ $$;
 
 comment on function _scan_in_order is 'Private: scans a queue in claim order until it has enough candidates for n jobs.';
 
+create or replace function _scan_jobs(
+  filter jsonb,
+  ids bigint[] default null,
+  after bigint default null,
+  n integer default null,
+  sources text[] default null
+)
+returns table (job_id bigint, job_state text, matches boolean)
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set enable_sort = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+  above constant bigint := case _filter_direction(filter) when 1 then after end;
+  below constant bigint := case _filter_direction(filter) when -1 then after end;
+  queue_name constant text := filter ->> 'queue';
+  queue_ids constant bigint[] := _queue_ids(queue_name);
+  only_sources constant text[] := coalesce(sources, _filter_sources(filter));
+  states constant jsonb := nullif(filter -> 'state', 'null');
+  also_states constant jsonb := nullif(filter -> 'also_state', 'null');
+  by_substate constant boolean := states ?| _substate_names();
+  payload_has constant jsonb := filter -> 'payload_has';
+  headers_has constant jsonb := filter -> 'headers_has';
+  error_has constant text := filter ->> 'error_has';
+  only_ids constant bigint[] := _jobs_with_external_id(filter ->> 'external_id');
+  listed_ids constant bigint[] := _filter_ids(filter);
+  only_parent constant bigint := (filter ->> 'parent_id')::bigint;
+  only_pattern constant text := filter ->> 'error_pattern';
+  only_reason constant text := filter ->> 'reason';
+  only_task constant jsonb := filter -> 'task';
+  only_group constant text := filter ->> 'group_key';
+  only_worker constant text := filter ->> 'worker';
+  older_than constant interval := _fixed_interval((filter ->> 'older_than')::interval);
+  newer_than constant interval := _fixed_interval((filter ->> 'newer_than')::interval);
+begin
+  return query
+  with stored as not materialized (
+    select 'job' as source, j.id, _queue_of(j.lane_id) as queue_id, j.lane_id, true as visible,
+      case
+        when j.lease_until > clock then 'running'
+        when _is_parked(j.turn) then 'waiting'
+        when j.run_at = 'infinity' then 'suspended'
+        when j.run_at > clock then 'scheduled'
+        else 'ready'
+      end as state,
+      j.worker, j.payload, j.headers, j.last_error, j.group_key, j.enqueued_at, j.parent_id,
+      null as reason, j.lease_until, _may_have_substate(j, clock) as may_have_substate
+    from job j
+    union all
+    select 'dead_job', d.id, d.queue_id, null, true, 'dead',
+      d.worker, d.payload, d.headers, d.error, d.group_key, d.enqueued_at, d.parent_id, d.reason,
+      null, false
+    from dead_job d
+    union all
+    select d.source, d.id, d.queue_id, null, d.keep_until > clock,
+      case d.outcome when 'acked' then 'done' else d.outcome end,
+      d.worker, d.payload, d.headers, d.last_error, d.group_key, d.enqueued_at, d.parent_id, null,
+      null, false
+    from (
+      select 'done_job' as source, * from done_job
+      union all
+      select 'done_job_legacy', * from done_job_legacy
+    ) d
+  ),
+  selected as not materialized (
+    select s.* from stored s where s.source = any (only_sources)
+  ),
+  scanned as (
+    select s.* from selected s where ids is not null and s.id = any (ids)
+    union all
+    (select s.* from selected s where above is not null and s.id > above order by s.id limit n)
+    union all
+    (select s.* from selected s where below is not null and s.id < below order by s.id desc limit n)
+    union all
+    (select x.*
+      from unnest(queue_ids) q (id)
+      cross join lateral (
+        select s.* from selected s
+        where case s.source
+          when 'job' then
+            s.lane_id between _first_lane(q.id) and _last_lane(q.id) and s.lane_id > 0
+          else s.queue_id = q.id
+        end
+        offset 0
+      ) x
+      where after is null and ids is null
+      limit n)
+  )
+  select s.id, s.state,
+    s.visible
+      and (queue_name is null or s.queue_id = any (queue_ids))
+      and (states is null or states ? s.state
+        or by_substate and s.may_have_substate and (states ? _substate(s.id, clock)) is true)
+      and (also_states is null or also_states ? s.state
+        or s.may_have_substate and (also_states ? _substate(s.id, clock)) is true)
+      and (only_worker is null or s.worker = only_worker)
+      and (only_group is null or s.group_key = only_group collate "C")
+      and (older_than is null or clock - s.enqueued_at >= older_than)
+      and (newer_than is null or clock - s.enqueued_at < newer_than)
+      and (error_has is null or strpos(s.last_error, error_has) > 0
+        or s.payload ->> 'schema' = 'pgq_sql.dead-letter.v1'
+          and strpos(s.payload ->> 'error', error_has) > 0)
+      and (only_ids is null or s.id = any (only_ids))
+      and (listed_ids is null or s.id = any (listed_ids))
+      and (only_parent is null or s.parent_id = only_parent)
+      and (only_task is null or only_task = coalesce(s.headers -> 'task',
+        case s.payload ->> 'schema'
+          when 'pgq_sql.dead-letter.v1' then s.payload -> 'headers' -> 'task'
+        end))
+      and (headers_has is null or s.headers @> headers_has)
+      and (payload_has is null or s.payload @> payload_has)
+      and (only_reason is null or only_reason = case
+        when s.source = 'job' and _is_dead_letter(s.payload) then s.payload ->> 'reason'
+        else s.reason
+      end)
+      -- This comes last, because it costs the most.
+      and (only_pattern is null or case
+        when s.source = 'dead_job' then only_pattern = coalesce(_error_pattern(s.last_error), '')
+        when states ? 'retrying' and s.may_have_substate and _substate(s.id, clock) = 'retrying'
+          then only_pattern
+            = coalesce(_error_pattern(_retry_error(s.id, s.lease_until, s.last_error)), '')
+        when s.source = 'job' and _is_dead_letter(s.payload)
+          then only_pattern = coalesce(_error_pattern(s.payload ->> 'error'), '')
+        else false
+      end)
+  from scanned s;
+end
+$$;
+
 create or replace function _scan_round_robin(
   target queue,
   n integer,
@@ -6101,6 +6457,79 @@ $$;
 
 comment on function _scan_round_robin is 'Private: returns the ctids of up to n jobs to claim under round robin.';
 
+create or replace function _scan_substates(queue_ids bigint[], bound integer, waits boolean)
+returns table (queue_id bigint, job_id bigint, substate text)
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+  ids bigint[];
+  long_queues bigint[];
+  failed bigint[];
+  with_steps bigint[] := '{}'::bigint[];
+begin
+  with scanned as (
+    select q.id as queue_id, x.*
+    from unnest(queue_ids) q (id)
+    cross join lateral (
+      select distinct i.id from lane i where i.id between _first_lane(q.id) and _last_lane(q.id)
+    ) l
+    left join _watermark(l.id) m on m.tail <= clock
+    cross join lateral (
+      values (coalesce(m.tail, '-infinity'), clock + interval '1 microsecond'),
+        (clock + interval '1 microsecond', 'infinity')
+    ) r (earliest, before)
+    cross join lateral (
+      select count(*) as total, array_agg(s.id) filter (where s.candidate) as ids
+      from (
+        select j.id, _may_have_substate(j, clock) as candidate
+        from job j
+        where j.lane_id = l.id and j.lane_id > 0 and j.run_at >= r.earliest and j.run_at < r.before
+        order by j.run_at, j.id
+        limit bound
+      ) s
+    ) x
+  )
+  select array(select unnest(s.ids) from scanned s),
+    array(select distinct s.queue_id from scanned s where s.total = bound)
+  into ids, long_queues;
+
+  if long_queues <> '{}' then
+    failed := array(
+      select e.job_id from job_error e where e.sweep_at is not null
+      order by e.sweep_at limit bound);
+    if waits then
+      with_steps := array(
+        select s.job_id from job_step s where s.sweep_at is not null
+        order by s.sweep_at limit bound);
+    end if;
+    ids := ids || failed || with_steps;
+    if bound in (cardinality(failed), cardinality(with_steps)) then
+      return query select q.id, null::bigint, null from unnest(long_queues) q (id);
+    end if;
+  end if;
+
+  return query
+  select x.*
+  from (
+    select _queue_of(j.lane_id), j.id, _substate(j.id, clock) as substate
+    from job j
+    where j.id = any (ids) and _may_have_substate(j, clock)
+      and _queue_of(j.lane_id) = any (queue_ids)
+    offset 0
+  ) x
+  where x.substate is not null;
+end
+$$;
+
+comment on function _scan_substates is 'Private: returns the jobs of these queues that have a substate, at a bounded cost.';
+
 create or replace function _schedule_findings()
 returns table (severity text, finding text, subject text, detail text, hint text)
 language plpgsql
@@ -6157,6 +6586,60 @@ begin
   from schedule_declaration d
   where d.refused_at > clock - interval '1 day'
   group by d.application;
+end
+$$;
+
+create or replace function _search_state_index(filter jsonb, n integer)
+returns bigint[]
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  states constant jsonb := filter -> 'state';
+  queue_ids constant bigint[] := _queue_ids(filter ->> 'queue');
+  first_lane bigint;
+  last_lane bigint;
+  ids bigint[] := '{}'::bigint[];
+  earliest constant timestamptz := case when states ?| '{ready,running,retrying}' then '-infinity'
+    when states ?| '{scheduled,sleeping,awaiting_signal}' then _now() else 'infinity' end;
+  latest constant timestamptz := case when states ?| '{waiting,suspended}' then 'infinity'
+    when states ? 'scheduled' or states ?| _substate_names() then '294276-01-01 UTC'
+    else _now() end;
+begin
+  for first_lane, last_lane in
+    select _first_lane(q.id), _last_lane(q.id) from unnest(queue_ids) q (id)
+    union all
+    select 1, 9223372036854775807 where filter ->> 'queue' is null
+  loop
+    ids := ids || array(
+      with recursive lanes (id) as (
+        (
+          select j.lane_id from job j
+          where j.lane_id between first_lane and last_lane and j.lane_id > 0
+          order by j.lane_id desc limit 1
+        )
+        union all
+        select (
+          select j.lane_id from job j
+          where j.lane_id >= first_lane and j.lane_id < l.id and j.lane_id > 0
+          order by j.lane_id desc limit 1)
+        from lanes l where l.id is not null
+      )
+      select x.id
+      from lanes l
+      cross join lateral (
+        select j.id from job j
+        where j.lane_id = l.id and j.lane_id > 0 and j.run_at between earliest and latest
+        offset 0
+      ) x
+      limit n - cardinality(ids));
+  end loop;
+  return ids;
 end
 $$;
 
@@ -6414,6 +6897,14 @@ begin
 end
 $$;
 
+create or replace function _state_names()
+returns text[]
+language sql
+immutable
+return '{ready,scheduled,waiting,suspended,running,dead,done,cancelled}'::text[];
+
+comment on function _state_names is 'Private: returns the states of all_jobs.';
+
 create or replace function _storage_classes(unlogged_jobs boolean)
 returns table (relation regclass, unlogged boolean)
 language sql
@@ -6493,6 +6984,62 @@ as $$
 $$;
 
 comment on function _stored_job is 'Private: returns the state and token of a job that is live, dead or in unexpired history. The state is live, dead, acked or cancelled.';
+
+create or replace function _substate(job_id bigint, clock timestamptz)
+returns text
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_variable
+declare
+  subject record;
+  failed_at timestamptz;
+  waits record;
+begin
+  select j.attempt, j.run_at, j.lease_until, j.max_attempts, j.settings,
+    exists (select from job_step s where s.job_id = j.id and s.depth = 0 offset 0) as has_steps
+  into subject
+  from job j where j.id = job_id;
+  if subject.lease_until is not null then
+    -- The lease has expired. Without another attempt, the next sweep dead-letters the job.
+    return case when subject.attempt < coalesce(subject.max_attempts,
+      (select q.max_attempts from queue q where q.version = subject.settings)) then 'retrying' end;
+  elsif subject.has_steps then
+    if subject.attempt > 0 then
+      select e.failed_at into failed_at
+      from job_error e where e.job_id = job_id order by e.number desc limit 1;
+    end if;
+    select
+      bool_or(failed_at is null or w.created_at > failed_at
+        or _is_due_by_wait(subject.run_at, w.created_at, w.deadline)
+          and (w.deadline <= failed_at) is not true) as entered,
+      bool_and(w.sleep) filter (where (w.deadline <= clock) is not true) as only_sleeps
+    into waits
+    from _open_waits(job_id) w
+    where not w.abandoned;
+    if waits.entered then
+      return case when subject.run_at > clock then
+        case waits.only_sleeps when true then 'sleeping' when false then 'awaiting_signal' end end;
+    end if;
+  end if;
+  return case when subject.attempt > 0 then 'retrying' end;
+end
+$$;
+
+comment on function _substate is 'Private: returns retrying, sleeping, awaiting_signal or null for a job that passes _may_have_substate.';
+
+create or replace function _substate_names()
+returns text[]
+language sql
+immutable
+return '{retrying,sleeping,awaiting_signal}'::text[];
+
+comment on function _substate_names is 'Private: returns the substates that the filter key `state` accepts.';
 
 create or replace function _suspend_job(job_id bigint)
 returns boolean
@@ -7762,6 +8309,126 @@ begin
 end
 $$;
 
+create or replace function count_retrying_by_error(
+  filter jsonb default '{}',
+  bound integer default 1000
+)
+returns table (
+  queue text,
+  pattern text,
+  count bigint,
+  example text,
+  job_id bigint,
+  max_attempt integer,
+  next_run_at timestamptz,
+  exact boolean
+)
+language plpgsql
+stable
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  queue_ids bigint[];
+  ids bigint[];
+  inexact bigint[];
+begin
+  perform _check_job_filter(filter);
+  perform _check_bound(bound);
+  if filter ? 'queue' then
+    queue_ids := array[(_find_queue(filter ->> 'queue')).id];
+  else
+    queue_ids := array(select q.id from queue q where q.current);
+  end if;
+  select coalesce(array_agg(s.job_id) filter (where s.substate = 'retrying'), '{}'),
+    coalesce(array_agg(s.queue_id) filter (where s.job_id is null), '{}')
+  into ids, inexact
+  from _scan_substates(queue_ids, bound, waits => false) s;
+  if filter - 'queue' <> '{}' then
+    ids := array(
+      select s.job_id
+      from _scan_jobs(
+        filter || jsonb_build_object('state', 'retrying', 'also_state', filter -> 'state'), ids) s
+      where s.matches);
+  end if;
+  return query
+  select (select q.name from queue q where q.id = g.queue_id and q.current), g.pattern, g.count,
+    (select _error_message(_retry_error(j.id, j.lease_until, j.last_error))
+      from job j where j.id = g.job_id) collate "default",
+    g.job_id, g.max_attempt, g.next_run_at, g.queue_id <> all (inexact)
+  from (
+    select _queue_of(j.lane_id) as queue_id,
+      _error_pattern(_retry_error(j.id, j.lease_until, j.last_error)) as pattern, count(*) as count,
+      max(j.id) as job_id, max(j.attempt) as max_attempt,
+      min(coalesce(_lease_end(j), j.run_at)) as next_run_at
+    from job j
+    where j.id = any (ids)
+    group by 1, 2
+  ) g
+  order by g.count desc, g.job_id desc;
+end
+$$;
+
+comment on function count_retrying_by_error is $comment$
+Counts retrying jobs by their last error, most frequent first.
+
+Returns one row for each `queue` and `pattern`, which is as in `count_dead_by_error`. `example` is
+the unchanged message of the job `job_id`. `max_attempt` is the highest number of attempts that a
+job has used, and `next_run_at` is the earliest time at which one is due.
+
+A filter with this `queue`, the `state` `retrying` and this `error_pattern` selects the jobs of a
+row.
+
+Arguments:
+  filter: A JSON object, as in `find_jobs`.
+  bound: As in `count_substates`. It limits the jobs that are read, whether or not they match.
+
+Errors: JQ001, JQ005, 22023.
+
+Example:
+  select pgq_sql.retry(job_id => 1, token => 1, error => 'no user 42');
+  select pattern, count, example from pgq_sql.count_retrying_by_error('{"queue": "emails"}');
+  -- no user # | 1 | no user 42
+$comment$;
+
+create or replace function count_substates(queue text default null, bound integer default 1000)
+returns table (queue text, retrying bigint, sleeping bigint, awaiting_signal bigint, exact boolean)
+language sql
+stable
+security definer
+set search_path from current
+as $$
+  select * from _count_substates(queue, bound)
+$$;
+
+comment on function count_substates is $comment$
+Counts the jobs that are retrying, sleeping or awaiting a signal.
+
+These substates select some of the `ready` and `scheduled` jobs. A job has at most one.
+
+- `retrying`: The job's last attempt failed or its lease expired, and it waits for the next attempt.
+  A release is not an attempt, so it does not change this. A redriven job is not retrying.
+- `sleeping`: The job was released until the end of a sleep.
+- `awaiting_signal`: The job was released until a signal, whether or not it also sleeps.
+
+Arguments:
+  queue: The queue to count. Null means all queues that have such a job or an inexact count.
+  bound: How many due jobs and how many scheduled jobs to read per priority, at least 1. Further
+    jobs are found by their recorded errors and steps, for up to `bound` jobs of all queues. At both
+    limits, the counts are lower bounds and `exact` is false.
+
+Errors: JQ001, 22023.
+
+Example:
+  select pgq_sql.retry(job_id => 1, token => 1, error => 'timeout');
+  select retrying, sleeping, exact from pgq_sql.count_substates('emails');
+  -- 1 | 0 | t
+$comment$;
+
 create or replace function create_queue(
   queue text,
   max_attempts integer default null,
@@ -8884,6 +9551,37 @@ Example:
   -- stored
   select too_late, waiting_for[1] from pgq_sql.explain_signal(job_id => 1, name => 'aproved');
   -- null | approved
+$comment$;
+
+comment on function find_jobs is $comment$
+Returns a page of the rows of `all_jobs` that match a filter, in id order.
+
+A job matches if it meets every key of the filter. Unknown keys and null values are rejected.
+
+- `queue`, `group_key`, `worker`, `parent_id`, `external_id`: The job has this value.
+- `state`: One state or an array of states, including the substates of `count_substates`.
+- `ids`: An array of at most 1,000 job ids.
+- `task`: The header of that name, or a dead letter's original one.
+- `payload_has`, `headers_has`: JSON that the payload or the headers contain, tested with `@>`.
+- `error_has`: A substring of the last error, or of a dead letter's original error.
+- `error_pattern`, `reason`: Those of a dead job or dead letter, as `count_dead_by_error` returns
+  them. The empty pattern stands for null. If `state` includes `retrying`, `error_pattern` also
+  selects retrying jobs, as `count_retrying_by_error` returns it.
+- `older_than`, `newer_than`: An interval since the job was enqueued.
+
+Only this function also accepts the key `order`, which is `ascending` (the default) or `descending`.
+
+Arguments:
+  filter: A JSON object with any of the keys above.
+  after: The last id of the previous page, or 0 for the first page. The page has greater ids, or
+    lesser ones in descending order.
+  n: The maximum number of rows, at least 0.
+
+Errors: JQ001, JQ005, 22023.
+
+Example:
+  select job_id, state from pgq_sql.find_jobs('{"queue": "emails", "order": "descending"}', n => 1);
+  -- 4 | done
 $comment$;
 
 create or replace function get_result(job_id bigint)

@@ -91,6 +91,8 @@ _CUSTOM: dict[str, Route] = {
     ),
     "count_matching": Merge("", "least(coalesce(sum(r.value), 0), bound)", _FILTER_QUEUE),
     "count_matching_by_error": Merge("order by r.count desc, r.job_id desc", queue=_FILTER_QUEUE),
+    "count_retrying_by_error": Merge("order by r.count desc, r.job_id desc", queue=_FILTER_QUEUE),
+    "count_substates": Merge('order by r.queue collate "C"', queue="queue"),
     "list_workers": Merge("order by r.worker, r.first_seen_at", queue="queue"),
     "sweep": Merge("group by r.task order by min(r.ordinality)", "r.task, sum(r.count)::bigint"),
     "test_routing": Merge('order by r.queue collate "C", r.pattern collate "C"'),

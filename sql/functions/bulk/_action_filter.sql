@@ -20,6 +20,8 @@ declare
     "replay": ["ready"],
     "discard": ["dead"]
   }'::jsonb;
+  valid constant jsonb := (states -> action)
+    || case when states -> action ? 'scheduled' then to_jsonb(_substate_names()) else '[]' end;
 begin
   perform _check_choice('action', coalesce(action, ''), array(select jsonb_object_keys(states)));
   perform _check_job_filter(filter);
@@ -27,9 +29,9 @@ begin
     raise exception 'filter, payload_has and headers_has must not be empty objects'
       using errcode = '22023', hint = 'To select the jobs of all queues, set older_than to "0".';
   end if;
-  if not (states -> action) @> (filter -> 'state') then
+  if not valid @> (filter -> 'state') then
     raise exception 'cannot % jobs in state %', action, filter -> 'state'
-      using errcode = '22023', hint = format('Valid states are: %s.', states -> action);
+      using errcode = '22023', hint = format('Valid states are: %s.', valid);
   end if;
   if action = 'replay' then
     -- The group and the headers of the job that died are in the payload of its dead letter.
@@ -41,6 +43,9 @@ begin
         ) k (name, value)
         where k.value is not null)
       || coalesce(filter -> 'payload_has', '{}'));
+  end if;
+  if action = 'promote' and filter -> 'state' ? 'retrying' then
+    filter := filter || '{"also_state": "scheduled"}';
   end if;
   return jsonb_build_object('state', states -> action) || filter;
 end

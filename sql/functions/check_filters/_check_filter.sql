@@ -13,7 +13,6 @@ begin
   if queue is not null and _queue_ids(queue) = '{}' then
     perform _find_queue(queue);
   end if;
-  perform _check_choice('state', state,
-    '{ready,scheduled,waiting,suspended,running,dead,done,cancelled}');
+  perform _check_choice('state', state, _state_names());
 end
 $$;

@@ -61,7 +61,7 @@ begin
     elsif key = 'queue' then
       perform _check_filter(filter ->> key, null);
     elsif key = 'state' then
-      perform _check_filter(null, coalesce(s, 'null'))
+      perform _check_choice('state', coalesce(s, 'null'), _state_names() || _substate_names())
       from jsonb_array_elements_text('[]' || value) s;
     elsif key in ('older_than', 'newer_than') then
       begin

@@ -2,8 +2,7 @@
 --
 -- Locks:  none.
 -- Raises: nothing.
--- Notes:  The message is the first line, or the first unindented line after the heading of a Python
---         traceback. An id is a UUID, a hexadecimal word, or a word with two runs of digits.
+-- Notes:  An id is a UUID, a hexadecimal word, or a word with two runs of digits.
 --         The result is null if there is no message. It has no trailing white space, which a user
 --         could not copy from a table.
 --         A dump prints these literals unescaped. They have no carriage return, and no space before
@@ -13,11 +12,7 @@ returns text
 language sql
 immutable
 return nullif(rtrim(left(regexp_replace(
-  left(split_part(ltrim(
-    case when starts_with(error collate "C", 'Traceback (')
-      then regexp_replace(error collate "C", E'^[^\n]*(?:\n [^\n]*)*\n', '')
-      else error
-    end, E'\n ' || chr(13)), E'\n', 1), 1000),
+  _error_message(error) collate "C",
   '[[:xdigit:]]{8}(?:-[[:xdigit:]]{4}){4}[[:xdigit:]]{8}|0x[[:xdigit:]]+'
     '|[[:<:]](?:[[:xdigit:]]{7,}|[a-f]*[0-9][a-f0-9]*)[[:>:]]'
     '|[[:alnum:]]*[0-9][[:alpha:]]+[0-9][[:alnum:]]*|[0-9]+(?:[.,][0-9]+)*',

@@ -10,7 +10,7 @@ return case
   when filter ->> 'state' is null then '{job,dead_job,done_job,done_job_legacy}'::text[]
   else
     case when filter -> 'state' ?| '{ready,scheduled,waiting,suspended,running}'
-      then array['job'] end
+      or filter -> 'state' ?| _substate_names() then array['job'] end
     || case when filter -> 'state' ? 'dead' then array['dead_job'] end
     || case when filter -> 'state' ?| '{done,cancelled}'
       then array['done_job', 'done_job_legacy'] end

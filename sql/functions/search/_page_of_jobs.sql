@@ -43,7 +43,8 @@ begin
     select a.*
     from all_jobs a
     where a.job_id = any (ids)
-      and (filter ->> 'state' is null or filter -> 'state' ? a.state)
+      and (filter ->> 'state' is null or filter -> 'state' ? a.state
+        or filter -> 'state' ?| _substate_names() and a.state in ('ready', 'scheduled'))
       -- retry_backoff is a null constant for done jobs, so a page without any skips history.
       and (a.retry_backoff is not null or any_done)
     order by direction * a.job_id;

@@ -7,6 +7,7 @@
 --         order. A null n sets no limit. `sources` overrides _filter_sources.
 --         The direction in which jobs follow `after` is that of _filter_direction.
 --         Jobs that do not match are returned too, so that the caller knows how far the scan got.
+--         The private key `also_state` is a second condition like `state`.
 --         A name has several queue ids if the queue was dropped and created again.
 --         The branches of `stored` have no WHERE clause, which would keep the planner from merging
 --         their primary keys. It resolves the conditions on `source` separately for each table.
@@ -35,6 +36,8 @@ declare
   queue_ids constant bigint[] := _queue_ids(queue_name);
   only_sources constant text[] := coalesce(sources, _filter_sources(filter));
   states constant jsonb := nullif(filter -> 'state', 'null');
+  also_states constant jsonb := nullif(filter -> 'also_state', 'null');
+  by_substate constant boolean := states ?| _substate_names();
   payload_has constant jsonb := filter -> 'payload_has';
   headers_has constant jsonb := filter -> 'headers_has';
   error_has constant text := filter ->> 'error_has';
@@ -60,16 +63,18 @@ begin
         else 'ready'
       end as state,
       j.worker, j.payload, j.headers, j.last_error, j.group_key, j.enqueued_at, j.parent_id,
-      null as reason
+      null as reason, j.lease_until, _may_have_substate(j, clock) as may_have_substate
     from job j
     union all
     select 'dead_job', d.id, d.queue_id, null, true, 'dead',
-      d.worker, d.payload, d.headers, d.error, d.group_key, d.enqueued_at, d.parent_id, d.reason
+      d.worker, d.payload, d.headers, d.error, d.group_key, d.enqueued_at, d.parent_id, d.reason,
+      null, false
     from dead_job d
     union all
     select d.source, d.id, d.queue_id, null, d.keep_until > clock,
       case d.outcome when 'acked' then 'done' else d.outcome end,
-      d.worker, d.payload, d.headers, d.last_error, d.group_key, d.enqueued_at, d.parent_id, null
+      d.worker, d.payload, d.headers, d.last_error, d.group_key, d.enqueued_at, d.parent_id, null,
+      null, false
     from (
       select 'done_job' as source, * from done_job
       union all
@@ -103,7 +108,10 @@ begin
   select s.id, s.state,
     s.visible
       and (queue_name is null or s.queue_id = any (queue_ids))
-      and (states is null or states ? s.state)
+      and (states is null or states ? s.state
+        or by_substate and s.may_have_substate and (states ? _substate(s.id, clock)) is true)
+      and (also_states is null or also_states ? s.state
+        or s.may_have_substate and (also_states ? _substate(s.id, clock)) is true)
       and (only_worker is null or s.worker = only_worker)
       and (only_group is null or s.group_key = only_group collate "C")
       and (older_than is null or clock - s.enqueued_at >= older_than)
@@ -127,6 +135,9 @@ begin
       -- This comes last, because it costs the most.
       and (only_pattern is null or case
         when s.source = 'dead_job' then only_pattern = coalesce(_error_pattern(s.last_error), '')
+        when states ? 'retrying' and s.may_have_substate and _substate(s.id, clock) = 'retrying'
+          then only_pattern
+            = coalesce(_error_pattern(_retry_error(s.id, s.lease_until, s.last_error)), '')
         when s.source = 'job' and _is_dead_letter(s.payload)
           then only_pattern = coalesce(_error_pattern(s.payload ->> 'error'), '')
         else false

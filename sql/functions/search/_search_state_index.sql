@@ -20,10 +20,11 @@ declare
   first_lane bigint;
   last_lane bigint;
   ids bigint[] := '{}'::bigint[];
-  earliest constant timestamptz := case when states ?| '{ready,running}' then '-infinity'
-    when states ? 'scheduled' then _now() else 'infinity' end;
+  earliest constant timestamptz := case when states ?| '{ready,running,retrying}' then '-infinity'
+    when states ?| '{scheduled,sleeping,awaiting_signal}' then _now() else 'infinity' end;
   latest constant timestamptz := case when states ?| '{waiting,suspended}' then 'infinity'
-    when states ? 'scheduled' then '294276-01-01 UTC' else _now() end;
+    when states ? 'scheduled' or states ?| _substate_names() then '294276-01-01 UTC'
+    else _now() end;
 begin
   for first_lane, last_lane in
     select _first_lane(q.id), _last_lane(q.id) from unnest(queue_ids) q (id)

@@ -29,13 +29,14 @@ Returns a page of the rows of `all_jobs` that match a filter, in id order.
 A job matches if it meets every key of the filter. Unknown keys and null values are rejected.
 
 - `queue`, `group_key`, `worker`, `parent_id`, `external_id`: The job has this value.
-- `state`: One state or an array of states.
+- `state`: One state or an array of states, including the substates of `count_substates`.
 - `ids`: An array of at most 1,000 job ids.
 - `task`: The header of that name, or a dead letter's original one.
 - `payload_has`, `headers_has`: JSON that the payload or the headers contain, tested with `@>`.
 - `error_has`: A substring of the last error, or of a dead letter's original error.
 - `error_pattern`, `reason`: Those of a dead job or dead letter, as `count_dead_by_error` returns
-  them. The empty pattern stands for null.
+  them. The empty pattern stands for null. If `state` includes `retrying`, `error_pattern` also
+  selects retrying jobs, as `count_retrying_by_error` returns it.
 - `older_than`, `newer_than`: An interval since the job was enqueued.
 
 Only this function also accepts the key `order`, which is `ascending` (the default) or `descending`.

@@ -205,6 +205,11 @@ CALLS = {
     "count_jobs": ["count_jobs('plain')", per_queue("count_jobs()")],
     "count_matching": 'count_matching(\'{{"queue": "plain"}}\')',
     "count_matching_by_error": """count_matching_by_error('{{"queue": "q", "task": "t"}}', 10)""",
+    "count_retrying_by_error": [
+        """count_retrying_by_error('{{"queue": "q", "task": "t"}}', 10)""",
+        per_queue("count_retrying_by_error(bound => 10)"),
+    ],
+    "count_substates": ["count_substates('q', 10)", per_queue("count_substates(bound => 10)")],
     "find_jobs": 'find_jobs(\'{{"queue": "plain"}}\')',
     "list_jobs": [
         "list_jobs('plain')",

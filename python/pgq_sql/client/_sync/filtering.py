@@ -10,7 +10,7 @@ from datetime import datetime, timedelta
 from ..._db._caller_transaction import Joinable
 from ..._db._statements import with_run_time
 from ...filters import JobFilter
-from ...models import ErrorCount, JobChange, JobState
+from ...models import ErrorCount, JobChange, JobState, RetryingCount, SubstateCount
 from ...words import JobAction
 from .base import BaseClient
 from .inspect import _job_state
@@ -39,6 +39,27 @@ class Filtering(BaseClient):
         """Like `count_dead_by_error`, for the jobs that match. Requires schema release 0003."""
         rows = self._rows(conn, "count_matching_by_error", filter=filter, bound=bound)
         return [ErrorCount(*row) for row in rows]
+
+    def count_substates(
+        self, queue: str | None = None, bound: int = 1000, *, conn: Joinable | None = None
+    ) -> list[SubstateCount]:
+        """Count the jobs that are retrying, sleeping or awaiting a signal.
+
+        Without `queue`, omit the queues that are known to have none. Requires schema release 0004.
+        """
+        rows = self._rows(conn, "count_substates", queue=queue, bound=bound)
+        return [SubstateCount(*row) for row in rows]
+
+    def count_retrying_by_error(
+        self,
+        filter: JobFilter | None = None,
+        bound: int = 1000,
+        *,
+        conn: Joinable | None = None,
+    ) -> list[RetryingCount]:
+        """Count the retrying jobs that match, by their last error. Requires schema release 0004."""
+        rows = self._rows(conn, "count_retrying_by_error", filter=filter or {}, bound=bound)
+        return [RetryingCount(*row) for row in rows]
 
     def change_jobs(
         self,

@@ -1,0 +1,9 @@
+-- _substate_names: returns the substates that the filter key `state` accepts.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _substate_names()
+returns text[]
+language sql
+immutable
+return '{retrying,sleeping,awaiting_signal}'::text[];

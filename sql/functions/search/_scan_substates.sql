@@ -1,0 +1,79 @@
+-- _scan_substates: returns the jobs of these queues that have a substate, at a bounded cost.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  No index has the substate, because claims would have to update it. The scan reads the
+--         first `bound` due jobs and the first `bound` scheduled jobs of each lane. If a lane has
+--         more, it also reads `bound` error histories, and with `waits` as many jobs with steps.
+--         These belong to any queue, and the most recent tend to have the earliest sweep_at.
+--         A queue in which jobs may have been missed has one more row, with a null job_id.
+create or replace function _scan_substates(queue_ids bigint[], bound integer, waits boolean)
+returns table (queue_id bigint, job_id bigint, substate text)
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+  ids bigint[];
+  long_queues bigint[];
+  failed bigint[];
+  with_steps bigint[] := '{}'::bigint[];
+begin
+  with scanned as (
+    select q.id as queue_id, x.*
+    from unnest(queue_ids) q (id)
+    cross join lateral (
+      select distinct i.id from lane i where i.id between _first_lane(q.id) and _last_lane(q.id)
+    ) l
+    left join _watermark(l.id) m on m.tail <= clock
+    cross join lateral (
+      values (coalesce(m.tail, '-infinity'), clock + interval '1 microsecond'),
+        (clock + interval '1 microsecond', 'infinity')
+    ) r (earliest, before)
+    cross join lateral (
+      select count(*) as total, array_agg(s.id) filter (where s.candidate) as ids
+      from (
+        select j.id, _may_have_substate(j, clock) as candidate
+        from job j
+        where j.lane_id = l.id and j.lane_id > 0 and j.run_at >= r.earliest and j.run_at < r.before
+        order by j.run_at, j.id
+        limit bound
+      ) s
+    ) x
+  )
+  select array(select unnest(s.ids) from scanned s),
+    array(select distinct s.queue_id from scanned s where s.total = bound)
+  into ids, long_queues;
+
+  if long_queues <> '{}' then
+    failed := array(
+      select e.job_id from job_error e where e.sweep_at is not null
+      order by e.sweep_at limit bound);
+    if waits then
+      with_steps := array(
+        select s.job_id from job_step s where s.sweep_at is not null
+        order by s.sweep_at limit bound);
+    end if;
+    ids := ids || failed || with_steps;
+    if bound in (cardinality(failed), cardinality(with_steps)) then
+      return query select q.id, null::bigint, null from unnest(long_queues) q (id);
+    end if;
+  end if;
+
+  return query
+  select x.*
+  from (
+    select _queue_of(j.lane_id), j.id, _substate(j.id, clock) as substate
+    from job j
+    where j.id = any (ids) and _may_have_substate(j, clock)
+      and _queue_of(j.lane_id) = any (queue_ids)
+    offset 0
+  ) x
+  where x.substate is not null;
+end
+$$;
