@@ -25,37 +25,44 @@ from ._syntax import Command, Group
 COMMANDS = {
     name: (panel, module)
     for panel, module, names in (
-        ("Install", "install", "migrate sql version grant revoke"),
-        ("Install", "router", "router"),
-        ("Inspect", "settings", "queues"),
-        ("Inspect", "stats", "stats"),
-        ("Inspect", "listing", "jobs"),
-        ("Inspect", "job", "job wait"),
-        ("Inspect", "listing", "dead blocked"),
-        ("Inspect", "stats", "top workers throughput"),
-        ("Inspect", "topics", "subscriptions"),
-        ("Inspect", "doctor", "doctor"),
-        ("Manage", "settings", "create alter"),
-        ("Manage", "queues", "drop"),
-        ("Manage", "enqueue", "enqueue"),
-        ("Manage", "signals", "signal"),
-        ("Manage", "topics", "publish subscribe unsubscribe"),
-        ("Manage", "dead", "redrive discard unblock"),
-        ("Manage", "control", "cancel promote reschedule suspend resume-jobs"),
-        ("Manage", "control", "restore dead-letter discard-done release-key"),
-        ("Manage", "queues", "purge pause resume sweep"),
-        ("Manage", "transfer", "export import"),
-        ("Manage", "groups", "groups"),
-        ("Manage", "schedules", "schedules"),
-        ("Run", "worker", "worker outbox"),
+        ("Run", "worker", "worker"),
         ("Run", "web", "web"),
         ("Run", "demo", "demo"),
+        ("Monitor", "doctor", "doctor"),
+        ("Monitor", "stats", "stats top throughput workers"),
+        ("Jobs", "listing", "jobs"),
+        ("Jobs", "job", "job wait"),
+        ("Jobs", "enqueue", "enqueue"),
+        ("Jobs", "signals", "signal"),
+        ("Jobs", "control", "cancel promote reschedule suspend resume-jobs release-key"),
+        ("Dead and done jobs", "listing", "dead"),
+        ("Dead and done jobs", "dead", "redrive discard"),
+        ("Dead and done jobs", "control", "dead-letter restore discard-done"),
+        ("Queues", "settings", "queues create alter"),
+        ("Queues", "queues", "pause resume purge drop sweep"),
+        ("Groups", "groups", "groups"),
+        ("Groups", "listing", "blocked"),
+        ("Groups", "dead", "unblock"),
+        ("Schedules and topics", "schedules", "schedules"),
+        ("Schedules and topics", "topics", "publish subscriptions subscribe unsubscribe"),
+        ("Installation", "install", "migrate sql version grant revoke"),
+        ("Other servers", "transfer", "export import"),
+        ("Other servers", "worker", "outbox"),
+        ("Other servers", "router", "router"),
     )
     for name in names.split()
 }
 """The help panel of each command and its module in `_commands`, in the order of `pgq --help`."""
 
-_COMPLETION_OPTIONS = ("install_completion", "show_completion")
+_COMPLETION_OPTIONS = {
+    "install_completion": "Install shell completion.",
+    "show_completion": "Print the completion script.",
+}
+"""Typer's own options, with help texts that fit on one line."""
+_EXIT_CODES = (
+    f"Exit codes: 0 success, {FAILED} failure, {USAGE} usage error,"
+    f" {UNREACHABLE} database unreachable."
+)
 _CONTEXT_SETTINGS = {
     "help_option_names": ["-h", "--help"],
     # Typer would import pydantic to validate None, the default of its own options.
@@ -69,9 +76,11 @@ def _load(name: str, panel: str, module_name: str) -> Any:
     module = vars(import_module(f"._commands.{module_name}", __package__))
     parent = typer.Typer()
     settings: dict[str, Any] = {"rich_help_panel": panel, "context_settings": _CONTEXT_SETTINGS}
+    settings["epilog"] = _EXIT_CODES
     if "group" in module:
         for subcommand in module["group"].registered_commands:
             subcommand.cls, subcommand.context_settings = Command, _CONTEXT_SETTINGS
+            subcommand.epilog = _EXIT_CODES
         parent.add_typer(module["group"], name=name, cls=Group, **settings)
         return typer.main.get_group(parent).commands[name]
     function = module[name.replace("-", "_") + "_" * iskeyword(name)]
@@ -145,9 +154,12 @@ class _LazyGroup(Group):
         return super().main(*arguments, **options)
 
     def get_params(self, ctx: Any) -> list[Any]:
+        parameters = super().get_params(ctx)
+        for one in parameters:
+            one.help = _COMPLETION_OPTIONS.get(one.name, one.help)
         # The shell cannot complete the arguments of a host.
         omitted = _COMPLETION_OPTIONS if current_host.get() else ()
-        return [one for one in super().get_params(ctx) if one.name not in omitted]
+        return [one for one in parameters if one.name not in omitted]
 
     def resolve_command(self, ctx: Any, args: list[str]) -> Any:
         if args[0] == "retry" and not ctx.resilient_parsing:
@@ -190,7 +202,7 @@ def root(
         str | None, typer.Option(help="Schema in which pgq_sql is installed.")
     ] = None,
 ) -> None:
-    """A job queue in PostgreSQL."""
+    """A job queue in PostgreSQL. For a command's options, add --help to it."""
     if context.invoked_subcommand is None:
         print(context.get_help())
         raise typer.Exit(USAGE)

@@ -3,11 +3,14 @@
 import inspect
 import json
 from datetime import UTC, datetime, timedelta
+from decimal import Decimal
 
 import pytest
 
 from pgq_sql import Client
 from pgq_sql.cli._commands import enqueue
+from pgq_sql.tasks import Tasks
+from pgq_sql.testing import drain
 from support.cli import assert_usage_error, pgq, pgq_json
 
 
@@ -77,6 +80,7 @@ class TestEnqueue:
         # `options` passes arguments of later schema releases, and has no flag.
         assert parameters - options == {"self", "options", "conn"}
         assert options - parameters == {
+            "task",
             "queue_option",
             *("many", "group_field", "dedup_field", "external_id_field"),
             *("context", "dsn", "schema", "as_json"),
@@ -229,3 +233,29 @@ class TestEnqueue:
 )
 def test_usage_error(command):
     assert_usage_error(command)
+
+
+class TestTask:
+    def test_a_worker_runs_the_task(self, database, client):
+        tasks, totals = Tasks(client), []
+
+        @tasks.task(name='pay "é"', queue="q")
+        def pay(total: Decimal = Decimal(0)) -> None:
+            totals.append(total)
+
+        command = (database, "enqueue", "q", "--task", 'pay "é"')
+        pgq(*command, '{"total": "9.90"}')
+        pgq(*command)
+        pgq(*command, "--many", "-", text='{"total": 1}\n{"total": 2}\n')
+        drain(client, tasks)
+        assert sorted(totals) == [0, 1, 2, Decimal("9.90")]
+
+    @pytest.mark.parametrize("headers", [" { } ", '{"n": 0.12345678901234567890123}\n'])
+    def test_other_headers_are_kept(self, database, client, headers):
+        pgq(database, "enqueue", "q", "--task", "t", "--headers", headers)
+        assert client.get_job(1).headers["task"] == "t"
+        assert pgq(database, "jobs", "--headers-has", headers, "--count").out == "1\n"
+
+    @pytest.mark.parametrize("rest", ["--task=", "--task t [1]", '--task t --headers {"task":"u"}'])
+    def test_input_that_no_worker_could_run_is_rejected(self, rest):
+        assert_usage_error(f"enqueue q {rest}")

@@ -100,3 +100,19 @@ def test_a_missing_queue_that_looks_like_a_job_id_gets_a_hint(dsn):
     assert "pgq resume-jobs 124" in pgq(dsn, "resume", "124", fails=True).err
     assert "pgq suspend 124 5" in pgq(dsn, "pause", "124", "5", fails=True).err
     assert "resume-jobs" not in pgq(dsn, "resume", "q124", fails=True).err
+
+
+def test_listings_can_start_with_the_newest_job(database, client, monkeypatch):
+    def ids(*arguments):
+        return [job["job_id"] for job in pgq_json(database, *arguments, "--newest")]
+
+    client.enqueue_many("q", [{}] * 5)
+    pgq(database, "dead-letter", "1", "3")
+    assert ids("jobs", "-n", "2") == [5, 4]
+    assert "--after 4" in pgq(database, "jobs", "--newest", "-n", "2").err
+    assert ids("jobs", "q", "--after", "4") == [3, 2, 1]
+    assert ids("dead") == [3, 1]
+    monkeypatch.setattr(listing, "PAGE", 2)
+    assert ids("jobs", "--all") == [5, 4, 3, 2, 1]
+    assert_usage_error("jobs --newest --count")
+    assert_usage_error("dead --newest --by-error")

@@ -1,5 +1,7 @@
 """pgq create, alter, drop, grant and revoke."""
 
+from datetime import timedelta
+
 import pytest
 from psycopg.conninfo import conninfo_to_dict
 
@@ -74,3 +76,14 @@ def test_grant_and_revoke(database, client, role):
 )
 def test_usage_errors(command):
     assert_usage_error(command)
+
+
+def test_the_table_has_the_settings_that_hold_jobs_back(database, client):
+    assert "policy" not in pgq(database, "queues").out
+    client.create_queue("a", max_running=731, rate_limit=947, rate_interval=timedelta(minutes=1))
+    client.create_queue("b", policy="singleton")
+    client.create_queue("c", dead_group="block")
+    client.pause_queue("c")
+    for env in ({}, {"TTY_COMPATIBLE": "1", "NO_COLOR": "1", "COLUMNS": "60"}):
+        words = set(pgq(database, "queues", env=env).out.split())
+        assert {"731", "947/1m", "singleton", "block", "yes"} <= words

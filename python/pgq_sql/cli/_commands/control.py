@@ -34,7 +34,10 @@ def cancel(
     yes: Yes = False,
     dry_run: DryRun = False,
 ) -> Result:
-    """Cancel live jobs, including running ones. Exit with 1 if any is not cancelled."""
+    """Cancel live jobs, including running ones.
+
+    Exit with 1 if any is not cancelled.
+    """
     options = {"cascade": True} if cascade else {}
     return _change(ctx, "cancel", job_ids, job_filter, dry_run, yes=yes, **options)
 
@@ -47,7 +50,10 @@ def promote(
     job_filter: FilterWithoutState,
     dry_run: DryRun = False,
 ) -> Result:
-    """Make scheduled or retrying jobs due now. Exit with 1 if any cannot run."""
+    """Make scheduled or retrying jobs due now.
+
+    Exit with 1 if any cannot run.
+    """
     return _change(ctx, "promote", job_ids, job_filter, dry_run)
 
 
@@ -61,7 +67,10 @@ def reschedule(
     job_filter: Filter,
     dry_run: DryRun = False,
 ) -> Result:
-    """Move jobs to an earlier or later time. Exit with 1 if any is running or not live."""
+    """Move jobs to an earlier or later time.
+
+    Exit with 1 if any is running or not live.
+    """
     if (run_at is None) == (delay is None):
         raise typer.BadParameter("specify exactly one of --run-at or --delay")
     return _change(ctx, "reschedule", job_ids, job_filter, dry_run, run_at=run_at, delay=delay)
@@ -71,7 +80,10 @@ def reschedule(
 def suspend(
     ctx: Invocation, job_ids: OptionalIds = None, *, job_filter: Filter, dry_run: DryRun = False
 ) -> Result:
-    """Keep jobs from being claimed until resume-jobs. Exit with 1 if any is not suspended."""
+    """Keep jobs from being claimed until resume-jobs.
+
+    Exit with 1 if any is not suspended.
+    """
     return _change(ctx, "suspend", job_ids, job_filter, dry_run)
 
 
@@ -83,7 +95,10 @@ def resume_jobs(
     job_filter: FilterWithoutState,
     dry_run: DryRun = False,
 ) -> Result:
-    """Resume suspended jobs. Exit with 1 if any does not exist."""
+    """Resume suspended jobs.
+
+    Exit with 1 if any does not exist.
+    """
     return _change(ctx, "resume", job_ids, job_filter, dry_run)
 
 
@@ -118,7 +133,10 @@ def _outcomes(results: Mapping[int, str], *successes: str) -> Result:
 
 @command("admin")
 def restore(ctx: Invocation, job_ids: JobIds) -> Result:
-    """Return cancelled jobs from history to their queues. Exit with 1 if any is not restored."""
+    """Return cancelled jobs to their queues.
+
+    Exit with 1 if any is not restored from history.
+    """
     return _outcomes(call_for_each(ctx.client, "restore_job", job_ids), "restored", "suspended")
 
 
@@ -128,13 +146,19 @@ def dead_letter(
     job_ids: JobIds,
     error: Annotated[str, typer.Option("--error", help="Error text to record.")] = "failed",
 ) -> Result:
-    """Dead-letter jobs that are not running. Exit with 1 if any is running or not live."""
+    """Dead-letter jobs that are not running.
+
+    Exit with 1 if any is running or not live.
+    """
     return _outcomes(call_for_each(ctx.client, "dead_letter_job", job_ids, error=error), "dead")
 
 
 @command("admin")
 def discard_done(ctx: Invocation, job_ids: JobIds) -> Result:
-    """Permanently delete done or cancelled jobs. Exit with 1 if any is not in history."""
+    """Permanently delete done or cancelled jobs.
+
+    Exit with 1 if any is not in history.
+    """
     return _outcomes(call_for_each(ctx.client, "discard_done", job_ids), "discarded")
 
 
@@ -144,7 +168,10 @@ def release_key(
     queue: Queue,
     key: Annotated[str, typer.Argument(metavar="KEY", help="The dedup key.")],
 ) -> Result:
-    """Free a dedup key for the next enqueue. Exit with 1 if it was not held."""
+    """Free a dedup key for the next enqueue.
+
+    Exit with 1 if it was not held.
+    """
     released = ctx.client.release_dedup_key(queue, key)
     text = "key released" if released else "the key is not held"
     value = {"queue": queue, "dedup_key": key, "released": released}

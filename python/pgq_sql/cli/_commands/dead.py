@@ -51,7 +51,10 @@ def redrive(
     n: Limit = None,
     dry_run: DryRun = False,
 ) -> Result:
-    """Requeue dead jobs and reset their attempts."""
+    """Requeue dead jobs and reset their attempts.
+
+    Exit with 1 if a job is skipped. If a whole queue is selected, only a locked job counts.
+    """
     ways = {"ids": dead_ids, "--letters": letters, A_FILTER: None if letters else job_filter}
     check_selection(ways, {"-n": n is not None})
     if letters and job_filter:
@@ -136,7 +139,10 @@ def discard(
     yes: Yes = False,
     dry_run: DryRun = False,
 ) -> Result:
-    """Permanently delete dead jobs."""
+    """Permanently delete dead jobs.
+
+    Exit with 1 if a job is skipped. If a whole queue is selected, only a locked job counts.
+    """
     check_selection(
         {"ids": dead_ids, A_FILTER: job_filter}, {"-n": n is not None, "--dry-run": dry_run}
     )
@@ -203,7 +209,10 @@ def unblock(
     queue: Queue,
     group: Annotated[str, typer.Argument(metavar="GROUP", help="Key of the blocked group.")],
 ) -> Result:
-    """Let a blocked group continue without its dead jobs. Exit with 1 if it was not blocked."""
+    """Let a blocked group continue without its dead jobs.
+
+    Exit with 1 if it was not blocked.
+    """
     count = ctx.client.unblock_group(queue, group)
     unblocked = f"group unblocked, skipping {pluralize(count, 'dead job')}"
     text = unblocked if count else "the group is not blocked"

@@ -33,7 +33,10 @@ SKIPPED_ON_ROUTER = Finding(
 
 @command("observer")
 def doctor(ctx: Invocation) -> Result:
-    """Run health checks and suggest fixes. Exit with 1 if a finding is an error."""
+    """Run health checks and suggest fixes.
+
+    Exit with 1 if a finding is an error.
+    """
     try:
         findings = [*ctx.client.doctor(), *_check_clocks(ctx.client)]
         if ctx.client.is_router():

@@ -1,5 +1,6 @@
 """`pgq enqueue`."""
 
+import json
 import re
 from collections import Counter
 from collections.abc import Mapping, Sequence
@@ -39,6 +40,12 @@ def enqueue(
     queue: Queue,
     payload: Payload = None,
     *,
+    task: Annotated[
+        str | None,
+        typer.Option(
+            metavar="NAME", help="Run this task. PAYLOAD is an object of its arguments by name."
+        ),
+    ] = None,
     many: Annotated[
         str | None,
         typer.Option(
@@ -58,7 +65,7 @@ def enqueue(
         str | None, typer.Option(help="Use this payload field as the external id.")
     ] = None,
 ) -> Result:
-    """Add a job to a queue, or several jobs with --many."""
+    """Add jobs to a queue."""
     if many is not None and payload is not None:
         raise typer.BadParameter("cannot be combined with --many", param_hint="PAYLOAD")
     fields = (
@@ -73,6 +80,8 @@ def enqueue(
             raise typer.BadParameter(reason, param_hint="--" + name.replace("_", "-"))
     limit = payload_limit(ctx.connect, queue)
     given = {"PAYLOAD": read_payload(payload, limit)} if many is None else read_lines(many, limit)
+    if task is not None:
+        options["headers"] = _task_headers(task, options.get("headers"), given)
     per_job = {
         name: field_values(given, field, flag) for name, field, flag in fields if field is not None
     }
@@ -82,6 +91,24 @@ def enqueue(
     options |= {name: values[0] for name, values in per_job.items()}
     job = ctx.client.enqueue(queue, given["PAYLOAD"], **options)
     return Result(job, f"job {job.job_id}: {job.outcome}")
+
+
+def _task_headers(task: str, headers: Raw | None, payloads: Mapping[str, Raw]) -> Raw:
+    """Check the input of a task, and add its name to the headers."""
+    if not task:
+        raise typer.BadParameter("must not be empty", param_hint="--task")
+    for location, payload in payloads.items():
+        if not payload.text.lstrip().startswith("{"):
+            reason = "with --task, this must be a JSON object of the arguments by name"
+            raise typer.BadParameter(reason, param_hint=location)
+    text = headers.text.strip() if headers else "{}"
+    others = json.loads(text, parse_float=str, parse_int=str)
+    if "task" in others:
+        raise typer.BadParameter("cannot be combined with the header task", param_hint="--task")
+    # The text is extended, so that the numbers in it keep their full precision.
+    return Raw(
+        f'{text[:-1]}{"," if others else ""}"task": {json.dumps(task, ensure_ascii=False)}}}'
+    )
 
 
 def _enqueue_batches(

@@ -38,7 +38,10 @@ group = typer.Typer(invoke_without_command=True)
 @group.callback()
 @command("observer")
 def groups(ctx: Invocation) -> Result | None:
-    """Manage the pauses and limits of single groups. Without a subcommand, list them."""
+    """List, pause and limit groups.
+
+    Without a subcommand, list the groups that are paused or have limits of their own.
+    """
     return _list(ctx.client, None) if ctx.lacks_subcommand() else None
 
 

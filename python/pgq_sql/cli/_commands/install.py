@@ -58,7 +58,10 @@ def migrate(
     shard: Shard = None,
     unlogged: Unlogged = False,
 ) -> Result | None:
-    """Install, upgrade or repair the schema in one transaction, then repair its indexes."""
+    """Install, upgrade or repair the schema.
+
+    The change is one transaction, after which the command repairs the indexes.
+    """
     host = current_host.get()
     if host and not check and (downgrade or to != _install.HEAD):
         fail(f"{host.name} migrate installs only the latest release. {host.release_hint}", USAGE)
@@ -155,7 +158,10 @@ def sql(
 
 @command(dsn=None, schema=None)
 def version(_: Invocation) -> Result:
-    """Print the package version and the latest schema release that it includes."""
+    """Print the versions of the package and its schema.
+
+    The schema version is the latest release that the package includes.
+    """
     package, release = metadata.version("pgq_sql"), _install.resolve(_install.HEAD)
     text = f"pgq_sql {package}, schema release {release}"
     return Result({"package": package, "schema_release": release}, text)
@@ -163,14 +169,20 @@ def version(_: Invocation) -> Result:
 
 @command(OWNER)
 def grant(ctx: Invocation, role: Role, capabilities: Capabilities) -> Result:
-    """Grant capabilities to a role. Only the schema's owner can do this."""
+    """Grant capabilities to a role.
+
+    Only the schema's owner can do this.
+    """
     _change_access(ctx.client, "grant_access", role, capabilities)
     return capabilities_changed(role, "granted", capabilities)
 
 
 @command(OWNER)
 def revoke(ctx: Invocation, role: Role, capabilities: Capabilities) -> Result:
-    """Revoke capabilities from a role. Only the schema's owner can do this."""
+    """Revoke capabilities from a role.
+
+    Only the schema's owner can do this.
+    """
     _change_access(ctx.client, "revoke_access", role, capabilities)
     return capabilities_changed(role, "revoked", capabilities)
 

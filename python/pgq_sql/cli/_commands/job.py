@@ -44,7 +44,11 @@ def wait(
     job_id: JobId,
     timeout: Annotated[timedelta | None, duration_option("Stop waiting after this long.")] = None,
 ) -> None:
-    """Wait until a job has ended, and print its result."""
+    """Wait for a job and print its result.
+
+    Exit with 1 if the job is dead or cancelled or its result is not kept, and with 124 after the
+    timeout.
+    """
     try:
         result = ctx.client.wait(job_id, timeout)
     except WaitTimeout as error:
@@ -54,7 +58,11 @@ def wait(
 
 @command("observer")
 def job(ctx: Invocation, job_id: JobId) -> Result:
-    """Show a live, dead or done job, why it is waiting, its steps and its failed attempts."""
+    """Show a job and why it is waiting.
+
+    The job can be live, dead or done. Its steps and failed attempts follow. Exit with 1 if it does
+    not exist.
+    """
     found = ctx.client.get_job(job_id)
     errors, external_ids, reasons = compatibility.job_details(ctx.client, job_id)
     if found is None:

@@ -39,6 +39,7 @@ QueueArgument = Annotated[str | None, typer.Argument(metavar="QUEUE", help="Same
 After = Annotated[int, integer_option("Start after this job id, for paging.", minimum=0)]
 Limit = Annotated[int, integer_option("Maximum number of jobs to list.", "-n", minimum=0)]
 All = Annotated[bool, typer.Option("--all", help="List all matches. Overrides -n.")]
+Newest = Annotated[bool, typer.Option("--newest", help="Start with the newest job.")]
 
 
 @command("observer")
@@ -52,14 +53,19 @@ def jobs(
     after: After = 0,
     n: Limit = 100,
     everything: All = False,
+    newest: Newest = False,
 ) -> Result | None:
-    """List or count live, dead and done jobs, ordered by id."""
+    """List or count jobs.
+
+    The list has live, dead and done jobs, ordered by id.
+    """
     job_filter = _with_queue(job_filter, queue_argument)
     if count and after:
         raise typer.BadParameter("cannot be combined with --count", param_hint="--after")
     if bound is not None and not count:
         raise typer.BadParameter("requires --count", param_hint="--bound")
     if count:
+        ctx.reject("with --count", "newest")
         total = ctx.client.count_matching(with_stored_pattern(ctx.client, job_filter), bound=bound)
         return Result({"count": total}, str(total))
     layout = Table(
@@ -67,7 +73,7 @@ def jobs(
         if_empty="no matching jobs",
         optional=("priority", "worker", "attempt", "run at"),
     )
-    _print_jobs(ctx, job_filter, layout, after, None if everything else n)
+    _print_jobs(ctx, job_filter, layout, after, None if everything else n, newest)
     return None
 
 
@@ -83,11 +89,13 @@ def dead(
     after: After = 0,
     n: Limit = 100,
     everything: All = False,
+    newest: Newest = False,
 ) -> None:
-    """List dead jobs and their last errors, ordered by id."""
+    """List dead jobs and their errors."""
     job_filter = _with_queue(job_filter, queue_argument)
     queue = job_filter.get("queue")
     if by_error:
+        ctx.reject("with --by-error", "newest")
         if after:
             raise typer.BadParameter("cannot be combined with --by-error", param_hint="--after")
         _print_by_error(ctx, job_filter, None if everything else n)
@@ -97,13 +105,14 @@ def dead(
         if_empty="no matching dead jobs",
         optional=("attempt", "reason", "died at"),
     )
-    _print_jobs(ctx, {**job_filter, "state": "dead"}, layout, after, None if everything else n)
+    dead_jobs: JobFilter = {**job_filter, "state": "dead"}
+    _print_jobs(ctx, dead_jobs, layout, after, None if everything else n, newest)
     note_dead_letters(compatibility.dead_letters(ctx.client), queue)
 
 
 @command("observer")
 def blocked(ctx: Invocation) -> Result:
-    """List the groups that are blocked by a dead job."""
+    """List the groups that a dead job blocks."""
     found = ctx.client.blocked_groups()
     names = ("queue", "group", "dead job", "died at", "error")
     rows = (
@@ -133,12 +142,11 @@ _CELLS: dict[str, Callable[[JobState], object]] = {
 
 
 def _print_jobs(
-    ctx: Invocation, job_filter: JobFilter, layout: Table, after: int, n: int | None
+    ctx: Invocation, job_filter: JobFilter, layout: Table, after: int, n: int | None, newest: bool
 ) -> None:
     """Print `n` jobs and say on stderr whether more exist, or print all jobs page by page."""
-    fetch = partial(
-        compatibility.find_jobs, ctx.client, with_stored_pattern(ctx.client, job_filter)
-    )
+    stored = with_stored_pattern(ctx.client, job_filter)
+    fetch = partial(compatibility.find_jobs, ctx.client, stored, newest=newest)
     size = PAGE if n is None else n
     first = fetch(after, size)
 

@@ -35,7 +35,10 @@ def drop(
     ] = False,
     yes: Yes = False,
 ) -> Result:
-    """Drop a queue and its subscriptions. Its dead jobs can no longer be redriven."""
+    """Drop a queue and its subscriptions.
+
+    Its dead jobs can no longer be redriven.
+    """
     confirm(f"Drop the queue {queue!r}{' and delete its live jobs' if force else ''}?", yes=yes)
     try:
         removed = ctx.client.drop_queue(queue, force=force)
@@ -48,7 +51,10 @@ def drop(
 
 @command("admin")
 def purge(ctx: Invocation, queue: Names, yes: Yes = False) -> Result:
-    """Permanently delete the live jobs of queues, except running jobs. Dead jobs are kept."""
+    """Permanently delete the live jobs of queues.
+
+    Running jobs and dead jobs are kept.
+    """
     which = ", ".join(queue)
     confirm(f"Permanently delete all live jobs of {which} that are not running?", yes=yes)
     removed = call_for_each(ctx.client, "purge_queue", queue).items()
@@ -60,7 +66,10 @@ def purge(ctx: Invocation, queue: Names, yes: Yes = False) -> Result:
 
 @command("admin")
 def pause(ctx: Invocation, queue: NamesOrAll = None, everything: All = False) -> Result:
-    """Pause queues, so that claims return no jobs. Running jobs and enqueue are not affected."""
+    """Pause queues, so that claims return no jobs.
+
+    Running jobs and enqueue are not affected.
+    """
     names, is_complete = _select(ctx, queue, everything)
     changed = _change_queues(ctx.client, "pause_queue", names, for_jobs="suspend")
     result = changes("queue", changed, "paused", "was already paused")
@@ -69,7 +78,10 @@ def pause(ctx: Invocation, queue: NamesOrAll = None, everything: All = False) ->
 
 @command("admin")
 def resume(ctx: Invocation, queue: NamesOrAll = None, everything: All = False) -> Result:
-    """Resume paused queues. For suspended jobs, see resume-jobs."""
+    """Resume paused queues.
+
+    For suspended jobs, see resume-jobs.
+    """
     names, is_complete = _select(ctx, queue, everything)
     changed = _change_queues(ctx.client, "resume_queue", names, for_jobs="resume-jobs")
     result = changes("queue", changed, "resumed", "was not paused")
@@ -112,7 +124,10 @@ def sweep(
         bool, typer.Option("--until-done", help="Repeat until no work is left.")
     ] = False,
 ) -> Result:
-    """Run maintenance: expired leases, expired jobs and history."""
+    """Run maintenance.
+
+    It handles expired leases, expired jobs and history.
+    """
     client = ctx.client
     done: dict[str, int] = {}
     with progress("swept", None, quiet=ctx.as_json) as show:

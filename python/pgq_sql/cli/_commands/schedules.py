@@ -52,7 +52,10 @@ group = typer.Typer(invoke_without_command=True)
 @group.callback()
 @command("observer")
 def schedules(ctx: Invocation) -> Result | None:
-    """Manage schedules. Without a subcommand, list them."""
+    """List and manage schedules.
+
+    Without a subcommand, list them.
+    """
     return _list(ctx.client) if ctx.lacks_subcommand() else None
 
 
@@ -154,7 +157,10 @@ def resume(ctx: Invocation, names: Names) -> Result:
 @group.command()
 @command("admin")
 def run(ctx: Invocation, name: Name) -> Result:
-    """Enqueue a schedule's job now. Exit with 1 if another job prevents that."""
+    """Enqueue a schedule's job now.
+
+    Exit with 1 if another job prevents that.
+    """
     result = ctx.client.run_schedule(name)
     return Result(
         {"name": name, "job_id": result.job_id, "outcome": result.outcome},

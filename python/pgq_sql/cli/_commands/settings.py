@@ -26,7 +26,7 @@ from .._input.options import (
 from .._operations import compatibility
 from .._output.messages import NO_QUEUES
 from .._output.tables import Table
-from .._output.values import format_limit
+from .._output.values import format_duration, format_limit
 
 SETTINGS: dict[str, object] = {
     **RUN_OPTIONS,
@@ -70,11 +70,22 @@ TABLE_COLUMNS = (
     *("retry_delay", "expires_in", "keep_done", "keep_dead", "dead_letter_queue"),
 )
 """The columns that commonly differ between queues."""
+LIMIT_DEFAULTS = {
+    "policy": "standard",
+    "max_running": None,
+    "rate_limit": None,
+    "group_limit": 1,
+    "dead_group": "skip",
+}
+"""The settings that hold jobs back. The table has those that differ from this in some queue."""
 
 
 @command("admin")
 def create(ctx: Invocation, queue: Queue, settings: Settings) -> Result:
-    """Create a queue. An existing queue is not changed."""
+    """Create a queue.
+
+    An existing queue is not changed.
+    """
     created = ctx.client.create_queue(queue, **_arguments(**settings))
     status = "created" if created else "already exists and was not changed"
     # Scripts that were written for earlier releases read the key "made".
@@ -89,7 +100,10 @@ def alter(
     settings: Settings,
     reset: Reset = None,
 ) -> Result:
-    """Change the settings of a queue. Existing jobs keep their retry and expiry settings."""
+    """Change the settings of a queue.
+
+    Existing jobs keep their retry and expiry settings.
+    """
     names = names_to_reset(reset, SETTINGS, settings)
     changed = ctx.client.alter_queue(queue, reset=names, **_arguments(**settings))
     status = "altered" if changed else "already has these settings"
@@ -127,14 +141,21 @@ def queues(ctx: Invocation) -> Result:
         for row in found
     ]
     rare = {name for given in options.values() for name in given}
-    rare |= {"group_limit" for row in rows if row["group_limit"] != 1}
+    rare |= {name for name, usual in LIMIT_DEFAULTS.items() for row in rows if row[name] != usual}
     shown = [*TABLE_COLUMNS, *sorted(rare)]
     names = [name.replace("_", " ") for name in shown]
-    cells = ([_cell(name, row.get(name)) for name in shown] for row in rows)
-    return Result(rows, Table(names, cells, if_empty=NO_QUEUES, optional=names[:0:-1]))
+    cells = ([_cell(name, row) for name in shown] for row in rows)
+    # A narrow terminal keeps the settings that hold jobs back.
+    kept = {"queue", *LIMIT_DEFAULTS, "group_rate_limit", "group_rate_interval"}
+    kept |= {"paused" for row in rows if row["paused"]}
+    optional = [name.replace("_", " ") for name in reversed(shown) if name not in kept]
+    return Result(rows, Table(names, cells, if_empty=NO_QUEUES, optional=optional))
 
 
-def _cell(name: str, value: object) -> object:
+def _cell(name: str, row: dict[str, Any]) -> object:
+    value = row.get(name)
+    if name == "rate_limit" and value is not None:
+        return f"{value}/{format_duration(row['rate_interval'])}"
     if name == "group_limit":
         return format_limit(value)
     return format_window(value) if isinstance(value, RetryWindow) else value

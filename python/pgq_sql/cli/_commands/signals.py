@@ -37,7 +37,10 @@ def signal(
         str | None, typer.Option(help="Select the job by its external id instead of ID.")
     ] = None,
 ) -> Result:
-    """Send a signal to a job. Exit with 1 if the job is neither live nor dead."""
+    """Send a signal to a job.
+
+    Exit with 1 if the job is neither live nor dead.
+    """
     if (queue is None) != (external_id is None):
         raise typer.BadParameter("specify both --queue and --external-id, or neither")
     arguments = words if queue is not None else words[1:]

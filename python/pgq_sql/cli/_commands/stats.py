@@ -58,7 +58,10 @@ def stats(
     ctx: Invocation,
     queue: Annotated[list[str] | None, typer.Argument(help="Queue names. Default: all.")] = None,
 ) -> Result:
-    """Count the jobs of each queue by state. Counts of large queues are lower bounds."""
+    """Count the jobs of each queue by state.
+
+    Counts of large queues are lower bounds.
+    """
     found = _read(ctx.client, queue)
     return Result(found, Table(HEADINGS, map(_row, found), if_empty=NO_QUEUES))
 
@@ -96,7 +99,10 @@ def top(
     ctx: Invocation,
     once: Annotated[bool, typer.Option("--once", help="Print the table once and exit.")] = False,
 ) -> Result | None:
-    """Show the statistics of all queues, refreshed every second until Ctrl-C."""
+    """Watch the statistics of all queues.
+
+    They are refreshed every second until Ctrl-C.
+    """
     found = _read(ctx.client)
     if once or ctx.as_json or (output := terminal()) is None:
         return Result(found, Table(HEADINGS, _rows_with_total(found)))
@@ -155,7 +161,10 @@ def _rows_with_total(found: Sequence[Stats]) -> list[list[object]]:
 
 @command("observer")
 def workers(ctx: Invocation, queue: OneQueue = None) -> Result:
-    """List the workers, and whether each is live, stalled, silent or stopped."""
+    """List the workers and their states.
+
+    A worker is live, stalled, silent or stopped.
+    """
     found = ctx.client.list_workers(queue)
     names = (
         *("worker", "state", "queues", "running", "concurrency"),
@@ -183,7 +192,10 @@ def throughput(
         timedelta | None, duration_option("Time per row. Default: a twelfth of the period.")
     ] = None,
 ) -> Result:
-    """Show finished jobs, backlog, and wait and run times over the last hour."""
+    """Show the activity of the last hour.
+
+    The figures are finished jobs, backlog, and wait and run times.
+    """
     if period is None:
         period = timedelta(hours=1)
     if step is None:

@@ -56,7 +56,7 @@ def subscriptions(
 
 @command("admin")
 def subscribe(ctx: Invocation, pattern: Pattern, queue: Queue) -> Result:
-    """Subscribe a queue to the topics that match a pattern."""
+    """Subscribe a queue to a pattern of topics."""
     changed = ctx.client.subscribe(pattern, queue)
     status = "subscribed to" if changed else "was already subscribed to"
     return _result(pattern, queue, changed, status)
@@ -64,7 +64,10 @@ def subscribe(ctx: Invocation, pattern: Pattern, queue: Queue) -> Result:
 
 @command("admin")
 def unsubscribe(ctx: Invocation, pattern: Pattern, queue: Queue) -> Result:
-    """Remove a subscription. Jobs that are already in the queue are kept."""
+    """Remove a subscription.
+
+    Jobs that are already in the queue are kept.
+    """
     changed = ctx.client.unsubscribe(pattern, queue)
     status = "unsubscribed from" if changed else "was not subscribed to"
     return _result(pattern, queue, changed, status)

@@ -26,7 +26,10 @@ def export(
         list[str] | None, typer.Argument(metavar="QUEUE", help="Queue names. Default: all.")
     ] = None,
 ) -> None:
-    """Write queues and their jobs to stdout as JSON Lines, from one snapshot."""
+    """Write queues and their jobs to stdout.
+
+    The output is JSON Lines, from one snapshot.
+    """
     client = ctx.client
     with progress("lines written", None, quiet=ctx.as_json or sys.stdout.isatty()) as show:
         try:
@@ -59,7 +62,10 @@ def import_(
         int, integer_option("Maximum number of characters in a line.", minimum=MAX_LENGTH)
     ] = MAX_LENGTH,
 ) -> Result:
-    """Import the output of pgq export in one transaction. The jobs get new ids."""
+    """Import the output of export.
+
+    The import is one transaction. The jobs get new ids.
+    """
     client = ctx.client
     with progress("lines read", None, quiet=ctx.as_json) as show:
         counts = client.import_jobs(_lines(file, max_line, show))

@@ -28,7 +28,10 @@ def web(
         timedelta | None, duration_option("Time limit of each query. Default: 5s.")
     ] = None,
 ) -> None:
-    """Serve the web dashboard until Ctrl-C."""
+    """Serve the dashboard.
+
+    The command runs until Ctrl-C.
+    """
     check_dsn(ctx.dsn)
     options = {"schema": ctx.schema, "read_only": read_only, "hide_payloads": hide_payloads}
     if statement_timeout is not None:

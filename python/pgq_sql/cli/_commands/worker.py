@@ -152,9 +152,10 @@ def worker(
         str, choice_option(LogLevel, "LEVEL", "Log level: debug, info, warning or error.")
     ] = "info",
 ) -> Result:
-    """Run a worker until SIGTERM or Ctrl-C, then print a summary.
+    """Run a worker.
 
-    A second signal stops the worker without waiting for its handlers.
+    It runs until SIGTERM or Ctrl-C, and then prints a summary. A second signal stops the worker
+    without waiting for its handlers.
     """
     values = dict(locals())
     if health_port is None:
@@ -207,7 +208,10 @@ def outbox(
     sweep_interval: SweepInterval = "1m",
     until_idle: UntilIdle = False,
 ) -> Result:
-    """Forward the jobs of an outbox to another server until SIGTERM or Ctrl-C."""
+    """Forward the jobs of an outbox to another server.
+
+    The command runs until SIGTERM or Ctrl-C.
+    """
     check_dsn(ctx.dsn)
     check_dsn(target_dsn, "Check --target-dsn.")
     with (

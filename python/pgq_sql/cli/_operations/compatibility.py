@@ -161,8 +161,17 @@ def queue_options(client: Client) -> dict[str, dict[str, object]]:
     return options
 
 
-def find_jobs(client: Client, job_filter: Any, after: int, n: int) -> list[JobState]:
+def find_jobs(
+    client: Client, job_filter: Any, after: int, n: int, *, newest: bool = False
+) -> list[JobState]:
     """Return a page of jobs. This fails on release 0001 if its `list_jobs` lacks a filter key."""
+    if newest:
+        if (release := client.schema_version()) < "0003":
+            raise VersionMismatch(
+                f"--newest requires schema release 0003, but {release} is installed",
+                hint="Run: pgq migrate",
+            )
+        job_filter = {**job_filter, "order": "descending"}
     if job_filter.keys() <= {"queue", "state", "worker", "payload_has"}:
         return client.list_jobs(**job_filter, after=after, n=n)
     return client.find_jobs(job_filter, after=after, n=n)

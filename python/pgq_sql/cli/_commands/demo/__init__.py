@@ -80,7 +80,10 @@ def demo(
     ] = False,
     port: Port = PORT,
 ) -> None:
-    """Count the lines of Python's standard library, with a job for each file."""
+    """Run a demonstration.
+
+    It counts the lines of Python's standard library, with a job for each file.
+    """
     from rich.console import Console
 
     queues = {QUEUE: 0}
