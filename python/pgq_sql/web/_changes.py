@@ -200,7 +200,7 @@ def selected(request: Request) -> Result:
 def ask_matching(request: Request) -> Response:
     """Ask whether to change the jobs that match a filter."""
     name, given = _name(request), _filter.conditions(request)
-    rows = _change(request, None, True, action=name, filter=_filter.as_json(request))
+    rows = _change(request, None, True, action=name, filter=_filter.as_json(request, given))
     notes = [_MORE] if rows and rows[0]["next_cursor"] else []
     back = url(request, "/jobs", **given)
     return ask_about_jobs(request, name, outcomes_of(rows), given, back, notes)
@@ -215,7 +215,7 @@ def matching(request: Request) -> Result:
     is_router = client_of(request).is_router()
     first_id = integer("first_id", request.state.form.get("first_id", "0")) if is_router else 0
     cursor = f"{max(first_id - 1, 0)}:{confirmed_number(request, 'last_id')}"
-    job_filter = _filter.as_json(request)
+    job_filter = _filter.as_json(request, given)
     outcomes = _change_confirmed(request, action=name, filter=job_filter, cursor=cursor)
     if listed := confirmed_ids(request):
         outcomes += [("skipped", one) for one in sorted(listed - {one for _, one in outcomes})]

@@ -1,15 +1,18 @@
-"""Counts the matches of a filter in each state, without reading a large backlog or history."""
+"""Counts the jobs of a queue or a filter by state, without reading a whole backlog or history."""
 
 from __future__ import annotations
 
 import json
+from collections.abc import Iterable
+from typing import get_args
 
 from starlette.requests import Request
 
 from .._interface._catalog import FUNCTIONS
 from ..models import QueueState
-from ._format import Count, state_counts
-from ._queries import BOUND, PAGE, select
+from ..words import State
+from ._format import Count
+from ._queries import BOUND, PAGE, client_of, has_release, select
 
 SEARCHED = 5000
 """A page searches jobs that the user did not ask for only if there are fewer than this."""
@@ -27,13 +30,49 @@ def matching(request: Request, job_filter: str, bound: int = BOUND, **changes: o
     return Count(row["n"], row["n"] >= bound)
 
 
+def check(request: Request, job_filter: str) -> None:
+    """Raise the error that a search with this filter would raise."""
+    # An empty list of ids avoids reading jobs. Release 0002 lacks that key.
+    no_jobs: dict[str, object] = {"ids": []} if has_release(request, "0003") else {}
+    source = "{schema}.count_matching(%(no_jobs)s::jsonb || %(filter)s::jsonb, 1) n"
+    select(request, ["n"], source, no_jobs=json.dumps(no_jobs), filter=job_filter)
+
+
 def stored(request: Request, states: tuple[str, ...], queue: str | None = None) -> Count:
     """Count the jobs that a search of these states would read, up to `SEARCHED`."""
     return matching(request, json.dumps({"queue": queue} if queue else {}), SEARCHED, state=states)
 
 
-def by_state(request: Request, given: dict[str, str], job_filter: str) -> dict[str | None, Count]:
-    """Return the counts of the tabs. None is the tab of all states. A costly count is omitted."""
+def of_queue(request: Request, stats: QueueState) -> dict[str, Count]:
+    """Return the count of each state, from statistics that were read with `BOUND`."""
+    if not stats.exact and stats.ready < BOUND <= stats.ready + stats.running:
+        # The running jobs used a part of the bound, and a search would count more ready jobs.
+        more = client_of(request).queue_stats(stats.queue, bound=BOUND + stats.running)
+        if more.ready >= BOUND or more.exact:
+            return _state_counts(more)
+    return _state_counts(stats)
+
+
+def _state_counts(stats: QueueState) -> dict[str, Count]:
+    result: dict[str, Count] = {}
+    # queue_stats applies the bound to each of these groups as a whole.
+    for states in (("ready", "running"), ("scheduled",), ("waiting", "suspended"), ("dead",)):
+        values = {state: getattr(stats, state) for state in states}
+        more = not stats.exact and sum(values.values()) >= BOUND
+        result |= {state: Count(count, more) for state, count in values.items()}
+    # It reads running jobs before ready ones.
+    if stats.running < BOUND:
+        result["running"] = Count(stats.running)
+    return result
+
+
+def by_state(
+    request: Request, given: dict[str, str], job_filter: str, listed: Count
+) -> dict[str | None, Count]:
+    """Return the counts of the tabs. None is the tab of all states. A costly count is omitted.
+
+    The current tab has the count of the `listed` search, so that it agrees with the heading.
+    """
     queue, plain = given.get("queue"), given.keys() <= {"queue", "state"}
     counts: dict[str | None, Count] = {}
     for states in (LIVE, ("dead",), _HISTORY):
@@ -46,10 +85,16 @@ def by_state(request: Request, given: dict[str, str], job_filter: str) -> dict[s
             counts |= {state: matching(request, job_filter, state=state) for state in states}
         elif plain:
             counts[states[0]] = matching(request, job_filter, state=states[0])
-    if len(counts) == len((*LIVE, "dead", *_HISTORY)):
-        total = sum(count.value for count in counts.values())
-        counts[None] = Count(min(total, BOUND), total >= BOUND)
-    return counts
+    counts[given.get("state")] = listed
+    total = _sum(counts.get(state, Count(0, more=True)) for state in get_args(State))
+    if total.value >= BOUND or not total.more:
+        counts.setdefault(None, total)
+    return {state: count for state, count in counts.items() if count.value or not count.more}
+
+
+def _sum(counts: Iterable[Count]) -> Count:
+    parts = list(counts)
+    return Count(sum(one.value for one in parts), any(one.more for one in parts))
 
 
 def _backlog(request: Request, queue: str | None) -> dict[str, Count]:
@@ -62,10 +107,5 @@ def _backlog(request: Request, queue: str | None) -> dict[str, Count]:
     rows = select(request, columns, source, queue=queue, n=PAGE + 1, bound=BOUND)
     if len(rows) > PAGE:
         return {}
-    queues = [state_counts(QueueState(**row)) for row in rows]
-    return {
-        state: Count(
-            sum(one[state].value for one in queues), any(one[state].more for one in queues)
-        )
-        for state in LIVE
-    }
+    queues = [of_queue(request, QueueState(**row)) for row in rows]
+    return {state: _sum(one[state] for one in queues) for state in LIVE}

@@ -3,8 +3,10 @@
 from __future__ import annotations
 
 import json
+from typing import NamedTuple
 
 import psycopg
+from starlette.datastructures import QueryParams
 from starlette.exceptions import HTTPException
 from starlette.requests import Request
 
@@ -15,36 +17,46 @@ NO_ERROR = "(0 characters)"
 """Stands for the empty error pattern, which a form would omit. No pattern contains a digit."""
 
 _NOT_CONDITIONS = ("after", "before", "outcome")
-_JSON_KEYS = ("payload_has", "headers_has")
-_INPUTS = {
-    "queue": ("Queue", ""),
-    "external_id": ("External id", ""),
-    "task": ("Task", ""),
-    "error_has": ("Error contains", ""),
-    "error_pattern": ("Error group", "as on the Dead page"),
-    "reason": ("Dead because", "e.g. expired"),
-    "payload_has": ("Payload contains", '{"key": "value"}'),
-    "headers_has": ("Headers contain", '{"key": "value"}'),
-    "group_key": ("Group", ""),
-    "worker": ("Worker", ""),
-    "ids": ("Job ids", "e.g. 12, 15"),
-    "parent_id": ("Parent id", ""),
-    "older_than": ("Older than", "e.g. 2 hours"),
-    "newer_than": ("Newer than", "e.g. 15 min"),
+JSON_KEYS = ("payload_has", "headers_has")
+
+
+class Key(NamedTuple):
+    """How the search box names and describes a key of the filter."""
+
+    word: str
+    description: str
+
+
+KEYS = {
+    "queue": Key("queue", "name of the queue"),
+    "task": Key("task", "name of the task"),
+    "state": Key("state", "such as ready or dead"),
+    "error_has": Key("error", 'text in the last error, such as "timed out"'),
+    "payload_has": Key("payload", 'contains JSON, such as {"user": 7}'),
+    "headers_has": Key("headers", 'contain JSON, such as {"tenant": 7}'),
+    "group_key": Key("group", "key of the group"),
+    "worker": Key("worker", "name of the worker"),
+    "older_than": Key("older_than", "time since the enqueue, such as 2h"),
+    "newer_than": Key("newer_than", "time since the enqueue, such as 15min"),
+    "external_id": Key("external_id", "id that the producer gave"),
+    "ids": Key("ids", "job ids, such as 12,15"),
+    "parent_id": Key("parent", "id of the parent job"),
+    "reason": Key("reason", "why the job died, such as expired"),
+    "error_pattern": Key("error_pattern", "pattern of an error group"),
 }
 
 
-def inputs(request: Request) -> dict[str, tuple[str, str]]:
-    """Return the label and the placeholder of each text field of the search form."""
-    hidden = ("task", *_JSON_KEYS) if request.state.hide_payloads else ()
-    return {key: texts for key, texts in _INPUTS.items() if key not in hidden}
+def keys(request: Request) -> list[str]:
+    """Return the keys that this dashboard accepts."""
+    hidden = ("task", *JSON_KEYS) if request.state.hide_payloads else ()
+    return [key for key in KEYS if key not in hidden]
 
 
-def conditions(request: Request) -> dict[str, str]:
-    """Return the filter's keys and values. Ignoring a key would select too many jobs."""
-    allowed = ["state", *inputs(request)]
+def conditions(request: Request, query: QueryParams | None = None) -> dict[str, str]:
+    """Return the filter in `query` or in the URL. Ignoring a key would select too many jobs."""
+    allowed = keys(request)
     given = {}
-    for key, value in request.query_params.multi_items():
+    for key, value in (request.query_params if query is None else query).multi_items():
         if key in _NOT_CONDITIONS or not value:
             continue
         if key not in allowed:
@@ -63,16 +75,16 @@ def _parse(key: str, text: str) -> object:
     return "" if (key, text) == ("error_pattern", NO_ERROR) else text
 
 
-def as_json(request: Request) -> str:
+def as_json(request: Request, given: dict[str, str]) -> str:
     """Return the filter as JSON text. The server parses JSON values, so numbers remain exact."""
     members = []
-    for key, value in conditions(request).items():
-        if key in _JSON_KEYS:
+    for key, value in given.items():
+        if key in JSON_KEYS:
             try:
                 select(request, ["true"], "jsonb_typeof(%(value)s::jsonb)", value=value)
             except (InvalidArgument, psycopg.errors.StatementTooComplex):
                 message = f'{key} must be valid JSON, such as {{"tenant": 7}}.'
                 raise HTTPException(400, message) from None
-        text = value if key in _JSON_KEYS else json.dumps(_parse(key, value), ensure_ascii=False)
+        text = value if key in JSON_KEYS else json.dumps(_parse(key, value), ensure_ascii=False)
         members.append(f'"{key}": {text}')
     return "{" + ", ".join(members) + "}"

@@ -10,7 +10,6 @@ from datetime import UTC, datetime, timedelta
 from markupsafe import Markup
 
 from .._interface._options import UNLIMITED
-from ..models import QueueState
 from ._queries import BOUND
 
 MISSING = "\N{EN DASH}"
@@ -84,32 +83,16 @@ def jobs(count: int) -> str:
 
 @dataclass(frozen=True)
 class Count:
-    """A number of jobs. If there may be `more`, its text ends with +."""
+    """A number of jobs. If there may be `more`, its text ends with +.
+
+    The text stops at `BOUND`, so that a sum agrees with a search for the same jobs.
+    """
 
     value: int
     more: bool = False
 
     def __str__(self) -> str:
-        return f"{self.value:,}{'+' if self.more else ''}"
-
-
-def counts(stats: QueueState) -> dict[str, str]:
-    """Format the count of each state."""
-    return {state: str(count) for state, count in state_counts(stats).items()}
-
-
-def state_counts(stats: QueueState) -> dict[str, Count]:
-    """Return the count of each state."""
-    result: dict[str, Count] = {}
-    # queue_stats applies the bound to each of these groups as a whole.
-    for states in (("ready", "running"), ("scheduled",), ("waiting", "suspended"), ("dead",)):
-        values = {state: getattr(stats, state) for state in states}
-        more = not stats.exact and sum(values.values()) >= BOUND
-        result |= {state: Count(count, more) for state, count in values.items()}
-    # It reads running jobs before ready ones.
-    if stats.running < BOUND:
-        result["running"] = Count(stats.running)
-    return result
+        return f"{min(self.value, BOUND):,}{'+' if self.more or self.value >= BOUND else ''}"
 
 
 def headline(error: str) -> str:
@@ -135,4 +118,4 @@ def json(text: str | None, length: int = MAX_JSON) -> str:
     return _JSON_TOKEN.sub(indent, text[:length]) + rest
 
 
-FILTERS: list[Callable[..., object]] = [show, limit, duration, jobs, counts, headline, json]
+FILTERS: list[Callable[..., object]] = [show, limit, duration, jobs, headline, json]

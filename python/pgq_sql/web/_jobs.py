@@ -3,10 +3,12 @@
 from __future__ import annotations
 
 import json
+import re
 from contextlib import suppress
 from functools import partial
 from typing import get_args
 
+from starlette.datastructures import QueryParams
 from starlette.exceptions import HTTPException
 from starlette.requests import Request
 from starlette.responses import Response
@@ -16,7 +18,7 @@ from .._text._task_names import MAX_SHOWN
 from ..client._views import sleeping_jobs, waits_without_deadline
 from ..errors import InvalidArgument, QueueNotFound, UnknownOption, VersionMismatch
 from ..words import State
-from . import _counts, _filter, _format, _groups, _steps
+from . import _counts, _filter, _format, _groups, _search_box, _steps
 from ._actions import LIVE, has_queue, offered, offered_for_job, offered_for_rows
 from ._database import describe
 from ._graph import related_jobs
@@ -68,26 +70,38 @@ def _columns(request: Request, function: str, length: int = _format.MAX_JSON) ->
 
 
 def search(request: Request) -> Response:
-    """List the jobs that match the filter in the URL."""
-    if wanted := request.query_params.get("id"):
+    """List the jobs that match the filter in the URL.
+
+    The search box submits its text as `q`, and the filter that the text adds to as `within`.
+    """
+    text = request.query_params.get("q", "").strip()
+    if wanted := request.query_params.get("id") or (re.fullmatch(r"#?\d+", text) and text):
         return redirect(request, f"/jobs/{integer('The job id', wanted.strip('# '))}")
-    given, queues = _filter.conditions(request), queue_names(request)
+    submitted = "q" in request.query_params or "within" in request.query_params
+    given = _given(request)
+    queues, keys = queue_names(request), _filter.keys(request)
+    values = {"queue": queues, "state": get_args(State)}
     page = partial(
         render,
         request,
         "jobs",
         given=given,
-        inputs=_filter.inputs(request),
-        states=get_args(State),
-        queue_names=queues,
+        text=text,
+        states=values["state"],
+        term=_search_box.term,
     )
     try:
-        job_filter = _filter.as_json(request)
-        columns = _columns(request, "find_jobs", _PREVIEW)
-        found = read_page(request, columns, job_filter)
+        wanted_filter = given | _search_box.parse(text, keys)
+        job_filter = _filter.as_json(request, wanted_filter)
+        if submitted:
+            _counts.check(request, job_filter)
+            return redirect(request, "/jobs", **wanted_filter)
+        found = read_page(request, _columns(request, "find_jobs", _PREVIEW), job_filter)
     except (HTTPException, InvalidArgument, QueueNotFound, UnknownOption) as error:
         problem = error.detail if isinstance(error, HTTPException) else describe(error, queues)[1]
-        return page(status=400, live=False, problem=problem, tabs={}, task_names=[])
+        values["task"] = _task_names(request, None, [])
+        completions = _search_box.completions(keys, values)
+        return page(status=400, live=False, problem=problem, tabs={}, completions=completions)
     jobs = found.jobs
     count, states = _format.Count(len(jobs)), {row["state"] for row in jobs}
     if found.following or request.query_params.get(found.parameter, "0") != "0":
@@ -95,6 +109,7 @@ def search(request: Request) -> Response:
             states = set(get_args(State))  # other pages can have jobs in any state
         count = _counts.matching(request, job_filter)
     _add_times(request, jobs)
+    values["task"] = _task_names(request, given.get("queue"), jobs)
     return page(
         problem=None,
         jobs=jobs,
@@ -102,12 +117,19 @@ def search(request: Request) -> Response:
         task_length=MAX_SHOWN,
         page=found,
         can_reverse=has_release(request, "0003"),
-        tabs={given.get("state"): count} | _counts.by_state(request, given, job_filter),
-        task_names=_task_names(request, given.get("queue"), jobs),
+        tabs=_counts.by_state(request, given, job_filter, count),
+        completions=_search_box.completions(keys, values),
         total=f"{count} jobs" if count.more else _format.jobs(count.value),
         row_actions=offered_for_rows(request, jobs),
         actions=offered(request, states, jobs) if given else {},
     )
+
+
+def _given(request: Request) -> dict[str, str]:
+    """Return the filter of the URL. `within` is encoded, because forms alter line breaks."""
+    items = QueryParams(request.query_params.get("within", "")).multi_items()
+    items += [one for one in request.query_params.multi_items() if one[0] not in ("q", "within")]
+    return _filter.conditions(request, QueryParams([*items]))
 
 
 def _add_times(request: Request, jobs: list[Row]) -> None:

@@ -14,7 +14,7 @@ from .._text._retry_window import format_window
 from ..errors import NotAllowed, VersionMismatch
 from ..models import LetterCount, QueueState
 from ..words import Severity
-from . import _groups
+from . import _counts, _groups
 from ._charts import activity
 from ._format import limit
 from ._queries import (
@@ -51,8 +51,10 @@ def _queue_page(request: Request, size: int, after: str = "", search: str = "") 
     columns = FUNCTIONS["queue_stats"].columns
     rows = select(request, columns, _QUEUES, after=after, search=search, n=size + 1, bound=BOUND)
     rows, following = page_by_key(rows, "queue", size)
+    stats = [QueueState(**row) for row in rows]
     return {
-        "queues": [QueueState(**row) for row in rows],
+        "queues": stats,
+        "counts": {one.queue: _counts.of_queue(request, one) for one in stats},
         "letters": _dead_letters(request),
         "next": following,
         "search": search,
@@ -103,6 +105,7 @@ def queue(request: Request) -> Response:
         request,
         "queue",
         queue=stats,
+        counts=_counts.of_queue(request, stats),
         settings=settings,
         letters=_dead_letters(request, name).get(name),
         **activity(request, name),

@@ -110,10 +110,6 @@ def test_markup_stays_text_and_numbers_stay_exact_at_phone_width(page, url, clie
         assert "<i id=injected>" in page.inner_text("main"), path
         assert page.locator("#injected").count() == 0, path
         assert page.evaluate("document.documentElement.scrollWidth") == 360, path
-    page.goto(f"{url}/jobs")
-    expect(page.locator("[name=queue]")).to_be_hidden()
-    page.click("[for=show-filter]")
-    expect(page.locator("[name=queue]")).to_be_visible()
     page.goto(f"{url}/jobs/3")
     assert "".join(page.inner_text("#payload pre").split()) == NUMBERS.replace(" ", "")
 
@@ -124,7 +120,7 @@ def test_keyboard_theme_and_refresh_keep_their_state(page, url, client):
     page.keyboard.type("gj")
     page.wait_for_url("**/jobs")
     expect(page.locator("html")).to_have_css("color-scheme", "dark")
-    page.keyboard.type("/q")
+    page.keyboard.type("/queue:q")
     client.enqueue_many("q", [1, 2])
     refresh_until(page, "#job-2")
     page.keyboard.press("Enter")
@@ -149,7 +145,7 @@ def test_the_banner_shows_only_while_the_database_is_unreachable(page, serve, pr
 def test_a_refresh_keeps_the_selection(page, url, client):
     client.enqueue_many("q", [1, 2, 3])
     page.goto(f"{url}/jobs?state=ready")
-    expect(page.get_by_text("Cancel selected")).to_be_disabled()
+    expect(page.get_by_text("Cancel selected")).to_be_hidden()
     page.click("text=Select all")
     page.get_by_label("Select job 2").uncheck()
     client.cancel(2)

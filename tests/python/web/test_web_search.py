@@ -112,7 +112,7 @@ def test_tabs_times_and_suggestions(web, client, database, monkeypatch):
     monkeypatch.setattr(_counts, "SEARCHED", 10)
     assert "Ready Scheduled" in tabs("task=resize&state=dead")
 
-    options = re.compile('<option value="(.*?)"')
+    options = re.compile('<option value="(?:queue|task):([^"]+)"')
     assert options.findall(web.get("/jobs?state=ready").text) == ["q", "resize"]
     with TestClient(create_app(database, auth=lambda _: True, hide_payloads=True)) as hidden:
         assert options.findall(hidden.get("/jobs").text) == ["q"]
@@ -145,7 +145,7 @@ def test_controls_are_visible_in_text_and_unchanged_in_forms(web, client):
         text = re.sub("<[^>]*>", "", web.get(path).text)
         assert (r"a\u202eb" in text, "\u202e" in text) == (True, False), path
     assert "b\n\\x1b</pre>" in web.get("/jobs/1").text
-    assert f'name="task" value="{name}"' in web.get(f"/jobs?task={name}").text
+    assert f'<option value="task:{name}"' in web.get("/jobs").text
 
 
 def test_a_chart_of_totals_omits_the_incomplete_step(web, client):

@@ -17,9 +17,10 @@ function switchTheme() {
 
 // Keeps every node whose tag and attributes are unchanged, and with it the focus, typed text and
 // scroll position. A button whose target has changed is replaced, so that it loses the focus.
+// The search box is left to search.js.
 function update(node, fresh) {
   if (node.nodeName === "DETAILS" && node.id === fresh.id) fresh.open = node.open;
-  if (node.isEqualNode(fresh)) return;
+  if (node.id === "search" || node.isEqualNode(fresh)) return;
   if (!node.cloneNode().isEqualNode(fresh.cloneNode())) return node.replaceWith(fresh);
   const before = [...node.childNodes];
   const after = [...fresh.childNodes];
@@ -107,7 +108,10 @@ const shortcuts = {
 let previousKey;
 
 addEventListener("keydown", (event) => {
-  if (event.key === "Escape") event.target.blur();
+  if (event.key === "Escape") {
+    select(".menu[open]")?.removeAttribute("open");
+    event.target.blur();
+  }
   if (event.ctrlKey || event.metaKey || event.altKey || event.target.matches(TEXT_INPUT)) return;
   const shortcut = previousKey === "g" ? goTo : shortcuts[event.key];
   previousKey = event.key;
@@ -119,6 +123,7 @@ addEventListener("keydown", (event) => {
 
 addEventListener("click", ({ target }) => {
   const main = select("main");
+  if (!target.closest(".menu")) select(".menu[open]")?.removeAttribute("open");
   if (target.id === "select-all") {
     const checked = !selectedIds(main).length;
     for (const box of checkboxes(main)) box.checked = checked;

@@ -1,0 +1,143 @@
+"""The search box of the Jobs page, its chips, and the agreement of counts."""
+
+import html
+import re
+
+import pytest
+from playwright.sync_api import expect
+from starlette.testclient import TestClient
+
+from pgq_sql.web import _filter, _search_box, create_app
+from support.web import checked_page
+
+
+@pytest.fixture
+def web(database):
+    with TestClient(create_app(database, auth=lambda _: True)) as web:
+        yield web
+
+
+@pytest.fixture
+def mails(client):
+    client.create_queue("mails")
+    for task in ("send mail", "send mail", "bounce"):
+        client.enqueue("mails", {"to": "a b"}, headers={"task": task})
+    client.enqueue("q")
+    client.dead_letter_job(1, 'Error: "smtp" timed out')
+
+
+@pytest.mark.usefixtures("mails")
+def test_a_search_redirects_to_the_released_url(web):
+    for text, expected in [
+        ("", {}),
+        (' Queue:mails  task:"send mail" ', {"queue": "mails", "task": "send mail"}),
+        (
+            r'error:"\"smtp\" timed" group:a:b\c',
+            {"error_has": '"smtp" timed', "group_key": r"a:b\c"},
+        ),
+        ('payload:{"to": "a b"} state:dead', {"payload_has": '{"to": "a b"}', "state": "dead"}),
+        ("error_has:x older_than:2h ids:1,2", {"error_has": "x", "older_than": "2h", "ids": "1,2"}),
+    ]:
+        page = web.get("/jobs", params={"q": text}).raise_for_status()
+        assert dict(page.url.params) == expected, text
+    page = web.get("/jobs", params={"q": "queue:mails", "within": "queue=q&group_key=a%0Ab"})
+    assert dict(page.url.params) == {"queue": "mails", "group_key": "a\nb"}
+    assert [web.get("/jobs", params={"q": q}).url.path for q in ("2", " #2")] == ["/jobs/2"] * 2
+
+
+@pytest.mark.parametrize("value", ["a", "a b", '"', "\\", 'a\\" b\\', "a:b", "\n", "'"])
+def test_a_term_reads_back_as_its_value(value):
+    assert _search_box.parse(_search_box.term("task", value), _filter.KEYS) == {"task": value}
+
+
+@pytest.mark.usefixtures("mails")
+def test_a_wrong_search_keeps_its_text_and_says_why(web):
+    for text, message in [
+        ("qeue:mails", "Cannot filter by qeue. Did you mean queue? The keys are queue, task"),
+        ("error:timed out", "out has no key"),
+        (":x", ":x has no key"),
+        ('error:"timed', "closing quote"),
+        ("queue: mails", "needs a value"),
+        ("error:a error_has:b", "more than once"),
+        ("queue:mials", "Did you mean"),
+        ("state:late", "state"),
+        ("older_than:soon", "must be an interval"),
+        ("payload:{a}", "valid JSON"),
+        ("payload:" + "[" * 3000, "valid JSON"),
+    ]:
+        page = web.get("/jobs", params={"q": text})
+        assert page.status_code == 400, text
+        assert message in re.search('id="problem".*', page.text)[0], text
+        assert html.unescape(re.search('name="q" value="(.*?)"', page.text)[1]) == text
+    assert web.get("/matching/cancel?state=ready&q=queue:mails").status_code == 400
+
+
+def test_hidden_keys_are_neither_offered_nor_accepted(database):
+    with TestClient(create_app(database, auth=lambda _: True, hide_payloads=True)) as web:
+        assert "payload:" not in web.get("/jobs").text
+        for query in ("q=payload:1", "q=task:a", "within=task%3Da"):
+            assert web.get(f"/jobs?{query}").status_code == 400
+
+
+def test_lower_bounds_agree_on_all_pages(web, client):
+    client.create_queue("r")
+    client.enqueue_many("q", [0] * 1010)
+    client.enqueue_many("r", [0] * 600)
+    client.claim("q", "w", n=6)
+    for path in ("/", "/queue?name=q", "/jobs", "/jobs?queue=q&state=running", "/jobs?state=ready"):
+        page = web.get(path).text
+        assert set(re.findall(r">([\d,]+\+)", page)) == {"1,000+"}, path
+        assert ">6<" in page, path
+
+
+@pytest.mark.usefixtures("mails")
+def test_complete_a_search_with_the_keyboard(page, url, client):
+    page.clock.install()
+    page.goto(f"{url}/jobs")
+    box, options = page.get_by_role("combobox"), page.locator("#options code")
+    page.keyboard.type("/qu")
+    expect(options).to_have_text(["queue:"])
+    page.keyboard.press("Tab")
+    expect(options).to_have_text(["queue:mails", "queue:q"])
+    page.keyboard.press("ArrowDown")
+
+    client.enqueue("q")
+    page.clock.fast_forward(3000)
+    expect(page.locator("#job-5")).to_be_visible()
+    page.keyboard.press("Enter")
+    page.keyboard.type('task:"send m')
+    page.keyboard.press("Tab")
+    page.keyboard.type("dea")
+    page.get_by_role("option", name="state:dead").click()
+    expect(box).to_have_value('queue:mails task:"send mail" state:dead ')
+    page.keyboard.press("ArrowUp")
+    page.keyboard.press("Escape")
+    expect(box).to_have_attribute("aria-expanded", "false")
+    page.keyboard.press("Enter")
+    page.wait_for_url("**/jobs?queue=mails&task=send+mail&state=dead")
+    expect(page.locator("tbody tr")).to_have_count(1)
+
+
+@pytest.mark.usefixtures("mails")
+def test_search_chips_and_actions_need_no_script(browser, url):
+    with checked_page(browser, java_script_enabled=False) as page:
+        page.goto(f"{url}/jobs?queue=mails&state=ready")
+        page.get_by_label("Search jobs").fill('task:"send mail"')
+        page.get_by_role("button", name="Search").click()
+        expect(page.locator("tbody tr")).to_have_count(1)
+        page.get_by_role("link", name="state:ready Remove").click()
+        expect(page.locator(".chips code")).to_have_text(["queue:mails", 'task:"send mail"'])
+        expect(page.locator(".results :is(button, .button):visible")).to_have_count(1)
+        page.get_by_text("Change all matching").click()
+        page.get_by_text("Discard matching…").click()
+        expect(page.locator("h1")).to_have_text("Discard 1 job?")
+
+
+@pytest.mark.usefixtures("mails")
+def test_jobs_and_health_are_on_the_first_screen(page, url):
+    for width, lowest in ((1200, 320), (390, 420)):
+        page.set_viewport_size({"width": width, "height": 800})
+        page.goto(f"{url}/jobs?queue=mails")
+        assert page.locator("#job-3").bounding_box()["y"] < lowest
+    page.goto(url)
+    assert page.locator("#health").bounding_box()["y"] < page.locator(".charts").bounding_box()["y"]
