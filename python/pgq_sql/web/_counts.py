@@ -3,21 +3,27 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Iterable
+from collections import defaultdict
+from collections.abc import Iterable, Mapping, Sequence
 from typing import get_args
 
 from starlette.requests import Request
 
 from .._interface._catalog import FUNCTIONS
+from ..errors import NotAllowed, VersionMismatch
 from ..models import QueueState
-from ..words import State
+from ..words import State, Substate
 from ._format import Count
 from ._queries import BOUND, PAGE, client_of, has_release, select
 
 SEARCHED = 5000
 """A page searches jobs that the user did not ask for only if there are fewer than this."""
 
+SUBSTATE_BOUND = 200
+"""The bound of substate counts for several queues. They cost more per job than state counts."""
+
 LIVE = ("ready", "scheduled", "waiting", "suspended", "running")
+_SUBSTATES = get_args(Substate)
 _HISTORY = ("done", "cancelled")
 
 
@@ -43,7 +49,7 @@ def stored(request: Request, states: tuple[str, ...], queue: str | None = None) 
     return matching(request, json.dumps({"queue": queue} if queue else {}), SEARCHED, state=states)
 
 
-def of_queue(request: Request, stats: QueueState) -> dict[str, Count]:
+def _of_queue(request: Request, stats: QueueState) -> dict[str, Count]:
     """Return the count of each state, from statistics that were read with `BOUND`."""
     if not stats.exact and stats.ready < BOUND <= stats.ready + stats.running:
         # The running jobs used a part of the bound, and a search would count more ready jobs.
@@ -66,6 +72,30 @@ def _state_counts(stats: QueueState) -> dict[str, Count]:
     return result
 
 
+def substates(request: Request, queue: str | None = None) -> Mapping[str, dict[str, Count]] | None:
+    """Return the substate counts of one or all queues, or None if they are not available."""
+    bound = BOUND if queue else SUBSTATE_BOUND
+    try:
+        rows = client_of(request).count_substates(queue, bound)
+    except (VersionMismatch, NotAllowed):  # A role may have only the privileges of release 0003.
+        return None
+    counts = defaultdict[str, dict[str, Count]](lambda: dict.fromkeys(_SUBSTATES, Count(0)))
+    for row in rows:
+        counts[row.queue] = {name: Count(getattr(row, name), not row.exact) for name in _SUBSTATES}
+    return counts
+
+
+def of_queues(
+    request: Request, stats: Sequence[QueueState], queue: str | None = None
+) -> dict[str, dict[str, Count]]:
+    """Return the counts by state and substate of each queue. `queue` names the only one."""
+    found = substates(request, queue)
+    return {
+        one.queue: _of_queue(request, one) | ({} if found is None else found[one.queue])
+        for one in stats
+    }
+
+
 def by_state(
     request: Request, given: dict[str, str], job_filter: str, listed: Count
 ) -> dict[str | None, Count]:
@@ -77,6 +107,11 @@ def by_state(
     counts: dict[str | None, Count] = {}
     for states in (LIVE, ("dead",), _HISTORY):
         size = stored(request, states, queue)
+        if states == LIVE and has_release(request, "0004"):
+            if plain and size.value >= BOUND and (found := substates(request, queue)) is not None:
+                counts |= {name: _sum(one[name] for one in found.values()) for name in _SUBSTATES}
+            elif not size.more:
+                counts |= {name: matching(request, job_filter, state=name) for name in _SUBSTATES}
         if not size.value:
             counts |= dict.fromkeys(states, size)
         elif plain and states == LIVE and size.value >= BOUND:
@@ -107,5 +142,5 @@ def _backlog(request: Request, queue: str | None) -> dict[str, Count]:
     rows = select(request, columns, source, queue=queue, n=PAGE + 1, bound=BOUND)
     if len(rows) > PAGE:
         return {}
-    queues = [of_queue(request, QueueState(**row)) for row in rows]
+    queues = [_of_queue(request, QueueState(**row)) for row in rows]
     return {state: _sum(one[state] for one in queues) for state in LIVE}

@@ -95,6 +95,11 @@ class Count:
         return f"{min(self.value, BOUND):,}{'+' if self.more or self.value >= BOUND else ''}"
 
 
+def count_of(value: int, exact: bool) -> Count:
+    """Format a number of jobs that is a lower bound unless it is `exact`."""
+    return Count(value, not exact)
+
+
 def headline(error: str) -> str:
     """Return the line of an error or a Python traceback that holds its message."""
     return re.sub(r"\ATraceback \(.*(?:\n .*)*\n", "", error).strip().partition("\n")[0][:200]
@@ -118,4 +123,4 @@ def json(text: str | None, length: int = MAX_JSON) -> str:
     return _JSON_TOKEN.sub(indent, text[:length]) + rest
 
 
-FILTERS: list[Callable[..., object]] = [show, limit, duration, jobs, headline, json]
+FILTERS: list[Callable[..., object]] = [show, limit, duration, jobs, count_of, headline, json]

@@ -15,10 +15,10 @@ from starlette.responses import Response
 
 from .._interface._catalog import FUNCTIONS
 from .._text._task_names import MAX_SHOWN
-from ..client._views import sleeping_jobs, waits_without_deadline
+from ..client._views import waits_without_deadline
 from ..errors import InvalidArgument, QueueNotFound, UnknownOption, VersionMismatch
 from ..words import State
-from . import _counts, _filter, _format, _groups, _search_box, _steps
+from . import _counts, _filter, _format, _groups, _search_box, _steps, _substates
 from ._actions import LIVE, has_queue, offered, offered_for_job, offered_for_rows
 from ._database import describe
 from ._graph import related_jobs
@@ -80,7 +80,7 @@ def search(request: Request) -> Response:
     submitted = "q" in request.query_params or "within" in request.query_params
     given = _given(request)
     queues, keys = queue_names(request), _filter.keys(request)
-    values = {"queue": queues, "state": get_args(State)}
+    values = {"queue": queues, "state": (*get_args(State), *_substates.names(request))}
     page = partial(
         render,
         request,
@@ -107,7 +107,10 @@ def search(request: Request) -> Response:
     if found.following or request.query_params.get(found.parameter, "0") != "0":
         if "state" not in given:
             states = set(get_args(State))  # other pages can have jobs in any state
+        elif given["state"] in _substates.names(request):
+            states = set(_substates.STATES)
         count = _counts.matching(request, job_filter)
+    _substates.add_to(request, jobs)
     _add_times(request, jobs)
     values["task"] = _task_names(request, given.get("queue"), jobs)
     return page(
@@ -140,13 +143,9 @@ def _add_times(request: Request, jobs: list[Row]) -> None:
         for row in select(request, columns, "unnest(%(ids)s::bigint[]) id", ids=list(running)):
             running[row["id"]]["started_at"] = row["started_at"]
     _hide_distant_run_times(request, jobs)
-    scheduled = [job["job_id"] for job in jobs if job["state"] == "scheduled"]
-    sleeping = set[int]()
-    if scheduled and has_release(request, "0004"):
-        sleeping = sleeping_jobs(client_of(request), scheduled)
     for job in jobs:
         event, column = _TIMES.get(job["state"], ("", ""))
-        if job["job_id"] in sleeping:
+        if job["substate"] == "sleeping":
             event = "sleep ends"
         if job.get(column) is None:
             event, column = "enqueued", "enqueued_at"
@@ -202,6 +201,7 @@ def job(request: Request) -> Response:
         started_at = client_of(request).get_started_at(job_id)
         keep_dead = client_of(request).get_keep_dead(job_id)
     _hide_distant_run_times(request, [found])
+    _substates.add_to(request, [found])
     group = None
     if found["group_key"] is not None and has_queue(request, found):
         group = _groups.state_of(request, found["queue"], found["group_key"])

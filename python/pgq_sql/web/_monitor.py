@@ -54,7 +54,7 @@ def _queue_page(request: Request, size: int, after: str = "", search: str = "") 
     stats = [QueueState(**row) for row in rows]
     return {
         "queues": stats,
-        "counts": {one.queue: _counts.of_queue(request, one) for one in stats},
+        "counts": _counts.of_queues(request, stats),
         "letters": _dead_letters(request),
         "next": following,
         "search": search,
@@ -105,7 +105,7 @@ def queue(request: Request) -> Response:
         request,
         "queue",
         queue=stats,
-        counts=_counts.of_queue(request, stats),
+        counts=_counts.of_queues(request, [stats], name)[name],
         settings=settings,
         letters=_dead_letters(request, name).get(name),
         **activity(request, name),

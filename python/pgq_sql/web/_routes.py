@@ -4,7 +4,17 @@ from functools import partial
 
 from starlette.routing import Mount, Route
 
-from . import _changes, _group_actions, _groups, _jobs, _monitor, _new_jobs, _settings, _signals
+from . import (
+    _changes,
+    _group_actions,
+    _groups,
+    _jobs,
+    _monitor,
+    _new_jobs,
+    _settings,
+    _signals,
+    _substates,
+)
 from ._endpoint import Action
 from ._static import Static
 
@@ -111,6 +121,7 @@ ROUTES: list[Route | Mount] = [
     Route("/workers", _monitor.workers),
     Route("/jobs", _jobs.search),
     Route("/jobs/{job_id}", _jobs.job),
+    Route("/retrying", _substates.retrying),
     Route("/dead", _jobs.dead),
     *(action.route() for action in ACTIONS),
     Mount("/static", Static()),

@@ -178,17 +178,22 @@ def check_commands(dsn):
 
 
 def check_dashboard(get):
-    link = r'href="/jobs\?queue=(\w+)&amp;state=(\w+)">[^<\d]*(?:<strong>)?(\d+)<'
+    link = r'href="/jobs\?queue=(\w+)&amp;state=(?!retrying)(\w+)">[^<\d]*(?:<strong>)?(\d+)<'
     letters = r'href="/dead\?queue=(\w+)">(\d+) dead letters<'
     for page in get("/"), get("/queues"), "".join(get(f"/queue?name={queue}") for queue in JOBS):
         check(re.findall(link, page), STATES)
         assert {queue: int(n) for queue, n in re.findall(letters, page)} == LETTERS
+    retrying = r'queue=(\w+)&amp;state=retrying">(\d+)<'
+    assert re.findall(retrying, get("/")) == [("paused", "2")]
     for queue in (None, *JOBS):
         page = get(f"/jobs?queue={queue or ''}")
         assert f"<h2>{total(queue=queue)} jobs</h2>" in page
         tabs = re.findall(r'>(\w+) <span class="[^"]*">(\d+)</span></a>', page)
-        assert {name.lower(): int(n) for name, n in tabs} == {
-            state or "all": total(state, queue) for state in (None, *ALL_STATES)
-        }
+        counts = {name.lower(): int(n) for name, n in tabs}
+        assert (counts.pop("retrying"), counts.pop("sleeping")) == (
+            2 * (queue in (None, "paused")),
+            0,
+        )
+        assert counts == {state or "all": total(state, queue) for state in (None, *ALL_STATES)}
     group = r'data-label="Jobs"><b>(\d+)</b>.*?href="/dead\?queue=(\w+)">\w+</a> (→)?'
     check_errors([(queue, arrow, n) for n, queue, arrow in re.findall(group, get("/dead"))])

@@ -1,0 +1,106 @@
+"""Retrying, sleeping and awaiting jobs on the dashboard."""
+
+import html
+import re
+from datetime import timedelta
+
+import pytest
+from playwright.sync_api import expect
+from starlette.testclient import TestClient
+
+from pgq_sql import Client
+from pgq_sql._schema import _install
+from pgq_sql.web import _counts, create_app
+from support.web import all_pages, submit
+
+HOUR = timedelta(hours=1)
+
+
+@pytest.fixture
+def web(database):
+    with TestClient(create_app(database, auth=lambda _: True)) as web:
+        yield web
+
+
+@pytest.fixture
+def jobs(client):
+    """Jobs 1 to 4 are retrying, 5 sleeps, 6 awaits a signal, and 7 is only delayed."""
+    client.enqueue_many("q", range(6))
+    claimed = client.claim("q", "w", n=6)
+    for job, error in zip(claimed, ["no <user> 41", "no <user> 42", "refused", None], strict=False):
+        client.retry(job.job_id, job.token, error=error, delay=HOUR)
+    client.wait_for_any(5, claimed[4].token, "nap", ["nap"], HOUR, options={"sleep": True})
+    client.wait_for(6, claimed[5].token, "review", signal="approved")
+    for job in claimed[4:]:
+        client.release(job.job_id, job.token, delay=HOUR)
+    client.enqueue("q", delay=HOUR)
+
+
+def links(page, label):
+    return [html.unescape(one) for one in re.findall(rf'href="([^"]*)">{label}', page.text)]
+
+
+def text_of(page):
+    return " ".join(re.sub("<.*?>", "", page.text, flags=re.DOTALL).split())
+
+
+@pytest.mark.usefixtures("jobs")
+def test_counts_and_tabs(web):
+    for path in ("/", "/queues"):
+        assert links(web.get(path), "4<") == ["/jobs?queue=q&state=retrying"]
+    for path in ("/queue?name=q", "/jobs", "/jobs?queue=q", "/jobs?older_than=0"):
+        assert "Retrying 4 Sleeping 1 Awaiting signal 1" in text_of(web.get(path)), path
+    assert "All 7 " in text_of(web.get("/jobs?state=retrying"))
+    for state, ids in {"retrying": [4, 3, 2, 1], "sleeping": [5], "awaiting_signal": [6]}.items():
+        assert all_pages(web, f"/jobs?q=state:{state}") == ids
+    badges = re.findall(r'class="badge (\w+)', web.get("/jobs").text)
+    assert badges == ["scheduled", "awaiting_signal", "sleeping", *["retrying"] * 4]
+
+
+@pytest.mark.usefixtures("jobs")
+def test_counts_in_a_long_queue(web, client, monkeypatch):
+    client.enqueue_many("q", [0] * 1000)
+    assert "Retrying 4 Sleeping 1 Awaiting signal 1" in text_of(web.get("/jobs"))
+    monkeypatch.setattr(_counts, "SUBSTATE_BOUND", 2)
+    assert re.search(r'state=retrying">[234]\+<', web.get("/").text)
+
+
+@pytest.mark.usefixtures("jobs")
+def test_act_on_the_jobs_with_one_error(web, client, database):
+    page = web.get("/retrying")
+    assert "no &lt;user&gt; 42" in page.text
+    assert [all_pages(web, link) for link in links(page, "Find similar")] == [[2, 1], [4], [3]]
+    submit(web, web.get(links(page, "Retry now")[0]), "Promote 2 jobs")
+    submit(web, web.get(links(page, "Cancel")[1]), "Cancel 1 job")
+    assert all_pages(web, "/jobs?state=ready") == [2, 1]
+    assert all_pages(web, "/jobs?state=scheduled") == [7, 6, 5, 3]
+
+    client.create_queue("other")
+    assert "No retrying jobs" in web.get("/retrying?queue=other").text
+    assert web.get("/retrying?queue=nope").status_code == 404
+    with TestClient(create_app(database, auth=lambda _: True, read_only=True)) as reader:
+        assert "/matching" not in reader.get("/retrying").text
+        assert "/signal" not in reader.get("/jobs").text
+
+
+@pytest.mark.usefixtures("jobs")
+def test_the_main_action_of_a_waiting_job_sends_its_signal(page, url, client):
+    for job_id, label in ((5, "End sleep…"), (6, "Send signal…")):
+        page.goto(f"{url}/jobs/{job_id}")
+        expect(page.locator(".primary")).to_have_text([label])
+        page.goto(f"{url}/jobs")
+        page.locator(f"#job-{job_id}").get_by_text(label).click()
+        page.get_by_role("button", name="Send signal").click()
+        expect(page.get_by_role("status")).to_have_text(f"The signal was delivered (#{job_id}).")
+        assert client.get_job(job_id).state == "ready"
+
+
+def test_release_0003_has_no_substates(empty_database):
+    _install.migrate(empty_database, to="0003")
+    app = create_app(empty_database, auth=lambda _: True)
+    with Client(empty_database) as client, TestClient(app) as web:
+        client.create_queue("q")
+        client.enqueue("q")
+        for path in ("/", "/queue?name=q", "/jobs?q=queue:q", "/jobs/1"):
+            assert "retrying" not in web.get(path).raise_for_status().text.lower(), path
+        assert "pgq migrate" in web.get("/retrying").text
