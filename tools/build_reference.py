@@ -78,7 +78,8 @@ TASKS = {
         resume_schedule run_schedule next_runs""",
     "Manage queues": """create_queue alter_queue pause_queue resume_queue purge_queue drop_queue
         retry_window""",
-    "Manage groups": """set_group_limits pause_group resume_group blocked_groups unblock_group
+    "Manage groups": """set_group_limits pause_group resume_group largest_groups blocked_groups
+        unblock_group
         unlimited""",
     "Manage trees": """child_results child_counts job_links pause_children resume_children
         cancel_tree""",

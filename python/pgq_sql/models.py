@@ -373,6 +373,24 @@ class BlockedGroup:
 
 
 @dataclass(frozen=True, slots=True)
+class GroupBacklog:
+    """The number of a group's live jobs, and the reason why its next job does not start."""
+
+    group_key: str
+    jobs: int
+    running: int
+    exact: bool
+    """False if the counts are lower bounds."""
+    sampled: bool
+    """True if the list may omit a larger group."""
+    reason: str | None
+    """A reason of `explain_job`, or None if nothing holds the group back."""
+    detail: str | None
+    blocking_job_id: int | None
+    until: datetime | None
+
+
+@dataclass(frozen=True, slots=True)
 class GroupSettings:
     """A group that is paused or has limits of its own. For None, the queue's limit applies."""
 

@@ -56952,6 +56952,7 @@ as $$
       ('set_group_limits', 'function', '{admin}', '0003', 'queue'),
       ('group_settings', 'view', '{observer,admin}', '0003', 'all'),
       ('unlimited', 'function', '{producer,worker,observer,admin}', '0003', 'local'),
+      ('largest_groups', 'function', '{observer,admin}', '0004', 'queue'),
       ('blocked_groups', 'function', '{observer,admin}', '0001', 'custom'),
       ('count_dead_by_error', 'function', '{observer,admin}', '0002', 'custom'),
       ('count_dead_letters', 'function', '{observer,admin}', '0002', 'custom'),
@@ -58360,6 +58361,98 @@ return substring(restore_data ->> 'failed_job_id' from '^[0-9]{1,18}$')::bigint;
 
 comment on function _cancelled_by is 'Private: returns the child or dependency whose failure cancelled a job, or null. The argument is the column of done_job.';
 
+create or replace function _candidate_groups(queue_id bigint, tail timestamptz)
+returns table (keys text[], complete boolean)
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  most constant integer := 1000;
+  pages constant bigint := pg_relation_size('job') / current_setting('block_size')::integer;
+begin
+  with recursive line (key, idx) as (
+    select '' collate "C", 0
+    union all
+    select x.group_key, l.idx + 1
+    from line l
+    cross join lateral (
+      select j.group_key from job j
+      where _queue_of(j.lane_id) = queue_id and j.group_key > l.key
+        and j.turn <> _turn_holds_slot()
+      order by j.group_key
+      limit 1
+    ) x
+    where l.idx <= most
+  ), holding (key, idx) as (
+    select '' collate "C", 0
+    union all
+    select x.group_key, h.idx + 1
+    from holding h
+    cross join lateral (
+      select j.group_key from job j
+      where _queue_of(j.lane_id) = queue_id and j.group_key > h.key
+        and j.turn = _turn_holds_slot() and j.run_at >= tail
+      order by j.group_key
+      limit 1
+    ) x
+    where h.idx <= most
+  )
+  select array_agg(v.key), max(v.idx) <= most into keys, complete
+  from (select * from line union all select * from holding) v
+  where v.idx > 0;
+  if keys is null then
+    return query select '{}'::text[], true;
+    return;
+  end if;
+
+  return query
+  select array_agg(g.key collate "default" order by g.sampled desc, g.at_end desc, g.key), complete
+  from (
+    select c.key, sum(c.sampled) as sampled, sum(c.at_end) as at_end
+    from (
+      select u.key collate "C", 0, 0 from unnest(keys) u (key)
+      union all
+      (
+        select j.group_key, count(*), 0
+        from job j tablesample system (100.0 * 500 / greatest(pages, 500)) repeatable (0)
+        where _queue_of(j.lane_id) = queue_id and j.group_key is not null
+        group by 1 order by 2 desc, 1
+        limit 100
+      )
+      union all
+      (
+        select e.group_key, 0, count(*)
+        from (
+          select last.group_key
+          from (
+            select distinct i.id from lane i
+            where i.id between _first_lane(queue_id) and _last_lane(queue_id)
+          ) l
+          cross join lateral (
+            select j.group_key from job j
+            where j.lane_id = l.id and j.lane_id > 0 and j.run_at >= tail
+            order by j.run_at desc, j.id desc
+            limit most
+          ) last
+          limit 10 * most
+        ) e
+        where e.group_key is not null
+        group by 1 order by 3 desc, 1
+        limit 100
+      )
+    ) c (key, sampled, at_end)
+    group by c.key
+  ) g;
+end
+$$;
+
+comment on function _candidate_groups is 'Private: returns the keys of the groups that may be the largest of a queue, most likely first, and whether these are all its groups.';
+
 create or replace function _clear_side_rows(job_id bigint)
 returns void
 language plpgsql
@@ -58707,6 +58800,79 @@ $$;
 
 comment on function _excess_privileges is 'Private: returns the privileges that exceed a role''s capabilities and the read privileges that a DBA may grant.';
 
+create or replace function _explain_next_in_group(
+  queue_id bigint,
+  key text,
+  tail timestamptz,
+  clock timestamptz
+)
+returns table (reason text, detail text, blocking_job_id bigint, until timestamptz)
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  subject bigint;
+begin
+  select x.id into subject
+  from (
+    (
+      select j.id, j.turn, j.run_at, j.resume_at, j.linked, j.children
+      from job j
+      where _queue_of(j.lane_id) = queue_id
+        and j.group_key = key
+        and j.turn = _turn_holds_slot()
+        and j.run_at >= tail
+        and (j.lease_until > clock) is not true
+      limit 1000
+    )
+    union all
+    select first.*
+    from unnest(array[
+      _turn_queued(), _turn_unparked(), _turn_parked_group(), _turn_parked_dependency()
+    ]) state (turn)
+    cross join lateral (
+      select j.id, j.turn, j.run_at, j.resume_at, j.linked, j.children
+      from job j
+      where _queue_of(j.lane_id) = queue_id
+        and j.group_key = key
+        and j.turn = state.turn
+        and j.turn <> _turn_holds_slot()
+      order by coalesce(j.resume_at, j.run_at), j.id
+      limit 1000
+    ) first
+  ) x
+  order by case when x.turn = _turn_parked_group() then clock else greatest(x.run_at, clock) end,
+    _needs_evaluation(x.linked, x.children) is true, coalesce(x.resume_at, x.run_at), x.id
+  limit 1;
+
+  for step in 1..2 loop
+    exit when subject is null;
+    select e.reason, e.detail,
+      case when e.reason in ('paused', 'group paused', 'group rate limit', 'max running',
+          'rate limit', 'no live worker') then null
+        else coalesce(e.blocking_job_id, subject) end,
+      e.until
+    into reason, detail, blocking_job_id, until
+    from explain_job(subject) with ordinality e
+    order by e.reason in ('paused', 'blocked group', 'group paused') desc, e.ordinality
+    limit 1;
+    select j.id into subject
+    from job j
+    where j.id = blocking_job_id and reason = 'group' and (j.lease_until > clock) is not true;
+  end loop;
+  if reason not in ('ready', 'backlog') then
+    return next;
+  end if;
+end
+$$;
+
+comment on function _explain_next_in_group is 'Private: returns the main reason why a group does not start its next job, if any.';
+
 create or replace function _failure_of(job_id bigint, failed_id bigint)
 returns text
 language plpgsql
@@ -58868,6 +59034,38 @@ as $$
 $$;
 
 comment on function _function_findings is 'Private: returns doctor''s findings about functions that were changed, added or dropped.';
+
+create or replace function _group_size(
+  queue_id bigint,
+  key text,
+  n bigint,
+  tail timestamptz,
+  clock timestamptz
+)
+returns table (jobs bigint, running bigint)
+language sql
+stable
+as $$
+  select count(*), count(*) filter (where x.lease_until > clock)
+  from (
+    select j.lease_until
+    from job j
+    where _queue_of(j.lane_id) = queue_id
+      and j.group_key = key
+      and j.turn = _turn_holds_slot()
+      and j.run_at >= tail
+    union all
+    (
+      select null::timestamptz
+      from job j
+      where _queue_of(j.lane_id) = queue_id and j.group_key = key and j.turn <> _turn_holds_slot()
+      order by j.turn desc, coalesce(j.resume_at, j.run_at) desc, j.id desc
+    )
+    limit n
+  ) x
+$$;
+
+comment on function _group_size is 'Private: returns one row with the number of a group''s live jobs, up to n, and how many of those are running.';
 
 create or replace function _has_given_retry_limit(version bigint)
 returns boolean
@@ -61063,6 +61261,109 @@ Example:
   select pgq_sql.wait_for_any(job_id => 1, token => 1, name => 'review', signals => '{yes,no}');
   select name, outcome, cardinality(signals) from pgq_sql.get_waits(job_id => 1);
   -- review | waiting | 2
+$comment$;
+
+create or replace function largest_groups(
+  queue text,
+  n integer default 10,
+  bound integer default 10000
+)
+returns table (
+  group_key text,
+  jobs bigint,
+  running bigint,
+  exact boolean,
+  sampled boolean,
+  reason text,
+  detail text,
+  blocking_job_id bigint,
+  until timestamptz
+)
+language plpgsql
+stable
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+  target constant queue := _find_queue(largest_groups.queue);
+  tail constant timestamptz := _queue_tail(target.id, clock);
+  keys text[];
+  complete boolean;
+  sizes bigint[];
+  share bigint := 0;
+  next_share bigint;
+  large bigint;
+begin
+  if (n between 1 and 100) is not true then
+    raise exception 'n must be between 1 and 100'
+      using errcode = '22023', detail = format('n = %s', n);
+  elsif (bound >= 1) is not true then
+    raise exception 'bound must be at least 1'
+      using errcode = '22023', detail = format('bound = %s', bound);
+  end if;
+  select * into keys, complete from _candidate_groups(target.id, tail);
+  large := cardinality(keys);
+  sizes := array_fill(1, array[large::integer]);
+  for round in 1..3 loop
+    exit when large <= n;
+    next_share := 50000 / large;
+    exit when next_share <= share;
+    sizes := array(
+      select case when g.size <= share then g.size
+        else (select s.jobs from _group_size(target.id, g.key, next_share + 1, tail, clock) s) end
+      from unnest(keys, sizes) with ordinality g (key, size, rank)
+      order by g.rank);
+    share := next_share;
+    large := (select count(*) from unnest(sizes) size where size > share);
+  end loop;
+
+  return query
+  select g.key, least(s.jobs, bound), least(s.running, bound), s.jobs <= bound,
+    not complete or large > n, e.reason, e.detail, e.blocking_job_id, e.until
+  from (
+    select * from unnest(keys, sizes) with ordinality u (key, size, rank)
+    order by u.size desc, u.rank
+    limit n
+  ) g
+  cross join lateral _group_size(target.id, g.key, bound + 1::bigint, tail, clock) s
+  left join lateral _explain_next_in_group(target.id, g.key, tail, clock) e on true
+  order by s.jobs desc, g.size desc, case when s.jobs > bound then g.rank end, g.key collate "C";
+end
+$$;
+
+comment on function largest_groups is $comment$
+Returns the groups of a queue that have most live jobs, largest first, and what holds each back.
+
+`jobs` counts the group's live jobs in all states, and `running` those that run. If the group has
+more than `bound` jobs, `exact` is false and the counts are lower bounds.
+
+`sampled` is the same in all rows. It is true if the queue has more than 1,000 groups, or too many
+large ones to count. The function then also relies on a sample of the jobs. It finds a group that
+holds a large part of all jobs, but can miss one that is only somewhat larger than the others.
+
+`reason`, `detail` and `until` are the main reason of `explain_job` for the group's next job, or
+null if that job only waits for its turn in the queue. The reason `group` means that all slots are
+in use. If the job ahead is not running, its own reason takes that place, such as `backoff`. A
+suspended job is the reason only if no other job is due or scheduled. `blocking_job_id` is the job
+that the reason concerns, or null for a pause or a limit.
+
+Arguments:
+  queue: The name of the queue.
+  n: The maximum number of groups, 1 to 100.
+  bound: The number of jobs at which the count of a group stops, at least 1.
+
+Errors: JQ001, 22023.
+
+Example:
+  select pgq_sql.enqueue('emails', group_key => 'acme') from generate_series(1, 3);
+  select pgq_sql.pause_group('emails', 'acme');
+  select group_key, jobs, reason from pgq_sql.largest_groups('emails');
+  -- acme | 3 | group paused
 $comment$;
 
 create or replace function repair()

@@ -50,6 +50,7 @@ INLINED = [
     "_has_recent_claims",
     "_ready_jobs",
     "_is_postponed",
+    "_group_size",
     "_groups_below",
     "_key_row",
     "_kept_lane",

@@ -86,6 +86,7 @@ groups pause new k --duration 1h
 groups set-limits new k --group-limit 2
 groups
 groups list new
+groups largest groups
 groups remove-limits new k
 groups resume new k
 schedules add s new --cron @yearly

@@ -4,15 +4,17 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from contextlib import suppress
+from dataclasses import asdict
 from datetime import timedelta
 
 from starlette.exceptions import HTTPException
 from starlette.requests import Request
 from starlette.responses import Response
 
+from .._text._group_reasons import group_reason
 from ..client._group_limits import GROUP_LIMITS
 from ..errors import NotAllowed, VersionMismatch
-from ._queries import Row, has_release, page_by_key, queue_settings, select
+from ._queries import BOUND, Row, client_of, has_release, page_by_key, queue_settings, select
 from ._render import render
 
 LISTED = 20
@@ -47,7 +49,17 @@ def listed(request: Request, queue: str) -> Row:
     """Return the groups for the page of a queue, and the parameter of the next page."""
     rows = _read(request, queue, ">", request.query_params.get("after", ""), LISTED + 1)
     rows, following = page_by_key(rows, "group_key", LISTED)
-    return {"groups": rows, "next": following}
+    return {"groups": rows, "next": following, "largest": _largest(request, queue)}
+
+
+def _largest(request: Request, queue: str) -> list[Row]:
+    if has_release(request, "0004"):
+        with suppress(VersionMismatch, NotAllowed):  # a role can have the privileges of 0003
+            found = client_of(request).largest_groups(queue, bound=BOUND)
+            return [
+                asdict(one) | {"queue": queue, "reason": group_reason(one.reason)} for one in found
+            ]
+    return []
 
 
 def state_of(request: Request, queue: str, key: str) -> Row:

@@ -105,6 +105,7 @@ as $$
       ('set_group_limits', 'function', '{admin}', '0003', 'queue'),
       ('group_settings', 'view', '{observer,admin}', '0003', 'all'),
       ('unlimited', 'function', '{producer,worker,observer,admin}', '0003', 'local'),
+      ('largest_groups', 'function', '{observer,admin}', '0004', 'queue'),
       ('blocked_groups', 'function', '{observer,admin}', '0001', 'custom'),
       ('count_dead_by_error', 'function', '{observer,admin}', '0002', 'custom'),
       ('count_dead_letters', 'function', '{observer,admin}', '0002', 'custom'),

@@ -216,6 +216,7 @@ class Blocking(Group):
         blocked = [each.job_id for each in cell.client.blocked_groups() if each.queue == cell.q]
         assert blocked == ([cell.job().job_id] if expected.fate == "dead" else [])
         if blocked:
+            assert {one.reason for one in cell.client.largest_groups(cell.q)} <= {"blocked group"}
             assert cell.run_rounds() == ""
             assert cell.client.unblock_group(cell.q, "g") == 1
         super().check(cell, expected)

@@ -244,6 +244,7 @@ def call_every_method(call, role, forever):
     record("enqueue_many", "q", [1, 2, 3], group_keys=[SPECIAL, SPECIAL, None])
     (job, _) = record("claim", "q", "me", 5)
     record("dead_letter", job.job_id, job.token, SPECIAL)
+    record("largest_groups", "q")
     record("blocked_groups")
     record("unblock_group", "q", SPECIAL)
     record("set_group_limits", "q", SPECIAL, rate_limit=record("unlimited"), rate_interval=SECOND)

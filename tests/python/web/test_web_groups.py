@@ -107,7 +107,8 @@ def test_the_pages_of_the_list_have_each_group_once(web, client):
     client.pause_group("other", "b")
     first = web.get("/queue?name=q").text
     second = web.get("/queue" + html.unescape(re.search('rel="next" href="(.*?)"', first)[1])).text
-    found = [re.findall(r'href="/group\?.*?">(.*?)</a>', page) for page in (first, second)]
+    lists = [page[page.index("Rate interval") :] for page in (first, second)]
+    found = [re.findall(r'href="/group\?.*?">(.*?)</a>', one) for one in lists]
     assert found == [keys[:LISTED], keys[LISTED:]]
 
 

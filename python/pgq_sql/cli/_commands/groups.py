@@ -5,6 +5,7 @@ from typing import Annotated, Any
 
 import typer
 
+from ..._text._group_reasons import group_reason
 from ...client import Client
 from ...client._group_limits import GROUP_LIMITS, edit_group_limits
 from .._command import Invocation, Result, command
@@ -13,15 +14,19 @@ from .._input.options import (
     Queue,
     Reset,
     duration_option,
+    integer_option,
     interval_option,
     limit_option,
     names_to_reset,
     timestamp_option,
 )
+from .._output.messages import print_note
 from .._output.tables import Table
 from .._output.values import escape, format_cell, format_duration, format_limit
 
-NO_GROUPS = "no group is paused or has limits of its own"
+NO_GROUPS = (
+    "no group is paused or has limits of its own. For job counts, use: pgq groups largest QUEUE"
+)
 
 Key = Annotated[
     str, typer.Argument(metavar="GROUP", help="Group key. Put -- before one that starts with -.")
@@ -38,11 +43,37 @@ group = typer.Typer(invoke_without_command=True)
 @group.callback()
 @command("observer")
 def groups(ctx: Invocation) -> Result | None:
-    """List, pause and limit groups.
+    """Find, pause and limit groups.
 
     Without a subcommand, list the groups that are paused or have limits of their own.
     """
     return _list(ctx.client, None) if ctx.lacks_subcommand() else None
+
+
+@group.command()
+@command("observer")
+def largest(
+    ctx: Invocation,
+    queue: Queue,
+    n: Annotated[int, integer_option("Maximum number of groups, up to 100.", "-n", minimum=1)] = 10,
+    bound: Annotated[
+        int, integer_option("Stop counting a group's jobs at this number.", minimum=1)
+    ] = 100_000,
+) -> Result:
+    """List the groups with most live jobs, and what holds each back."""
+    found = ctx.client.largest_groups(queue, n, bound)
+    if any(one.sampled for one in found):
+        print_note("The groups were chosen with a sample, so one of similar size may be missing.")
+    names = ("group", "jobs", "running", "held back by", "job", "until", "detail")
+    rows = (
+        (
+            *(one.group_key, one.jobs if one.exact else f"{one.jobs}+", one.running),
+            *(group_reason(one.reason), one.blocking_job_id, one.until, one.detail),
+        )
+        for one in found
+    )
+    if_empty = "no live job has a group"
+    return Result(found, Table(names, rows, if_empty, wrap=True, optional=("until", "job")))
 
 
 @group.command("list")

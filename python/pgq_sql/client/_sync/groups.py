@@ -6,7 +6,7 @@ from datetime import datetime, timedelta
 
 from ..._db._caller_transaction import Joinable
 from ..._db._statements import ADAPTERS
-from ...models import BlockedGroup, GroupSettings
+from ...models import BlockedGroup, GroupBacklog, GroupSettings
 from .base import BaseClient
 
 _SETTINGS = """
@@ -80,6 +80,16 @@ class ControllingGroups(BaseClient):
         values = {"queue": None if queue is None else ADAPTERS["text"]("queue", queue)}
         rows = self._database.select(conn, _SETTINGS, values)
         return [GroupSettings(*row) for row in sorted(rows, key=lambda row: row[:2])]
+
+    def largest_groups(
+        self, queue: str, n: int = 10, bound: int = 10000, *, conn: Joinable | None = None
+    ) -> list[GroupBacklog]:
+        """Return the `n` groups with most live jobs, and what holds each back.
+
+        The count of a group stops at `bound`. Requires schema release 0004.
+        """
+        rows = self._rows(conn, "largest_groups", queue=queue, n=n, bound=bound)
+        return [GroupBacklog(*row) for row in rows]
 
     def unlimited(self, *, conn: Joinable | None = None) -> int:
         """Return the value of the constant `UNLIMITED`. Requires schema release 0003."""

@@ -1,0 +1,98 @@
+-- _candidate_groups: returns the keys of the groups that may be the largest of a queue, most likely
+-- first, and whether these are all its groups.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  No index orders groups by size. It visits 1,000 groups of job_line and of job_place, and
+--         adds the 100 most frequent groups of two samples. About 500 pages of the table show a
+--         large group wherever its key and its jobs sort. The ends of the lanes show a parked
+--         backlog even if other queues fill the table.
+create or replace function _candidate_groups(queue_id bigint, tail timestamptz)
+returns table (keys text[], complete boolean)
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  most constant integer := 1000;
+  pages constant bigint := pg_relation_size('job') / current_setting('block_size')::integer;
+begin
+  with recursive line (key, idx) as (
+    select '' collate "C", 0
+    union all
+    select x.group_key, l.idx + 1
+    from line l
+    cross join lateral (
+      select j.group_key from job j
+      where _queue_of(j.lane_id) = queue_id and j.group_key > l.key
+        and j.turn <> _turn_holds_slot()
+      order by j.group_key
+      limit 1
+    ) x
+    where l.idx <= most
+  ), holding (key, idx) as (
+    select '' collate "C", 0
+    union all
+    select x.group_key, h.idx + 1
+    from holding h
+    cross join lateral (
+      select j.group_key from job j
+      where _queue_of(j.lane_id) = queue_id and j.group_key > h.key
+        and j.turn = _turn_holds_slot() and j.run_at >= tail
+      order by j.group_key
+      limit 1
+    ) x
+    where h.idx <= most
+  )
+  select array_agg(v.key), max(v.idx) <= most into keys, complete
+  from (select * from line union all select * from holding) v
+  where v.idx > 0;
+  if keys is null then
+    return query select '{}'::text[], true;
+    return;
+  end if;
+
+  return query
+  select array_agg(g.key collate "default" order by g.sampled desc, g.at_end desc, g.key), complete
+  from (
+    select c.key, sum(c.sampled) as sampled, sum(c.at_end) as at_end
+    from (
+      select u.key collate "C", 0, 0 from unnest(keys) u (key)
+      union all
+      (
+        select j.group_key, count(*), 0
+        from job j tablesample system (100.0 * 500 / greatest(pages, 500)) repeatable (0)
+        where _queue_of(j.lane_id) = queue_id and j.group_key is not null
+        group by 1 order by 2 desc, 1
+        limit 100
+      )
+      union all
+      (
+        select e.group_key, 0, count(*)
+        from (
+          select last.group_key
+          from (
+            select distinct i.id from lane i
+            where i.id between _first_lane(queue_id) and _last_lane(queue_id)
+          ) l
+          cross join lateral (
+            select j.group_key from job j
+            where j.lane_id = l.id and j.lane_id > 0 and j.run_at >= tail
+            order by j.run_at desc, j.id desc
+            limit most
+          ) last
+          limit 10 * most
+        ) e
+        where e.group_key is not null
+        group by 1 order by 3 desc, 1
+        limit 100
+      )
+    ) c (key, sampled, at_end)
+    group by c.key
+  ) g;
+end
+$$;

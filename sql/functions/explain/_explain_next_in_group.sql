@@ -1,0 +1,77 @@
+-- _explain_next_in_group: returns the main reason why a group does not start its next job, if any.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  The next job is the first that is due, or else the one that will be due first. It is
+--         chosen from 1,000 jobs in each state. If it waits for a job of the group that is not
+--         running, the reason is that of this other job.
+create or replace function _explain_next_in_group(
+  queue_id bigint,
+  key text,
+  tail timestamptz,
+  clock timestamptz
+)
+returns table (reason text, detail text, blocking_job_id bigint, until timestamptz)
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  subject bigint;
+begin
+  select x.id into subject
+  from (
+    (
+      select j.id, j.turn, j.run_at, j.resume_at, j.linked, j.children
+      from job j
+      where _queue_of(j.lane_id) = queue_id
+        and j.group_key = key
+        and j.turn = _turn_holds_slot()
+        and j.run_at >= tail
+        and (j.lease_until > clock) is not true
+      limit 1000
+    )
+    union all
+    select first.*
+    from unnest(array[
+      _turn_queued(), _turn_unparked(), _turn_parked_group(), _turn_parked_dependency()
+    ]) state (turn)
+    cross join lateral (
+      select j.id, j.turn, j.run_at, j.resume_at, j.linked, j.children
+      from job j
+      where _queue_of(j.lane_id) = queue_id
+        and j.group_key = key
+        and j.turn = state.turn
+        and j.turn <> _turn_holds_slot()
+      order by coalesce(j.resume_at, j.run_at), j.id
+      limit 1000
+    ) first
+  ) x
+  order by case when x.turn = _turn_parked_group() then clock else greatest(x.run_at, clock) end,
+    _needs_evaluation(x.linked, x.children) is true, coalesce(x.resume_at, x.run_at), x.id
+  limit 1;
+
+  for step in 1..2 loop
+    exit when subject is null;
+    select e.reason, e.detail,
+      case when e.reason in ('paused', 'group paused', 'group rate limit', 'max running',
+          'rate limit', 'no live worker') then null
+        else coalesce(e.blocking_job_id, subject) end,
+      e.until
+    into reason, detail, blocking_job_id, until
+    from explain_job(subject) with ordinality e
+    order by e.reason in ('paused', 'blocked group', 'group paused') desc, e.ordinality
+    limit 1;
+    select j.id into subject
+    from job j
+    where j.id = blocking_job_id and reason = 'group' and (j.lease_until > clock) is not true;
+  end loop;
+  if reason not in ('ready', 'backlog') then
+    return next;
+  end if;
+end
+$$;

@@ -1,0 +1,36 @@
+-- _group_size: returns one row with the number of a group's live jobs, up to n, and how many of
+-- those are running.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  It reads job_line backward, because the entries of finished jobs precede the others.
+--         The planner inlines this function, so the caller's settings apply.
+create or replace function _group_size(
+  queue_id bigint,
+  key text,
+  n bigint,
+  tail timestamptz,
+  clock timestamptz
+)
+returns table (jobs bigint, running bigint)
+language sql
+stable
+as $$
+  select count(*), count(*) filter (where x.lease_until > clock)
+  from (
+    select j.lease_until
+    from job j
+    where _queue_of(j.lane_id) = queue_id
+      and j.group_key = key
+      and j.turn = _turn_holds_slot()
+      and j.run_at >= tail
+    union all
+    (
+      select null::timestamptz
+      from job j
+      where _queue_of(j.lane_id) = queue_id and j.group_key = key and j.turn <> _turn_holds_slot()
+      order by j.turn desc, coalesce(j.resume_at, j.run_at) desc, j.id desc
+    )
+    limit n
+  ) x
+$$;
