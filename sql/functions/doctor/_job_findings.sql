@@ -1,5 +1,5 @@
--- _job_findings: returns doctor's findings about blocked groups, failing outboxes and unknown
--- tasks.
+-- _job_findings: returns doctor's findings about blocked groups, failing outboxes, unknown tasks
+-- and failing jobs.
 --
 -- Locks:  none.
 -- Raises: nothing.
@@ -56,8 +56,46 @@ begin
   order by q.name;
 
   return query
-  select 'warning', case when s.task is null then 'outbox fails' else 'unknown task' end,
-    format('queue "%s"', q.name),
+  with seen as materialized (
+    select q.name, s.*
+    from (select distinct i.id from lane i) l
+    join queue q on q.id = _queue_of(l.id) and q.current
+    left join _watermark(l.id) m on m.tail <= clock
+    cross join lateral (
+      select j.id, j.attempt,
+        -- After a day, a worker retries the job instead of releasing it.
+        case when j.token > 0 and j.lease_until is null and j.headers ? 'task'
+          and (starts_with(j.last_error, 'unknown task ') or (
+            select a.unknown_task from attempt_start a where a.job_id = j.id and a.token = j.token))
+          -- A job that has reached a wait since then keeps its last error.
+          then (
+            select left(j.headers ->> 'task', 200)
+            where not exists (
+              select from _pending_wait(j.id, j.run_at, clock) w where w.sets_run_time))
+        end as task,
+        -- enqueue_outbox sets this header and the largest max_attempts.
+        j.max_attempts = 2147483647 and j.attempt >= 3 and j.headers ? 'queue' as undelivered
+      from (
+        (select r.id, r.last_error, r.headers, r.max_attempts, r.attempt, r.lease_until, r.token,
+          r.run_at
+        from job r
+        where r.lane_id = l.id
+          and r.lane_id > 0
+          and r.run_at between coalesce(m.tail, '-infinity') and clock
+        order by r.run_at, r.id
+        limit 250)
+        union all
+        (select r.id, r.last_error, r.headers, r.max_attempts, r.attempt, r.lease_until, r.token,
+          r.run_at
+        from job r
+        where r.lane_id = l.id and r.lane_id > 0 and r.run_at > clock and r.run_at < 'infinity'
+        order by r.run_at, r.id
+        limit 250)
+      ) j
+    ) s
+  )
+  (select 'warning', case when s.task is null then 'outbox fails' else 'unknown task' end,
+    format('queue "%s"', s.name),
     case when s.task is null
       then format('%s or more deliveries keep failing, such as job %s', count(*), min(s.id))
       else format('a worker does not know the task "%s" of %s or more jobs, such as job %s',
@@ -68,43 +106,11 @@ begin
         'run: select last_error from %I.get_job(%s);', current_schema(), min(s.id))
       else 'Start a worker that imports the module of the task, or cancel the jobs.'
     end
-  from (select distinct i.id from lane i) l
-  join queue q on q.id = _queue_of(l.id) and q.current
-  left join _watermark(l.id) m on m.tail <= clock
-  cross join lateral (
-    select j.id,
-      -- After a day, a worker retries the job instead of releasing it.
-      case when j.token > 0 and j.lease_until is null and j.headers ? 'task'
-        and (starts_with(j.last_error, 'unknown task ') or (
-          select a.unknown_task from attempt_start a where a.job_id = j.id and a.token = j.token))
-        -- A job that has reached a wait since then keeps its last error.
-        then (
-          select left(j.headers ->> 'task', 200)
-          where not exists (
-            select from _pending_wait(j.id, j.run_at, clock) w where w.sets_run_time))
-      end as task,
-      -- enqueue_outbox sets this header and the largest max_attempts.
-      j.max_attempts = 2147483647 and j.attempt >= 3 and j.headers ? 'queue' as undelivered
-    from (
-      (select r.id, r.last_error, r.headers, r.max_attempts, r.attempt, r.lease_until, r.token,
-        r.run_at
-      from job r
-      where r.lane_id = l.id
-        and r.lane_id > 0
-        and r.run_at between coalesce(m.tail, '-infinity') and clock
-      order by r.run_at, r.id
-      limit 250)
-      union all
-      (select r.id, r.last_error, r.headers, r.max_attempts, r.attempt, r.lease_until, r.token,
-        r.run_at
-      from job r
-      where r.lane_id = l.id and r.lane_id > 0 and r.run_at > clock and r.run_at < 'infinity'
-      order by r.run_at, r.id
-      limit 250)
-    ) j
-  ) s
+  from seen s
   where s.task is not null or s.undelivered
-  group by q.name, s.task
-  order by q.name, s.task;
+  group by s.name, s.task
+  order by s.name, s.task)
+  union all
+  select * from _retry_findings(array(select s.id from seen s where s.attempt >= 3));
 end
 $$;

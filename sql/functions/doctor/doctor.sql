@@ -55,8 +55,8 @@ Returns one row per problem of the installation, or none.
 `severity` is `error`, `warning` or `info`, and `hint` suggests a remedy. If a hint contains
 `run: `, the rest of it is SQL for psql.
 
-It checks what holds back vacuum, backlogs, blocked and paused groups, failing outboxes, unknown
-tasks, workers, sweeps, schedules, indexes, storage, and the functions and privileges of the
+It checks what holds back vacuum, backlogs, blocked and paused groups, failing jobs and outboxes,
+unknown tasks, workers, sweeps, schedules, indexes, storage, and the functions and privileges of the
 installation. It also reports transactions that the owner of the schema cannot see. Later versions
 may add findings.
 

@@ -33,7 +33,7 @@ begin
   perform _check_job_filter(filter);
   perform _check_bound(bound);
   if filter ? 'queue' then
-    queue_ids := array[(_find_queue(filter ->> 'queue')).id];
+    queue_ids := _queue_ids(filter ->> 'queue');
   else
     queue_ids := array(select q.id from queue q where q.current);
   end if;

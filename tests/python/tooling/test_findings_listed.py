@@ -12,6 +12,7 @@ PROVOKED_BY = {
     "sql/held_groups.sql": ("paused group", "group backlog"),
     "sql/monitor.sql": ("no live worker", "stalled worker", "backlog above threshold"),
     "sql/schedule.sql": ("schedule fails", "nobody makes the jobs of schedules"),
+    "sql/substates.sql": ("jobs keep failing",),
     "sql/storage.sql": ("mixed storage", "few job ids left"),
     "python/cli/test_cli_doctor.py": (
         *("function changed", "does not fit", "clocks differ", "no notifications"),

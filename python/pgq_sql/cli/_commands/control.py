@@ -44,11 +44,7 @@ def cancel(
 
 @command("admin")
 def promote(
-    ctx: Invocation,
-    job_ids: OptionalIds = None,
-    *,
-    job_filter: FilterWithoutState,
-    dry_run: DryRun = False,
+    ctx: Invocation, job_ids: OptionalIds = None, *, job_filter: Filter, dry_run: DryRun = False
 ) -> Result:
     """Make scheduled or retrying jobs due now.
 

@@ -1,9 +1,9 @@
 """Commands that list jobs, dead jobs and blocked groups."""
 
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from functools import partial
-from itertools import chain, groupby
+from itertools import groupby
 from operator import attrgetter
 from typing import Annotated
 
@@ -27,6 +27,7 @@ from .._output.values import (
     format_payload,
     pluralize,
     print_json_array,
+    to_json,
     truncate,
 )
 
@@ -50,6 +51,9 @@ def jobs(
     job_filter: Filter,
     count: Annotated[bool, typer.Option("--count", help="Print only the number of jobs.")] = False,
     bound: Annotated[int | None, integer_option("Stop counting at this number.", minimum=0)] = None,
+    by_error: Annotated[
+        bool, typer.Option("--by-error", help="Count the retrying jobs by error.")
+    ] = False,
     after: After = 0,
     n: Limit = 100,
     everything: All = False,
@@ -60,6 +64,10 @@ def jobs(
     The list has live, dead and done jobs, ordered by id.
     """
     job_filter = _with_queue(job_filter, queue_argument)
+    if by_error:
+        ctx.reject("with --by-error", "count", "bound", "after", "newest")
+        _print_retrying_by_error(ctx, job_filter, None if everything else n)
+        return None
     if count and after:
         raise typer.BadParameter("cannot be combined with --count", param_hint="--after")
     if bound is not None and not count:
@@ -130,6 +138,9 @@ def _with_queue(job_filter: JobFilter, queue_argument: str | None) -> JobFilter:
     return {**job_filter, "queue": queue_argument}
 
 
+_Page = tuple[Sequence[JobState], Mapping[int, str]]
+"""Jobs, and the substates of those that have one."""
+
 _CELLS: dict[str, Callable[[JobState], object]] = {
     "id": attrgetter("job_id"),
     "task": lambda job: shown_task(job.headers, job.payload),
@@ -150,14 +161,18 @@ def _print_jobs(
     size = PAGE if n is None else n
     first = fetch(after, size)
 
-    def pages() -> Iterator[Sequence[JobState]]:
+    def pages() -> Iterator[_Page]:
         page = first
-        yield page
+        yield page, compatibility.substates(ctx.client, page)
         while n is None and len(page) == size and (page := fetch(page[-1].job_id, size)):
-            yield page
+            yield page, compatibility.substates(ctx.client, page)
 
     if ctx.as_json:
-        print_json_array(chain.from_iterable(pages()))
+        print_json_array(
+            to_json(job) | {"substate": substates.get(job.job_id)}
+            for page, substates in pages()
+            for job in page
+        )
     else:
         _print_pages(ctx, layout, pages())
     if not first:
@@ -166,34 +181,66 @@ def _print_jobs(
         _print_limit_note(n, f" For the next page, use --after {first[-1].job_id}")
 
 
-def _print_pages(ctx: Invocation, layout: Table, pages: Iterable[Sequence[JobState]]) -> None:
-    """Print jobs. From the first page that has a task name, the column `task` follows `queue`."""
-    has_tasks = False
+def _print_pages(ctx: Invocation, layout: Table, pages: Iterable[_Page]) -> None:
+    """Print jobs. The columns `task` and `substate` appear from the first page that needs them."""
+    names = list(layout.names)
 
-    def shows_tasks(page: Sequence[JobState]) -> bool:
-        nonlocal has_tasks
-        has_tasks = has_tasks or any(map(_CELLS["task"], page))
-        return has_tasks
+    def columns(page: _Page) -> tuple[str, ...]:
+        found, substates = page
+        if "task" not in names and any(map(_CELLS["task"], found)):
+            names.insert(names.index("queue") + 1, "task")
+        if "substate" not in names and substates:
+            names.insert(names.index("state") + 1, "substate")
+        return tuple(names)
 
-    def rows(page: Sequence[JobState], names: Sequence[str]) -> list[list[object]]:
-        waiting = compatibility.waits_without_deadline(ctx.client, page)
-        sleeping = compatibility.sleeping_jobs(ctx.client, page)
+    def rows(page: _Page, shown: Sequence[str]) -> list[list[object]]:
+        found, substates = page
+        waiting = compatibility.waits_without_deadline(ctx.client, found)
 
         def run_time(job: JobState) -> object:
             if job.job_id in waiting:
                 return ON_SIGNAL
-            return (
-                f"sleeps until {format_cell(job.run_at)}" if job.job_id in sleeping else job.run_at
+            if substates.get(job.job_id) == "sleeping":
+                return f"sleeps until {format_cell(job.run_at)}"
+            return job.run_at
+
+        cells = _CELLS | {"run at": run_time, "substate": lambda job: substates.get(job.job_id)}
+        return [[cells.get(name, attrgetter(name))(job) for name in shown] for job in found]
+
+    for shown, part in groupby(pages, columns):
+        replace(layout, names=shown).print_pages(rows(page, shown) for page in part)
+
+
+def _print_retrying_by_error(ctx: Invocation, job_filter: JobFilter, n: int | None) -> None:
+    if job_filter.get("state", "retrying") != "retrying":
+        raise typer.BadParameter(
+            "counts only retrying jobs. For dead jobs, use: pgq dead --by-error",
+            param_hint="--by-error",
+        )
+    client = ctx.client
+    bound = ALL if n is None or job_filter.keys() - {"queue", "state"} else BOUND
+    job_filter = with_stored_pattern(client, {**job_filter, "state": "retrying"})
+    found = client.count_retrying_by_error(job_filter, bound)
+    table = Table(
+        ("count", "queue", "attempts", "next run at", "job", "error", "example"),
+        (
+            (
+                *(format_count(item), item.queue, item.max_attempt, item.next_run_at),
+                *(item.job_id, item.pattern, item.example),
             )
-
-        cells = _CELLS | {"run at": run_time}
-        return [[cells.get(name, attrgetter(name))(job) for name in names] for job in page]
-
-    for with_tasks, part in groupby(pages, shows_tasks):
-        names = list(layout.names)
-        if with_tasks:
-            names.insert(names.index("queue") + 1, "task")
-        replace(layout, names=names).print_pages(rows(page, names) for page in part)
+            for item in found[:n]
+        ),
+        if_empty="no matching retrying jobs",
+        optional=("next run at", "attempts"),
+    )
+    Result(found[:n], table).print(ctx.as_json)
+    if n is not None and len(found) > n:
+        _print_limit_note(n)
+    # A queue has no row above if the bound hides all its retrying jobs.
+    if bound != ALL and not all(
+        item.exact for item in client.count_substates(job_filter.get("queue"), bound)
+    ):
+        print_note(f"Some queues have more than {BOUND:,} jobs. To count all, use --all.")
 
 
 def _print_by_error(ctx: Invocation, job_filter: JobFilter, n: int | None) -> None:

@@ -7,7 +7,7 @@ from collections.abc import Sequence
 from contextlib import suppress
 from dataclasses import asdict, astuple, dataclass, fields
 from datetime import datetime, timedelta
-from typing import TYPE_CHECKING, Annotated
+from typing import TYPE_CHECKING, Annotated, get_args
 
 import psycopg
 import typer
@@ -15,6 +15,7 @@ import typer
 from ...client import Client
 from ...client._views import all_stats, missing_shards
 from ...models import LetterCount, QueueState, SeriesPoint
+from ...words import Substate
 from .._command import Invocation, Result, command
 from .._input.options import duration_option
 from .._operations import compatibility
@@ -27,8 +28,13 @@ if TYPE_CHECKING:
 
 HEADINGS = (
     *("queue", "ready", "scheduled", "waiting", "suspended", "running", "dead"),
-    *("oldest", "done /min", "dead /min", "note"),
+    *("oldest", "done /min", "dead /min", "retrying", "sleeping", "awaiting signal", "note"),
 )
+OPTIONAL = ("sleeping", "awaiting signal", "done /min", "dead /min")
+"""The columns that a narrow terminal can omit."""
+
+BOUND = 10_000
+"""The default bound of `queue_stats`. With the same bound, its `exact` covers the substates too."""
 
 REFRESH = 1.0
 """The refresh interval of `top`, in seconds."""
@@ -42,15 +48,31 @@ DEFAULT_ROWS = 12
 
 @dataclass(frozen=True, slots=True)
 class Stats(QueueState):
-    """A queue's statistics, and its dead letters if it has a dead-letter queue."""
+    """A queue's statistics, its substates, and its dead letters if it has a dead-letter queue."""
 
     dead_letters: LetterCount | None = None
+    retrying: int | None = None
+    sleeping: int | None = None
+    awaiting_signal: int | None = None
 
 
 def _read(client: Client, names: Sequence[str] | None = None) -> list[Stats]:
     found = [client.queue_stats(name) for name in names] if names else all_stats(client)
     letters = {item.origin: item for item in compatibility.dead_letters(client)}
-    return [Stats(**asdict(item), dead_letters=letters.get(item.queue)) for item in found]
+    counts = compatibility.substate_counts(client, names, BOUND)
+    by_queue = {item.queue: item for item in counts or ()}
+    default = None if counts is None else 0
+    return [
+        Stats(
+            **asdict(item),
+            dead_letters=letters.get(item.queue),
+            **{
+                name: getattr(by_queue.get(item.queue), name, default)
+                for name in get_args(Substate)
+            },
+        )
+        for item in found
+    ]
 
 
 @command("observer")
@@ -63,7 +85,7 @@ def stats(
     Counts of large queues are lower bounds.
     """
     found = _read(ctx.client, queue)
-    return Result(found, Table(HEADINGS, map(_row, found), if_empty=NO_QUEUES))
+    return Result(found, Table(HEADINGS, map(_row, found), if_empty=NO_QUEUES, optional=OPTIONAL))
 
 
 def _row(item: Stats) -> list[object]:
@@ -78,8 +100,14 @@ def _row(item: Stats) -> list[object]:
         _whole_seconds(item.oldest_ready),
         UNKNOWN if item.done_last_minute is None else item.done_last_minute,
         item.dead_last_minute,
+        *_substate_totals([item]),
         _note(item.paused, item.exact, item.dead_letters),
     ]
+
+
+def _substate_totals(found: Sequence[Stats]) -> list[object]:
+    columns = ([getattr(item, name) for item in found] for name in get_args(Substate))
+    return [UNKNOWN if None in column else sum(column) for column in columns]
 
 
 def _note(paused: bool, exact: bool, letters: LetterCount | None = None) -> str:
@@ -105,7 +133,7 @@ def top(
     """
     found = _read(ctx.client)
     if once or ctx.as_json or (output := terminal()) is None:
-        return Result(found, Table(HEADINGS, _rows_with_total(found)))
+        return Result(found, Table(HEADINGS, _rows_with_total(found), optional=OPTIONAL))
     from rich.live import Live
 
     with (
@@ -136,7 +164,7 @@ def _frame(found: Sequence[Stats], width: int, warning: str = "") -> RenderableT
     now = f"{datetime.now().astimezone():%Y-%m-%d %H:%M:%S}   Press Ctrl-C to exit"
     return Group(
         Text(escape(warning) or now, style="red" if warning else "dim"),
-        build_table(HEADINGS, _rows_with_total(found), width),
+        build_table(HEADINGS, _rows_with_total(found), width, optional=OPTIONAL),
     )
 
 
@@ -154,6 +182,7 @@ def _rows_with_total(found: Sequence[Stats]) -> list[list[object]]:
         _whole_seconds(max(ages, default=None)),
         sum(done) if done else UNKNOWN,
         sum(item.dead_last_minute for item in found),
+        *_substate_totals(found),
         _note(False, all(item.exact for item in found)),
     ]
     return [*map(_row, found), total]

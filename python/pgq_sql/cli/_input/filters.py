@@ -1,12 +1,12 @@
 """The options that select jobs, for every command that takes a filter."""
 
 from collections.abc import Callable, Mapping
-from typing import Annotated, Any
+from typing import Annotated, Any, Literal
 
 import typer
 
 from ...filters import JobFilter
-from ...words import State
+from ...words import State, Substate
 from .options import OptionGroup, choice_option, duration_option, integer_option
 from .parsers import Raw, integer, json_object, json_value
 
@@ -31,7 +31,15 @@ FILTER_OPTIONS: dict[str, object] = {
     "queue": Annotated[
         str | None, typer.Option("--queue", "-q", help="Select the jobs of this queue.")
     ],
-    "state": Annotated[Any, choice_option(State, "STATE", "Select jobs in this state.", "--state")],
+    "state": Annotated[
+        Any,
+        choice_option(
+            Literal[State, Substate],
+            "STATE",
+            "Select jobs in this state, or those that are retrying, sleeping or awaiting_signal.",
+            "--state",
+        ),
+    ],
     "ids": Annotated[
         Any, typer.Option(parser=_id_list, metavar="ID,...", help="Select up to 1,000 jobs by id.")
     ],
@@ -45,7 +53,7 @@ FILTER_OPTIONS: dict[str, object] = {
     ],
     "error_pattern": Annotated[
         str | None,
-        typer.Option(help="Select the group that dead --by-error shows with this error."),
+        typer.Option(help="Select the group that --by-error shows with this error."),
     ],
     "reason": Annotated[str | None, typer.Option(help="Select jobs that died for this reason.")],
     "group_key": Annotated[str | None, typer.Option(help="Select the jobs of this group.")],

@@ -150,7 +150,8 @@ def change_matching(
     if action == "promote" and not dry_run:
         note_waiting_jobs(client, changed)
     if not counts.total():
-        note_pattern_option(job_filter)
+        has_state_option = action in ("cancel", "promote", "reschedule", "suspend")
+        note_pattern_option(job_filter, has_state_option=has_state_option)
     lines = []
     for outcome, count in counts.items():
         result = outcome if outcome == success else f"left unchanged: {outcome}"

@@ -7,7 +7,7 @@ privileges of release 0001.
 from collections.abc import Callable, Collection, Iterable
 from datetime import datetime, timedelta
 from itertools import groupby
-from typing import Any, TypeVar
+from typing import Any, TypeVar, get_args
 
 from psycopg.errors import UndefinedFunction, UndefinedTable
 
@@ -21,9 +21,11 @@ from ...models import (
     RetryWindow,
     SignalStatus,
     Step,
+    SubstateCount,
     WaitReason,
     WaitState,
 )
+from ...words import Substate
 
 T = TypeVar("T")
 
@@ -83,10 +85,28 @@ def waits(client: Client, job_id: int) -> list[WaitState]:
     return _if_available(lambda: client.get_waits(job_id), [])
 
 
-def sleeping_jobs(client: Client, jobs: Iterable[JobState]) -> set[int]:
-    """Return the ids of the scheduled jobs that sleep."""
-    ids = [job.job_id for job in jobs if job.state == "scheduled"]
-    return _if_available(lambda: _views.sleeping_jobs(client, ids), set[int]())
+def substates(client: Client, jobs: Iterable[JobState]) -> dict[int, str]:
+    """Return the substates of those jobs that have one, by id."""
+    ids = [job.job_id for job in jobs if job.state in ("ready", "scheduled")]
+    if not ids or client.schema_version() < "0004":
+        return {}
+    return {
+        job.job_id: name
+        for start in range(0, len(ids), 1000)
+        for name in get_args(Substate)
+        for job in client.find_jobs({"ids": ids[start : start + 1000], "state": name}, n=1000)
+    }
+
+
+def substate_counts(
+    client: Client, queues: Iterable[str] | None, bound: int
+) -> list[SubstateCount] | None:
+    """Count the substates of some or all queues, or return None before release 0004."""
+
+    def read() -> list[SubstateCount] | None:
+        return [row for queue in queues or [None] for row in client.count_substates(queue, bound)]
+
+    return _if_available(read, None)
 
 
 def waiting_jobs(client: Client, job_ids: list[int]) -> Collection[int]:
@@ -172,6 +192,7 @@ def find_jobs(
                 hint="Run: pgq migrate",
             )
         job_filter = {**job_filter, "order": "descending"}
-    if job_filter.keys() <= {"queue", "state", "worker", "payload_has"}:
+    by_substate = job_filter.get("state") in get_args(Substate)
+    if job_filter.keys() <= {"queue", "state", "worker", "payload_has"} and not by_substate:
         return client.list_jobs(**job_filter, after=after, n=n)
     return client.find_jobs(job_filter, after=after, n=n)

@@ -1,4 +1,4 @@
-"""Finds the error group that a text copied from `pgq dead --by-error` stands for."""
+"""Finds the error group that a text copied from the table of `--by-error` stands for."""
 
 import shlex
 
@@ -10,7 +10,7 @@ from .._output.messages import print_note
 from .._output.values import format_cell
 
 ALL = 2**31 - 1
-"""The bound with which every dead job is counted."""
+"""The bound with which every job is counted."""
 ELLIPSIS = "…"
 
 
@@ -21,14 +21,16 @@ def with_stored_pattern(client: Client, job_filter: JobFilter) -> JobFilter:
         return job_filter
     scope: JobFilter = {**job_filter}
     del scope["error_pattern"]
-    patterns = {group.pattern or "" for group in client.count_matching_by_error(scope, ALL)}
+    retrying = scope.get("state") == "retrying"
+    count = client.count_retrying_by_error if retrying else client.count_matching_by_error
+    patterns = {group.pattern or "" for group in count(scope, ALL)}
     found = [pattern for pattern in patterns if _is_shown_as(pattern, text)]
     if text in patterns or not found:
         return job_filter
     if len(found) > 1:
         raise typer.BadParameter(
             f"{len(found)} error groups are shown as this text."
-            " Copy the pattern from: pgq dead --by-error --json",
+            f" Copy the pattern from: pgq {'jobs' if retrying else 'dead'} --by-error --json",
             param_hint="--error-pattern",
         )
     return {**job_filter, "error_pattern": found[0]}
@@ -39,10 +41,13 @@ def _is_shown_as(pattern: str, text: str) -> bool:
     return shown == text or (text.endswith(ELLIPSIS) and shown.startswith(text[:-1]))
 
 
-def note_pattern_option(job_filter: JobFilter) -> None:
-    """Suggest `--error-pattern` if `--error-has`, which selected no job, looks like a pattern."""
+def note_pattern_option(job_filter: JobFilter, *, has_state_option: bool = True) -> None:
+    """Explain how to select an error group, after a filter has selected no job."""
+    if has_state_option and "error_pattern" in job_filter and "state" not in job_filter:
+        print_note("--error-pattern selects retrying jobs only together with --state retrying")
     if "#" in (text := job_filter.get("error_has", "")):
+        listing = "jobs" if job_filter.get("state") == "retrying" else "dead"
         print_note(
-            "--error-has takes # literally. To select a group of pgq dead --by-error, use"
+            f"--error-has takes # literally. To select a group of pgq {listing} --by-error, use"
             f" --error-pattern {shlex.quote(format_cell(text))}, if that is its whole error"
         )

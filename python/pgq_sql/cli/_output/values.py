@@ -14,7 +14,7 @@ from typing import Any
 
 from ..._interface._options import UNLIMITED
 from ..._text._controls import CONTROLS
-from ...models import ErrorCount, LetterCount, Unreadable
+from ...models import ErrorCount, LetterCount, RetryingCount, Unreadable
 
 UNITS = {"d": 86_400_000, "h": 3_600_000, "m": 60_000, "s": 1000, "ms": 1}
 """The length of each printed duration unit, in milliseconds."""
@@ -183,6 +183,6 @@ def first_line(error: str | None) -> str:
     return truncate(format_cell((error or "").partition("\n")[0]))
 
 
-def format_count(item: ErrorCount | LetterCount) -> str:
+def format_count(item: ErrorCount | LetterCount | RetryingCount) -> str:
     """Format a count, followed by + if it is a lower bound."""
     return f"{item.count}{'' if item.exact else '+'}"
