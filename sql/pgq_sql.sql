@@ -1972,6 +1972,22 @@ comment on column queue_state.dead_last_minute is 'Jobs that died in the last mi
 comment on column queue_state.exact is
   'False if a count reached the scan limit and is only a lower bound.';
 
+-- substate_count: a row of count_substates.
+create type substate_count as (
+  queue text,
+  retrying bigint,
+  sleeping bigint,
+  awaiting_signal bigint,
+  exact boolean
+);
+
+comment on type substate_count is 'The numbers of jobs of a queue in each substate.';
+comment on column substate_count.queue is 'Name of the queue.';
+comment on column substate_count.retrying is 'Jobs that wait for another attempt after a failure.';
+comment on column substate_count.sleeping is 'Jobs in a sleep.';
+comment on column substate_count.awaiting_signal is 'Jobs that wait for a signal.';
+comment on column substate_count.exact is 'False if the counts are lower bounds.';
+
 -- _array_bounds: returns array_dims, but '[1:]' for an empty array. Only a null array gives null.
 --
 -- Locks:  none.
@@ -22846,46 +22862,6 @@ $$;
 
 comment on function _count_by_error is 'Private: counts the latest dead jobs and dead letters that match a filter, by their last error.';
 
--- _count_substates: returns the rows of count_substates.
---
--- Locks:  none.
--- Raises: JQ001 no such queue; as _check_bound.
-create or replace function _count_substates(queue text, bound integer)
-returns table (name text, retrying bigint, sleeping bigint, awaiting_signal bigint, exact boolean)
-language plpgsql
-stable
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-declare
-  queue_ids bigint[];
-begin
-  perform _check_bound(bound);
-  if queue is null then
-    queue_ids := array(select q.id from queue q where q.current);
-  else
-    queue_ids := array[(_find_queue(queue)).id];
-  end if;
-  return query
-  select (select q.name from queue q where q.id = s.queue_id and q.current),
-    count(*) filter (where s.substate = 'retrying'),
-    count(*) filter (where s.substate = 'sleeping'),
-    count(*) filter (where s.substate = 'awaiting_signal'),
-    bool_and(s.job_id is not null)
-  from _scan_substates(queue_ids, bound, waits => true) s
-  group by s.queue_id
-  order by 1;
-  if not found and queue is not null then
-    return query select queue, 0::bigint, 0::bigint, 0::bigint, true;
-  end if;
-end
-$$;
-
-comment on function _count_substates is 'Private: returns the rows of count_substates.';
-
 -- _error_message: returns the message of an error, or null if it has none.
 --
 -- Locks:  none.
@@ -23844,7 +23820,7 @@ begin
   perform _check_job_filter(filter);
   perform _check_bound(bound);
   if filter ? 'queue' then
-    queue_ids := array[(_find_queue(filter ->> 'queue')).id];
+    queue_ids := _queue_ids(filter ->> 'queue');
   else
     queue_ids := array(select q.id from queue q where q.current);
   end if;
@@ -23897,6 +23873,69 @@ Example:
   select pgq_sql.retry(job_id => 1, token => 1, error => 'no user 42');
   select pattern, count, example from pgq_sql.count_retrying_by_error('{"queue": "emails"}');
   -- no user # | 1 | no user 42
+$comment$;
+
+-- count_substates: counts the jobs that are retrying, sleeping or awaiting a signal.
+--
+-- Locks:  none.
+-- Raises: JQ001 no such queue; as _check_bound.
+create or replace function count_substates(queue text default null, bound integer default 1000)
+returns setof substate_count
+language plpgsql
+stable
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  queue_ids bigint[];
+begin
+  perform _check_bound(bound);
+  if queue is null then
+    queue_ids := array(select q.id from queue q where q.current);
+  else
+    queue_ids := array[(_find_queue(queue)).id];
+  end if;
+  return query
+  select (select q.name from queue q where q.id = s.queue_id and q.current),
+    count(*) filter (where s.substate = 'retrying'),
+    count(*) filter (where s.substate = 'sleeping'),
+    count(*) filter (where s.substate = 'awaiting_signal'),
+    bool_and(s.job_id is not null)
+  from _scan_substates(queue_ids, bound, waits => true) s
+  group by s.queue_id
+  order by 1;
+  if not found and queue is not null then
+    return query select queue, 0::bigint, 0::bigint, 0::bigint, true;
+  end if;
+end
+$$;
+
+comment on function count_substates is $comment$
+Counts the jobs that are retrying, sleeping or awaiting a signal.
+
+These substates select some of the `ready` and `scheduled` jobs. A job has at most one.
+
+- `retrying`: The job's last attempt failed or its lease expired, and it waits for the next attempt.
+  A release is not an attempt, so it does not change this. A redriven job is not retrying.
+- `sleeping`: The job was released until the end of a sleep.
+- `awaiting_signal`: The job was released until a signal, whether or not it also sleeps.
+
+Arguments:
+  queue: The queue to count. Null means all queues that have such a job or an inexact count.
+  bound: How many due jobs and how many scheduled jobs to read per priority, at least 1. Further
+    jobs are found by their recorded errors and steps, for up to `bound` jobs of all queues. At both
+    limits, the counts are lower bounds and `exact` is false.
+
+Errors: JQ001, 22023.
+
+Example:
+  select pgq_sql.retry(job_id => 1, token => 1, error => 'timeout');
+  select retrying, sleeping, exact from pgq_sql.count_substates('emails');
+  -- 1 | 0 | t
 $comment$;
 
 -- find_jobs: returns a page of the jobs that match a filter, in id order.
@@ -24002,46 +24041,6 @@ Errors: JQ001, 22023.
 Example:
   select job_id, worker from pgq_sql.list_jobs('emails', state => 'running');
   -- 1 | worker-1
-$comment$;
-
--- count_substates: counts the jobs that are retrying, sleeping or awaiting a signal.
---
--- Locks:  none.
--- Raises: JQ001 no such queue; as _check_bound.
--- Notes:  The function is in SQL because PL/pgSQL rejects an argument and a result column with the
---         same name.
-create or replace function count_substates(queue text default null, bound integer default 1000)
-returns table (queue text, retrying bigint, sleeping bigint, awaiting_signal bigint, exact boolean)
-language sql
-stable
-security definer
-set search_path from current
-as $$
-  select * from _count_substates(queue, bound)
-$$;
-
-comment on function count_substates is $comment$
-Counts the jobs that are retrying, sleeping or awaiting a signal.
-
-These substates select some of the `ready` and `scheduled` jobs. A job has at most one.
-
-- `retrying`: The job's last attempt failed or its lease expired, and it waits for the next attempt.
-  A release is not an attempt, so it does not change this. A redriven job is not retrying.
-- `sleeping`: The job was released until the end of a sleep.
-- `awaiting_signal`: The job was released until a signal, whether or not it also sleeps.
-
-Arguments:
-  queue: The queue to count. Null means all queues that have such a job or an inexact count.
-  bound: How many due jobs and how many scheduled jobs to read per priority, at least 1. Further
-    jobs are found by their recorded errors and steps, for up to `bound` jobs of all queues. At both
-    limits, the counts are lower bounds and `exact` is false.
-
-Errors: JQ001, 22023.
-
-Example:
-  select pgq_sql.retry(job_id => 1, token => 1, error => 'timeout');
-  select retrying, sleeping, exact from pgq_sql.count_substates('emails');
-  -- 1 | 0 | t
 $comment$;
 
 -- _error_pattern: returns the message of an error, with # in place of ids and numbers.
@@ -30642,8 +30641,8 @@ $$;
 
 comment on function _index_findings is 'Private: returns doctor''s findings about missing, invalid and bloated indexes.';
 
--- _job_findings: returns doctor's findings about blocked groups, failing outboxes and unknown
--- tasks.
+-- _job_findings: returns doctor's findings about blocked groups, failing outboxes, unknown tasks
+-- and failing jobs.
 --
 -- Locks:  none.
 -- Raises: nothing.
@@ -30700,8 +30699,46 @@ begin
   order by q.name;
 
   return query
-  select 'warning', case when s.task is null then 'outbox fails' else 'unknown task' end,
-    format('queue "%s"', q.name),
+  with seen as materialized (
+    select q.name, s.*
+    from (select distinct i.id from lane i) l
+    join queue q on q.id = _queue_of(l.id) and q.current
+    left join _watermark(l.id) m on m.tail <= clock
+    cross join lateral (
+      select j.id, j.attempt,
+        -- After a day, a worker retries the job instead of releasing it.
+        case when j.token > 0 and j.lease_until is null and j.headers ? 'task'
+          and (starts_with(j.last_error, 'unknown task ') or (
+            select a.unknown_task from attempt_start a where a.job_id = j.id and a.token = j.token))
+          -- A job that has reached a wait since then keeps its last error.
+          then (
+            select left(j.headers ->> 'task', 200)
+            where not exists (
+              select from _pending_wait(j.id, j.run_at, clock) w where w.sets_run_time))
+        end as task,
+        -- enqueue_outbox sets this header and the largest max_attempts.
+        j.max_attempts = 2147483647 and j.attempt >= 3 and j.headers ? 'queue' as undelivered
+      from (
+        (select r.id, r.last_error, r.headers, r.max_attempts, r.attempt, r.lease_until, r.token,
+          r.run_at
+        from job r
+        where r.lane_id = l.id
+          and r.lane_id > 0
+          and r.run_at between coalesce(m.tail, '-infinity') and clock
+        order by r.run_at, r.id
+        limit 250)
+        union all
+        (select r.id, r.last_error, r.headers, r.max_attempts, r.attempt, r.lease_until, r.token,
+          r.run_at
+        from job r
+        where r.lane_id = l.id and r.lane_id > 0 and r.run_at > clock and r.run_at < 'infinity'
+        order by r.run_at, r.id
+        limit 250)
+      ) j
+    ) s
+  )
+  (select 'warning', case when s.task is null then 'outbox fails' else 'unknown task' end,
+    format('queue "%s"', s.name),
     case when s.task is null
       then format('%s or more deliveries keep failing, such as job %s', count(*), min(s.id))
       else format('a worker does not know the task "%s" of %s or more jobs, such as job %s',
@@ -30712,48 +30749,16 @@ begin
         'run: select last_error from %I.get_job(%s);', current_schema(), min(s.id))
       else 'Start a worker that imports the module of the task, or cancel the jobs.'
     end
-  from (select distinct i.id from lane i) l
-  join queue q on q.id = _queue_of(l.id) and q.current
-  left join _watermark(l.id) m on m.tail <= clock
-  cross join lateral (
-    select j.id,
-      -- After a day, a worker retries the job instead of releasing it.
-      case when j.token > 0 and j.lease_until is null and j.headers ? 'task'
-        and (starts_with(j.last_error, 'unknown task ') or (
-          select a.unknown_task from attempt_start a where a.job_id = j.id and a.token = j.token))
-        -- A job that has reached a wait since then keeps its last error.
-        then (
-          select left(j.headers ->> 'task', 200)
-          where not exists (
-            select from _pending_wait(j.id, j.run_at, clock) w where w.sets_run_time))
-      end as task,
-      -- enqueue_outbox sets this header and the largest max_attempts.
-      j.max_attempts = 2147483647 and j.attempt >= 3 and j.headers ? 'queue' as undelivered
-    from (
-      (select r.id, r.last_error, r.headers, r.max_attempts, r.attempt, r.lease_until, r.token,
-        r.run_at
-      from job r
-      where r.lane_id = l.id
-        and r.lane_id > 0
-        and r.run_at between coalesce(m.tail, '-infinity') and clock
-      order by r.run_at, r.id
-      limit 250)
-      union all
-      (select r.id, r.last_error, r.headers, r.max_attempts, r.attempt, r.lease_until, r.token,
-        r.run_at
-      from job r
-      where r.lane_id = l.id and r.lane_id > 0 and r.run_at > clock and r.run_at < 'infinity'
-      order by r.run_at, r.id
-      limit 250)
-    ) j
-  ) s
+  from seen s
   where s.task is not null or s.undelivered
-  group by q.name, s.task
-  order by q.name, s.task;
+  group by s.name, s.task
+  order by s.name, s.task)
+  union all
+  select * from _retry_findings(array(select s.id from seen s where s.attempt >= 3));
 end
 $$;
 
-comment on function _job_findings is 'Private: returns doctor''s findings about blocked groups, failing outboxes and unknown tasks.';
+comment on function _job_findings is 'Private: returns doctor''s findings about blocked groups, failing outboxes, unknown tasks and failing jobs.';
 
 -- _old_xid_age: returns the age from which a transaction id counts as holding back vacuum.
 --
@@ -31004,6 +31009,56 @@ end
 $$;
 
 comment on function _queue_findings is 'Private: returns doctor''s findings about open producers, unswept leases and backlogs.';
+
+-- _retry_findings: returns doctor's findings about queues whose jobs keep failing.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  It examines the given jobs, so that it needs no scan besides that of _job_findings.
+--         A busy queue usually has a few jobs that always fail, so its threshold is higher. The
+--         jobs of an outbox have their own finding.
+create or replace function _retry_findings(ids bigint[])
+returns table (severity text, finding text, subject text, detail text, hint text)
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+begin
+  return query
+  select 'warning', 'jobs keep failing', format('queue "%s"', q.name),
+    format('%s or more jobs have failed 3 or more times, such as job %s', f.jobs, f.example),
+    format('Fix the cause, then promote the jobs. To count them by error, run: '
+      'select * from %I.count_retrying_by_error(%L);',
+      current_schema(), jsonb_build_object('queue', q.name))
+  from (
+    select _queue_of(j.lane_id) as queue_id, count(*) as jobs, min(j.id) as example
+    from job j
+    where j.id = any (ids) and j.attempt >= 3
+      and (j.max_attempts = 2147483647 and j.headers ? 'queue') is not true
+      and case when _may_have_substate(j, clock) then _substate(j.id, clock) = 'retrying' end
+    group by 1
+  ) f
+  cross join lateral (
+    select v.name from queue v where v.id = f.queue_id and v.current and not v.paused offset 0) q
+  where f.jobs >= 20 or f.jobs >= 3 and 100 > (
+    select coalesce(sum(m.completed), 0)
+    from generate_series(0, 14) ago
+    cross join lateral (
+      select x.completed from queue_minute x
+      where x.minute = date_bin('1 minute', clock, 'epoch') - ago * interval '1 minute'
+        and x.queue_id = f.queue_id
+      offset 0) m)
+  order by q.name;
+end
+$$;
+
+comment on function _retry_findings is 'Private: returns doctor''s findings about queues whose jobs keep failing.';
 
 -- _snapshot_findings: returns doctor's findings about transactions, standbys and slots that delay
 -- vacuum.
@@ -31287,8 +31342,8 @@ Returns one row per problem of the installation, or none.
 `severity` is `error`, `warning` or `info`, and `hint` suggests a remedy. If a hint contains
 `run: `, the rest of it is SQL for psql.
 
-It checks what holds back vacuum, backlogs, blocked and paused groups, failing outboxes, unknown
-tasks, workers, sweeps, schedules, indexes, storage, and the functions and privileges of the
+It checks what holds back vacuum, backlogs, blocked and paused groups, failing jobs and outboxes,
+unknown tasks, workers, sweeps, schedules, indexes, storage, and the functions and privileges of the
 installation. It also reports transactions that the owner of the schema cannot see. Later versions
 may add findings.
 

@@ -249,6 +249,19 @@ create table if not exists given_retry_limit (
   version bigint primary key
 );
 
+do $$
+begin
+  if to_regtype('substate_count') is null then
+    create type substate_count as (
+      queue text,
+      retrying bigint,
+      sleeping bigint,
+      awaiting_signal bigint,
+      exact boolean
+    );
+  end if;
+end $$;
+
 alter table import_line enable always trigger import_committed;
 
 -- A role that could dump the schema before the upgrade can dump it afterwards.
@@ -16502,8 +16515,8 @@ Returns one row per problem of the installation, or none.
 `severity` is `error`, `warning` or `info`, and `hint` suggests a remedy. If a hint contains
 `run: `, the rest of it is SQL for psql.
 
-It checks what holds back vacuum, backlogs, blocked and paused groups, failing outboxes, unknown
-tasks, workers, sweeps, schedules, indexes, storage, and the functions and privileges of the
+It checks what holds back vacuum, backlogs, blocked and paused groups, failing jobs and outboxes,
+unknown tasks, workers, sweeps, schedules, indexes, storage, and the functions and privileges of the
 installation. It also reports transactions that the owner of the schema cannot see. Later versions
 may add findings.
 
@@ -21539,8 +21552,46 @@ begin
   order by q.name;
 
   return query
-  select 'warning', case when s.task is null then 'outbox fails' else 'unknown task' end,
-    format('queue "%s"', q.name),
+  with seen as materialized (
+    select q.name, s.*
+    from (select distinct i.id from lane i) l
+    join queue q on q.id = _queue_of(l.id) and q.current
+    left join _watermark(l.id) m on m.tail <= clock
+    cross join lateral (
+      select j.id, j.attempt,
+        -- After a day, a worker retries the job instead of releasing it.
+        case when j.token > 0 and j.lease_until is null and j.headers <question mark> 'task'
+          and (starts_with(j.last_error, 'unknown task ') or (
+            select a.unknown_task from attempt_start a where a.job_id = j.id and a.token = j.token))
+          -- A job that has reached a wait since then keeps its last error.
+          then (
+            select left(j.headers ->> 'task', 200)
+            where not exists (
+              select from _pending_wait(j.id, j.run_at, clock) w where w.sets_run_time))
+        end as task,
+        -- enqueue_outbox sets this header and the largest max_attempts.
+        j.max_attempts = 2147483647 and j.attempt >= 3 and j.headers <question mark> 'queue' as undelivered
+      from (
+        (select r.id, r.last_error, r.headers, r.max_attempts, r.attempt, r.lease_until, r.token,
+          r.run_at
+        from job r
+        where r.lane_id = l.id
+          and r.lane_id > 0
+          and r.run_at between coalesce(m.tail, '-infinity') and clock
+        order by r.run_at, r.id
+        limit 250)
+        union all
+        (select r.id, r.last_error, r.headers, r.max_attempts, r.attempt, r.lease_until, r.token,
+          r.run_at
+        from job r
+        where r.lane_id = l.id and r.lane_id > 0 and r.run_at > clock and r.run_at < 'infinity'
+        order by r.run_at, r.id
+        limit 250)
+      ) j
+    ) s
+  )
+  (select 'warning', case when s.task is null then 'outbox fails' else 'unknown task' end,
+    format('queue "%s"', s.name),
     case when s.task is null
       then format('%s or more deliveries keep failing, such as job %s', count(*), min(s.id))
       else format('a worker does not know the task "%s" of %s or more jobs, such as job %s',
@@ -21551,48 +21602,16 @@ begin
         'run: select last_error from %I.get_job(%s);', current_schema(), min(s.id))
       else 'Start a worker that imports the module of the task, or cancel the jobs.'
     end
-  from (select distinct i.id from lane i) l
-  join queue q on q.id = _queue_of(l.id) and q.current
-  left join _watermark(l.id) m on m.tail <= clock
-  cross join lateral (
-    select j.id,
-      -- After a day, a worker retries the job instead of releasing it.
-      case when j.token > 0 and j.lease_until is null and j.headers <question mark> 'task'
-        and (starts_with(j.last_error, 'unknown task ') or (
-          select a.unknown_task from attempt_start a where a.job_id = j.id and a.token = j.token))
-        -- A job that has reached a wait since then keeps its last error.
-        then (
-          select left(j.headers ->> 'task', 200)
-          where not exists (
-            select from _pending_wait(j.id, j.run_at, clock) w where w.sets_run_time))
-      end as task,
-      -- enqueue_outbox sets this header and the largest max_attempts.
-      j.max_attempts = 2147483647 and j.attempt >= 3 and j.headers <question mark> 'queue' as undelivered
-    from (
-      (select r.id, r.last_error, r.headers, r.max_attempts, r.attempt, r.lease_until, r.token,
-        r.run_at
-      from job r
-      where r.lane_id = l.id
-        and r.lane_id > 0
-        and r.run_at between coalesce(m.tail, '-infinity') and clock
-      order by r.run_at, r.id
-      limit 250)
-      union all
-      (select r.id, r.last_error, r.headers, r.max_attempts, r.attempt, r.lease_until, r.token,
-        r.run_at
-      from job r
-      where r.lane_id = l.id and r.lane_id > 0 and r.run_at > clock and r.run_at < 'infinity'
-      order by r.run_at, r.id
-      limit 250)
-    ) j
-  ) s
+  from seen s
   where s.task is not null or s.undelivered
-  group by q.name, s.task
-  order by q.name, s.task;
+  group by s.name, s.task
+  order by s.name, s.task)
+  union all
+  select * from _retry_findings(array(select s.id from seen s where s.attempt >= 3));
 end
 $$;
 
-comment on function _job_findings is 'Private: returns doctor''s findings about blocked groups, failing outboxes and unknown tasks.';
+comment on function _job_findings is 'Private: returns doctor''s findings about blocked groups, failing outboxes, unknown tasks and failing jobs.';
 
 if current_setting('pgq_install.committed') = '0003' then
 create or replace function _job_of_dead(d dead_job)
@@ -25742,42 +25761,6 @@ $$;
 
 comment on function _clear_side_rows is 'Private: deletes the errors, steps and options that remain of a deleted job.';
 
-create or replace function _count_substates(queue text, bound integer)
-returns table (name text, retrying bigint, sleeping bigint, awaiting_signal bigint, exact boolean)
-language plpgsql
-stable
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-declare
-  queue_ids bigint[];
-begin
-  perform _check_bound(bound);
-  if queue is null then
-    queue_ids := array(select q.id from queue q where q.current);
-  else
-    queue_ids := array[(_find_queue(queue)).id];
-  end if;
-  return query
-  select (select q.name from queue q where q.id = s.queue_id and q.current),
-    count(*) filter (where s.substate = 'retrying'),
-    count(*) filter (where s.substate = 'sleeping'),
-    count(*) filter (where s.substate = 'awaiting_signal'),
-    bool_and(s.job_id is not null)
-  from _scan_substates(queue_ids, bound, waits => true) s
-  group by s.queue_id
-  order by 1;
-  if not found and queue is not null then
-    return query select queue, 0::bigint, 0::bigint, 0::bigint, true;
-  end if;
-end
-$$;
-
-comment on function _count_substates is 'Private: returns the rows of count_substates.';
-
 create or replace function _dead_member(job_id bigint)
 returns table (stored_id bigint, parent_id bigint)
 language plpgsql
@@ -27285,6 +27268,49 @@ return case when lease_until is null then last_error else (_expiry_errors(array[
 
 comment on function _retry_error is 'Private: returns the last error of a retrying job.';
 
+create or replace function _retry_findings(ids bigint[])
+returns table (severity text, finding text, subject text, detail text, hint text)
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+begin
+  return query
+  select 'warning', 'jobs keep failing', format('queue "%s"', q.name),
+    format('%s or more jobs have failed 3 or more times, such as job %s', f.jobs, f.example),
+    format('Fix the cause, then promote the jobs. To count them by error, run: '
+      'select * from %I.count_retrying_by_error(%L);',
+      current_schema(), jsonb_build_object('queue', q.name))
+  from (
+    select _queue_of(j.lane_id) as queue_id, count(*) as jobs, min(j.id) as example
+    from job j
+    where j.id = any (ids) and j.attempt >= 3
+      and (j.max_attempts = 2147483647 and j.headers <question mark> 'queue') is not true
+      and case when _may_have_substate(j, clock) then _substate(j.id, clock) = 'retrying' end
+    group by 1
+  ) f
+  cross join lateral (
+    select v.name from queue v where v.id = f.queue_id and v.current and not v.paused offset 0) q
+  where f.jobs >= 20 or f.jobs >= 3 and 100 > (
+    select coalesce(sum(m.completed), 0)
+    from generate_series(0, 14) ago
+    cross join lateral (
+      select x.completed from queue_minute x
+      where x.minute = date_bin('1 minute', clock, 'epoch') - ago * interval '1 minute'
+        and x.queue_id = f.queue_id
+      offset 0) m)
+  order by q.name;
+end
+$$;
+
+comment on function _retry_findings is 'Private: returns doctor''s findings about queues whose jobs keep failing.';
+
 create or replace function _scan_in_order(
   target queue,
   n integer,
@@ -28310,7 +28336,7 @@ begin
   perform _check_job_filter(filter);
   perform _check_bound(bound);
   if filter <question mark> 'queue' then
-    queue_ids := array[(_find_queue(filter ->> 'queue')).id];
+    queue_ids := _queue_ids(filter ->> 'queue');
   else
     queue_ids := array(select q.id from queue q where q.current);
   end if;
@@ -28366,13 +28392,38 @@ Example:
 $comment$;
 
 create or replace function count_substates(queue text default null, bound integer default 1000)
-returns table (queue text, retrying bigint, sleeping bigint, awaiting_signal bigint, exact boolean)
-language sql
+returns setof substate_count
+language plpgsql
 stable
 security definer
 set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
 as $$
-  select * from _count_substates(queue, bound)
+declare
+  queue_ids bigint[];
+begin
+  perform _check_bound(bound);
+  if queue is null then
+    queue_ids := array(select q.id from queue q where q.current);
+  else
+    queue_ids := array[(_find_queue(queue)).id];
+  end if;
+  return query
+  select (select q.name from queue q where q.id = s.queue_id and q.current),
+    count(*) filter (where s.substate = 'retrying'),
+    count(*) filter (where s.substate = 'sleeping'),
+    count(*) filter (where s.substate = 'awaiting_signal'),
+    bool_and(s.job_id is not null)
+  from _scan_substates(queue_ids, bound, waits => true) s
+  group by s.queue_id
+  order by 1;
+  if not found and queue is not null then
+    return query select queue, 0::bigint, 0::bigint, 0::bigint, true;
+  end if;
+end
 $$;
 
 comment on function count_substates is $comment$
@@ -29392,6 +29443,8 @@ comment on table job_wait is 'Further properties of the waits in job_step.';
 comment on table pruned_pause is
   'Pauses of pruned schedules. Inserted by declare_schedules, deleted by schedule and unschedule.';
 
+comment on type substate_count is 'The numbers of jobs of a queue in each substate.';
+
 comment on column given_retry_limit.version is 'Version in table queue.';
 
 comment on column job_wait.abandoned is
@@ -29411,6 +29464,16 @@ comment on column job_wait.sleep is 'Whether the wait is a sleep.';
 comment on column pruned_pause.queue is 'Name of its queue. The row moves with that queue.';
 
 comment on column pruned_pause.schedule is 'Name of the schedule.';
+
+comment on column substate_count.awaiting_signal is 'Jobs that wait for a signal.';
+
+comment on column substate_count.exact is 'False if the counts are lower bounds.';
+
+comment on column substate_count.queue is 'Name of the queue.';
+
+comment on column substate_count.retrying is 'Jobs that wait for another attempt after a failure.';
+
+comment on column substate_count.sleeping is 'Jobs in a sleep.';
 
 if current_setting('pgq_install.committed') = any ('{base,0002,0003,0004}') then
 drop function if exists

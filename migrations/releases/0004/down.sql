@@ -43,3 +43,4 @@ alter table import_line enable trigger import_committed;
 
 -- At the next downgrade.
 drop table if exists job_wait, pruned_pause, given_retry_limit;
+drop type if exists substate_count;

@@ -31,6 +31,19 @@ create table if not exists given_retry_limit (
   version bigint primary key
 );
 
+do $$
+begin
+  if to_regtype('substate_count') is null then
+    create type substate_count as (
+      queue text,
+      retrying bigint,
+      sleeping bigint,
+      awaiting_signal bigint,
+      exact boolean
+    );
+  end if;
+end $$;
+
 alter table import_line enable always trigger import_committed;
 
 -- A role that could dump the schema before the upgrade can dump it afterwards.

@@ -2,16 +2,39 @@
 --
 -- Locks:  none.
 -- Raises: JQ001 no such queue; as _check_bound.
--- Notes:  The function is in SQL because PL/pgSQL rejects an argument and a result column with the
---         same name.
 create or replace function count_substates(queue text default null, bound integer default 1000)
-returns table (queue text, retrying bigint, sleeping bigint, awaiting_signal bigint, exact boolean)
-language sql
+returns setof substate_count
+language plpgsql
 stable
 security definer
 set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
 as $$
-  select * from _count_substates(queue, bound)
+declare
+  queue_ids bigint[];
+begin
+  perform _check_bound(bound);
+  if queue is null then
+    queue_ids := array(select q.id from queue q where q.current);
+  else
+    queue_ids := array[(_find_queue(queue)).id];
+  end if;
+  return query
+  select (select q.name from queue q where q.id = s.queue_id and q.current),
+    count(*) filter (where s.substate = 'retrying'),
+    count(*) filter (where s.substate = 'sleeping'),
+    count(*) filter (where s.substate = 'awaiting_signal'),
+    bool_and(s.job_id is not null)
+  from _scan_substates(queue_ids, bound, waits => true) s
+  group by s.queue_id
+  order by 1;
+  if not found and queue is not null then
+    return query select queue, 0::bigint, 0::bigint, 0::bigint, true;
+  end if;
+end
 $$;
 
 comment on function count_substates is $comment$

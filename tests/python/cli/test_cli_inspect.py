@@ -317,12 +317,14 @@ def test_top_survives_a_connection_failure(monkeypatch):
 
 
 def test_totals_row():
-    item = stats.Stats("a", True, 1, 2, 3, 4, 5, 6, timedelta(seconds=9.9), None, 7, True)
-    two = stats.Stats("b", False, 10, 20, 30, 40, 50, 60, None, 70, 80, False)
+    item = stats.Stats(
+        "a", True, 1, 2, 3, 4, 5, 6, timedelta(seconds=9.9), None, 7, True, None, 1, 0, 2
+    )
+    two = stats.Stats("b", False, 10, 20, 30, 40, 50, 60, None, 70, 80, False, None, 9, 8, 7)
     assert stats._rows_with_total([item, two]) == [
-        ["a", 1, 2, 3, 4, 5, 6, timedelta(seconds=9), "-", 7, "paused"],
-        ["b", 10, 20, 30, 40, 50, 60, None, 70, 80, "at least"],
-        ["all", 11, 22, 33, 44, 55, 66, timedelta(seconds=9), 70, 87, "at least"],
+        ["a", 1, 2, 3, 4, 5, 6, timedelta(seconds=9), "-", 7, 1, 0, 2, "paused"],
+        ["b", 10, 20, 30, 40, 50, 60, None, 70, 80, 9, 8, 7, "at least"],
+        ["all", 11, 22, 33, 44, 55, 66, timedelta(seconds=9), 70, 87, 10, 8, 9, "at least"],
     ]
 
 

@@ -90,7 +90,7 @@ PAGE_LIMITS = {
     "claim from groups": 60_000,
     "claim from groups again": 60_000,
     "dead_letter_many of an irregular batch": 800,
-    "doctor": 5000,
+    "doctor": 5500,
     "list_jobs": 2500,
     "sweep": 60_000,
 }
