@@ -27,6 +27,10 @@ begin
       select g.grantee, g.object, g.privilege from _granted_privileges() g where not g.reads
       except
       select * from _required_privileges()
+      union all
+      select c.grantee, format('table %I', c.table_name),
+        format('%s (%I)', c.privilege, c.column_name)
+      from _column_write_privileges() c
     ) x
   loop
     execute statement;

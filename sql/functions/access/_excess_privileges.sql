@@ -50,16 +50,9 @@ as $$
     select e.grantee, e.object from excess e
   ) x
   union
-  select x.grantee, 'column', format('column %I.%I', c.relname, a.attname), x.privilege_type, false
-  from installation n
-  join pg_class c on c.relnamespace = n.oid and c.relkind in ('r', 'p', 'v')
-  cross join lateral (
-    select t.attname, t.attacl from pg_attribute t
-    where t.attrelid = c.oid and not t.attisdropped
-    offset 0
-  ) a
-  cross join lateral aclexplode(a.attacl) x
-  where x.grantee <> c.relowner and x.privilege_type <> 'SELECT'
+  select x.grantee, 'column', format('column %I.%I', x.table_name, x.column_name), x.privilege,
+    false
+  from _column_write_privileges() x
   union
   select x.grantee, 'default',
     case d.defaclobjtype when 'r' then 'tables' when 'S' then 'sequences' else 'routines' end,

@@ -15,7 +15,13 @@ set quote_all_identifiers = off
 set enable_seqscan = on
 set jit = off
 as $$
-  with found as materialized (select * from _excess_privileges()),
+  with found as materialized (
+    select x.*
+    from _excess_privileges() x
+    join pg_namespace n on n.nspname = current_schema()
+    -- A grant adds nothing for a superuser or a role that inherits the owner's privileges.
+    where x.grantee = 0 or not pg_has_role(x.grantee, n.nspowner, 'usage')
+  ),
   excess as materialized (
     select x.*, case x.grantee when 0 then 'public' else x.grantee::regrole::text end as role
     from found x

@@ -93,6 +93,30 @@ def test_one_function_among_allowed_ones(conn, name):
     assert privileges(conn) == before
 
 
+@pytest.mark.parametrize(
+    "call", ["_finish_release()", "repair()", "grant_access('{}', 'producer')"]
+)
+def test_grants_on_columns_are_revoked_except_reads(conn, name, call):
+    conn.execute("select pgq_sql.grant_access(%s, 'producer')", [name])
+    conn.execute(READS.format(name))
+    before = privileges(conn)
+    conn.execute(f"grant update (payload, headers), insert (id) on pgq_sql.job to {name}, public")
+
+    conn.execute(f"select pgq_sql.{call.format(name)}")
+
+    assert privileges(conn) == before
+
+
+@pytest.mark.parametrize("promotion", ["alter role {} superuser", "grant {owner} to {}"])
+def test_a_role_with_the_privileges_of_the_owner_is_not_reported(conn, admin, name, promotion):
+    conn.execute(f"grant all on all tables in schema pgq_sql to {name}")
+    assert len(conn.execute(FOUND).fetchall()) == 1
+
+    admin.execute(promotion.format(name, owner=conn.info.user))
+
+    assert conn.execute(FOUND).fetchall() == []
+
+
 def test_a_grant_option(conn, name):
     conn.execute("select pgq_sql.grant_access(%s, 'producer')", [name])
     before = privileges(conn)
