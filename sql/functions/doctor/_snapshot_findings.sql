@@ -60,7 +60,8 @@ begin
 
   return query
   select 'warning', 'prepared transaction', p.gid, format('since %s', p.prepared),
-    format('The transaction delays vacuum. Finish it with COMMIT PREPARED, or to discard it, run: '
+    format('The transaction delays vacuum. Ask its transaction manager whether the other '
+      'participants committed. If so, use COMMIT PREPARED. Otherwise, to discard it, run: '
       'rollback prepared %L;', p.gid)
   from pg_prepared_xacts p
   where p.database = current_database() and p.prepared < clock - interval '5 minutes';
