@@ -52,7 +52,7 @@ begin
     raise exception 'schema % belongs to %, not to %',
       quote_ident(target), quote_ident(owner), quote_ident(current_user)
       using errcode = 'insufficient_privilege',
-        hint = format('Connect as %I, or install into another schema.', owner);
+        hint = format('Connect as %I or use SET ROLE, or install into another schema.', owner);
   end if;
 
   -- The functions run as their owner and resolve names in this schema. A role that can create

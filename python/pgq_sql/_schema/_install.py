@@ -359,8 +359,9 @@ begin
   if current_setting('pgq_install.release') <> '{start}' then
     raise exception 'schema % is at %, this script starts from {start}',
       quote_ident(current_setting('pgq_install.schema')), current_setting('pgq_install.release')
-      using errcode = 'JQ006', hint = format('Generate a script for that release: pgq sql --from '
-        '%s, or from_="%1$s" in a revision.', current_setting('pgq_install.release'));
+      using errcode = 'JQ006', hint = format('Use a script for that release: a file of sql/plain, '
+        'pgq sql --from %s, or from_="%1$s" in a revision.',
+        current_setting('pgq_install.release'));
   end if;
 end $$;"""
 

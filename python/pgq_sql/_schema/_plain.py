@@ -2,12 +2,16 @@
 
 from __future__ import annotations
 
+import re
+
 from . import _install
 from ._releases import BASE
 from ._storage import UNCHANGED, Storage
 
 # knex replaces every question mark with a parameter, even in a function's body.
 _QUESTION_MARK = "<question mark>"
+# The safeupdate extension rejects these statements, which releases up to 0003 have.
+_DELETE_ALL = re.compile(r"(?m)^( *delete\sfrom \w+(?: \w+)?);$")
 
 _TEMPLATE = """\
 -- {summary}
@@ -18,6 +22,9 @@ do $pgq_sql$
 declare
   schema_name constant text := {schema};
   installed text;
+  detail text;
+  hint text;
+  context text;
   messages constant text := current_setting('client_min_messages');
 begin
 perform set_config('pgq_install.schema', schema_name, true);
@@ -34,12 +41,21 @@ elsif installed <> 'base' and to_regproc('schema_version') is null then
 elsif installed = '{start}' then
 -- DROP IF EXISTS would send hundreds of notices.
 perform set_config('client_min_messages', '{messages}', true);
+begin
 -- Some tools replace question marks, and some checkouts change line endings.
 execute replace(replace($changes$
 
 {changes}
 
 $changes$, '{question_mark}', chr(63)), chr(13), '');
+exception when others or query_canceled then
+  -- The context of the original error quotes all the text above.
+  get stacked diagnostics
+    detail = pg_exception_detail, hint = pg_exception_hint, context = pg_exception_context;
+  raise exception using errcode = sqlstate, message = sqlerrm,
+    detail = concat_ws(chr(10), nullif(detail, ''), left(split_part(context, chr(10), 1), 200)),
+    hint = coalesce(nullif(hint, ''), 'Nothing was changed.');
+end;
 perform set_config('client_min_messages', messages, true);
 elsif replace(installed, 'base', '0000') {short_of} '{end}' then
   raise exception 'schema % is at %, this script starts from {start}',
@@ -59,6 +75,8 @@ def script(schema: str, start: str, end: str, storage: Storage = UNCHANGED) -> s
     """Return the statement. It accepts a schema at `start`, and one that has reached `end`."""
     is_upgrade = _install.at_least(start, end) == end != BASE
     changes = "\n\n".join(_install.changes(start, end))
+    if _install.at_least("0004", end) == end:  # which replaces the functions that this changes
+        changes = _DELETE_ALL.sub(r"\1 where true;", changes)
     # The prelude has created the schema if it was missing.
     removal = "\n".join(("else", *_install.remove(), "")) if end == BASE else ""
     return _TEMPLATE.format(

@@ -60,7 +60,7 @@ def test_a_schema_of_another_role(
     for done in failures(empty_database, tmp_path):
         result = done.out + done.err
         assert f"schema pgq_sql belongs to postgres, not to {server.owner}" in result
-        assert "Connect as postgres, or install into another schema." in result
+        assert "Connect as postgres or use SET ROLE, or install into another schema." in result
     assert catalog.leftovers(admin).keys() <= {"pg_namespace", "pg_class", "pg_type", "pg_depend"}
     assert admin.execute("select count(*) from pg_class where relkind = 'r' and relnamespace = "
                          "'pgq_sql'::regnamespace").fetchone() == (0,)  # fmt: skip

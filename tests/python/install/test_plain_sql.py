@@ -9,7 +9,7 @@ import pytest
 
 from pgq_sql._schema._versions import PACKAGE
 from support import catalog
-from support.install_methods import NEWEST, pgq, run
+from support.install_methods import NEWEST, pgq, psql, run
 from support.servers import ROOT, wait_for_lock
 from support.upgrade import OLDER, PREVIOUS, column, migrate, value
 
@@ -62,6 +62,21 @@ def test_an_upgrade_rolls_back_and_can_be_repeated(empty):
     assert column(empty, SETTINGS) == settings
     assert value(empty, "select pgq_sql.schema_version()") == NEWEST
     assert value(empty, "select payload from pgq_sql.claim('q', 'w')") == 7
+
+
+def test_an_error_does_not_quote_the_script(empty_database, empty):
+    migrate(empty, PREVIOUS)
+    empty.execute("set lock_timeout = '50ms'")
+    with psycopg.connect(empty_database) as other:
+        other.execute("lock table pgq_sql.job")
+        with pytest.raises(psycopg.errors.LockNotAvailable, match="could not lock") as error:
+            empty.execute(UPGRADE)
+    assert "raise lock_timeout" in error.value.diag.message_hint
+    assert len(str(error.value)) < 1000
+
+
+def test_the_psql_script_points_to_these_files(database):
+    assert "a file of sql/plain" in psql(database, "-f", ROOT / "sql/pgq_sql.sql", fails=True).err
 
 
 @pytest.mark.parametrize("release", [NEWEST, "0099"])

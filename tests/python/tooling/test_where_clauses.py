@@ -92,6 +92,14 @@ def test_functions_migrations_and_the_router():
     assert {path: statements for path, statements in found.items() if statements} == {}
 
 
+def test_the_plain_installation_which_runs_every_release():
+    text = (ROOT / "sql/plain/install.sql").read_text()
+
+    assert "delete from routine r where true" in text
+    # Release 0004 replaces the function that has this statement, and no migration calls it.
+    assert set(without_where(text)) == {"delete from import_line l"}
+
+
 def test_the_python_package():
     texts = [
         text
