@@ -69,7 +69,7 @@ begin
     raise exception 'schema % belongs to %, not to %',
       quote_ident(target), quote_ident(owner), quote_ident(current_user)
       using errcode = 'insufficient_privilege',
-        hint = format('Connect as %I, or install into another schema.', owner);
+        hint = format('Connect as %I or use SET ROLE, or install into another schema.', owner);
   end if;
 
   -- The functions run as their owner and resolve names in this schema. A role that can create
@@ -123,8 +123,9 @@ begin
   if current_setting('pgq_install.release') <> 'base' then
     raise exception 'schema % is at %, this script starts from base',
       quote_ident(current_setting('pgq_install.schema')), current_setting('pgq_install.release')
-      using errcode = 'JQ006', hint = format('Generate a script for that release: pgq sql --from '
-        '%s, or from_="%1$s" in a revision.', current_setting('pgq_install.release'));
+      using errcode = 'JQ006', hint = format('Use a script for that release: a file of sql/plain, '
+        'pgq sql --from %s, or from_="%1$s" in a revision.',
+        current_setting('pgq_install.release'));
   end if;
 end $$;
 
@@ -24619,6 +24620,10 @@ begin
       select g.grantee, g.object, g.privilege from _granted_privileges() g where not g.reads
       except
       select * from _required_privileges()
+      union all
+      select c.grantee, format('table %I', c.table_name),
+        format('%s (%I)', c.privilege, c.column_name)
+      from _column_write_privileges() c
     ) x
   loop
     execute statement;
@@ -24696,6 +24701,34 @@ end
 $$;
 
 comment on function _check_access is 'Private: rejects an unknown capability, an unknown role, and the owner.';
+
+-- _column_write_privileges: returns the privileges other than SELECT that were granted on columns.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  Grantee 0 is PUBLIC. No capability gives such a privilege.
+--         Sequential scans are enabled as in _function_hashes.
+create or replace function _column_write_privileges()
+returns table (grantee oid, table_name name, column_name name, privilege text)
+language sql
+stable
+set search_path from current
+set enable_seqscan = on
+set jit = off
+as $$
+  select distinct x.grantee, c.relname, a.attname, x.privilege_type
+  from pg_namespace n
+  join pg_class c on c.relnamespace = n.oid and c.relkind in ('r', 'p', 'v')
+  cross join lateral (
+    select t.attname, t.attacl from pg_attribute t
+    where t.attrelid = c.oid and not t.attisdropped
+    offset 0
+  ) a
+  cross join lateral aclexplode(a.attacl) x
+  where n.nspname = current_schema() and x.grantee <> c.relowner and x.privilege_type <> 'SELECT'
+$$;
+
+comment on function _column_write_privileges is 'Private: returns the privileges other than SELECT that were granted on columns.';
 
 -- _granted_privileges: returns the privileges that roles other than the owner hold in this schema.
 --
@@ -25044,16 +25077,9 @@ as $$
     select e.grantee, e.object from excess e
   ) x
   union
-  select x.grantee, 'column', format('column %I.%I', c.relname, a.attname), x.privilege_type, false
-  from installation n
-  join pg_class c on c.relnamespace = n.oid and c.relkind in ('r', 'p', 'v')
-  cross join lateral (
-    select t.attname, t.attacl from pg_attribute t
-    where t.attrelid = c.oid and not t.attisdropped
-    offset 0
-  ) a
-  cross join lateral aclexplode(a.attacl) x
-  where x.grantee <> c.relowner and x.privilege_type <> 'SELECT'
+  select x.grantee, 'column', format('column %I.%I', x.table_name, x.column_name), x.privilege,
+    false
+  from _column_write_privileges() x
   union
   select x.grantee, 'default',
     case d.defaclobjtype when 'r' then 'tables' when 'S' then 'sequences' else 'routines' end,
@@ -30375,7 +30401,8 @@ as $$
         'search_path to %I, pg_temp. Then repeat its definition from sql/tables of release %s with '
         'CREATE OR REPLACE, and call repair.', current_schema(), schema_version())
       else format('Find out why the function changed. To restore it, start psql as the owner of '
-        'the schema in the folder of sql/functions that has %1$s.sql of release %2$s, and run: '
+        'the schema in the folder of sql/functions that has %1$s.sql of release %2$s (or of the '
+        'last release that had this file), and run: '
         'begin; set local search_path = %3$I, pg_temp; %4$si %1$s.sql %4$s%4$s '
         'select %3$I.repair(); commit;',
         substring(r.signature from '([a-z0-9_]+)"?[(]'), schema_version(), current_schema(),
@@ -30806,7 +30833,13 @@ set quote_all_identifiers = off
 set enable_seqscan = on
 set jit = off
 as $$
-  with found as materialized (select * from _excess_privileges()),
+  with found as materialized (
+    select x.*
+    from _excess_privileges() x
+    join pg_namespace n on n.nspname = current_schema()
+    -- A grant adds nothing for a superuser or a role that inherits the owner's privileges.
+    where x.grantee = 0 or not pg_has_role(x.grantee, n.nspowner, 'usage')
+  ),
   excess as materialized (
     select x.*, case x.grantee when 0 then 'public' else x.grantee::regrole::text end as role
     from found x
@@ -31122,7 +31155,8 @@ begin
 
   return query
   select 'warning', 'prepared transaction', p.gid, format('since %s', p.prepared),
-    format('The transaction delays vacuum. Finish it with COMMIT PREPARED, or to discard it, run: '
+    format('The transaction delays vacuum. Ask its transaction manager whether the other '
+      'participants committed. If so, use COMMIT PREPARED. Otherwise, to discard it, run: '
       'rollback prepared %L;', p.gid)
   from pg_prepared_xacts p
   where p.database = current_database() and p.prepared < clock - interval '5 minutes';

@@ -131,6 +131,10 @@ begin
       select g.grantee, g.object, g.privilege from _granted_privileges() g where not g.reads
       except
       select * from _required_privileges()
+      union all
+      select c.grantee, format('table %I', c.table_name),
+        format('%s (%I)', c.privilege, c.column_name)
+      from _column_write_privileges() c
     ) x
   loop
     execute statement;
@@ -1143,6 +1147,28 @@ $$;
 
 comment on function _clear_side_rows is 'Private: deletes the errors, steps and options that remain of a deleted job.';
 
+create or replace function _column_write_privileges()
+returns table (grantee oid, table_name name, column_name name, privilege text)
+language sql
+stable
+set search_path from current
+set enable_seqscan = on
+set jit = off
+as $$
+  select distinct x.grantee, c.relname, a.attname, x.privilege_type
+  from pg_namespace n
+  join pg_class c on c.relnamespace = n.oid and c.relkind in ('r', 'p', 'v')
+  cross join lateral (
+    select t.attname, t.attacl from pg_attribute t
+    where t.attrelid = c.oid and not t.attisdropped
+    offset 0
+  ) a
+  cross join lateral aclexplode(a.attacl) x
+  where n.nspname = current_schema() and x.grantee <> c.relowner and x.privilege_type <> 'SELECT'
+$$;
+
+comment on function _column_write_privileges is 'Private: returns the privileges other than SELECT that were granted on columns.';
+
 create or replace function _dead_letter_jobs(ids bigint[], reason text, errors text[] default null)
 returns bigint
 language plpgsql
@@ -1837,16 +1863,9 @@ as $$
     select e.grantee, e.object from excess e
   ) x
   union
-  select x.grantee, 'column', format('column %I.%I', c.relname, a.attname), x.privilege_type, false
-  from installation n
-  join pg_class c on c.relnamespace = n.oid and c.relkind in ('r', 'p', 'v')
-  cross join lateral (
-    select t.attname, t.attacl from pg_attribute t
-    where t.attrelid = c.oid and not t.attisdropped
-    offset 0
-  ) a
-  cross join lateral aclexplode(a.attacl) x
-  where x.grantee <> c.relowner and x.privilege_type <> 'SELECT'
+  select x.grantee, 'column', format('column %I.%I', x.table_name, x.column_name), x.privilege,
+    false
+  from _column_write_privileges() x
   union
   select x.grantee, 'default',
     case d.defaclobjtype when 'r' then 'tables' when 'S' then 'sequences' else 'routines' end,
@@ -2915,7 +2934,8 @@ as $$
         'search_path to %I, pg_temp. Then repeat its definition from sql/tables of release %s with '
         'CREATE OR REPLACE, and call repair.', current_schema(), schema_version())
       else format('Find out why the function changed. To restore it, start psql as the owner of '
-        'the schema in the folder of sql/functions that has %1$s.sql of release %2$s, and run: '
+        'the schema in the folder of sql/functions that has %1$s.sql of release %2$s (or of the '
+        'last release that had this file), and run: '
         'begin; set local search_path = %3$I, pg_temp; %4$si %1$s.sql %4$s%4$s '
         'select %3$I.repair(); commit;',
         substring(r.signature from '([a-z0-9_]+)"?[(]'), schema_version(), current_schema(),
@@ -5100,7 +5120,13 @@ set quote_all_identifiers = off
 set enable_seqscan = on
 set jit = off
 as $$
-  with found as materialized (select * from _excess_privileges()),
+  with found as materialized (
+    select x.*
+    from _excess_privileges() x
+    join pg_namespace n on n.nspname = current_schema()
+    -- A grant adds nothing for a superuser or a role that inherits the owner's privileges.
+    where x.grantee = 0 or not pg_has_role(x.grantee, n.nspowner, 'usage')
+  ),
   excess as materialized (
     select x.*, case x.grantee when 0 then 'public' else x.grantee::regrole::text end as role
     from found x
@@ -7091,7 +7117,8 @@ begin
 
   return query
   select 'warning', 'prepared transaction', p.gid, format('since %s', p.prepared),
-    format('The transaction delays vacuum. Finish it with COMMIT PREPARED, or to discard it, run: '
+    format('The transaction delays vacuum. Ask its transaction manager whether the other '
+      'participants committed. If so, use COMMIT PREPARED. Otherwise, to discard it, run: '
       'rollback prepared %L;', p.gid)
   from pg_prepared_xacts p
   where p.database = current_database() and p.prepared < clock - interval '5 minutes';

@@ -6,7 +6,7 @@ import psycopg
 import pytest
 from psycopg import sql
 
-from pgq_sql._schema import _install
+from pgq_sql._schema import _install, _releases
 from support.fixtures import CHOICE
 from support.install_methods import NEWEST, ODD_SCHEMA, psql, run
 from support.restore import login, programs
@@ -141,8 +141,13 @@ def test_every_function_can_be_restored_from_its_file(conn, empty_database):
     tables = "".join(path.read_text() for path in ROOT.glob("sql/tables/*.sql"))
     files = {path.stem: path for path in SOURCES.glob("*/*.sql")}
     conn.execute("select set_config('search_path', format('%I, pg_temp', current_schema()), false)")
+    retired = {key.name: text for key, text in _releases.retired(NEWEST).items()}
     for name in names:
-        if name not in files:  # a trigger function
+        if name in retired:  # its file is in the previous release
+            conn.execute(f"alter function {name} set jit = on")
+            assert "last release that had this file" in hints(conn, "function changed")[0]
+            conn.execute(retired[name].encode())
+        elif name not in files:  # a trigger function
             (definition,) = re.findall(rf"function {name}\(\)\n.*?\n\$\$;", tables, re.DOTALL)
             conn.execute(f"alter function {name} set jit = on")
             assert "sql/tables" in hints(conn, "function changed")[0]
