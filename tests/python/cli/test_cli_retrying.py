@@ -77,7 +77,9 @@ def test_acting_on_a_group(database, command, outcome):
     assert without_state.out == f"0 jobs {outcome}\n"
     assert "--state retrying" in without_state.err
     assert pgq_json(*words, "--state", "retrying", "--error-pattern", "HTTP #") == {outcome: 2}
-    assert pgq_json(*words, "--state", "retrying", "--error-pattern", r"bell \u0007") == {outcome: 1}
+    assert pgq_json(*words, "--state", "retrying", "--error-pattern", r"bell \u0007") == {
+        outcome: 1
+    }
 
 
 def test_an_older_schema_has_no_substates(empty_database):
