@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import logging
 import time
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager, suppress
 
 import psycopg
@@ -17,13 +17,14 @@ from prometheus_client.registry import Collector
 
 import pgq_sql  # its attributes import the worker on first use
 
-from . import Client, LetterCount, PgqError, QueueState, Shard
+from . import Client, LetterCount, PgqError, QueueFigures, QueueState, Shard
 from ._integration._decorators import HandlerT, Work, jobs_of, wrap_handler
 from .client._views import all_stats
 from .errors import NotAllowed, VersionMismatch
 from .worker._runtime._outage import Outage
 
 STATES = ("ready", "scheduled", "waiting", "suspended", "running", "dead")
+SUBSTATES = ("retrying", "sleeping", "awaiting_signal")
 OUTCOMES = ("acked", "retried", "dead", "released", "lost")
 SECONDS = (0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 30, 60, 300, 900)
 
@@ -40,33 +41,50 @@ class QueueMetrics(Collector):
     Register it in one process only, because the values describe the whole database. Its cost is
     bounded like that of `queue_stats`. If the query fails, `pgq_up` is 0 and the other metrics are
     omitted. On a router, `pgq_shard_up` is 0 for a shard whose queues are omitted.
+
+    The role needs the `worker` or the `observer` capability. Before schema release 0004, it needs
+    `observer`, and the metrics of substates and deaths are omitted.
     """
 
     def __init__(self, client: Client) -> None:
         if not isinstance(client, Client):
             raise TypeError(f"client must be a Client, not {type(client).__name__}")
         self._client = client
-        self._outage = Outage(log)
+        self._outage = Outage(log, capability="observer")
 
     def describe(self) -> list[Metric]:
         """Describe the metrics without a query, so that registration works during an outage."""
-        return [_up(0), *_gauges([]), *_dead_letters([]), _shards_up([])]
+        return [
+            _up(0),
+            *_gauges([]),
+            *_dead_letters([]),
+            *_substates([]),
+            *_deaths([]),
+            _shards_up([]),
+        ]
 
     def collect(self) -> list[Metric]:
         """Query the database and return the current values."""
-        letters: list[LetterCount] = []
         try:
-            states = all_stats(self._client)
-            # Release 0001 cannot count dead letters, nor can a role with only its privileges.
-            with suppress(VersionMismatch, NotAllowed):
-                letters = self._client.count_dead_letters()
             shards = self._client.list_shards()
+            try:
+                queues = _all_figures(self._client.queue_metrics())
+            except (VersionMismatch, NotAllowed):
+                queues = self._released_figures()
         except (psycopg.Error, PgqError) as error:
             self._outage.failed("metrics", error)
             return [_up(0)]
         self._outage.recovered("metrics")
-        gauges = [*_gauges(states), *_dead_letters(letters)]
-        return [_up(1), *gauges, *([_shards_up(shards)] if shards else [])]
+        return [_up(1), *queues, *([_shards_up(shards)] if shards else [])]
+
+    def _released_figures(self) -> list[Metric]:
+        """Query an earlier schema release, or with only the privileges that it needed."""
+        states = all_stats(self._client)
+        letters: list[LetterCount] = []
+        # Release 0001 cannot count dead letters, nor can a role with only its privileges.
+        with suppress(VersionMismatch, NotAllowed):
+            letters = self._client.count_dead_letters()
+        return [*_gauges(states), *_dead_letters(letters)]
 
 
 class WorkerMetrics(Collector):
@@ -111,6 +129,54 @@ def _shards_up(shards: list[Shard]) -> GaugeMetricFamily:
     return up
 
 
+def _all_figures(rows: list[QueueFigures]) -> list[Metric]:
+    queues = [one for one in rows if not one.dropped]
+    letters = [
+        LetterCount(one.queue, one.dead_letter_queue, one.dead_letters, one.dead_letters_exact)
+        for one in queues
+        if one.dead_letter_queue is not None
+    ]
+    # After a move, a queue's earlier shard reports it as dropped.
+    by_name = {one.queue: one for one in (*rows, *queues)}
+    deaths = _deaths(list(by_name.values()))
+    return [*_gauges(queues), *_dead_letters(letters), *_substates(queues), *deaths]
+
+
+def _substates(queues: list[QueueFigures]) -> list[Metric]:
+    jobs = GaugeMetricFamily(
+        "pgq_substate_jobs", "Ready and scheduled jobs by substate.", labels=["queue", "substate"]
+    )
+    exact = GaugeMetricFamily(
+        "pgq_substate_jobs_exact", "0 if pgq_substate_jobs is only a lower bound.", labels=["queue"]
+    )
+    attempts = GaugeMetricFamily(
+        "pgq_retrying_attempts",
+        "Most attempts that a retrying job has used, or 0 if no job is retrying.",
+        labels=["queue"],
+    )
+    for one in queues:
+        for name in SUBSTATES:
+            jobs.add_metric([one.queue, name], getattr(one, name))
+        exact.add_metric([one.queue], one.substates_exact)
+        attempts.add_metric([one.queue], one.retrying_attempts)
+    return [jobs, exact, attempts]
+
+
+def _deaths(queues: list[QueueFigures]) -> list[Metric]:
+    total = CounterMetricFamily(
+        "pgq_dead", "Jobs that have died, including dead letters.", labels=["queue"]
+    )
+    latest = GaugeMetricFamily(
+        "pgq_last_dead_timestamp_seconds",
+        "Unix time at which a job last died, or 0 if none has.",
+        labels=["queue"],
+    )
+    for one in queues:
+        total.add_metric([one.queue], one.deaths)
+        latest.add_metric([one.queue], one.last_death_at.timestamp() if one.last_death_at else 0)
+    return [total, latest]
+
+
 def _dead_letters(counts: list[LetterCount]) -> list[GaugeMetricFamily]:
     labels = ["queue", "dead_letter_queue"]
     letters = GaugeMetricFamily(
@@ -125,7 +191,7 @@ def _dead_letters(counts: list[LetterCount]) -> list[GaugeMetricFamily]:
     return [letters, exact]
 
 
-def _gauges(states: list[QueueState]) -> list[GaugeMetricFamily]:
+def _gauges(states: Sequence[QueueState | QueueFigures]) -> list[GaugeMetricFamily]:
     jobs = GaugeMetricFamily("pgq_jobs", "Jobs by state.", labels=["queue", "state"])
     exact = GaugeMetricFamily(
         "pgq_jobs_exact", "0 if a job count is only a lower bound.", labels=["queue"]
@@ -139,8 +205,8 @@ def _gauges(states: list[QueueState]) -> list[GaugeMetricFamily]:
     for state in states:
         for name in STATES:
             jobs.add_metric([state.queue, name], getattr(state, name))
-        exact.add_metric([state.queue], state.exact)
+        exact.add_metric([state.queue], bool(state.exact))
         late = state.oldest_ready.total_seconds() if state.oldest_ready else 0.0
         oldest.add_metric([state.queue], late)
-        paused.add_metric([state.queue], state.paused)
+        paused.add_metric([state.queue], bool(state.paused))
     return [jobs, exact, oldest, paused]

@@ -487,6 +487,35 @@ class QueueState:
 
 
 @dataclass(frozen=True, slots=True)
+class QueueFigures:
+    """A row of `queue_metrics`. If `dropped` is true, the figures of `QueueState` are None."""
+
+    queue: str
+    dropped: bool
+    paused: bool | None
+    ready: int | None
+    scheduled: int | None
+    waiting: int | None
+    suspended: int | None
+    running: int | None
+    dead: int | None
+    exact: bool | None
+    oldest_ready: timedelta | None
+    retrying: int
+    sleeping: int
+    awaiting_signal: int
+    substates_exact: bool
+    retrying_attempts: int
+    """The highest number of attempts that a retrying job has used."""
+    dead_letter_queue: str | None
+    dead_letters: int
+    dead_letters_exact: bool
+    deaths: int
+    """All jobs that have died in the queue, including dead letters and deleted dead jobs."""
+    last_death_at: datetime | None
+
+
+@dataclass(frozen=True, slots=True)
 class SeriesPoint:
     """One step of `queue_series`. A time is None if nothing was measured."""
 

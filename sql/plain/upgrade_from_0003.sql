@@ -266,6 +266,16 @@ begin
   end if;
 end $$;
 
+-- Its rows stay valid, because readers use only the increase of a count.
+create table if not exists death_count (
+  queue text collate "C" not null,
+  minute timestamptz not null,
+  xact bigint not null default pg_current_xact_id()::text::bigint,
+  deaths bigint not null,
+  last_at timestamptz not null,
+  primary key (queue, minute, xact)
+) with (fillfactor = 50);
+
 alter table import_line enable always trigger import_committed;
 
 -- A role that could dump the schema before the upgrade can dump it afterwards.
@@ -274,7 +284,7 @@ declare
   statement text;
 begin
   for statement in
-    select format('grant select on job_wait, pruned_pause, given_retry_limit to %s',
+    select format('grant select on job_wait, pruned_pause, death_count, given_retry_limit to %s',
       case x.grantee when 0 then 'public' else x.grantee::regrole::text end)
     from pg_class c
     cross join lateral aclexplode(c.relacl) x
@@ -5666,6 +5676,7 @@ declare
   clock constant timestamptz := _now();
   subtree constant bigint[] := _subtree_ids(ids);
   gone bigint[];
+  versions bigint[];
   last_errors text[];
   sought boolean[];
   flagged bigint[];
@@ -5726,6 +5737,7 @@ begin
   )
   select
     array_agg(r.id order by r.id),
+    array_agg(r.settings),
     array_agg(r.error order by r.id),
     array_agg(num_nonnulls(r.keep_done, r.dedup_key) > 0 order by r.id),
     array_agg(r.id) filter (where r.dlq_id is null and r.redrives is not null),
@@ -5735,8 +5747,11 @@ begin
       filter (where r.dedup_key is not null or r.awaited),
     array(select l.id from letters l order by l.id),
     array(select l.old_id from letters l order by l.id)
-  into gone, last_errors, sought, flagged, items, letter_ids, old_ids
+  into gone, versions, last_errors, sought, flagged, items, letter_ids, old_ids
   from removed r;
+  perform _count_deaths((select q.name from queue q where q.version = v.version), count(*), clock)
+  from unnest(versions) v (version)
+  group by v.version;
   if flagged is not null then
     perform _schedule_dead_purges(flagged);
   end if;
@@ -14335,7 +14350,7 @@ as $$
           'schedule_option', 'subscription', 'access_grant', 'routine', 'alembic_version',
           'queue_minute', 'worker_report', 'job_id_seq', 'epoch', 'timeline', 'last_sweep',
           'sweep_cursor', 'group_sweep', 'starts_known_from', 'group_setting', 'pruned_pause',
-          'given_retry_limit']),
+          'death_count', 'given_retry_limit']),
         ('unlogged', array['import_line', 'import_id'])
     ) v (class, relations)
     union all
@@ -19752,6 +19767,8 @@ as $$
       '(queue_id, purge_at)'),
     ('dead_scan_pkey', 'dead_scan', 'primary',
       '(queue_id, dead_until, writer)'),
+    ('death_count_pkey', 'death_count', 'primary',
+      '(queue, minute, xact)'),
     ('dedup_pkey', 'dedup', 'primary',
       '(queue_id, key)'),
     ('dedup_sweep', 'dedup', 'plain',
@@ -21401,6 +21418,7 @@ as $$
       ('count_jobs', 'function', '{observer,admin}', '0001', 'custom'),
       ('child_counts', 'function', '{observer,admin}', '0001', 'custom'),
       ('queue_stats', 'function', '{observer,admin}', '0001', 'queue'),
+      ('queue_metrics', 'function', '{worker,observer,admin}', '0004', 'custom'),
       ('retry_window', 'function', '{observer,admin}', '0003', 'queue'),
       ('test_routing', 'function', '{observer,admin}', '0001', 'custom'),
       ('doctor', 'function', '{observer,admin}', '0001', 'custom'),
@@ -25792,6 +25810,51 @@ $$;
 
 comment on function _column_write_privileges is 'Private: returns the privileges other than SELECT that were granted on columns.';
 
+create or replace function _count_deaths(queue text, deaths bigint, clock timestamptz)
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_variable
+declare
+  this_minute constant timestamptz := date_bin('1 minute', clock, 'epoch');
+  shares_rows constant boolean := current_setting('transaction_isolation') = 'read committed';
+  absorbed bigint;
+  latest timestamptz;
+begin
+  update death_count d
+  set deaths = d.deaths + deaths, last_at = greatest(d.last_at, clock)
+  where d.ctid = (
+    select o.ctid from death_count o
+    where o.queue = queue collate "C" and o.minute = this_minute
+      and (shares_rows or o.xact = pg_current_xact_id()::text::bigint)
+    limit 1
+    for update skip locked);
+  if found then
+    return;
+  end if;
+  if shares_rows then
+    select * into absorbed, latest from _take_death_counts(queue);
+  else
+    -- An exception block uses a subtransaction, so ordinary transactions avoid it.
+    begin
+      select * into absorbed, latest from _take_death_counts(queue);
+    exception when serialization_failure then
+      absorbed := 0;
+    end;
+  end if;
+  insert into death_count (queue, minute, deaths, last_at)
+  values (queue, this_minute, deaths + coalesce(absorbed, 0), greatest(latest, clock));
+end
+$$;
+
+comment on function _count_deaths is 'Private: adds to the number of jobs that have died in a queue.';
+
 create or replace function _dead_member(job_id bigint)
 returns table (stored_id bigint, parent_id bigint)
 language plpgsql
@@ -27854,6 +27917,34 @@ $$;
 
 comment on function _substate is 'Private: returns retrying, sleeping, awaiting_signal or null for a job that passes _may_have_substate.';
 
+create or replace function _take_death_counts(
+  queue text,
+  out deaths bigint,
+  out last_at timestamptz
+)
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_variable
+begin
+  with taken as (
+    delete from death_count d
+    where d.ctid = any (array(
+      select o.ctid from death_count o
+      where o.queue = queue collate "C" limit 1000 for update skip locked))
+    returning d.deaths, d.last_at
+  )
+  select sum(t.deaths)::bigint, max(t.last_at) into deaths, last_at from taken t;
+end
+$$;
+
+comment on function _take_death_counts is 'Private: deletes a queue''s unlocked rows of death_count, and returns their totals.';
+
 create or replace function _time_to_resume(j job, clock timestamptz)
 returns timestamptz
 language sql
@@ -28714,6 +28805,98 @@ Example:
   -- acme | 3 | group paused
 $comment$;
 
+create or replace function queue_metrics()
+returns table (
+  queue text,
+  dropped boolean,
+  paused boolean,
+  ready bigint,
+  scheduled bigint,
+  waiting bigint,
+  suspended bigint,
+  running bigint,
+  dead bigint,
+  exact boolean,
+  oldest_ready interval,
+  retrying bigint,
+  sleeping bigint,
+  awaiting_signal bigint,
+  substates_exact boolean,
+  retrying_attempts integer,
+  dead_letter_queue text,
+  dead_letters bigint,
+  dead_letters_exact boolean,
+  deaths bigint,
+  last_death_at timestamptz
+)
+language plpgsql
+stable
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_column
+declare
+  recently constant timestamptz := _now() - interval '1 hour';
+begin
+  return query
+  with substates as (
+    select s.queue_id,
+      count(*) filter (where s.substate = 'retrying') as retrying,
+      count(*) filter (where s.substate = 'sleeping') as sleeping,
+      count(*) filter (where s.substate = 'awaiting_signal') as awaiting_signal,
+      bool_and(s.job_id is not null) as exact,
+      max((select j.attempt from job j where j.id = s.job_id))
+        filter (where s.substate = 'retrying') as attempts
+    from _scan_substates(array(select q.id from queue q where q.current), 1000, waits => true) s
+    group by s.queue_id
+  ), died as (
+    select d.queue, sum(d.deaths)::bigint as deaths, max(d.last_at) as last_at
+    from death_count d
+    group by d.queue
+  ), living as (
+    select q.id, q.name, s.*
+    from queue q, queue_stats(q.name) s
+    where q.current
+  )
+  select coalesce(q.name, d.queue) collate "default", q.id is null, q.paused, q.ready, q.scheduled,
+    q.waiting, q.suspended, q.running, q.dead, q.exact, q.oldest_ready,
+    coalesce(s.retrying, 0), coalesce(s.sleeping, 0), coalesce(s.awaiting_signal, 0),
+    s.exact is not false, coalesce(s.attempts, 0),
+    l.dead_letter_queue, coalesce(l.count, 0), l.exact is not false,
+    coalesce(d.deaths, 0), d.last_at
+  from living q
+  full join died d on d.queue = q.name collate "C"
+  left join substates s on s.queue_id = q.id
+  left join count_dead_letters() l on l.origin = q.name collate "C"
+  where q.id is not null or d.last_at > recently
+  order by coalesce(q.name, d.queue) collate "C";
+end
+$$;
+
+comment on function queue_metrics is $comment$
+Returns one row of figures for each queue, for a metrics exporter.
+
+The columns from `paused` to `oldest_ready` are those of `queue_stats`. The next four are those of
+`count_substates`, and `retrying_attempts` is the highest number of attempts that a retrying job has
+used. The three columns about dead letters are those of `count_dead_letters`. Each count has the
+default bound of its function.
+
+`deaths` counts every job that has died in a queue of this name on this server, also as a dead
+letter. It is exact, and does not fall when dead jobs are redriven or deleted. An import adds
+nothing to it. `last_death_at` is null if it is 0.
+
+A dropped queue has a row for an hour after its last death. `dropped` is then true, and the columns
+of `queue_stats` are null.
+
+Example:
+  select ready, retrying, deaths from pgq_sql.queue_metrics() where queue = 'emails';
+  -- 1 | 0 | 1
+$comment$;
+
 create or replace function repair()
 returns void
 language plpgsql
@@ -29465,6 +29648,8 @@ $comment$;
 
 comment on table group_throttle is 'Usage of group rates. Written by _enforce_group_limits.';
 
+comment on table death_count is 'Numbers of deaths by queue. Written by _count_deaths.';
+
 comment on table given_retry_limit is
   'Versions of queue settings whose retry_max_delay of 5 minutes is not the default. Inserted by '
   'create_queue, alter_queue and import_jobs.';
@@ -29475,6 +29660,16 @@ comment on table pruned_pause is
   'Pauses of pruned schedules. Inserted by declare_schedules, deleted by schedule and unschedule.';
 
 comment on type substate_count is 'The numbers of jobs of a queue in each substate.';
+
+comment on column death_count.deaths is 'Number of deaths, including those of absorbed rows.';
+
+comment on column death_count.last_at is 'Time of the latest of these deaths.';
+
+comment on column death_count.minute is 'Start of the minute in which the row was inserted.';
+
+comment on column death_count.queue is 'Name of the queue in which the jobs died.';
+
+comment on column death_count.xact is 'The transaction that inserted the row.';
 
 comment on column given_retry_limit.version is 'Version in table queue.';
 

@@ -44,6 +44,16 @@ begin
   end if;
 end $$;
 
+-- Its rows stay valid, because readers use only the increase of a count.
+create table if not exists death_count (
+  queue text collate "C" not null,
+  minute timestamptz not null,
+  xact bigint not null default pg_current_xact_id()::text::bigint,
+  deaths bigint not null,
+  last_at timestamptz not null,
+  primary key (queue, minute, xact)
+) with (fillfactor = 50);
+
 alter table import_line enable always trigger import_committed;
 
 -- A role that could dump the schema before the upgrade can dump it afterwards.
@@ -52,7 +62,7 @@ declare
   statement text;
 begin
   for statement in
-    select format('grant select on job_wait, pruned_pause, given_retry_limit to %s',
+    select format('grant select on job_wait, pruned_pause, death_count, given_retry_limit to %s',
       case x.grantee when 0 then 'public' else x.grantee::regrole::text end)
     from pg_class c
     cross join lateral aclexplode(c.relacl) x

@@ -1,8 +1,8 @@
 -- _move_to_dead: replaces jobs with dead letters or dead_job rows and returns their number. A job
 -- becomes a dead letter if its queue's dead-letter queue is in dlq_ids.
 --
--- Locks:  the rows of descendants (SKIP LOCKED); as _clean_up_jobs. The caller has locked the job
---         rows.
+-- Locks:  the rows of descendants (SKIP LOCKED); as _count_deaths; as _clean_up_jobs. The caller
+--         has locked the job rows.
 -- Raises: as _letter_payload.
 -- Notes:  errors parallels ids, which must then ascend. A null element keeps the last error.
 --         Descendants are dead-lettered too, and their links are kept for redrive. A locked
@@ -27,6 +27,7 @@ declare
   clock constant timestamptz := _now();
   subtree constant bigint[] := _subtree_ids(ids);
   gone bigint[];
+  versions bigint[];
   last_errors text[];
   sought boolean[];
   flagged bigint[];
@@ -87,6 +88,7 @@ begin
   )
   select
     array_agg(r.id order by r.id),
+    array_agg(r.settings),
     array_agg(r.error order by r.id),
     array_agg(num_nonnulls(r.keep_done, r.dedup_key) > 0 order by r.id),
     array_agg(r.id) filter (where r.dlq_id is null and r.redrives is not null),
@@ -96,8 +98,11 @@ begin
       filter (where r.dedup_key is not null or r.awaited),
     array(select l.id from letters l order by l.id),
     array(select l.old_id from letters l order by l.id)
-  into gone, last_errors, sought, flagged, items, letter_ids, old_ids
+  into gone, versions, last_errors, sought, flagged, items, letter_ids, old_ids
   from removed r;
+  perform _count_deaths((select q.name from queue q where q.version = v.version), count(*), clock)
+  from unnest(versions) v (version)
+  group by v.version;
   if flagged is not null then
     perform _schedule_dead_purges(flagged);
   end if;

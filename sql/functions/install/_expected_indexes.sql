@@ -31,6 +31,8 @@ as $$
       '(queue_id, purge_at)'),
     ('dead_scan_pkey', 'dead_scan', 'primary',
       '(queue_id, dead_until, writer)'),
+    ('death_count_pkey', 'death_count', 'primary',
+      '(queue, minute, xact)'),
     ('dedup_pkey', 'dedup', 'primary',
       '(queue_id, key)'),
     ('dedup_sweep', 'dedup', 'plain',

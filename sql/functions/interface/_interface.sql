@@ -129,6 +129,7 @@ as $$
       ('count_jobs', 'function', '{observer,admin}', '0001', 'custom'),
       ('child_counts', 'function', '{observer,admin}', '0001', 'custom'),
       ('queue_stats', 'function', '{observer,admin}', '0001', 'queue'),
+      ('queue_metrics', 'function', '{worker,observer,admin}', '0004', 'custom'),
       ('retry_window', 'function', '{observer,admin}', '0003', 'queue'),
       ('test_routing', 'function', '{observer,admin}', '0001', 'custom'),
       ('doctor', 'function', '{observer,admin}', '0001', 'custom'),

@@ -28,6 +28,7 @@ NAMES = (
     "soak",
     "versions",
     "privileges",
+    "alerts",
     "cron",
     "schedules",
     "windows",

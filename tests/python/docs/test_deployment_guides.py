@@ -7,14 +7,13 @@ import shlex
 import signal
 import subprocess
 import sys
+import urllib.request
 
 import pytest
 from psycopg.conninfo import conninfo_to_dict
 
-from pgq_sql import Client, Worker
-from pgq_sql.metrics import QueueMetrics, WorkerMetrics
 from support.cli import UNREACHABLE, pgq
-from support.pages import STATEMENT, code, queue_is_empty, run_sql, set_clock, text_of
+from support.pages import STATEMENT, code, queue_is_empty, run_sql, set_clock
 from support.servers import wait_until
 
 PAGE = "docs/howto/production.md"
@@ -88,22 +87,17 @@ def test_each_alert_query_detects_its_condition(conn, connect, roles):
     assert pgq(UNREACHABLE, "doctor", fails=True).code == 3
 
 
-def test_alerts_name_existing_metrics(roles):
-    with Client(roles["shop_monitor"]) as client:
-        collectors = QueueMetrics(client), WorkerMetrics(Worker(client, {"mails": print}))
-        families = [family for collector in collectors for family in collector.collect()]
-    names = {one.name + ("_total" if one.type == "counter" else "") for one in families}
-
-    used = set(re.findall(r"pgq_(?!sql)\w+", text_of(f"{PAGE}#Set up alerts")))
-    assert used
-    assert used <= names
+def test_the_image_gets_no_file_with_a_password():
+    copied = re.findall(r"(?m)^(?:COPY|ADD) (.*) \S+$", code(PAGE, "dockerfile"))
+    assert " ".join(copied).split() == ["requirements.txt", "*.whl", "app.py"]
 
 
 def worker_command(source):
     if source == "unit":
         return shlex.split(re.search(r"(?m)^ExecStart=(.*)", code(PAGE, "ini"))[1])
     if source == "container":
-        return json.loads(re.search(r"(?m)^CMD (.*)", code(PAGE, "dockerfile"))[1])
+        dockerfile = code(PAGE, "dockerfile").replace(", \\\n", ",")
+        return [*json.loads(re.search(r"(?m)^CMD (.*)", dockerfile)[1]), "--queue-metrics"]
     return shlex.split(code(f"{PAGE}#Plan connections", "sh"))
 
 
@@ -117,7 +111,7 @@ def test_a_worker_finishes_its_job_after_sigterm(conn, roles, tmp_path, source):
         env={**os.environ, "PGQ_DSN": roles["shop_web"]},
         check=True,
     )
-    local = {"8080": "0", "4": "1"}  # a free port and one child process
+    local = {"8080": "0", "9464": "0", "4": "1"}  # free ports and one child process
     arguments = [
         dsn if word.startswith("postgresql://") else local.get(word, word)
         for word in worker_command(source)[1:]
@@ -139,6 +133,9 @@ def test_a_worker_finishes_its_job_after_sigterm(conn, roles, tmp_path, source):
                 probe = re.search(r"(?m)^  CMD (.*)", code(PAGE, "dockerfile"))[1]
                 probe = json.loads(probe.replace("8080", port))
                 subprocess.run([sys.executable, *probe[1:]], check=True)
+                port = re.search(r"/metrics on 0\.0\.0\.0 port (\d+)", log.read_text())[1]
+                with urllib.request.urlopen(f"http://127.0.0.1:{port}/metrics") as response:
+                    assert b"\npgq_up 1.0\n" in response.read()
             worker.send_signal(signal.SIGTERM)
             (tmp_path / "go").touch()
             assert worker.wait(60) == 0

@@ -18,7 +18,7 @@ from unittest.mock import Mock
 import pytest
 from prometheus_client import CollectorRegistry, generate_latest
 from prometheus_client.parser import text_string_to_metric_families
-from psycopg.conninfo import make_conninfo
+from psycopg.conninfo import conninfo_to_dict, make_conninfo
 
 from pgq_sql import (
     AsyncClient,
@@ -83,8 +83,19 @@ class TestQueues:
         assert before is not None
         assert after is not None
         assert before < late < after
+        assert samples.pop("pgq_last_dead_timestamp_seconds{queue=q}") > 0
         assert samples == {
             "pgq_up": 1,
+            **{
+                f"pgq_substate_jobs{{queue={queue},substate={substate}}}": 0
+                for queue in ("q", "empty")
+                for substate in ("retrying", "sleeping", "awaiting_signal")
+            },
+            **{f"pgq_substate_jobs_exact{{queue={queue}}}": 1 for queue in ("q", "empty")},
+            **{f"pgq_retrying_attempts{{queue={queue}}}": 0 for queue in ("q", "empty")},
+            "pgq_dead_total{queue=q}": 1,
+            "pgq_dead_total{queue=empty}": 0,
+            "pgq_last_dead_timestamp_seconds{queue=empty}": 0,
             "pgq_jobs{queue=q,state=ready}": 3,
             "pgq_jobs{queue=q,state=scheduled}": 1,
             "pgq_jobs{queue=q,state=waiting}": 0,
@@ -102,6 +113,20 @@ class TestQueues:
             "pgq_paused{queue=empty}": 1,
         }
 
+    def test_substates_are_also_counted_in_their_state(self, client):
+        client.enqueue_many("q", range(6))
+        for number, job in enumerate(client.claim("q", "me", 6)):
+            if number < 3:
+                client.retry(job.job_id, job.token, "no", delay=HOUR)
+            else:
+                client.wait_for(job.job_id, job.token, "paid")
+        samples = scraped(registry(QueueMetrics(client)))
+        (counts,) = client.count_substates("q")
+        assert (counts.retrying, counts.awaiting_signal) == (3, 3)
+        for name in "retrying", "sleeping", "awaiting_signal":
+            assert samples[f"pgq_substate_jobs{{queue=q,substate={name}}}"] == getattr(counts, name)
+        assert sum(value for name, value in samples.items() if name.startswith("pgq_jobs{")) == 6
+
     def test_inexact_count(self, client):
         client.enqueue_many("q", 10_001 * [None])
         samples = scraped(registry(QueueMetrics(client)))
@@ -111,12 +136,11 @@ class TestQueues:
     def test_one_statement_for_all_queues(self, client, monkeypatch):
         for number in range(20):
             client.create_queue(f"q{number}")
-        query = Mock(side_effect=client._database.query)
-        monkeypatch.setattr(client._database, "query", query)
+        send = Mock(side_effect=client._database._own_rows)
+        monkeypatch.setattr(client._database, "_own_rows", send)
         samples = scraped(registry(QueueMetrics(client)))
         assert len([name for name in samples if "paused" in name]) == 21
-        assert sum("queue_stats" in call.args[0] for call in query.call_args_list) == 1
-        assert query.call_count == 2  # the other one asks whether the server is a router
+        assert send.call_count == 2  # the other one asks whether the server is a router
 
     def test_observer_role_can_scrape(self, as_role, conn):
         observer = as_role("observer").info
@@ -124,8 +148,21 @@ class TestQueues:
         with Client(dsn) as client:
             assert scraped(registry(QueueMetrics(client)))["pgq_up"] == 1
             # A role can have only the privileges that an earlier release needed.
-            conn.execute(f"revoke all on routine pgq_sql.count_dead_letters from {observer.user}")
-            assert scraped(registry(QueueMetrics(client)))["pgq_up"] == 1
+            for name in "queue_metrics", "count_dead_letters":
+                conn.execute(f"revoke all on routine pgq_sql.{name} from {observer.user}")
+                assert scraped(registry(QueueMetrics(client)))["pgq_up"] == 1
+
+    def test_missing_capability(self, as_role, client, caplog):
+        caplog.set_level(logging.INFO, "pgq_sql")
+        producer = as_role("producer").info
+        with Client(make_conninfo(producer.dsn, password=producer.password)) as denied:
+            scrape = registry(QueueMetrics(denied))
+            assert scraped(scrape) == scraped(scrape) == {"pgq_up": 0}
+            client.grant_access(producer.user, "observer")
+            assert scraped(scrape)["pgq_up"] == 1
+        denial, end = caplog.messages
+        assert denial.startswith("the role lacks the observer capability (see grant_access): ")
+        assert end.startswith("calls are no longer denied")
 
     def test_missing_schema(self, empty_database):
         with Client(empty_database, schema='odd "%s"') as client:
@@ -331,3 +368,22 @@ def test_the_guides_example(client, database, tmp_path):
     names = {re.sub(r"_(count|sum)(?=\{)", "", name) for name in exported}
     listed = re.findall(r"^\| `(pgq_[^`]*)` \|(?!.*Only on a \[router)", text, re.MULTILINE)
     assert names == set(listed)
+
+
+def test_a_denied_renewal_is_not_an_outage(client, role, caplog):
+    def handle(job):
+        client.revoke_access(user, "worker")
+        wait_until(lambda: "lacks the worker capability" in caplog.text, WAIT_TIMEOUT)
+        wait_until(lambda: "lacks the worker" in " ".join(worker.health().problems), WAIT_TIMEOUT)
+        client.grant_access(user, "worker")
+
+    dsn = role()
+    user = conninfo_to_dict(dsn)["user"]
+    client.grant_access(user, "worker")
+    client.enqueue("q")
+    with Client(dsn) as own:
+        worker = Worker(
+            own, {"q": handle}, concurrency=1, renew_interval=timedelta(milliseconds=50)
+        )
+        assert worker.run(until_idle=True).acked == 1
+    assert "unavailable" not in caplog.text

@@ -221,6 +221,7 @@ CALLS = {
         "list_jobs(n => 5)",
         "list_jobs(state => 'dead', n => 5)",
     ],
+    "queue_metrics": per_queue("queue_metrics()"),
     "retry_window": "retry_window('q')",
     "queue_stats": ["queue_stats('plain')", "queue_stats('q', 10)"],
     "queue_series": ["queue_series('q')", per_queue("queue_series()")],

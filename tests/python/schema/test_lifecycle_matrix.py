@@ -40,6 +40,7 @@ PERMANENT_TABLES = {
     "alembic_version",
     "routine",
     "queue_minute",
+    "death_count",
     "moved_jobs",
 }
 TABLES = """

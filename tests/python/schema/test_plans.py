@@ -89,6 +89,7 @@ PAGE_LIMITS = {
     "redrive_queue": 1500,
     "claim from groups": 60_000,
     "claim from groups again": 60_000,
+    "dead_letter_many in a group": 650,
     "dead_letter_many of an irregular batch": 800,
     "doctor": 5500,
     "list_jobs": 2500,

@@ -195,7 +195,7 @@ def test_outage_logs_each_cause_once(caplog):
     outage = Outage(logging.getLogger("pgq_sql.worker"))
     for text in ["closed", "refused"] * 5:
         outage.failed("worker", OSError(text))
-    assert outage.cause == "OSError: refused"
+    assert outage.cause == "the database is unavailable: OSError: refused"
     assert messages(caplog.records, logging.WARNING) == [
         "database unavailable, retrying: OSError: closed",
         "database still unavailable: OSError: refused",

@@ -6,7 +6,7 @@ from collections.abc import Mapping, Sequence
 from datetime import timedelta
 
 from ..._db._caller_transaction import AsyncJoinable
-from ...models import SeriesPoint, WorkerState
+from ...models import QueueFigures, SeriesPoint, WorkerState
 from .base import BaseClient
 
 
@@ -18,6 +18,10 @@ class Monitoring(BaseClient):
     ) -> list[WorkerState]:
         """Return all workers, or those whose queue names or patterns match `queue`."""
         return [WorkerState(*row) for row in await self._rows(conn, "list_workers", queue=queue)]
+
+    async def queue_metrics(self, *, conn: AsyncJoinable | None = None) -> list[QueueFigures]:
+        """Return the figures of all queues for a metrics exporter. Requires schema release 0004."""
+        return [QueueFigures(*row) for row in await self._rows(conn, "queue_metrics")]
 
     async def queue_series(
         self,

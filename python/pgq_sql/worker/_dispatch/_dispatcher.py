@@ -397,7 +397,7 @@ class Dispatcher:
         failing = [one.name for one in list(self._pollers.values()) if one.failure_logged]
         conditions = {
             f"handlers that timed out and still occupy a slot: {stuck}": stuck,
-            f"the database is unavailable: {outage}": outage,
+            str(outage): outage,
             f"cannot claim from these queues: {', '.join(failing)}": failing,
             "the worker is starting": not (self._prepared and self._calls.had_slots),
             "the worker is stopping": self._stopping,

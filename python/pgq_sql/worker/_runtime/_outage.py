@@ -9,7 +9,7 @@ import time
 
 import psycopg
 
-from ...errors import PgqError
+from ...errors import NotAllowed, PgqError
 from ._timings import TIMINGS, Timings
 from ._watchdog import Watchdog
 
@@ -37,11 +37,17 @@ class Outage:
     """Tracks the failures of a worker's components, and logs an outage's causes and its end.
 
     Failures are ignored while the watchdog is aborting, because the worker causes them itself.
+    A denied call is logged as a lack of `capability`.
     """
 
     def __init__(
-        self, log: logging.Logger, watchdog: Watchdog | None = None, timings: Timings = TIMINGS
+        self,
+        log: logging.Logger,
+        watchdog: Watchdog | None = None,
+        timings: Timings = TIMINGS,
+        capability: str = "worker",
     ) -> None:
+        self._denial = f"the role lacks the {capability} capability (see grant_access)"
         self._log = log
         self._watchdog = watchdog
         self._timings = timings
@@ -49,7 +55,8 @@ class Outage:
         self._failures: dict[str, int] = {}
         self._since = 0.0
         self.cause: str | None = None
-        """The most recent error of the current outage, or None if there is no outage."""
+        """The most recent problem of the current outage, or None if there is no outage."""
+        self._was_denied = False
         self._logged_at: dict[str, float] = {}
 
     def failed(self, component: str, error: BaseException) -> float:
@@ -57,17 +64,23 @@ class Outage:
         if self._watchdog is not None and self._watchdog.aborting:
             return self._timings.first_backoff
         now, cause = time.monotonic(), one_line(error)
+        is_denied = isinstance(error, NotAllowed | psycopg.errors.InsufficientPrivilege)
         with self._lock:
             recent = {old: at for old, at in self._logged_at.items() if now - at < CAUSE_WINDOW}
             if not self._failures:
-                self._since, self._logged_at = now, {cause: now}
-                self._log.warning("database unavailable, retrying: %s", cause)
-            elif cause not in recent and len(recent) < MAX_CAUSES:
-                self._logged_at = recent | {cause: now}
-                self._log.warning("database still unavailable: %s", cause)
-            else:
+                self._since, recent = now, {}
+            if cause in recent or len(recent) >= MAX_CAUSES:
                 self._log.debug("%s: %s", component, cause)
-            self.cause = cause
+            else:
+                self._logged_at = recent | {cause: now}
+                if is_denied:
+                    self._log.warning("%s: %s", self._denial, cause)
+                elif self._failures and not self._was_denied:
+                    self._log.warning("database still unavailable: %s", cause)
+                else:
+                    self._log.warning("database unavailable, retrying: %s", cause)
+            self._was_denied = is_denied
+            self.cause = f"{self._denial if is_denied else 'the database is unavailable'}: {cause}"
             failures = self._failures[component] = self._failures.get(component, 0) + 1
         pause = self._timings.first_backoff * 2 ** (min(failures, 10) - 1)
         return jittered(min(pause, self._timings.max_backoff))
@@ -80,4 +93,7 @@ class Outage:
             if self._failures.pop(component, None) is not None and not self._failures:
                 self.cause = None
                 seconds = time.monotonic() - self._since
-                self._log.info("database available again after %.1f s", seconds)
+                if self._was_denied:
+                    self._log.info("calls are no longer denied after %.1f s", seconds)
+                else:
+                    self._log.info("database available again after %.1f s", seconds)
