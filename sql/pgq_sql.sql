@@ -1638,6 +1638,33 @@ comment on column queue_minute.max_run_seconds is 'Longest run time.';
 comment on column queue_minute.backlog is 'Ready jobs in the sample.';
 comment on column queue_minute.oldest_ready is 'Age of the oldest ready job in the sample.';
 
+-- task_minute: what workers have reported for each task, for the minutes in which it ran.
+--
+-- As in queue_minute, a writer that finds a row locked adds another, and readers combine the rows.
+create table task_minute (
+  minute timestamptz not null,
+  queue_id bigint not null,
+  task text collate "C" not null,
+  xact bigint not null default pg_current_xact_id()::text::bigint,
+  completed bigint not null default 0,
+  failed bigint not null default 0,
+  runs bigint not null default 0,
+  run_seconds double precision not null default 0,
+  max_run_seconds double precision,
+  primary key (minute, queue_id, task, xact)
+) with (fillfactor = 80);
+
+comment on table task_minute is 'Counts of the last hour. Written by _add_to_tasks.';
+comment on column task_minute.minute is 'Start of the minute.';
+comment on column task_minute.queue_id is 'Id of the queue.';
+comment on column task_minute.task is 'Task name, or the empty string for all other jobs.';
+comment on column task_minute.xact is 'The transaction that inserted the row.';
+comment on column task_minute.completed is 'Acked jobs.';
+comment on column task_minute.failed is 'Attempts that ended in a retry or in the job''s death.';
+comment on column task_minute.runs is 'Number of measured handler calls.';
+comment on column task_minute.run_seconds is 'Sum of the run times.';
+comment on column task_minute.max_run_seconds is 'Longest run time.';
+
 -- worker_report: the last report of each worker instance.
 --
 -- Only the instance updates its row. No changing column is indexed, so the updates are HOT.
@@ -2010,6 +2037,34 @@ comment on column substate_count.sleeping is 'Jobs in a sleep.';
 comment on column substate_count.awaiting_signal is 'Jobs that wait for a signal.';
 comment on column substate_count.exact is 'False if the counts are lower bounds.';
 
+-- task_state: a row of task_stats.
+create type task_state as (
+  queue text,
+  task text,
+  queued bigint,
+  running bigint,
+  retrying bigint,
+  dead bigint,
+  exact boolean,
+  completed bigint,
+  failed bigint,
+  avg_run interval,
+  max_run interval
+);
+
+comment on type task_state is 'The job counts and the recent activity of a task.';
+comment on column task_state.queue is 'Name of the queue.';
+comment on column task_state.task is 'Name of the task, or null for the queue''s other jobs.';
+comment on column task_state.queued is 'Live jobs that are not running.';
+comment on column task_state.running is 'Running jobs.';
+comment on column task_state.retrying is 'Queued jobs whose last attempt failed.';
+comment on column task_state.dead is 'Dead jobs.';
+comment on column task_state.exact is 'False if the counts of stored jobs are lower bounds.';
+comment on column task_state.completed is 'Jobs that workers acked in the period.';
+comment on column task_state.failed is 'Attempts that failed in the period.';
+comment on column task_state.avg_run is 'Mean duration of a handler call, or null.';
+comment on column task_state.max_run is 'Longest handler call, or null.';
+
 -- _array_bounds: returns array_dims, but '[1:]' for an empty array. Only a null array gives null.
 --
 -- Locks:  none.
@@ -2118,6 +2173,45 @@ immutable
 return interval '9007199254740 ms';
 
 comment on function _longest_duration is 'Private: returns the longest valid duration. As keep_dead it means forever, because intervals are finite before PostgreSQL 17.';
+
+-- _max_tasks: returns how many task names of a queue have figures of their own.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _max_tasks()
+returns integer
+language sql
+immutable
+return 200;
+
+comment on function _max_tasks is 'Private: returns how many task names of a queue have figures of their own.';
+
+-- _seconds: converts reported seconds to an interval, limited to what an interval can hold.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _seconds(seconds double precision)
+returns interval
+language sql
+immutable
+return make_interval(secs => float8smaller(seconds, 1e12));
+
+comment on function _seconds is 'Private: converts reported seconds to an interval, limited to what an interval can hold.';
+
+-- _tracked_task: returns the task name in a JSON value, or '' if it is no name or is too long.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _tracked_task(name jsonb)
+returns text
+language sql
+immutable
+return case
+  when jsonb_typeof(name) = 'string' and length(name ->> 0) <= 200 then name ->> 0
+  else ''
+end;
+
+comment on function _tracked_task is 'Private: returns the task name in a JSON value, or '''' if it is no name or is too long.';
 
 -- unlimited: returns the value that stands for no limit on a group.
 --
@@ -3493,6 +3587,7 @@ as $$
       ('doctor', 'function', '{observer,admin}', '0001', 'custom'),
       ('list_workers', 'function', '{observer,admin}', '0002', 'custom'),
       ('queue_series', 'function', '{observer,admin}', '0002', 'custom'),
+      ('task_stats', 'function', '{observer,admin}', '0004', 'custom'),
       ('schema_version', 'function', '{producer,worker,observer,admin}', '0001', 'local'),
       ('min_client_version', 'function', '{producer,worker,observer,admin}', '0002', 'local'),
       ('shard_number', 'function', '{producer,worker,observer,admin}', '0002', 'local'),
@@ -23600,6 +23695,82 @@ $$;
 
 comment on function _search_state_index is 'Private: returns the ids of up to n live jobs whose run_at fits a filter''s states.';
 
+-- _stored_by_task: counts the live and dead jobs of a queue by task, at a bounded cost.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  It reads the same ranges of each lane as queue_stats, and finds the same retrying jobs as
+--         count_substates. A task can have several rows. exact is false in the rows of a range that
+--         has reached the bound.
+create or replace function _stored_by_task(queue_id bigint, queue text, bound integer)
+returns table (
+  task text, queued bigint, running bigint, retrying bigint, dead bigint, exact boolean
+)
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+  queue_ids constant bigint[] := _queue_ids(queue);
+  has_letters constant boolean := exists (
+    select from queue q where q.dead_letter_queue_id = queue_id);
+begin
+  return query
+  select x.task, count(*) filter (where not x.running), count(*) filter (where x.running),
+    0::bigint, 0::bigint, sum(count(*)) over (partition by l.id, r.n) < bound
+  from (
+    select distinct i.id from lane i
+    where i.id between _first_lane(queue_id) and _last_lane(queue_id)
+  ) l
+  left join _watermark(l.id) m on m.tail <= clock
+  cross join lateral (
+    values
+      (1, coalesce(m.tail, '-infinity'), clock),
+      (2, clock + interval '1 microsecond', '294276-01-01Z'),
+      (3, 'infinity', 'infinity')
+  ) r (n, earliest, latest)
+  cross join lateral (
+    select _tracked_task(_task_of(j, has_letters)) collate "C" as task,
+      coalesce(j.lease_until > clock, false) as running
+    from job j
+    where j.lane_id = l.id and j.lane_id > 0 and j.run_at between r.earliest and r.latest
+    order by j.run_at, j.id
+    limit bound
+  ) x
+  group by l.id, r.n, x.task;
+
+  return query
+  select x.task, 0::bigint, 0::bigint, count(*), 0::bigint, true
+  from _scan_substates(array[_stored_by_task.queue_id], bound, waits => false) s
+  cross join lateral (
+    select _tracked_task(_task_of(j, has_letters)) collate "C" as task
+    from job j where j.id = s.job_id offset 0
+  ) x
+  where s.substate = 'retrying'
+  group by x.task;
+
+  return query
+  select x.task, 0::bigint, 0::bigint, 0::bigint, count(*), sum(count(*)) over () < bound
+  from (
+    select d.task
+    from unnest(queue_ids) q (id)
+    cross join lateral (
+      select _tracked_task(r.headers -> 'task') collate "C" as task
+      from dead_job r where r.queue_id = q.id order by r.dead_at desc limit bound
+    ) d
+    limit bound
+  ) x
+  group by x.task;
+end
+$$;
+
+comment on function _stored_by_task is 'Private: counts the live and dead jobs of a queue by task, at a bounded cost.';
+
 -- _substate: returns retrying, sleeping, awaiting_signal or null for a job that passes
 -- _may_have_substate.
 --
@@ -23656,6 +23827,20 @@ end
 $$;
 
 comment on function _substate is 'Private: returns retrying, sleeping, awaiting_signal or null for a job that passes _may_have_substate.';
+
+-- _task_of: returns the header `task` of a live job.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  A dead letter has the name in its payload, which is read only if has_letters is true.
+create or replace function _task_of(j job, has_letters boolean)
+returns jsonb
+language sql
+immutable
+return coalesce(j.headers -> 'task',
+  case when has_letters and _is_dead_letter(j.payload) then j.payload #> '{headers,task}' end);
+
+comment on function _task_of is 'Private: returns the header `task` of a live job.';
 
 -- count_dead_by_error: counts the latest dead jobs and dead letters by their last error.
 --
@@ -24154,6 +24339,113 @@ Example:
   -- 1 | worker-1
 $comment$;
 
+-- task_stats: returns the job counts and the recent activity of each task, at a bounded cost.
+--
+-- Locks:  none.
+-- Raises: JQ001 no such queue; 22023 for an invalid period; as _check_bound.
+create or replace function task_stats(
+  queue text default null,
+  period interval default '1 hour',
+  bound integer default 1000
+)
+returns setof task_state
+language plpgsql
+stable
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_column
+declare
+  this_minute constant timestamptz := date_bin('1 minute', _now(), 'epoch');
+  minutes constant numeric := extract(epoch from period) / 60;
+  first_id bigint := 1::bigint;
+  last_id bigint := 9223372036854775807;
+begin
+  if (minutes between 1 and 60 and minutes % 1 = 0) is not true then
+    raise exception 'period must be whole minutes from 1 minute to 1 hour'
+      using errcode = '22023', detail = format('period = %s', period);
+  end if;
+  perform _check_bound(bound);
+  if task_stats.queue is not null then
+    first_id := (_find_queue(task_stats.queue)).id;
+    last_id := first_id;
+  end if;
+  return query
+  with figures as (
+    select q.id as queue_id, s.task collate "C" as task, s.queued, s.running, s.retrying, s.dead,
+      s.exact, 0 as completed, 0 as failed, 0 as runs, 0 as ran, null as max_run
+    from queue q
+    cross join lateral _stored_by_task(q.id, q.name, bound) s
+    where q.id between first_id and last_id and q.current
+    union all
+    select m.queue_id, m.task, 0, 0, 0, 0, true, m.completed, m.failed, m.runs, m.run_seconds,
+      case when m.runs > 0 then m.max_run_seconds end
+    from generate_series(0, minutes::integer - 1) g (age)
+    cross join lateral (
+      select * from task_minute r
+      where r.minute = this_minute - g.age * interval '1 minute'
+        and r.queue_id between first_id and last_id
+      offset 0
+    ) m
+  ),
+  tasks as (
+    select f.queue_id, f.task, sum(f.running) as running,
+      -- A retrying job can have been found beyond the bound.
+      greatest(sum(f.queued), sum(f.retrying)) as queued,
+      sum(f.retrying) as retrying, sum(f.dead) as dead, sum(f.completed) as completed,
+      sum(f.failed) as failed, sum(f.runs) as runs, sum(f.ran) as ran, max(f.max_run) as max_run,
+      bool_and(bool_and(f.exact)) over (partition by f.queue_id) as exact,
+      row_number() over (
+        partition by f.queue_id
+        order by f.task = '', sum(f.retrying + f.dead + f.failed) desc,
+          sum(f.queued + f.running + f.completed) desc, f.task) as position
+    from figures f
+    group by f.queue_id, f.task
+  )
+  select q.name::text, case when t.position <= _max_tasks() then nullif(t.task, '') end,
+    sum(t.queued)::bigint, sum(t.running)::bigint, sum(t.retrying)::bigint, sum(t.dead)::bigint,
+    bool_and(t.exact), sum(t.completed)::bigint, sum(t.failed)::bigint,
+    _seconds(sum(t.ran) / nullif(sum(t.runs), 0)), _seconds(max(t.max_run))
+  from tasks t
+  cross join lateral (select v.name from queue v where v.id = t.queue_id and v.current offset 0) q
+  group by 1, 2
+  order by 1, 2;
+end
+$$;
+
+comment on function task_stats is $comment$
+Returns the job counts and the recent activity of each task, ordered by queue and task.
+
+A job's task is its header `task`. Each queue has rows for up to 200 tasks, those with the most
+failures and then the most jobs. One row with a null `task` sums its other jobs, including those
+whose task name is missing or has more than 200 characters.
+
+`queued`, `running`, `retrying` and `dead` count the stored jobs. `queued` counts all live jobs that
+are not running, so it includes `retrying`. A dead letter is a live job of its dead-letter queue.
+
+`completed`, `failed`, `avg_run` and `max_run` come from `report_worker`, and cover the period.
+`failed` counts the attempts that a worker retried or dead-lettered, and omits expired leases. The
+times are those of handler calls. A batch is one call for each task in it.
+
+Arguments:
+  queue: The name of the queue. Null means all queues.
+  period: The time that the reported figures cover, which ends with the current minute. Whole
+    minutes, from 1 minute to 1 hour.
+  bound: How many jobs to read, as in `queue_stats`. At least 1. At this limit, `exact` is false in
+    the rows of the queue, their counts of stored jobs are lower bounds, and tasks can be missing.
+
+Errors: JQ001, 22023.
+
+Example:
+  select pgq_sql.enqueue('emails', headers => '{"task": "send"}');
+  select queued, dead from pgq_sql.task_stats('emails') where task = 'send';
+  -- 1 | 0
+$comment$;
+
 -- _error_pattern: returns the message of an error, with # in place of ids and numbers.
 --
 -- Locks:  none.
@@ -24228,6 +24520,87 @@ end
 $$;
 
 comment on function _add_to_series is 'Private: adds figures to a queue''s time series. Their keys are columns of queue_minute.';
+
+-- _add_to_tasks: adds the reported figures of a queue's tasks to the current minute.
+--
+-- Locks:  one row of the minute for each task, and expired rows (both SKIP LOCKED).
+-- Raises: nothing under READ COMMITTED.
+-- Notes:  `tasks` maps names to figures. Once the minute has _max_tasks names, others count as ''.
+--         Concurrent reports do not see each other's names, so each can add that many.
+--         A call that adds a row deletes up to 1,000 expired ones, which bounds the table.
+create or replace function _add_to_tasks(queue_id bigint, clock timestamptz, tasks jsonb)
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  this_minute constant timestamptz := date_bin('1 minute', clock, 'epoch');
+  known constant text[] := array(
+    select distinct m.task from task_minute m
+    where m.minute = this_minute and m.queue_id = _add_to_tasks.queue_id and m.task > '');
+  figures record;
+  target tid;
+  has_grown boolean := false;
+begin
+  for figures in
+    with reported as (
+      select n.task, t.value, n.task = any (known) as is_known,
+        count(*) filter (where n.task <> '' and n.task <> all (known)) over (order by n.task) as nth
+      from jsonb_each(tasks) t
+      cross join lateral (select _tracked_task(to_jsonb(t.key)) collate "C") n (task)
+      where t.value @? '$.* ? (@ > 0)'
+    )
+    select
+      case when r.is_known or cardinality(known) + r.nth <= _max_tasks() then r.task else '' end
+        as task,
+      coalesce(sum(f.completed), 0) as completed,
+      coalesce(sum(f.retried), 0) + coalesce(sum(f.dead), 0) as failed,
+      coalesce(sum(f.runs), 0) as runs,
+      coalesce(round(sum(f.run_seconds), 9), 0) as run_seconds,
+      round(max(f.max_run_seconds), 6) as max_run_seconds
+    from reported r
+    cross join jsonb_to_record(r.value) f (
+      completed numeric, retried numeric, dead numeric, runs numeric, run_seconds numeric,
+      max_run_seconds numeric)
+    group by 1
+  loop
+    select m.ctid into target
+    from task_minute m
+    where m.minute = this_minute and m.queue_id = _add_to_tasks.queue_id and m.task = figures.task
+    limit 1
+    for update skip locked;
+    if not found then
+      insert into task_minute (minute, queue_id, task)
+      values (this_minute, _add_to_tasks.queue_id, figures.task)
+      returning ctid into target;
+      has_grown := true;
+    end if;
+    update task_minute m
+    set completed = m.completed + figures.completed,
+      failed = m.failed + figures.failed,
+      runs = m.runs + figures.runs,
+      run_seconds = m.run_seconds + figures.run_seconds,
+      max_run_seconds = greatest(m.max_run_seconds, figures.max_run_seconds)
+    where m.ctid = target;
+  end loop;
+  if has_grown then
+    delete from task_minute m
+    where m.ctid = any (array(
+      select o.ctid from task_minute o
+      where o.minute < this_minute - interval '1 hour'
+      order by o.minute desc
+      limit 1000
+      for update skip locked));
+  end if;
+end
+$$;
+
+comment on function _add_to_tasks is 'Private: adds the reported figures of a queue''s tasks to the current minute.';
 
 -- _backlog: counts a queue's ready jobs, up to `bound` per lane, and returns the age of the oldest.
 --
@@ -24305,6 +24678,29 @@ end
 $$;
 
 comment on function _check_counts is 'Private: validates `counts` of report_worker.';
+
+-- _check_task_counts: validates the option task_counts of report_worker.
+--
+-- Locks:  none.
+-- Raises: 22023.
+create or replace function _check_task_counts(task_counts jsonb)
+returns void
+language plpgsql
+immutable
+set search_path from current
+as $$
+begin
+  if jsonb_typeof(task_counts) <> 'object'
+    or task_counts @? 'strict $.* ? (@.type() != "object" || @.*.type() != "object")'
+  then
+    raise exception 'task_counts must be a JSON object with an object for each queue and task'
+      using errcode = '22023', hint = 'For example {"mail": {"send": {"completed": 3}}}.';
+  end if;
+  perform _check_counts(q.value) from jsonb_each(task_counts) q;
+end
+$$;
+
+comment on function _check_task_counts is 'Private: validates the option task_counts of report_worker.';
 
 -- _ready_jobs: returns when the first n ready jobs of each lane of a queue became ready.
 --
@@ -24393,18 +24789,6 @@ end
 $$;
 
 comment on function _sample_queues is 'Private: records the backlog of every queue and deletes old workers, once per minute.';
-
--- _seconds: converts reported seconds to an interval, limited to what an interval can hold.
---
--- Locks:  none.
--- Raises: nothing.
-create or replace function _seconds(seconds double precision)
-returns interval
-language sql
-immutable
-return make_interval(secs => float8smaller(seconds, 1e12));
-
-comment on function _seconds is 'Private: converts reported seconds to an interval, limited to what an interval can hold.';
 
 -- _serves_queue: returns whether any of the names and patterns matches a queue name.
 --
@@ -24571,7 +24955,8 @@ $comment$;
 
 -- report_worker: records the state of a worker and adds its counts to the time series.
 --
--- Locks:  the instance's row of worker_report; then as _add_to_series and _sample_queues.
+-- Locks:  the instance's row of worker_report; then as _add_to_series, _add_to_tasks and
+--         _sample_queues.
 -- Raises: 22023 for an invalid argument; JQ005 unknown option; 25001 above READ COMMITTED.
 -- Notes:  A resent report waits for the row lock of the original, and then sees its seq.
 create or replace function report_worker(
@@ -24603,6 +24988,7 @@ as $$
 #variable_conflict use_variable
 declare
   clock constant timestamptz := _now();
+  task_counts constant jsonb := nullif(options -> 'task_counts', 'null');
 begin
   if num_nulls(worker, stopped, every) > 0 then
     raise exception 'worker, stopped and every must not be null' using errcode = '22023';
@@ -24620,7 +25006,9 @@ begin
   end if;
   perform _check_queue_list(queues);
   perform _check_counts(counts);
-  perform _check_options(options);
+  perform _check_options(
+    case jsonb_typeof(options) when 'object' then options - 'task_counts' else options end);
+  perform _check_task_counts(task_counts);
   perform _require_read_committed('report_worker');
 
   insert into worker_report as w (
@@ -24661,13 +25049,20 @@ begin
     select v.id from queue v where v.name = c.key collate "C" and v.current offset 0
   ) q
   where c.value @? '$.* ? (@ > 0)';
+  perform _add_to_tasks(q.id, clock, coalesce(t.value, jsonb_build_object('', counts -> k.name)))
+  from (select jsonb_object_keys(counts) union select jsonb_object_keys(task_counts)) k (name)
+  cross join lateral (select task_counts -> k.name) t (value)
+  cross join lateral (
+    select v.id from queue v where v.name = k.name collate "C" and v.current offset 0
+  ) q;
   perform _sample_queues();
   return true;
 end
 $$;
 
 comment on function report_worker is $comment$
-Records the state of a worker in the view `workers`, and adds its counts to `queue_series`.
+Records the state of a worker in the view `workers`, and its counts for `queue_series` and
+`task_stats`.
 
 Call it at the interval `every`, and with `stopped => true` at exit. Returns false and changes
 nothing if the instance has already reported this or a higher `seq`, so a numbered report can be
@@ -24690,7 +25085,13 @@ Arguments:
   stopped: True in the worker's last report. It must not be null.
   every: The interval between reports, from 1 second to 1 hour. A worker that misses three reports
     is `silent`.
-  options: Reserved. Any key raises JQ005.
+  options: A JSON object with the following key.
+
+Options:
+  task_counts: The figures of `counts` for each task, such as
+    `{"emails": {"send": {"completed": 12}}}`. The empty name stands for the queue's other jobs, as
+    do names beyond the first 200 of a queue in a minute. For a queue that is missing here, all of
+    `counts` belongs to the empty name.
 
 Errors: 22023, JQ005; 25001 above READ COMMITTED.
 
@@ -26693,6 +27094,8 @@ as $$
       '(job_id)'),
     ('suspect_holder', 'suspect', 'plain',
       '(holder) where holder is not null'),
+    ('task_minute_pkey', 'task_minute', 'primary',
+      '(minute, queue_id, task, xact)'),
     ('throttle_pkey', 'throttle', 'primary',
       '(queue_id, seq)'),
     ('worker_report_pkey', 'worker_report', 'primary',
@@ -26992,7 +27395,7 @@ as $$
           'schedule_option', 'subscription', 'access_grant', 'routine', 'alembic_version',
           'queue_minute', 'worker_report', 'job_id_seq', 'epoch', 'timeline', 'last_sweep',
           'sweep_cursor', 'group_sweep', 'starts_known_from', 'group_setting', 'pruned_pause',
-          'death_count', 'given_retry_limit']),
+          'death_count', 'given_retry_limit', 'task_minute']),
         ('unlogged', array['import_line', 'import_id'])
     ) v (class, relations)
     union all

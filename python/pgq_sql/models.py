@@ -535,6 +535,27 @@ class SeriesPoint:
 
 
 @dataclass(frozen=True, slots=True)
+class TaskStats:
+    """A row of `task_stats`. A time is None if nothing was measured."""
+
+    queue: str
+    task: str | None
+    """None in the row that sums the queue's other jobs."""
+    queued: int
+    """The live jobs that are not running, including the retrying ones."""
+    running: int
+    retrying: int
+    dead: int
+    exact: bool
+    """False if the four counts above are lower bounds."""
+    completed: int
+    failed: int
+    """The attempts that a worker retried or dead-lettered in the period."""
+    avg_run: timedelta | None
+    max_run: timedelta | None
+
+
+@dataclass(frozen=True, slots=True)
 class WorkerState:
     """A row of the view `workers`."""
 

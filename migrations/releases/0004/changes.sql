@@ -110,6 +110,80 @@ begin
 end
 $$;
 
+create or replace function _add_to_tasks(queue_id bigint, clock timestamptz, tasks jsonb)
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  this_minute constant timestamptz := date_bin('1 minute', clock, 'epoch');
+  known constant text[] := array(
+    select distinct m.task from task_minute m
+    where m.minute = this_minute and m.queue_id = _add_to_tasks.queue_id and m.task > '');
+  figures record;
+  target tid;
+  has_grown boolean := false;
+begin
+  for figures in
+    with reported as (
+      select n.task, t.value, n.task = any (known) as is_known,
+        count(*) filter (where n.task <> '' and n.task <> all (known)) over (order by n.task) as nth
+      from jsonb_each(tasks) t
+      cross join lateral (select _tracked_task(to_jsonb(t.key)) collate "C") n (task)
+      where t.value @? '$.* ? (@ > 0)'
+    )
+    select
+      case when r.is_known or cardinality(known) + r.nth <= _max_tasks() then r.task else '' end
+        as task,
+      coalesce(sum(f.completed), 0) as completed,
+      coalesce(sum(f.retried), 0) + coalesce(sum(f.dead), 0) as failed,
+      coalesce(sum(f.runs), 0) as runs,
+      coalesce(round(sum(f.run_seconds), 9), 0) as run_seconds,
+      round(max(f.max_run_seconds), 6) as max_run_seconds
+    from reported r
+    cross join jsonb_to_record(r.value) f (
+      completed numeric, retried numeric, dead numeric, runs numeric, run_seconds numeric,
+      max_run_seconds numeric)
+    group by 1
+  loop
+    select m.ctid into target
+    from task_minute m
+    where m.minute = this_minute and m.queue_id = _add_to_tasks.queue_id and m.task = figures.task
+    limit 1
+    for update skip locked;
+    if not found then
+      insert into task_minute (minute, queue_id, task)
+      values (this_minute, _add_to_tasks.queue_id, figures.task)
+      returning ctid into target;
+      has_grown := true;
+    end if;
+    update task_minute m
+    set completed = m.completed + figures.completed,
+      failed = m.failed + figures.failed,
+      runs = m.runs + figures.runs,
+      run_seconds = m.run_seconds + figures.run_seconds,
+      max_run_seconds = greatest(m.max_run_seconds, figures.max_run_seconds)
+    where m.ctid = target;
+  end loop;
+  if has_grown then
+    delete from task_minute m
+    where m.ctid = any (array(
+      select o.ctid from task_minute o
+      where o.minute < this_minute - interval '1 hour'
+      order by o.minute desc
+      limit 1000
+      for update skip locked));
+  end if;
+end
+$$;
+
+comment on function _add_to_tasks is 'Private: adds the reported figures of a queue''s tasks to the current minute.';
+
 create or replace function _apply_grants()
 returns void
 language plpgsql
@@ -994,6 +1068,25 @@ begin
   perform _check_duration('the time until "deadline"', greatest(s.deadline - _now(), '0'));
 end
 $$;
+
+create or replace function _check_task_counts(task_counts jsonb)
+returns void
+language plpgsql
+immutable
+set search_path from current
+as $$
+begin
+  if jsonb_typeof(task_counts) <> 'object'
+    or task_counts @? 'strict $.* ? (@.type() != "object" || @.*.type() != "object")'
+  then
+    raise exception 'task_counts must be a JSON object with an object for each queue and task'
+      using errcode = '22023', hint = 'For example {"mail": {"send": {"completed": 3}}}.';
+  end if;
+  perform _check_counts(q.value) from jsonb_each(task_counts) q;
+end
+$$;
+
+comment on function _check_task_counts is 'Private: validates the option task_counts of report_worker.';
 
 create or replace function _claim_grouped(
   queue text,
@@ -2082,6 +2175,8 @@ as $$
       '(job_id)'),
     ('suspect_holder', 'suspect', 'plain',
       '(holder) where holder is not null'),
+    ('task_minute_pkey', 'task_minute', 'primary',
+      '(minute, queue_id, task, xact)'),
     ('throttle_pkey', 'throttle', 'primary',
       '(queue_id, seq)'),
     ('worker_report_pkey', 'worker_report', 'primary',
@@ -3986,6 +4081,7 @@ as $$
       ('doctor', 'function', '{observer,admin}', '0001', 'custom'),
       ('list_workers', 'function', '{observer,admin}', '0002', 'custom'),
       ('queue_series', 'function', '{observer,admin}', '0002', 'custom'),
+      ('task_stats', 'function', '{observer,admin}', '0004', 'custom'),
       ('schema_version', 'function', '{producer,worker,observer,admin}', '0001', 'local'),
       ('min_client_version', 'function', '{producer,worker,observer,admin}', '0002', 'local'),
       ('shard_number', 'function', '{producer,worker,observer,admin}', '0002', 'local'),
@@ -4553,6 +4649,14 @@ return coalesce(own_max_delay, case
   then coalesce(own_delay, settings.retry_delay) else settings.retry_max_delay end);
 
 comment on function _max_retry_delay is 'Private: returns the limit on retry delays, given the retry_delay and retry_max_delay of a job, which may be null, and the settings of its queue.';
+
+create or replace function _max_tasks()
+returns integer
+language sql
+immutable
+return 200;
+
+comment on function _max_tasks is 'Private: returns how many task names of a queue have figures of their own.';
 
 create or replace function _may_have_substate(j job, clock timestamptz)
 returns boolean
@@ -7222,7 +7326,7 @@ as $$
           'schedule_option', 'subscription', 'access_grant', 'routine', 'alembic_version',
           'queue_minute', 'worker_report', 'job_id_seq', 'epoch', 'timeline', 'last_sweep',
           'sweep_cursor', 'group_sweep', 'starts_known_from', 'group_setting', 'pruned_pause',
-          'death_count', 'given_retry_limit']),
+          'death_count', 'given_retry_limit', 'task_minute']),
         ('unlogged', array['import_line', 'import_id'])
     ) v (class, relations)
     union all
@@ -7263,6 +7367,75 @@ as $$
   from pg_sequence s, job_id_seq i
   where s.seqrelid = 'job_id_seq'::regclass and s.seqmax - i.last_value < (s.seqmax - s.seqmin) / 10
 $$;
+
+create or replace function _stored_by_task(queue_id bigint, queue text, bound integer)
+returns table (
+  task text, queued bigint, running bigint, retrying bigint, dead bigint, exact boolean
+)
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+  queue_ids constant bigint[] := _queue_ids(queue);
+  has_letters constant boolean := exists (
+    select from queue q where q.dead_letter_queue_id = queue_id);
+begin
+  return query
+  select x.task, count(*) filter (where not x.running), count(*) filter (where x.running),
+    0::bigint, 0::bigint, sum(count(*)) over (partition by l.id, r.n) < bound
+  from (
+    select distinct i.id from lane i
+    where i.id between _first_lane(queue_id) and _last_lane(queue_id)
+  ) l
+  left join _watermark(l.id) m on m.tail <= clock
+  cross join lateral (
+    values
+      (1, coalesce(m.tail, '-infinity'), clock),
+      (2, clock + interval '1 microsecond', '294276-01-01Z'),
+      (3, 'infinity', 'infinity')
+  ) r (n, earliest, latest)
+  cross join lateral (
+    select _tracked_task(_task_of(j, has_letters)) collate "C" as task,
+      coalesce(j.lease_until > clock, false) as running
+    from job j
+    where j.lane_id = l.id and j.lane_id > 0 and j.run_at between r.earliest and r.latest
+    order by j.run_at, j.id
+    limit bound
+  ) x
+  group by l.id, r.n, x.task;
+
+  return query
+  select x.task, 0::bigint, 0::bigint, count(*), 0::bigint, true
+  from _scan_substates(array[_stored_by_task.queue_id], bound, waits => false) s
+  cross join lateral (
+    select _tracked_task(_task_of(j, has_letters)) collate "C" as task
+    from job j where j.id = s.job_id offset 0
+  ) x
+  where s.substate = 'retrying'
+  group by x.task;
+
+  return query
+  select x.task, 0::bigint, 0::bigint, 0::bigint, count(*), sum(count(*)) over () < bound
+  from (
+    select d.task
+    from unnest(queue_ids) q (id)
+    cross join lateral (
+      select _tracked_task(r.headers -> 'task') collate "C" as task
+      from dead_job r where r.queue_id = q.id order by r.dead_at desc limit bound
+    ) d
+    limit bound
+  ) x
+  group by x.task;
+end
+$$;
+
+comment on function _stored_by_task is 'Private: counts the live and dead jobs of a queue by task, at a bounded cost.';
 
 create or replace function _stored_job(job_id bigint, clock timestamptz)
 returns table (state text, token bigint)
@@ -7734,6 +7907,15 @@ $$;
 
 comment on function _take_death_counts is 'Private: deletes a queue''s unlocked rows of death_count, and returns their totals.';
 
+create or replace function _task_of(j job, has_letters boolean)
+returns jsonb
+language sql
+immutable
+return coalesce(j.headers -> 'task',
+  case when has_letters and _is_dead_letter(j.payload) then j.payload #> '{headers,task}' end);
+
+comment on function _task_of is 'Private: returns the header `task` of a live job.';
+
 create or replace function _time_to_resume(j job, clock timestamptz)
 returns timestamptz
 language sql
@@ -7742,6 +7924,17 @@ return case when j.run_at > clock and j.run_at < 'infinity' and j.resume_at is n
   then _own_run_at(j) else coalesce(j.resume_at, j.run_at) end;
 
 comment on function _time_to_resume is 'Private: returns the resume_at of a job that is being suspended, held or parked on a prerequisite. The caller sets its run_at to infinity.';
+
+create or replace function _tracked_task(name jsonb)
+returns text
+language sql
+immutable
+return case
+  when jsonb_typeof(name) = 'string' and length(name ->> 0) <= 200 then name ->> 0
+  else ''
+end;
+
+comment on function _tracked_task is 'Private: returns the task name in a JSON value, or '''' if it is no name or is too long.';
 
 comment on function _transfer_key is 'Private: takes a dedup key from a live job and reserves it for a new job. Returns false if the job or key no longer exists, and null if the key''s window is open.';
 
@@ -10953,6 +11146,149 @@ Example:
   select pgq_sql.repair();
 $comment$;
 
+create or replace function report_worker(
+  worker text,
+  queues text[],
+  instance text default null,
+  seq bigint default null,
+  host text default null,
+  pid bigint default null,
+  version text default null,
+  concurrency integer default null,
+  running integer default null,
+  counts jsonb default null,
+  problem text default null,
+  stopped boolean default false,
+  every interval default '10 seconds',
+  options jsonb default '{}'
+)
+returns boolean
+language plpgsql
+volatile
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_variable
+declare
+  clock constant timestamptz := _now();
+  task_counts constant jsonb := nullif(options -> 'task_counts', 'null');
+begin
+  if num_nulls(worker, stopped, every) > 0 then
+    raise exception 'worker, stopped and every must not be null' using errcode = '22023';
+  elsif length(instance) > 200 then
+    raise exception 'instance has % characters but the limit is 200', length(instance)
+      using errcode = '22023';
+  elsif seq is not null and instance is null then
+    raise exception 'seq requires instance'
+      using errcode = '22023', hint = 'Choose a random instance each time the worker starts.';
+  elsif least(concurrency, running) < 0 then
+    raise exception 'concurrency and running must be at least 0, not %', least(concurrency, running)
+      using errcode = '22023';
+  elsif date_part('epoch', every) not between 1 and 3600 then
+    raise exception 'every is % but must be from 1 second to 1 hour', every using errcode = '22023';
+  end if;
+  perform _check_queue_list(queues);
+  perform _check_counts(counts);
+  perform _check_options(
+    case jsonb_typeof(options) when 'object' then options - 'task_counts' else options end);
+  perform _check_task_counts(task_counts);
+  perform _require_read_committed('report_worker');
+
+  insert into worker_report as w (
+    instance, seq, worker, host, pid, version, queues, concurrency, running, problem, stopped,
+    first_seen_at, last_seen_at, silent_at, busy_since
+  )
+  values (
+    coalesce(instance, left(worker, 200)), seq, worker, left(host, 255), pid, left(version, 200),
+    queues, concurrency, running, left(problem, 1000), stopped, clock, clock,
+    clock + 3.5 * _fixed_interval(every), case when running > 0 then clock end
+  )
+  on conflict on constraint worker_report_pkey do update
+  set seq = coalesce(excluded.seq, w.seq),
+    worker = excluded.worker,
+    host = excluded.host,
+    pid = excluded.pid,
+    version = excluded.version,
+    concurrency = excluded.concurrency,
+    running = excluded.running,
+    problem = excluded.problem,
+    stopped = excluded.stopped,
+    last_seen_at = excluded.last_seen_at,
+    silent_at = excluded.silent_at,
+    -- Keeping the stored value avoids writing a long list to the TOAST table again.
+    queues = case when w.queues = excluded.queues then w.queues else excluded.queues end,
+    busy_since = case
+      when counts @? '$.* ? (@.completed > 0 || @.retried > 0 || @.dead > 0 || @.runs > 0)'
+        then excluded.busy_since
+      when running > 0 then coalesce(w.busy_since, clock)
+    end
+  where (excluded.seq > w.seq) is not false;
+  if not found then
+    return false;
+  end if;
+  perform _add_to_series(q.id, clock, c.value)
+  from jsonb_each(counts) c
+  cross join lateral (
+    select v.id from queue v where v.name = c.key collate "C" and v.current offset 0
+  ) q
+  where c.value @? '$.* ? (@ > 0)';
+  perform _add_to_tasks(q.id, clock, coalesce(t.value, jsonb_build_object('', counts -> k.name)))
+  from (select jsonb_object_keys(counts) union select jsonb_object_keys(task_counts)) k (name)
+  cross join lateral (select task_counts -> k.name) t (value)
+  cross join lateral (
+    select v.id from queue v where v.name = k.name collate "C" and v.current offset 0
+  ) q;
+  perform _sample_queues();
+  return true;
+end
+$$;
+
+comment on function report_worker is $comment$
+Records the state of a worker in the view `workers`, and its counts for `queue_series` and
+`task_stats`.
+
+Call it at the interval `every`, and with `stopped => true` at exit. Returns false and changes
+nothing if the instance has already reported this or a higher `seq`, so a numbered report can be
+resent.
+
+Arguments:
+  worker: The label that the worker passes to `claim`.
+  queues: The queue names and patterns that the worker serves.
+  instance: Identifies one run of the worker, in up to 200 characters. Null means the label.
+  seq: The number of this report. It requires `instance`. A report without one is always recorded.
+  host: The host name. The first 255 characters are stored.
+  pid: The process id on that host.
+  version: The version of the worker software. The first 200 characters are stored.
+  concurrency: The number of handlers that can run at a time, at least 0.
+  running: The number of jobs that are in handlers now, at least 0.
+  counts: A JSON object that maps queue names to the figures since the previous report: `completed`,
+    `retried`, `dead`, `waits`, `wait_seconds`, `max_wait_seconds`, `runs`, `run_seconds` and
+    `max_run_seconds`. All figures are optional, and unknown queues are ignored.
+  problem: Why the worker is stalled, or null if it is not. The first 1000 characters are stored.
+  stopped: True in the worker's last report. It must not be null.
+  every: The interval between reports, from 1 second to 1 hour. A worker that misses three reports
+    is `silent`.
+  options: A JSON object with the following key.
+
+Options:
+  task_counts: The figures of `counts` for each task, such as
+    `{"emails": {"send": {"completed": 12}}}`. The empty name stands for the queue's other jobs, as
+    do names beyond the first 200 of a queue in a minute. For a queue that is missing here, all of
+    `counts` belongs to the empty name.
+
+Errors: 22023, JQ005; 25001 above READ COMMITTED.
+
+Example:
+  select pgq_sql.report_worker(
+    worker => 'worker-1', queues => array['emails'], concurrency => 4, running => 1,
+    counts => '{"emails": {"completed": 12, "retried": 1}}');
+  -- t
+$comment$;
+
 create or replace function restart_attempts(job_id bigint, token bigint)
 returns text
 language plpgsql
@@ -11618,6 +11954,109 @@ Example:
   select * from pgq_sql.sweep(n => 1000);
 $comment$;
 
+create or replace function task_stats(
+  queue text default null,
+  period interval default '1 hour',
+  bound integer default 1000
+)
+returns setof task_state
+language plpgsql
+stable
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_column
+declare
+  this_minute constant timestamptz := date_bin('1 minute', _now(), 'epoch');
+  minutes constant numeric := extract(epoch from period) / 60;
+  first_id bigint := 1::bigint;
+  last_id bigint := 9223372036854775807;
+begin
+  if (minutes between 1 and 60 and minutes % 1 = 0) is not true then
+    raise exception 'period must be whole minutes from 1 minute to 1 hour'
+      using errcode = '22023', detail = format('period = %s', period);
+  end if;
+  perform _check_bound(bound);
+  if task_stats.queue is not null then
+    first_id := (_find_queue(task_stats.queue)).id;
+    last_id := first_id;
+  end if;
+  return query
+  with figures as (
+    select q.id as queue_id, s.task collate "C" as task, s.queued, s.running, s.retrying, s.dead,
+      s.exact, 0 as completed, 0 as failed, 0 as runs, 0 as ran, null as max_run
+    from queue q
+    cross join lateral _stored_by_task(q.id, q.name, bound) s
+    where q.id between first_id and last_id and q.current
+    union all
+    select m.queue_id, m.task, 0, 0, 0, 0, true, m.completed, m.failed, m.runs, m.run_seconds,
+      case when m.runs > 0 then m.max_run_seconds end
+    from generate_series(0, minutes::integer - 1) g (age)
+    cross join lateral (
+      select * from task_minute r
+      where r.minute = this_minute - g.age * interval '1 minute'
+        and r.queue_id between first_id and last_id
+      offset 0
+    ) m
+  ),
+  tasks as (
+    select f.queue_id, f.task, sum(f.running) as running,
+      -- A retrying job can have been found beyond the bound.
+      greatest(sum(f.queued), sum(f.retrying)) as queued,
+      sum(f.retrying) as retrying, sum(f.dead) as dead, sum(f.completed) as completed,
+      sum(f.failed) as failed, sum(f.runs) as runs, sum(f.ran) as ran, max(f.max_run) as max_run,
+      bool_and(bool_and(f.exact)) over (partition by f.queue_id) as exact,
+      row_number() over (
+        partition by f.queue_id
+        order by f.task = '', sum(f.retrying + f.dead + f.failed) desc,
+          sum(f.queued + f.running + f.completed) desc, f.task) as position
+    from figures f
+    group by f.queue_id, f.task
+  )
+  select q.name::text, case when t.position <= _max_tasks() then nullif(t.task, '') end,
+    sum(t.queued)::bigint, sum(t.running)::bigint, sum(t.retrying)::bigint, sum(t.dead)::bigint,
+    bool_and(t.exact), sum(t.completed)::bigint, sum(t.failed)::bigint,
+    _seconds(sum(t.ran) / nullif(sum(t.runs), 0)), _seconds(max(t.max_run))
+  from tasks t
+  cross join lateral (select v.name from queue v where v.id = t.queue_id and v.current offset 0) q
+  group by 1, 2
+  order by 1, 2;
+end
+$$;
+
+comment on function task_stats is $comment$
+Returns the job counts and the recent activity of each task, ordered by queue and task.
+
+A job's task is its header `task`. Each queue has rows for up to 200 tasks, those with the most
+failures and then the most jobs. One row with a null `task` sums its other jobs, including those
+whose task name is missing or has more than 200 characters.
+
+`queued`, `running`, `retrying` and `dead` count the stored jobs. `queued` counts all live jobs that
+are not running, so it includes `retrying`. A dead letter is a live job of its dead-letter queue.
+
+`completed`, `failed`, `avg_run` and `max_run` come from `report_worker`, and cover the period.
+`failed` counts the attempts that a worker retried or dead-lettered, and omits expired leases. The
+times are those of handler calls. A batch is one call for each task in it.
+
+Arguments:
+  queue: The name of the queue. Null means all queues.
+  period: The time that the reported figures cover, which ends with the current minute. Whole
+    minutes, from 1 minute to 1 hour.
+  bound: How many jobs to read, as in `queue_stats`. At least 1. At this limit, `exact` is false in
+    the rows of the queue, their counts of stored jobs are lower bounds, and tasks can be missing.
+
+Errors: JQ001, 22023.
+
+Example:
+  select pgq_sql.enqueue('emails', headers => '{"task": "send"}');
+  select queued, dead from pgq_sql.task_stats('emails') where task = 'send';
+  -- 1 | 0
+$comment$;
+
 create or replace function unschedule(name text)
 returns boolean
 language plpgsql
@@ -11805,7 +12244,11 @@ comment on table job_wait is 'Further properties of the waits in job_step.';
 comment on table pruned_pause is
   'Pauses of pruned schedules. Inserted by declare_schedules, deleted by schedule and unschedule.';
 
+comment on table task_minute is 'Counts of the last hour. Written by _add_to_tasks.';
+
 comment on type substate_count is 'The numbers of jobs of a queue in each substate.';
+
+comment on type task_state is 'The job counts and the recent activity of a task.';
 
 comment on column death_count.deaths is 'Number of deaths, including those of absorbed rows.';
 
@@ -11855,6 +12298,46 @@ comment on column substate_count.queue is 'Name of the queue.';
 comment on column substate_count.retrying is 'Jobs that wait for another attempt after a failure.';
 
 comment on column substate_count.sleeping is 'Jobs in a sleep.';
+
+comment on column task_minute.completed is 'Acked jobs.';
+
+comment on column task_minute.failed is 'Attempts that ended in a retry or in the job''s death.';
+
+comment on column task_minute.max_run_seconds is 'Longest run time.';
+
+comment on column task_minute.minute is 'Start of the minute.';
+
+comment on column task_minute.queue_id is 'Id of the queue.';
+
+comment on column task_minute.run_seconds is 'Sum of the run times.';
+
+comment on column task_minute.runs is 'Number of measured handler calls.';
+
+comment on column task_minute.task is 'Task name, or the empty string for all other jobs.';
+
+comment on column task_minute.xact is 'The transaction that inserted the row.';
+
+comment on column task_state.avg_run is 'Mean duration of a handler call, or null.';
+
+comment on column task_state.completed is 'Jobs that workers acked in the period.';
+
+comment on column task_state.dead is 'Dead jobs.';
+
+comment on column task_state.exact is 'False if the counts of stored jobs are lower bounds.';
+
+comment on column task_state.failed is 'Attempts that failed in the period.';
+
+comment on column task_state.max_run is 'Longest handler call, or null.';
+
+comment on column task_state.queue is 'Name of the queue.';
+
+comment on column task_state.queued is 'Live jobs that are not running.';
+
+comment on column task_state.retrying is 'Queued jobs whose last attempt failed.';
+
+comment on column task_state.running is 'Running jobs.';
+
+comment on column task_state.task is 'Name of the task, or null for the queue''s other jobs.';
 
 comment on function _apply_group_limits is null;
 

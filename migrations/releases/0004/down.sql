@@ -42,5 +42,5 @@ delete from job_wait where true;
 alter table import_line enable trigger import_committed;
 
 -- At the next downgrade.
-drop table if exists job_wait, pruned_pause, death_count, given_retry_limit;
-drop type if exists substate_count;
+drop table if exists job_wait, pruned_pause, death_count, given_retry_limit, task_minute;
+drop type if exists task_state, substate_count;

@@ -33,6 +33,21 @@ create table if not exists given_retry_limit (
 
 do $$
 begin
+  if to_regtype('task_state') is null then
+    create type task_state as (
+      queue text,
+      task text,
+      queued bigint,
+      running bigint,
+      retrying bigint,
+      dead bigint,
+      exact boolean,
+      completed bigint,
+      failed bigint,
+      avg_run interval,
+      max_run interval
+    );
+  end if;
   if to_regtype('substate_count') is null then
     create type substate_count as (
       queue text,
@@ -54,6 +69,20 @@ create table if not exists death_count (
   primary key (queue, minute, xact)
 ) with (fillfactor = 50);
 
+-- Its rows stay valid, because readers select them by time.
+create table if not exists task_minute (
+  minute timestamptz not null,
+  queue_id bigint not null,
+  task text collate "C" not null,
+  xact bigint not null default pg_current_xact_id()::text::bigint,
+  completed bigint not null default 0,
+  failed bigint not null default 0,
+  runs bigint not null default 0,
+  run_seconds double precision not null default 0,
+  max_run_seconds double precision,
+  primary key (minute, queue_id, task, xact)
+) with (fillfactor = 80);
+
 alter table import_line enable always trigger import_committed;
 
 -- A role that could dump the schema before the upgrade can dump it afterwards.
@@ -62,7 +91,8 @@ declare
   statement text;
 begin
   for statement in
-    select format('grant select on job_wait, pruned_pause, death_count, given_retry_limit to %s',
+    select format(
+      'grant select on job_wait, pruned_pause, death_count, given_retry_limit, task_minute to %s',
       case x.grantee when 0 then 'public' else x.grantee::regrole::text end)
     from pg_class c
     cross join lateral aclexplode(c.relacl) x

@@ -30,6 +30,7 @@ COMMANDS = {
         ("Run", "demo", "demo"),
         ("Monitor", "doctor", "doctor"),
         ("Monitor", "stats", "stats top throughput workers"),
+        ("Monitor", "tasks", "tasks"),
         ("Jobs", "listing", "jobs"),
         ("Jobs", "job", "job wait"),
         ("Jobs", "enqueue", "enqueue"),

@@ -11,6 +11,7 @@ from starlette.responses import Response
 
 from .._interface._catalog import FUNCTIONS
 from .._text._retry_window import format_window
+from .._text._task_names import MAX_SHOWN
 from ..errors import NotAllowed, VersionMismatch
 from ..models import LetterCount, QueueState
 from ..words import Severity
@@ -45,6 +46,9 @@ _LATER_RUNS = """case when next_run_at is not null and last_error is null then a
   select run_at from {schema}.next_runs(
     cron => cron, every => every, timezone => timezone, n => 2, after => next_run_at)
 ) end as later"""
+_SCHEDULE_TASK = f"""case jsonb_typeof(headers -> 'task')
+  when 'string' then left(headers ->> 'task', {MAX_SHOWN + 1})
+end as task"""
 
 
 def _queue_page(request: Request, size: int, after: str = "", search: str = "") -> Row:
@@ -114,10 +118,11 @@ def queue(request: Request) -> Response:
 
 
 def schedules(request: Request) -> Response:
-    """List schedules with their next three runs."""
+    """List schedules with their tasks and next three runs."""
+    task = "null::text as task" if request.state.hide_payloads else _SCHEDULE_TASK
     rows = select(
         request,
-        [*_SCHEDULE.split(", "), _LATER_RUNS],
+        [*_SCHEDULE.split(", "), _LATER_RUNS, task],
         "{schema}.schedules where name > %(after)s::text order by name limit %(n)s::integer",
         after=request.query_params.get("after", ""),
         n=PAGE + 1,
@@ -125,7 +130,7 @@ def schedules(request: Request) -> Response:
     rows, following = page_by_key(rows, "name")
     for row in rows:
         row["last_error"] = _schedule_error(request, row["last_error"] or "")
-    return render(request, "schedules", schedules=rows, next=following)
+    return render(request, "schedules", schedules=rows, next=following, task_length=MAX_SHOWN)
 
 
 def workers(request: Request) -> Response:

@@ -14,6 +14,7 @@ from . import (
     _settings,
     _signals,
     _substates,
+    _tasks,
 )
 from ._endpoint import Action
 from ._static import Static
@@ -117,6 +118,7 @@ ROUTES: list[Route | Mount] = [
     Route("/queues", _monitor.queues),
     Route("/queue", _monitor.queue),
     Route("/group", _groups.group),
+    Route("/tasks", _tasks.tasks),
     Route("/schedules", _monitor.schedules),
     Route("/workers", _monitor.workers),
     Route("/jobs", _jobs.search),

@@ -161,6 +161,8 @@ as $$
       '(job_id)'),
     ('suspect_holder', 'suspect', 'plain',
       '(holder) where holder is not null'),
+    ('task_minute_pkey', 'task_minute', 'primary',
+      '(minute, queue_id, task, xact)'),
     ('throttle_pkey', 'throttle', 'primary',
       '(queue_id, seq)'),
     ('worker_report_pkey', 'worker_report', 'primary',

@@ -135,6 +135,7 @@ as $$
       ('doctor', 'function', '{observer,admin}', '0001', 'custom'),
       ('list_workers', 'function', '{observer,admin}', '0002', 'custom'),
       ('queue_series', 'function', '{observer,admin}', '0002', 'custom'),
+      ('task_stats', 'function', '{observer,admin}', '0004', 'custom'),
       ('schema_version', 'function', '{producer,worker,observer,admin}', '0001', 'local'),
       ('min_client_version', 'function', '{producer,worker,observer,admin}', '0002', 'local'),
       ('shard_number', 'function', '{producer,worker,observer,admin}', '0002', 'local'),

@@ -1,6 +1,7 @@
 -- report_worker: records the state of a worker and adds its counts to the time series.
 --
--- Locks:  the instance's row of worker_report; then as _add_to_series and _sample_queues.
+-- Locks:  the instance's row of worker_report; then as _add_to_series, _add_to_tasks and
+--         _sample_queues.
 -- Raises: 22023 for an invalid argument; JQ005 unknown option; 25001 above READ COMMITTED.
 -- Notes:  A resent report waits for the row lock of the original, and then sees its seq.
 create or replace function report_worker(
@@ -32,6 +33,7 @@ as $$
 #variable_conflict use_variable
 declare
   clock constant timestamptz := _now();
+  task_counts constant jsonb := nullif(options -> 'task_counts', 'null');
 begin
   if num_nulls(worker, stopped, every) > 0 then
     raise exception 'worker, stopped and every must not be null' using errcode = '22023';
@@ -49,7 +51,9 @@ begin
   end if;
   perform _check_queue_list(queues);
   perform _check_counts(counts);
-  perform _check_options(options);
+  perform _check_options(
+    case jsonb_typeof(options) when 'object' then options - 'task_counts' else options end);
+  perform _check_task_counts(task_counts);
   perform _require_read_committed('report_worker');
 
   insert into worker_report as w (
@@ -90,13 +94,20 @@ begin
     select v.id from queue v where v.name = c.key collate "C" and v.current offset 0
   ) q
   where c.value @? '$.* ? (@ > 0)';
+  perform _add_to_tasks(q.id, clock, coalesce(t.value, jsonb_build_object('', counts -> k.name)))
+  from (select jsonb_object_keys(counts) union select jsonb_object_keys(task_counts)) k (name)
+  cross join lateral (select task_counts -> k.name) t (value)
+  cross join lateral (
+    select v.id from queue v where v.name = k.name collate "C" and v.current offset 0
+  ) q;
   perform _sample_queues();
   return true;
 end
 $$;
 
 comment on function report_worker is $comment$
-Records the state of a worker in the view `workers`, and adds its counts to `queue_series`.
+Records the state of a worker in the view `workers`, and its counts for `queue_series` and
+`task_stats`.
 
 Call it at the interval `every`, and with `stopped => true` at exit. Returns false and changes
 nothing if the instance has already reported this or a higher `seq`, so a numbered report can be
@@ -119,7 +130,13 @@ Arguments:
   stopped: True in the worker's last report. It must not be null.
   every: The interval between reports, from 1 second to 1 hour. A worker that misses three reports
     is `silent`.
-  options: Reserved. Any key raises JQ005.
+  options: A JSON object with the following key.
+
+Options:
+  task_counts: The figures of `counts` for each task, such as
+    `{"emails": {"send": {"completed": 12}}}`. The empty name stands for the queue's other jobs, as
+    do names beyond the first 200 of a queue in a minute. For a queue that is missing here, all of
+    `counts` belongs to the empty name.
 
 Errors: 22023, JQ005; 25001 above READ COMMITTED.
 

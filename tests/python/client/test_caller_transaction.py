@@ -212,6 +212,7 @@ def call_every_method(call, role, forever):
     record("change_jobs", "cancel", {"queue": "q"}, n=1, dry_run=True)
     record("report_worker", "w", ["q*", "é"], instance="i", seq=1, counts={"q": {"dead": 1}})
     record("list_workers", "q")
+    record("task_stats", "q", period=60 * SECOND, bound=5)
     record("queue_series", "q", step=3600 * SECOND)
     record("count_jobs")
     record("count_jobs", queue="q", state="scheduled")

@@ -25,7 +25,7 @@ CALLS = {
 STORAGE = """
     select oid from pg_class
     where relnamespace = 'pgq_sql'::regnamespace and relkind <> 'v'
-      and relname !~ '^(job_wait|pruned_pause|death_count|given_retry_limit)'"""
+      and relname !~ '^(job_wait|pruned_pause|death_count|given_retry_limit|task_minute)'"""
 
 
 @pytest.fixture

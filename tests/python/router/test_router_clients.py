@@ -245,7 +245,7 @@ def test_commands_do_not_rely_on_rollback(cluster, client, monkeypatch):
 def test_a_shard_is_down(cluster, client, web):
     job = client.enqueue("q2").job_id
     client.schedule("yearly", "q2", cron="0 0 1 1 *")
-    pages = f"/ /queues /queue?name=q2 /jobs /jobs/{job} /dead /schedules /workers"
+    pages = f"/ /queues /queue?name=q2 /jobs /jobs/{job} /dead /tasks /schedules /workers"
     assert "unreachable" not in web.get("/").text
     with cluster.down(0):
         with pytest.raises(psycopg.errors.ConnectionFailure):

@@ -170,6 +170,8 @@ sweep()
 sweep_queue('b')
 queue_series(step => '1 hour')
 queue_series('b', step => '1 hour')
+task_stats()
+task_stats('b')
 list_workers()
 workers
 purge_queue('b')

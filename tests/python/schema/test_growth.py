@@ -224,6 +224,7 @@ CALLS = {
     "queue_metrics": per_queue("queue_metrics()"),
     "retry_window": "retry_window('q')",
     "queue_stats": ["queue_stats('plain')", "queue_stats('q', 10)"],
+    "task_stats": ["task_stats('q', bound => 5)", per_queue("task_stats(bound => 5)")],
     "queue_series": ["queue_series('q')", per_queue("queue_series()")],
     "list_workers": by_worker("list_workers('q')"),
     "doctor": per_queue("doctor()"),

@@ -41,6 +41,7 @@ PERMANENT_TABLES = {
     "routine",
     "queue_minute",
     "death_count",
+    "task_minute",
     "moved_jobs",
 }
 TABLES = """

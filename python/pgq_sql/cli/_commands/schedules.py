@@ -6,6 +6,7 @@ from zoneinfo import ZoneInfo, ZoneInfoNotFoundError, available_timezones
 
 import typer
 
+from ..._text._task_names import shown_task
 from ...client import Client
 from ...client._internal import database_of
 from ...errors import InvalidArgument
@@ -68,10 +69,14 @@ def list_(ctx: Invocation) -> Result:
 
 def _list(client: Client) -> Result:
     found = _read_schedules(client)
-    names = ("name", "queue", "when", "time zone", "next run", "last run", "last job", "note")
+    names = (
+        *("name", "queue", "task", "when", "time zone"),
+        *("next run", "last run", "last job", "note"),
+    )
     rows = (
         (
-            *(row["name"], row["queue"], row["cron"] or f"every {format_duration(row['every'])}"),
+            *(row["name"], row["queue"], shown_task(row["headers"])),
+            row["cron"] or f"every {format_duration(row['every'])}",
             *(row["timezone"], row["next_run_at"], row["last_run_at"], row["last_job_id"]),
             "paused" if row["paused"] else truncate(row["last_error"] or ""),
         )

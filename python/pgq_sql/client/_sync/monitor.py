@@ -6,7 +6,7 @@ from collections.abc import Mapping, Sequence
 from datetime import timedelta
 
 from ..._db._caller_transaction import Joinable
-from ...models import QueueFigures, SeriesPoint, WorkerState
+from ...models import QueueFigures, SeriesPoint, TaskStats, WorkerState
 from .base import BaseClient
 
 
@@ -37,6 +37,21 @@ class Monitoring(BaseClient):
         """
         rows = self._rows(conn, "queue_series", queue=queue, period=period, step=step)
         return [SeriesPoint(*row) for row in rows]
+
+    def task_stats(
+        self,
+        queue: str | None = None,
+        *,
+        period: timedelta | None = None,
+        bound: int | None = None,
+        conn: Joinable | None = None,
+    ) -> list[TaskStats]:
+        """Return the job counts and the recent activity of each task of one queue or of all queues.
+
+        `period` is whole minutes, up to the default of an hour.
+        """
+        rows = self._rows(conn, "task_stats", queue=queue, period=period, bound=bound)
+        return [TaskStats(*row) for row in rows]
 
     def report_worker(
         self,

@@ -6,14 +6,16 @@ from enum import Enum
 
 from ._session import Session
 
-# Calling a function to find out would write an error to the server's log.
+# Calling a function to find out would write an error to the server's log. A worker does not call
+# task_stats. That it exists shows that report_worker accepts task_counts.
 _CALLABLE = """\
 select name from (
   select p.proname::text as name
   from pg_catalog.pg_proc p join pg_catalog.pg_namespace n on n.oid = p.pronamespace
   where n.nspname = %(schema)s::text
     and p.proname = any (pg_catalog.string_to_array(%(functions)s::text, ' ')::name[])
-    and pg_catalog.has_function_privilege(p.oid, 'execute')) callable"""
+    and (p.proname = 'task_stats' or pg_catalog.has_function_privilege(p.oid, 'execute'))
+) callable"""
 
 
 class Feature(Enum):
@@ -23,6 +25,7 @@ class Feature(Enum):
     CLAIM_DELAY = ("claim_delay_ms",)
     PAUSES = ("pause_group",)
     REPORTS = ("report_worker",)
+    TASK_COUNTS = ("task_stats",)
     SWEEPS = ("reserve_sweep", "sweep")
     DECLARATIONS = ("declare_schedules",)
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import math
 import time
-from collections import Counter, defaultdict
+from collections import Counter
 from collections.abc import Callable, Collection, Mapping, Sequence
 
 from ..._db._conninfo import Connection
@@ -30,6 +30,7 @@ from .._runners._call import ABANDONED, STUCK, UNSETTLED, HandlerCall, Runner, R
 from .._runtime._log import log
 from .._runtime._outage import one_line
 from .._runtime._watchdog import Bell
+from .._services._activity import note_tasks
 from .._services._reporter import Reporter
 from .._services._startup import check_schema, declare
 from .._services._sweeper import Sweeper
@@ -196,6 +197,7 @@ class Dispatcher:
                 return
             self._counts["claimed"] += len(jobs)
             self._calls.activity[poller.name].add_claim(jobs)
+        note_tasks(jobs)
         if isinstance(consumer, BatchConsumer):
             calls = [
                 HandlerCall(consumer, batch[start : start + consumer.size])
@@ -209,19 +211,19 @@ class Dispatcher:
 
     def _conclude(self, responses: Mapping[Settlement, str]) -> None:
         """End the claims whose settlements have a response, and count and log their outcomes."""
-        outcomes: defaultdict[str, list[str]] = defaultdict(list)
+        outcomes: list[tuple[str, str, str]] = []
         for settlement, response in responses.items():
             outcome = conclude(settlement, response)
             if outcome is not None:
-                outcomes[settlement.job.queue].append(outcome)
+                job = settlement.job
+                outcomes.append((job.queue, job._state.task, outcome))
                 if settlement.error or outcome != "acked":
                     log_outcome(settlement, outcome, response)
         self._leases.drop([settlement.job for settlement in responses])
         with self._lock:
-            for queue, found in outcomes.items():
-                for outcome, count in Counter(found).items():
-                    self._counts[outcome] += count
-                    self._calls.activity[queue].add_outcome(outcome, count)
+            for (queue, task, outcome), count in Counter(outcomes).items():
+                self._counts[outcome] += count
+                self._calls.activity[queue].tasks[task].add_outcome(outcome, count)
 
     def _recover(self, failure: Failure) -> None:
         """Back off during an outage. Otherwise, find the part that has caused the failure."""

@@ -25,7 +25,7 @@ from .._runners._call import (
 )
 from .._runtime._log import log_job
 from .._runtime._watchdog import Bell, Watchdog
-from .._services._reporter import Activity
+from .._services._activity import Activity
 from ._polling import QueuePoller
 from ._prefetch import Prefetch
 from ._result_waits import ResultWaits, warn
@@ -349,11 +349,11 @@ class HandlerCalls:
         """Record the run time and queue the settlements, unless the call already has some."""
         if call.started_at is not None:
             seconds, call.started_at = time.monotonic() - call.started_at, None
-            activity = self.activity[call.jobs[0].queue]
-            activity.runs += 1
-            activity.run_seconds += seconds
-            if seconds > activity.max_run_seconds:
-                activity.max_run_seconds = seconds
+            job = call.jobs[0]
+            if len(call.jobs) == 1:
+                self.activity[job.queue].tasks[job._state.task].add_run(seconds)
+            else:
+                self.activity[job.queue].add_batch_run(call.jobs, seconds)
         if call.state is UNSETTLED:
             call.state = SETTLED
             self.settlements += settlements

@@ -165,6 +165,8 @@ class HandlerState:
     """Whether the handler has ended, although tasks or threads that it started may still run."""
     steps: StepState | None = None
     """Created by the first step or wait."""
+    task: str = ""
+    """The task name at the claim, under which the worker reports the job."""
 
 
 class ProgressSink(Protocol):

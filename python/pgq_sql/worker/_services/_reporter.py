@@ -7,8 +7,8 @@ import os
 import secrets
 import socket
 import threading
-from collections.abc import Iterable, Sequence
-from dataclasses import asdict, dataclass
+from collections.abc import Iterable
+from dataclasses import asdict
 from datetime import timedelta
 from functools import partial
 from typing import Protocol
@@ -18,49 +18,14 @@ from ..._schema._versions import PACKAGE
 from .._database._access import DatabaseAccess
 from .._database._features import Feature
 from .._database._session import Session
-from .._job._held_job import HeldJob
 from .._options import Options
 from .._runtime._failures import new_thread
 from .._runtime._log import log
-from .._runtime._outage import one_line
+from .._runtime._outage import UNREACHABLE, one_line
+from ._activity import Activity
 
 MIN_EVERY = timedelta(seconds=1)
 """The shortest interval that `report_worker` accepts."""
-MAX_SUM = 1e15
-"""The largest figure that `report_worker` accepts."""
-
-
-@dataclass(slots=True)
-class Activity:
-    """One queue's figures since the last report, named as in `counts` of `report_worker`."""
-
-    completed: int = 0
-    retried: int = 0
-    dead: int = 0
-    waits: int = 0
-    wait_seconds: float = 0.0
-    max_wait_seconds: float = 0.0
-    runs: int = 0
-    run_seconds: float = 0.0
-    max_run_seconds: float = 0.0
-
-    def add_claim(self, jobs: Sequence[HeldJob]) -> None:
-        """Add the waits of one claim. A large claim is estimated from 8 to 15 of its jobs."""
-        now = jobs[0].observed_at.timestamp()
-        waits = [now - job.run_at.timestamp() for job in jobs[:: len(jobs) // 8 or 1]]
-        total = max(sum(waits), 0) * len(jobs) / len(waits)
-        self.waits += len(jobs)
-        self.wait_seconds = min(self.wait_seconds + total, MAX_SUM)
-        self.max_wait_seconds = max(self.max_wait_seconds, *waits)
-
-    def add_outcome(self, outcome: str, count: int) -> None:
-        """Count settlements. Released and lost claims are not part of the time series."""
-        if outcome == "acked":
-            self.completed += count
-        elif outcome == "retried":
-            self.retried += count
-        elif outcome == "dead":
-            self.dead += count
 
 
 class Figures(Protocol):
@@ -89,6 +54,7 @@ class Reporter:
         self._instance = secrets.token_hex(16)
         self._seq = 0
         self._unconfirmed: JsonText | None = None
+        self._task_counts: JsonText | None = None
         self._final = False
         self._closed = threading.Event()
         self._thread: threading.Thread | None = None
@@ -124,13 +90,18 @@ class Reporter:
                 allowed = Feature.REPORTS in self._access.features.refresh(session)
                 if allowed and self._unconfirmed is not None:
                     self._send(session, every, stopped=False)
-                counts = self._calls.take_activity()
+                activity = self._calls.take_activity()
                 if allowed:
                     self._seq += 1
-                    # The application's encoder may wrap or encrypt values.
-                    self._unconfirmed = JsonText(json.dumps(counts, default=asdict))
+                    counts = {queue: one.figures() for queue, one in activity.items()}
+                    tasks = {queue: one.tasks for queue, one in activity.items()}
+                    self._unconfirmed = _as_json(counts)
+                    self._task_counts = _as_json({"task_counts": tasks})
                     self._send(session, every, stopped=stopped)
         except Exception as error:
+            if not isinstance(error, UNREACHABLE):
+                # A task name that the database cannot store must not block all later reports.
+                self._task_counts = None
             # The dispatcher logs outages, and jobs do not depend on reports.
             log.debug("cannot report the worker: %s", one_line(error))
 
@@ -151,5 +122,11 @@ class Reporter:
             problem=f"handlers that timed out and still occupy a slot: {stuck}" if stuck else None,
             stopped=stopped,
             every=every,
+            options=self._task_counts if Feature.TASK_COUNTS in self._access.features else None,
         )
         self._unconfirmed = None
+
+
+def _as_json(value: object) -> JsonText:
+    """Encode without the application's encoder, which may wrap or encrypt values."""
+    return JsonText(json.dumps(value, default=asdict, ensure_ascii=False))

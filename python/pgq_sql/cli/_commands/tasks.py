@@ -1,0 +1,40 @@
+"""The command `tasks`."""
+
+from datetime import timedelta
+from typing import Annotated
+
+import typer
+
+from .._command import Invocation, Result, command
+from .._input.options import duration_option
+from .._output.tables import UNKNOWN, Table
+
+HEADINGS = (
+    *("queue", "task", "queued", "running", "retrying", "dead"),
+    *("completed", "failed", "avg run", "max run", "note"),
+)
+
+
+@command("observer")
+def tasks(
+    ctx: Invocation,
+    queue: Annotated[str | None, typer.Argument(help="Queue name. Default: all.")] = None,
+    period: Annotated[
+        timedelta | None,
+        duration_option("Time that completed, failed and run times cover, up to 1h. Default: 1h."),
+    ] = None,
+) -> Result:
+    """Show the jobs, failures and run times of each task."""
+    found = ctx.client.task_stats(queue, period=period)
+    rows = (
+        (
+            *(one.queue, one.task or "(other jobs)"),
+            *(one.queued, one.running, one.retrying, one.dead, one.completed, one.failed),
+            *(UNKNOWN if time is None else time for time in (one.avg_run, one.max_run)),
+            "" if one.exact else "at least",
+        )
+        for one in found
+    )
+    empty = "no task has live or dead jobs, or has run in this period"
+    optional = ("max run", "running", "avg run")
+    return Result(found, Table(HEADINGS, rows, if_empty=empty, optional=optional))
