@@ -7,7 +7,7 @@ from collections.abc import Sequence
 from contextlib import suppress
 from dataclasses import asdict, astuple, dataclass, fields
 from datetime import datetime, timedelta
-from typing import TYPE_CHECKING, Annotated, get_args
+from typing import TYPE_CHECKING, Annotated, Any, get_args
 
 import psycopg
 import typer
@@ -62,15 +62,12 @@ def _read(client: Client, names: Sequence[str] | None = None) -> list[Stats]:
     counts = compatibility.substate_counts(client, names, BOUND)
     by_queue = {item.queue: item for item in counts or ()}
     default = None if counts is None else 0
+
+    def substates(queue: str) -> dict[str, Any]:
+        return {name: getattr(by_queue.get(queue), name, default) for name in get_args(Substate)}
+
     return [
-        Stats(
-            **asdict(item),
-            dead_letters=letters.get(item.queue),
-            **{
-                name: getattr(by_queue.get(item.queue), name, default)
-                for name in get_args(Substate)
-            },
-        )
+        Stats(**asdict(item), dead_letters=letters.get(item.queue), **substates(item.queue))
         for item in found
     ]
 

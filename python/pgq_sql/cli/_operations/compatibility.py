@@ -104,7 +104,9 @@ def substate_counts(
     """Count the substates of some or all queues, or return None before release 0004."""
 
     def read() -> list[SubstateCount] | None:
-        return [row for queue in queues or [None] for row in client.count_substates(queue, bound)]
+        if not queues:
+            return client.count_substates(bound=bound)
+        return [row for queue in queues for row in client.count_substates(queue, bound)]
 
     return _if_available(read, None)
 
