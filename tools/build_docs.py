@@ -52,8 +52,14 @@ def navigation(root: Path) -> dict[str, list[Path]]:
     return sections
 
 
+def subpages(page: Path) -> list[Path]:
+    """Return the pages that a page links to in the folder of the same name."""
+    found = dict.fromkeys(links(page, page.read_text())) if page.is_file() else {}
+    return [one for one in found if one.parent == page.with_suffix("") and one.suffix == ".md"]
+
+
 def toctrees(root: Path, sections: dict[str, list[Path]]) -> str:
-    """Return the navigation as directives for Sphinx's root page."""
+    """Return the navigation as directives for a page in the folder `root`."""
     text = ""
     for title, pages in sections.items():
         names = "".join(f"{page.relative_to(root)}\n" for page in pages)
@@ -78,6 +84,7 @@ def stage(root: Path, folder: Path) -> list[str]:
     """Write Sphinx's sources to the folder. Return the missing files and the unlisted pages."""
     sections = navigation(root)
     listed = {page for pages in sections.values() for page in pages}
+    listed.update([one for page in listed for one in subpages(page)])
     unlisted = sorted(set(root.glob("docs/**/*.md")) - listed)
     problems = [f"{INDEX}: no link to {page.relative_to(root)}" for page in unlisted]
     pending = sorted({page for pattern in PAGES for page in root.glob(pattern)})
@@ -94,6 +101,8 @@ def stage(root: Path, folder: Path) -> list[str]:
             text = path.read_text() + toctrees(root, sections)
         else:
             text = ("" if path in listed else UNLISTED) + path.read_text()
+            if nested := subpages(path):
+                text += toctrees(path.parent, {"": nested})
         # MyST would not resolve a link to a folder that ends with a slash.
         (folder / name).write_text(re.sub(r"(\]\([\w./-]+)/\)", r"\1)", text))
         for target in links(path, text):

@@ -1,10 +1,11 @@
-"""Generate docs/reference/python.md from the signatures and docstrings that griffe reads."""
+"""Generate the Python reference from the signatures and docstrings that griffe reads."""
 
 from __future__ import annotations
 
 import re
 import sys
 from collections.abc import Iterable, Iterator
+from itertools import groupby
 from pathlib import Path
 from typing import Any
 
@@ -14,19 +15,35 @@ from griffe import Attribute, Class, Function, Module, ParameterKind
 from public_names import MODULES
 
 ROOT = Path(__file__).resolve().parents[1]
-PAGE = ROOT / "docs" / "reference" / "python.md"
+INDEX = ROOT / "docs" / "reference" / "python.md"
+FOLDER = INDEX.with_suffix("")
 FIX = "make reference"
 WIDTH = 96
 STARS = {ParameterKind.var_positional: "*", ParameterKind.var_keyword: "**"}
 
-HEAD = """\
+NOTICE = """\
 <!-- Written by tools/build_python_reference.py: edit the docstrings, then `make reference`. -->
+"""
+HEAD = """\
 # Python reference
 
-The [SQL reference](sql.md) describes each call in full, under the same name. Names that are not on
-this page are private and can change in any release.
-
+Names that are not on these pages are private and can change in any release.
 """
+CLIENT = """\
+# Client
+
+The [SQL reference](../sql.md) describes each call in full, under the same name.
+"""
+RESULTS = "\n## Results\n\nImmutable. The fields are the columns of the SQL function.\n"
+
+CONTENTS = {
+    "client": "`Client` and `AsyncClient`, which call the SQL functions",
+    "tasks": "`Tasks`, which runs typed functions as jobs",
+    "workers": "`Worker`, `AsyncWorker` and the job that a handler receives",
+    "types": "Arguments, results, exceptions and literal types",
+    "testing": "Helpers and pytest fixtures",
+}
+"""The first pages of the index. Each other module follows, with the summary of its docstring."""
 
 PARTS = {
     "produce": "Enqueue jobs",
@@ -48,8 +65,8 @@ PARTS = {
 """The section title for each module that defines a base class of the client."""
 
 
-def render() -> str:
-    """Return the text of the page."""
+def render() -> dict[Path, str]:
+    """Return the text of the index and of each page."""
     loader = griffe.GriffeLoader(search_paths=[ROOT / "python"], allow_inspection=False)
     package: Any = loader.load("pgq_sql")
     modules = [package[name.partition(".")[2]] for name in MODULES]
@@ -58,24 +75,51 @@ def render() -> str:
     clients = [package["Client"].final_target, package["AsyncClient"].final_target]
     results = [one for one in classes if one.module.name == "models"]
     errors = [one for one in classes if "PgqError" in [base.name for base in (one, *one.mro())]]
-    parts = [HEAD, "## Clients\n"]
-    parts += [f"\n### {one.name}\n\n{_code(one)}\n{_doc(one)}\n" for one in clients]
+    workers = [one for one in classes if one not in clients + results + errors]
+    arguments = [one for one in _exports(package) if not one.is_class]
+    pages = {
+        "client": [CLIENT, *_clients(clients)],
+        "workers": ["# Workers\n", *_sections(workers, known)],
+        "types": [
+            "# Types\n\n## Arguments\n",
+            *map(_nested, _sections(arguments, known)),
+            RESULTS,
+            *map(_nested, _sections(results, known)),
+            _errors(*errors),
+            _words(package["words"]),
+        ],
+    }
+    contents = dict(CONTENTS)
+    for module in modules:
+        name = module.path.partition(".")[2].replace(".", "-")
+        exports = sorted(_exports(module), key=lambda one: one.name != "Tasks")
+        title = f"Tasks ({module.path})" if name == "tasks" else module.path
+        pages[name] = [f"# {title}\n\n{_doc(module)}\n", *_sections(exports, known)]
+        contents.setdefault(name, _doc(module).partition("\n\n")[0].rstrip("."))
+    pages["testing"].append(_fixtures(loader.load("_pgq_sql_pytest")))
+    # Projects include the URLs by the module's name, and import nothing from it.
+    pages["django"].append(f"\n## pgq_sql.django.urls\n\n{_doc(package['django.urls'])}\n")
+    titles = {name: parts[0].partition("\n")[0].removeprefix("# ") for name, parts in pages.items()}
+    rows = [(f"[{titles[name]}](python/{name}.md)", text) for name, text in contents.items()]
+    return {
+        INDEX: NOTICE + HEAD + _table(("Page", "Contents"), rows),
+        **{FOLDER / f"{name}.md": NOTICE + "".join(pages[name]) for name in contents},
+    }
+
+
+def _clients(clients: list[Class]) -> Iterator[str]:
+    """Yield the constructors, and then the methods by topic."""
+    yield f"\n{_code(clients[0])}\n{_doc(clients[0])}\n"
+    yield f"\n## {clients[1].name}\n\n{_code(clients[1])}\n{_doc(clients[1])}\n"
     bases = {base.module.name: base for base in clients[0].mro()}
     for name, title in PARTS.items():
-        parts += [f"\n### {title}\n", *_methods([bases[name]], prefix="")]
-    parts.append("\n## Workers\n")
-    parts += _sections((one for one in classes if one not in clients + results + errors), known)
-    parts.append("\n## Types and values of arguments\n")
-    parts += _sections((one for one in _exports(package) if not one.is_class), known)
-    parts.append("\n## Results\n\nImmutable. The fields are the columns of the SQL function.\n")
-    parts += [*_sections(results, known), "\n## Errors\n", _errors(*errors)]
-    for module in modules:
-        parts += [f"\n## {module.path}\n\n{_doc(module)}\n", *_sections(_exports(module), known)]
-        if module.path == "pgq_sql.testing":
-            parts.append(_fixtures(loader.load("_pgq_sql_pytest")))
-    # Projects include the URLs by the module's name, and import nothing from it.
-    parts.append(f"\n## pgq_sql.django.urls\n\n{_doc(package['django.urls'])}\n")
-    return "".join([*parts, _words(package["words"])])
+        yield f"\n## {title}\n"
+        yield from _methods([bases[name]], prefix="")
+
+
+def _nested(text: str) -> str:
+    """Lower the headings by one level."""
+    return text.replace("\n##", "\n###")
 
 
 def _exports(module: Module) -> list[Any]:
@@ -101,9 +145,9 @@ def _sections(objects: Iterable[Any], known: set[str]) -> Iterator[str]:
         if one.is_class:
             yield from _class(one, known)
         elif one.is_function:
-            yield f"\n### {one.name}\n\n{_code(one)}\n{_doc(one)}\n"
+            yield f"\n## {one.name}\n\n{_code(one)}\n{_doc(one)}\n"
         elif one.docstring:
-            yield f"\n### {one.name}\n\n{_doc(one)}\n"
+            yield f"\n## {one.name}\n\n{_doc(one)}\n"
 
 
 def _class(one: Class, known: set[str]) -> Iterator[str]:
@@ -113,15 +157,25 @@ def _class(one: Class, known: set[str]) -> Iterator[str]:
     own = [base for base in reversed([one, *one.mro()]) if base.path not in shown]
     is_record = "dataclass" in one.labels
     constructor = f"{_code(one)}\n" if "__init__" in one.members and not is_record else ""
-    yield f"\n### {one.name}\n\n{constructor}{_doc(one)}\n"
+    yield f"\n## {one.name}\n\n{constructor}{_doc(one)}\n"
     yield from (f"\nIt is a `{base}`.\n" for base in one.bases if str(base).startswith("tuple["))
     if above:
         yield f"\nInherits its other members from `{above[0].name}`.\n"
     fields = {name: m for base in own for name, m in base.members.items() if _is_field(m)}
     if fields and is_record:
-        rows = [(name, f"`{_typed(field)}`", _doc(field)) for name, field in fields.items()]
-        yield _table(("field", "type", ""), rows)
+        yield from _fields(fields)
     yield from _methods(own, prefix=f"{one.name}.")
+
+
+def _fields(fields: dict[str, Any]) -> Iterator[str]:
+    """Yield a list with an item for each described field, and one for each run of the others."""
+    yield "\n"
+    for described, run in groupby(fields.values(), key=lambda one: bool(one.docstring)):
+        items = [(f"`{one.name}: {_typed(one)}`", " ".join(_doc(one).split())) for one in run]
+        if described:
+            yield from (f"* {code}: {text}\n" for code, text in items)
+        else:
+            yield f"* {', '.join(code for code, _ in items)}\n"
 
 
 def _is_field(one: Any) -> bool:
@@ -133,9 +187,9 @@ def _methods(classes: list[Class], prefix: str) -> Iterator[str]:
     members = {name: one for base in classes for name, one in base.members.items() if one.docstring}
     for name, one in members.items():
         if name[0] != "_" and isinstance(one, Function):
-            yield f"\n#### {prefix}{name}\n\n{_code(one)}\n{_doc(one)}\n"
+            yield f"\n### {prefix}{name}\n\n{_code(one)}\n{_doc(one)}\n"
         elif name[0] != "_" and isinstance(one, Attribute) and "property" in one.labels:
-            yield f"\n#### {prefix}{name}\n\n`{_text(one.annotation)}`: {_doc(one)}\n"
+            yield f"\n### {prefix}{name}\n\n`{_text(one.annotation)}`: {_doc(one)}\n"
 
 
 def _code(one: Class | Function) -> str:
@@ -189,7 +243,7 @@ def _table(header: tuple[str, ...], rows: Iterable[tuple[str, ...]]) -> str:
 def _errors(base: Class, *others: Class) -> str:
     rows = [(one.name, str(one["code"].value).strip("'"), _doc(one)) for one in others]
     text = f"\n{_doc(base)} All are a `{base.name}` and have `sqlstate`, `detail` and `hint`.\n"
-    return text + _table(("exception", "SQLSTATE", ""), rows)
+    return "\n## Errors\n" + text + _table(("exception", "SQLSTATE", ""), rows)
 
 
 def _fixtures(plugin: Any) -> str:
@@ -198,7 +252,7 @@ def _fixtures(plugin: Any) -> str:
         for one in _exports(plugin)
         if one.name.startswith("pgq_")
     ]
-    return "\n### Fixtures\n" + _table(("fixture", "type", ""), rows)
+    return "\n## Fixtures\n" + _table(("fixture", "type", ""), rows)
 
 
 def _words(module: Module) -> str:
@@ -212,15 +266,21 @@ def _words(module: Module) -> str:
 
 
 def main(arguments: list[str]) -> int:
-    """Write the page, or with --check fail if it is out of date."""
-    page = render()
+    """Write the pages, or with --check fail if one is out of date."""
+    pages = render()
+    stored = {path: path.read_text() for path in (INDEX, *FOLDER.glob("*.md")) if path.exists()}
+    stale = sorted(path for path in pages | stored if pages.get(path) != stored.get(path))
     if "--check" in arguments:
-        if not PAGE.exists() or PAGE.read_text() != page:
-            print(f"{PAGE.relative_to(ROOT)} is stale\nfix: {FIX}")
-            return 1
-        return 0
-    PAGE.write_text(page)
-    print(f"wrote {PAGE.relative_to(ROOT)}")
+        for path in stale:
+            print(f"{path.relative_to(ROOT)} is stale\nfix: {FIX}")
+        return 1 if stale else 0
+    FOLDER.mkdir(exist_ok=True)
+    for path in stale:
+        if path in pages:
+            path.write_text(pages[path])
+        else:
+            path.unlink()
+    print(f"wrote {INDEX.relative_to(ROOT)} and {FOLDER.relative_to(ROOT)}/")
     return 0
 
 

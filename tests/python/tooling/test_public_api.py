@@ -10,11 +10,11 @@ from types import FunctionType
 import pytest
 
 import pgq_sql
-from build_python_reference import PAGE
+from build_python_reference import FOLDER
 from public_names import MODULES, public
 
-TEXT = PAGE.read_text()
-TITLES = re.findall(r"^#{3,4} (.*)$", TEXT, re.MULTILINE)
+TEXT = "".join((FOLDER / f"{name}.md").read_text() for name in ("client", "workers", "types"))
+TITLES = re.findall(r"^#{1,3} (.*)$", TEXT, re.MULTILINE)
 
 
 def test_the_reference_has_every_name() -> None:
@@ -28,10 +28,10 @@ def test_the_reference_has_every_name() -> None:
         elif value is not pgq_sql.PgqError:
             assert name in TITLES
     for module in MODULES:
-        section = TEXT.partition(f"\n## {module}\n")[2].partition("\n## ")[0]
+        section = (FOLDER / f"{module.partition('.')[2].replace('.', '-')}.md").read_text()
         exports = "".join(re.findall(r"^The module exports .*", section, re.MULTILINE))
         for name in public(importlib.import_module(module)):
-            assert f"\n### {name}\n" in section or f"`{name}`" in exports, f"{module}.{name}"
+            assert f"\n## {name}\n" in section or f"`{name}`" in exports, f"{module}.{name}"
 
 
 def test_the_reference_has_every_method_of_the_clients() -> None:
