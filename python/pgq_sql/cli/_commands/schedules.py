@@ -69,18 +69,20 @@ def list_(ctx: Invocation) -> Result:
 
 def _list(client: Client) -> Result:
     found = _read_schedules(client)
+    tasks = [shown_task(row["headers"]) for row in found]
+    has_tasks = any(tasks)
     names = (
-        *("name", "queue", "task", "when", "time zone"),
+        *("name", "queue", *["task"] * has_tasks, "when", "time zone"),
         *("next run", "last run", "last job", "note"),
     )
     rows = (
         (
-            *(row["name"], row["queue"], shown_task(row["headers"])),
+            *(row["name"], row["queue"], *[task] * has_tasks),
             row["cron"] or f"every {format_duration(row['every'])}",
             *(row["timezone"], row["next_run_at"], row["last_run_at"], row["last_job_id"]),
             "paused" if row["paused"] else truncate(row["last_error"] or ""),
         )
-        for row in found
+        for row, task in zip(found, tasks, strict=True)
     )
     optional = ("last job", "time zone", "last run")
     return Result(found, Table(names, rows, if_empty=NO_SCHEDULES, optional=optional))
