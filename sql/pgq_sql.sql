@@ -13787,6 +13787,9 @@ If a live job of the queue holds `dedup_key`, `dedup_mode` decides what happens:
 * `debounce` replaces the job and runs it `dedup_for` after the last call, or at most
   `dedup_max_wait` after the first. It requires `dedup_for`, and rejects `delay` and `run_at`.
 
+A job can start up to two seconds late if its transaction commits more than two seconds after its
+first enqueue. A child may depend on earlier siblings and on jobs of older trees.
+
 Arguments:
   queue: The name of the queue.
   payload: Any JSON value of up to the queue's `max_payload` bytes. It must not be SQL null.
@@ -14026,6 +14029,8 @@ Returns one row per payload in input order, with `ordinal` counted from 1 and `o
 `enqueue`. The arguments have the ranges and meanings of those of `enqueue`. Each array except
 `depends_on` has one element per payload, and a null element selects the default. `depends_on` and
 the other arguments apply to every job.
+
+With `items`, the jobs are inserted one at a time, which is slower.
 
 Arguments:
   queue: The name of the queue.
@@ -17400,6 +17405,9 @@ Returns one row per schedule, in name order, with one of these outcomes:
 
 Other payloads or headers do not make a replaced list new.
 
+Replaced lists are remembered for 30 days. A Python worker without an application name uses
+`default:` with its `Tasks` module or its queues, so it must not prune if it never had schedules.
+
 Arguments:
   application: The name of the application, 1 to 200 bytes. Put `default:` before a name that
     unrelated services may also use. Two lists then belong to one application only if they have a
@@ -17472,6 +17480,13 @@ lists, ranges, steps and names. If both day fields are restricted, either may ma
 
 The day of month also accepts `L` (the last day) and `LW` (the last from Monday to Friday). The day
 of week also accepts `fri#2` (the second Friday) and `friL` (the last). Both accept `?` for `*`.
+
+If either day field starts with `*`, both must match. Sunday is 0 or 7. A time zone that is also an
+abbreviation means the zone, so `CET` has summer time.
+
+At a daylight saving change, the ticks of a skipped hour run once after it, unless the schedule runs
+every hour. In a repeated hour, a fixed time such as `30 2 * * *` runs once. A schedule that runs
+every hour, or throughout that hour, runs both times.
 
 Arguments:
   cron: A cron expression, or `@hourly`, `@daily`, `@weekly`, `@monthly` or `@yearly`.
@@ -17775,6 +17790,9 @@ omitted arguments return to their defaults, and a pause is kept.
 
 The arguments from `priority` on apply to each job, as in `enqueue`. From `max_attempts` to
 `retry_jitter`, null means the queue's setting.
+
+Claims on the queue and `sweep` fire the schedule. Ticks during a pause are not missed ticks. A tick
+whose enqueue fails is retried every minute, and the view `schedules` shows `last_error`.
 
 Arguments:
   name: The name of the schedule, 1 to 200 bytes.
@@ -18180,6 +18198,8 @@ meanings.
 
 On a shard, a call that does not come from a router raises JQ004 if the topic has subscribers on
 another shard.
+
+A job that is published while its queue is being dropped becomes dead.
 
 Arguments:
   topic: Up to 255 bytes of words separated by dots. A word consists of ASCII letters, digits and
@@ -22687,6 +22707,9 @@ job that failed and that job's error.
 
 `kept` is false for a live job without `keep_done`, whose result will be discarded, and for a done
 job that was acked without a result.
+
+An expired job is `live` until a claim or `sweep` notices it. A job keeps its own `keep_done`
+through a redrive, an export and an import. Its children do not inherit it.
 
 Arguments:
   job_id: The job to look up.

@@ -9279,6 +9279,9 @@ Returns one row per schedule, in name order, with one of these outcomes:
 
 Other payloads or headers do not make a replaced list new.
 
+Replaced lists are remembered for 30 days. A Python worker without an application name uses
+`default:` with its `Tasks` module or its queues, so it must not prune if it never had schedules.
+
 Arguments:
   application: The name of the application, 1 to 200 bytes. Put `default:` before a name that
     unrelated services may also use. Two lists then belong to one application only if they have a
@@ -9516,6 +9519,9 @@ If a live job of the queue holds `dedup_key`, `dedup_mode` decides what happens:
 * `debounce` replaces the job and runs it `dedup_for` after the last call, or at most
   `dedup_max_wait` after the first. It requires `dedup_for`, and rejects `delay` and `run_at`.
 
+A job can start up to two seconds late if its transaction commits more than two seconds after its
+first enqueue. A child may depend on earlier siblings and on jobs of older trees.
+
 Arguments:
   queue: The name of the queue.
   payload: Any JSON value of up to the queue's `max_payload` bytes. It must not be SQL null.
@@ -9743,6 +9749,55 @@ begin
   end if;
 end
 $$;
+
+comment on function enqueue_many is $comment$
+Adds a batch of jobs to a queue atomically, in the caller's transaction.
+
+Returns one row per payload in input order, with `ordinal` counted from 1 and `outcome` as in
+`enqueue`. The arguments have the ranges and meanings of those of `enqueue`. Each array except
+`depends_on` has one element per payload, and a null element selects the default. `depends_on` and
+the other arguments apply to every job.
+
+With `items`, the jobs are inserted one at a time, which is slower.
+
+Arguments:
+  queue: The name of the queue.
+  payloads: The payload of each job. Neither the array nor an element may be SQL null.
+  priorities: The priority of each job.
+  delays: How long from now each job is due.
+  run_ats: When each job is due, if it has no delay.
+  headers: The headers of each job.
+  max_attempts: How many times each job may run.
+  visibility_timeout: The length of the leases.
+  expires_in: How long after its run time each job expires.
+  retry_backoff: `fixed`, `linear` or `exponential`.
+  retry_factor: The multiplier of exponential backoff.
+  retry_delay: The delay before the first retry.
+  retry_max_delay: The longest retry delay.
+  retry_jitter: The range of a random factor for each retry delay.
+  group_keys: The group key of each job.
+  dedup_keys: The dedup key of each job.
+  dedup_mode: `ignore`, `replace` or `debounce`.
+  dedup_for: How long the dedup keys are held.
+  dedup_max_wait: With `debounce`, the longest wait after the first call.
+  parent_id: The parent of all the jobs.
+  depends_on: The jobs that must finish before any of these runs.
+  on_dead: `run`, `cancel` or `hold`.
+  options: The options of `enqueue` except `external_id`, and the key below.
+
+Options:
+  items: An array with an object or null for each payload. The object overrides `max_attempts`,
+    `parent_id`, `dedup_mode`, `dedup_for`, `dedup_max_wait` or any option of `enqueue` for that
+    job. It may have an `external_id`.
+
+Errors: as `enqueue`; DETAIL names the item.
+
+Example:
+  select * from pgq_sql.enqueue_many(
+    queue => 'emails',
+    payloads => array['{"to": "eve@example.com"}', '{"to": "fay@example.com"}']::jsonb[],
+    priorities => array[10, 0]);
+$comment$;
 
 create or replace function enqueue_outbox(
   outbox text,
@@ -10177,6 +10232,9 @@ job that failed and that job's error.
 `kept` is false for a live job without `keep_done`, whose result will be discarded, and for a done
 job that was acked without a result.
 
+An expired job is `live` until a claim or `sweep` notices it. A job keeps its own `keep_done`
+through a redrive, an export and an import. Its children do not inherit it.
+
 Arguments:
   job_id: The job to look up.
 
@@ -10593,6 +10651,40 @@ Example:
   select pgq_sql.next_run_at(queue => 'emails');
 $comment$;
 
+comment on function next_runs is $comment$
+Returns the next times at which a schedule would run, or no rows if it never would.
+
+Pass either `cron` or `every`.
+
+A cron expression has five fields: minute, hour, day of month, month and day of week. They accept
+lists, ranges, steps and names. If both day fields are restricted, either may match.
+
+The day of month also accepts `L` (the last day) and `LW` (the last from Monday to Friday). The day
+of week also accepts `fri#2` (the second Friday) and `friL` (the last). Both accept `?` for `*`.
+
+If either day field starts with `*`, both must match. Sunday is 0 or 7. A time zone that is also an
+abbreviation means the zone, so `CET` has summer time.
+
+At a daylight saving change, the ticks of a skipped hour run once after it, unless the schedule runs
+every hour. In a repeated hour, a fixed time such as `30 2 * * *` runs once. A schedule that runs
+every hour, or throughout that hour, runs both times.
+
+Arguments:
+  cron: A cron expression, or `@hourly`, `@daily`, `@weekly`, `@monthly` or `@yearly`.
+  every: An interval of at least 1 s, counted from 1970-01-01 UTC.
+  timezone: The time zone of `cron`: a name from `pg_timezone_names`, in any letter case. Null means
+    UTC. Not allowed with `every`.
+  n: The number of times to return, 0 to 1000.
+  after: The time after which to start, in the years 1970 to 9999. Null means now.
+
+Errors: 22023.
+
+Example:
+  select run_at at time zone 'UTC'
+  from pgq_sql.next_runs('0 8 * * mon', timezone => 'Europe/Berlin', n => 1, after => '2030-01-01');
+  -- 2030-01-07 07:00:00
+$comment$;
+
 create or replace function promote(job_id bigint)
 returns text
 language plpgsql
@@ -10757,6 +10849,44 @@ begin
   return cardinality(targets)::bigint;
 end
 $$;
+
+comment on function publish is $comment$
+Adds one job to every queue that subscribes to a topic, in the caller's transaction.
+
+Returns the number of matching queues, including those that already hold `dedup_key`. Each queue
+uses its own attempt and retry settings. The arguments that `enqueue` also has keep their ranges and
+meanings.
+
+On a shard, a call that does not come from a router raises JQ004 if the topic has subscribers on
+another shard.
+
+A job that is published while its queue is being dropped becomes dead.
+
+Arguments:
+  topic: Up to 255 bytes of words separated by dots. A word consists of ASCII letters, digits and
+    `_ - : /`.
+  payload: Any JSON value that fits the `max_payload` of every matching queue.
+  priority: From -32768 to 32767. Higher runs first.
+  delay: How long from now the jobs are due. It takes precedence over `run_at`.
+  run_at: When the jobs are due. Null or a past time means now.
+  group_key: The group of the jobs. A queue with a policy ignores it.
+  headers: A JSON object. The topic is added under the key `topic`, unless that key is present.
+  dedup_key: Identifies duplicates, separately in each queue.
+  dedup_mode: `ignore`, `replace` or `debounce`. A `singleton` queue ignores this argument and the
+    next two.
+  dedup_for: How long the dedup key is held.
+  dedup_max_wait: With `debounce`, the longest wait after the first call.
+  expires_in: How long after their run time the jobs expire. Null selects each queue's setting.
+  strict: If no queue matches, true raises JQ004 and false returns 0. It must not be null.
+  options: The options of `enqueue`.
+
+Errors: as `enqueue`, JQ004, 22023.
+
+Example:
+  select pgq_sql.subscribe(pattern => 'orders.#', queue => 'emails');
+  select pgq_sql.publish(topic => 'orders.eu.paid', payload => '{"order": 7}');
+  -- 1
+$comment$;
 
 create or replace function queue_metrics()
 returns table (
@@ -11673,6 +11803,55 @@ begin
   return true;
 end
 $$;
+
+comment on function schedule is $comment$
+Creates or replaces a named schedule that enqueues a job at each tick.
+
+Pass either `cron` or `every`. Returns whether anything changed. When a schedule is replaced,
+omitted arguments return to their defaults, and a pause is kept.
+
+The arguments from `priority` on apply to each job, as in `enqueue`. From `max_attempts` to
+`retry_jitter`, null means the queue's setting.
+
+Claims on the queue and `sweep` fire the schedule. Ticks during a pause are not missed ticks. A tick
+whose enqueue fails is retried every minute, and the view `schedules` shows `last_error`.
+
+Arguments:
+  name: The name of the schedule, 1 to 200 bytes.
+  queue: The queue that receives the jobs.
+  cron: A cron expression, as in `next_runs`.
+  every: An interval of at least 1 s, counted from 1970-01-01 UTC.
+  payload: The payload of each job, any JSON value.
+  timezone: The time zone of `cron`, as in `next_runs`. Null means UTC.
+  misfire: Which missed ticks run: the latest (`one`), each (`all`) or none (`skip`). Null means
+    `one`.
+  misfire_window: A tick that is overdue by more than this is dropped. At least 1 s. Null means 2
+    min with `skip`, and otherwise no limit.
+  overlap: `allow`, or `skip` to omit a tick while the previous job is unfinished. Null means
+    `allow`.
+  priority: -32768 to 32767. Higher runs first. Null means 0.
+  max_attempts: The maximum number of attempts, including the first.
+  visibility_timeout: The duration of a lease.
+  expires_in: How long after its run time an unfinished job expires.
+  retry_backoff: How retry delays grow: `fixed`, `linear` or `exponential`.
+  retry_factor: The growth factor of exponential backoff.
+  retry_delay: The delay before the first retry.
+  retry_max_delay: The longest retry delay, before jitter.
+  retry_jitter: The range of a random factor on each retry delay.
+  group_key: The group of each job, 1 to 1000 bytes. Null means none.
+  dedup_key: The dedup key of each job, 1 to 1000 bytes. Null means none.
+  headers: A JSON object, or null. Each job also gets the headers `schedule` (the name) and `tick`
+    (the time).
+  options: The options of `enqueue`, except `external_id`, `dedup_aligned` and `dedup_offset`.
+
+Errors: JQ001, JQ005, JQ007, 22023; 40001 above READ COMMITTED if the schedule changed concurrently.
+
+Example:
+  select pgq_sql.schedule(
+    'digest', 'emails', cron => '0 8 * * mon-fri', timezone => 'Europe/Berlin',
+    payload => '{"template": "digest"}', overlap => 'skip');
+  -- t
+$comment$;
 
 create or replace function schema_version()
 returns text

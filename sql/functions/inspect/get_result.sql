@@ -58,6 +58,9 @@ job that failed and that job's error.
 `kept` is false for a live job without `keep_done`, whose result will be discarded, and for a done
 job that was acked without a result.
 
+An expired job is `live` until a claim or `sweep` notices it. A job keeps its own `keep_done`
+through a redrive, an export and an import. Its children do not inherit it.
+
 Arguments:
   job_id: The job to look up.
 

@@ -165,6 +165,9 @@ If a live job of the queue holds `dedup_key`, `dedup_mode` decides what happens:
 * `debounce` replaces the job and runs it `dedup_for` after the last call, or at most
   `dedup_max_wait` after the first. It requires `dedup_for`, and rejects `delay` and `run_at`.
 
+A job can start up to two seconds late if its transaction commits more than two seconds after its
+first enqueue. A child may depend on earlier siblings and on jobs of older trees.
+
 Arguments:
   queue: The name of the queue.
   payload: Any JSON value of up to the queue's `max_payload` bytes. It must not be SQL null.

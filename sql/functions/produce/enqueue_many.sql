@@ -181,6 +181,8 @@ Returns one row per payload in input order, with `ordinal` counted from 1 and `o
 `depends_on` has one element per payload, and a null element selects the default. `depends_on` and
 the other arguments apply to every job.
 
+With `items`, the jobs are inserted one at a time, which is slower.
+
 Arguments:
   queue: The name of the queue.
   payloads: The payload of each job. Neither the array nor an element may be SQL null.

@@ -198,6 +198,9 @@ Returns one row per schedule, in name order, with one of these outcomes:
 
 Other payloads or headers do not make a replaced list new.
 
+Replaced lists are remembered for 30 days. A Python worker without an application name uses
+`default:` with its `Tasks` module or its queues, so it must not prune if it never had schedules.
+
 Arguments:
   application: The name of the application, 1 to 200 bytes. Put `default:` before a name that
     unrelated services may also use. Two lists then belong to one application only if they have a

@@ -51,6 +51,13 @@ lists, ranges, steps and names. If both day fields are restricted, either may ma
 The day of month also accepts `L` (the last day) and `LW` (the last from Monday to Friday). The day
 of week also accepts `fri#2` (the second Friday) and `friL` (the last). Both accept `?` for `*`.
 
+If either day field starts with `*`, both must match. Sunday is 0 or 7. A time zone that is also an
+abbreviation means the zone, so `CET` has summer time.
+
+At a daylight saving change, the ticks of a skipped hour run once after it, unless the schedule runs
+every hour. In a repeated hour, a fixed time such as `30 2 * * *` runs once. A schedule that runs
+every hour, or throughout that hour, runs both times.
+
 Arguments:
   cron: A cron expression, or `@hourly`, `@daily`, `@weekly`, `@monthly` or `@yearly`.
   every: An interval of at least 1 s, counted from 1970-01-01 UTC.

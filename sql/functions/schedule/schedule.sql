@@ -147,6 +147,9 @@ omitted arguments return to their defaults, and a pause is kept.
 The arguments from `priority` on apply to each job, as in `enqueue`. From `max_attempts` to
 `retry_jitter`, null means the queue's setting.
 
+Claims on the queue and `sweep` fire the schedule. Ticks during a pause are not missed ticks. A tick
+whose enqueue fails is retried every minute, and the view `schedules` shows `last_error`.
+
 Arguments:
   name: The name of the schedule, 1 to 200 bytes.
   queue: The queue that receives the jobs.

@@ -118,6 +118,8 @@ meanings.
 On a shard, a call that does not come from a router raises JQ004 if the topic has subscribers on
 another shard.
 
+A job that is published while its queue is being dropped becomes dead.
+
 Arguments:
   topic: Up to 255 bytes of words separated by dots. A word consists of ASCII letters, digits and
     `_ - : /`.

@@ -26,23 +26,34 @@ def run_python(page, names):
 
 
 @pytest.mark.parametrize(
-    "page", ["dedup", "groups", "rate-limits", "results", "schedules", "trees"]
+    "page", ["dedup", "groups", "rate-limits", "results", "schedules", "topics", "trees"]
 )
 def test_sql_returns_the_rows_shown(conn, page):
     run_sql(conn, f"docs/howto/{page}.md", pause=0.001)
+
+
+def test_the_aligned_window_of_the_reference_ends_at_six(conn):
+    conn.execute("select pgq_sql.create_queue('sync')")
+
+    for seconds in (-1, 0, 86399):
+        set_clock(conn, "timestamptz '2040-01-01 06:00+00'", seconds)
+        conn.execute(code("docs/reference/keys.md", "sql"))
+
+    assert conn.execute("select count(*) from pgq_sql.jobs").fetchone() == (2,)
 
 
 def test_enqueue_in_python(conn, database, monkeypatch, capsys):
     monkeypatch.setenv("PGQ_DSN", database)
     names = {}
     run_python("enqueue.md", names)
+    run_python("topics.md", names)
     with names["client"] as client:
         drain(client, names["tasks"], reraise=True)
         orders = [(job.payload["order"], job.attempt) for job in client.claim("orders", "me", 20)]
 
     receipts = [int(line.split()[-1]) for line in capsys.readouterr().out.splitlines()]
-    assert receipts == [9, 13, 7, 10, 11, 12, 14, 15, 16, 17]
-    assert orders == [(13, 1), (7, 1), (10, 1), (11, 1), (12, 1), (14, 1), (16, 3), (9, 1)]
+    assert receipts == [9, 12, 7, 10, 11, 13, 17]
+    assert orders == [(12, 1), (7, 1), (11, 1)]
 
 
 def test_expiry_counts_from_the_run_time_and_ends_a_running_retry(conn, app):
@@ -82,7 +93,7 @@ def test_transactions(conn, database, app):
     conn.execute(code(f"docs/howto/{page}", "sql") + "insert into orders values (9, 1)")
 
     payloads = [row[0] for row in conn.execute("select payload from pgq_sql.jobs order by job_id")]
-    assert payloads == [{"order_id": 7}, {"order": 7}, {"order_id": 8}, {"order": 7}, {"order": 9}]
+    assert payloads == [{"order_id": 7}, {"order": 7}, {"order_id": 8}, {"order": 9}]
 
 
 @pytest.mark.parametrize(

@@ -32,12 +32,12 @@ def test_enqueue_options(conn):
     jobs = conn.execute(
         "select state, count(*) from pgq_sql.jobs where queue = 'orders' group by 1"
     )
-    assert dict(jobs) == {"ready": 5, "running": 1, "scheduled": 2, "suspended": 1}
+    assert dict(jobs) == {"ready": 2, "scheduled": 1}
 
 
 @PACES
 def test_steps(conn, pause):
-    run_sql(conn, "docs/howto/steps.md", pause)
+    run_sql(conn, "docs/reference/steps.md", pause)
 
     assert queue_is_empty(conn)
 

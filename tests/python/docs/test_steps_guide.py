@@ -1,6 +1,5 @@
-"""Runs the Python code of docs/howto/steps.md and the example program."""
+"""Runs the Python code of the guides to steps and signals, and the example program."""
 
-import re
 import subprocess
 import sys
 from types import SimpleNamespace
@@ -9,9 +8,9 @@ from unittest.mock import Mock, call
 import pytest
 
 from pgq_sql.testing import drain
+from support.pages import code
 from support.releases import tree, versions
 from support.resources import WAIT_TIMEOUT
-from support.servers import ROOT
 
 
 @pytest.fixture
@@ -23,11 +22,21 @@ def app(database, monkeypatch):
     for method in ("warehouse.ship", "warehouse.report", "mail.remind", "payments.refund"):
         services.configure_mock(**{f"{method}.return_value": None})
     services.payments.charge.return_value = "ch_1"
-    text = (ROOT / "docs/howto/steps.md").read_text()
-    exec("".join(re.findall(r"^```python\n(.*?)^```", text, re.MULTILINE | re.DOTALL)), names)
+    for page in ("steps", "signals"):
+        exec(code(f"docs/howto/{page}.md", "python"), names)
     with names["client"]:
         names["tasks"].create_queues()
         yield SimpleNamespace(services=services, **names)
+
+
+def test_a_retry_does_not_charge_again(app):
+    app.warehouse.ship.side_effect = [OSError, None]
+    app.sell.enqueue(7)
+
+    assert drain(app.client, app.tasks, with_scheduled=True).acked == 1
+
+    shipped = call.warehouse.ship(7, "ch_1")
+    assert app.services.mock_calls == [call.payments.charge(7), shipped, shipped]
 
 
 def test_an_approved_order_is_charged_and_shipped_once(app, conn):
