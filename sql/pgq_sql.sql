@@ -14988,6 +14988,11 @@ Fails a job permanently, regardless of its remaining attempts.
 The job moves to `dead_jobs`, or to its queue's dead-letter queue, with the reason `failed`. Returns
 `dead`, or `lost` or `gone` as in `ack`.
 
+A dead letter has priority 0 and the settings of the dead-letter queue. Its payload has the keys
+`schema` (`pgq_sql.dead-letter.v1`), `queue`, `job_id`, `attempt`, `payload`, `headers`,
+`group_key`, `reason`, `error` and `dead_at`. The keys `options` and `restore_data` hold the job's
+settings. A job that is too large or too deeply nested for this payload goes to `dead_jobs`.
+
 Arguments:
   job_id: The job, as `claim` returned it.
   token: The token of the lease, as `claim` returned it.
@@ -34919,6 +34924,7 @@ Arguments:
     With `limits`, it applies to each element of `queues`. Null means no limit.
   visibility_timeout: The length of the new leases, as in `claim`.
   error_details: A JSON value of up to 8 kB for each failure, which appears in `job_errors`.
+    A larger value becomes `{"omitted_bytes": N}`.
   keep_dones: How long each acked job is kept, as in `ack_and_keep`.
   options: Reserved. Any key raises JQ005.
 

@@ -62298,6 +62298,29 @@ Example:
   -- acked | 42
 $comment$;
 
+comment on function dead_letter is $comment$
+Fails a job permanently, regardless of its remaining attempts.
+
+The job moves to `dead_jobs`, or to its queue's dead-letter queue, with the reason `failed`. Returns
+`dead`, or `lost` or `gone` as in `ack`.
+
+A dead letter has priority 0 and the settings of the dead-letter queue. Its payload has the keys
+`schema` (`pgq_sql.dead-letter.v1`), `queue`, `job_id`, `attempt`, `payload`, `headers`,
+`group_key`, `reason`, `error` and `dead_at`. The keys `options` and `restore_data` hold the job's
+settings. A job that is too large or too deeply nested for this payload goes to `dead_jobs`.
+
+Arguments:
+  job_id: The job, as `claim` returned it.
+  token: The token of the lease, as `claim` returned it.
+  error: The error text, of which the first 8192 characters are stored. Null means `failed`.
+
+Errors: 22023.
+
+Example:
+  select pgq_sql.dead_letter(job_id => 1, token => 1, error => 'no such address');
+  -- dead
+$comment$;
+
 comment on column queues.retry_max_delay is
   'Maximum retry delay before jitter. Unless it was given, it does not shorten retry_delay.';
 
@@ -62392,6 +62415,50 @@ Errors: JQ001, JQ005, 22023.
 Example:
   select job_id, state from pgq_sql.find_jobs('{"queue": "emails", "order": "descending"}', n => 1);
   -- 4 | done
+$comment$;
+
+comment on function settle_and_claim is $comment$
+Settles jobs and then claims up to `n` jobs from a list of queues, in one call.
+
+The result begins with one row per settled job, which has `outcome`, `job_id` and the job's
+`ordinal` in `job_ids`. The outcome is that of the action, or `acked without result` if the result
+was too large to store. The claimed jobs follow. They have the outcome `claimed`, the `ordinal` of
+their element of `queues`, and the columns of `claim`.
+
+The arrays from `tokens` to `resent`, `error_details` and `keep_dones` have one element per job.
+`limits` and `by_group` have one per element of `queues`. All queues share one limit on locks and
+maintenance, so after an empty result, sleep only for the time that `claim_delay_ms` returns.
+
+Arguments:
+  queues: Queue names, which are tried in order. A name with `*`, which stands for any characters,
+    is a pattern. A pattern never raises JQ001.
+  worker: A label of 1 to 200 bytes, as in `claim`.
+  n: The maximum number of jobs to claim in all. Null or a value below 1 claims none.
+  job_ids: The jobs to settle. Null settles none.
+  tokens: The token of each job's lease.
+  actions: `ack`, `retry`, `release` or `dead_letter`. Null means `ack`.
+  results: The result of each ack.
+  errors: The error of each `retry` or `dead_letter`. If a `release` has the error `unknown task`,
+    `doctor` reports the job until its next claim.
+  delays: The delay of each `retry` or `release`.
+  resent: True for a job whose settlement is repeated because the response was lost. If the first
+    call appears to have settled the job, the outcome is the action's normal one.
+  limits: The maximum number of jobs from each element of `queues`. Null means no limit.
+  by_group: True for an element of `queues` whose jobs are taken as in `claim_group`.
+  max_bytes: The call ends with the job at which the payloads and headers exceed about this size.
+    With `limits`, it applies to each element of `queues`. Null means no limit.
+  visibility_timeout: The length of the new leases, as in `claim`.
+  error_details: A JSON value of up to 8 kB for each failure, which appears in `job_errors`.
+    A larger value becomes `{"omitted_bytes": N}`.
+  keep_dones: How long each acked job is kept, as in `ack_and_keep`.
+  options: Reserved. Any key raises JQ005.
+
+Errors: JQ001, JQ005, 22023; 25001 as in `claim`.
+
+Example:
+  select array_agg(outcome), array_agg(job_id) from pgq_sql.settle_and_claim(
+    queues => '{emails}', worker => 'worker-1', n => 10, job_ids => '{1}', tokens => '{1}');
+  -- {acked,claimed} | {1,2}
 $comment$;
 
 comment on function _expires_for is 'Private: returns whether the claims of a queue expire the jobs of a lane before others: those of the queue itself, and those that become its dead letters.';

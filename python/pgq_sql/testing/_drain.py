@@ -108,6 +108,7 @@ def drain(
 
     With `conn`, the drain runs in that open transaction, and so do the calls of `client` and of the
     tasks until it ends. The default is their default connection, if that has an open transaction.
+    Leases then last a day and are not renewed, and progress is stored when a handler ends.
     A drain that finds no job issues `UncommittedJobsWarning` if another transaction has uncommitted
     enqueues in its queues.
     """

@@ -191,6 +191,7 @@ Arguments:
     With `limits`, it applies to each element of `queues`. Null means no limit.
   visibility_timeout: The length of the new leases, as in `claim`.
   error_details: A JSON value of up to 8 kB for each failure, which appears in `job_errors`.
+    A larger value becomes `{"omitted_bytes": N}`.
   keep_dones: How long each acked job is kept, as in `ack_and_keep`.
   options: Reserved. Any key raises JQ005.
 

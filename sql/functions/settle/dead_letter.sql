@@ -20,6 +20,11 @@ Fails a job permanently, regardless of its remaining attempts.
 The job moves to `dead_jobs`, or to its queue's dead-letter queue, with the reason `failed`. Returns
 `dead`, or `lost` or `gone` as in `ack`.
 
+A dead letter has priority 0 and the settings of the dead-letter queue. Its payload has the keys
+`schema` (`pgq_sql.dead-letter.v1`), `queue`, `job_id`, `attempt`, `payload`, `headers`,
+`group_key`, `reason`, `error` and `dead_at`. The keys `options` and `restore_data` hold the job's
+settings. A job that is too large or too deeply nested for this payload goes to `dead_jobs`.
+
 Arguments:
   job_id: The job, as `claim` returned it.
   token: The token of the lease, as `claim` returned it.

@@ -1,4 +1,4 @@
-"""Extracts the application from docs/howto/tasks.md and runs it."""
+"""Extracts the application from the guide and the reference of tasks, and runs it."""
 
 import asyncio
 import importlib
@@ -17,14 +17,14 @@ from structlog.contextvars import get_contextvars
 from pgq_sql import AsyncClient
 from pgq_sql.tasks import Tasks
 from pgq_sql.testing import assert_enqueued, async_drain, drain
-from support.servers import ROOT
+from support.pages import text_of
 
 BLOCK = re.compile(r"^```(\w+)\n(?:# (\S+\.py)\n)?(.*?)^```", re.MULTILINE | re.DOTALL)
 
 
 def blocks(language, file=""):
     """Return the blocks whose first line names `file`, or those that name no file."""
-    found = BLOCK.findall((ROOT / "docs/howto/tasks.md").read_text())
+    found = BLOCK.findall(text_of("docs/howto/tasks.md") + text_of("docs/reference/tasks.md"))
     return [source for *key, source in found if key == [language, file]]
 
 

@@ -1,4 +1,4 @@
-"""Runs the examples of docs/howto/workers.md."""
+"""Runs the examples of the pages on workers, child processes and timeouts."""
 
 import re
 import shlex
@@ -10,12 +10,19 @@ from datetime import timedelta
 import pytest
 
 from pgq_sql import BatchConsumer, Worker
+from pgq_sql.tasks import Tasks
 from support.pages import code, queue_is_empty, run_sql
 from support.resources import WAIT_TIMEOUT
 from support.servers import wait_until
 
 PAGE = "docs/howto/workers.md"
-COMMANDS = re.findall(r"pgq (worker .*)", code(PAGE, "sh"))
+HANDLERS = f"{PAGE}#Plain handlers"
+TIMEOUTS = "docs/howto/timeouts.md"
+COMMANDS = [
+    command
+    for page in (PAGE, "docs/howto/processes.md", "docs/reference/worker.md")
+    for command in re.findall(r"pgq (worker .*)", code(page, "sh"))
+]
 APP = """
 from pgq_sql import Client
 from pgq_sql.tasks import Tasks
@@ -30,13 +37,12 @@ def greet() -> str:
 
 def test_handlers(client, conn, capsys):
     names = {"__name__": "jobs"}
-    exec(code(PAGE, "python"), names)
+    exec(code(HANDLERS, "python"), names)
     handlers = names["HANDLERS"] | {"texts": BatchConsumer(names["measure"])}
     conn.execute("create table events (at integer)")
     payloads = {
         "mails": [{"to": "ada"}],
         "tenant.a": [{"to": "bob"}],
-        "reports": [{"pages": 3}],
         "events": [{"at": 1}, {"at": 2}],
         "texts": ["abc", ""],
     }
@@ -47,9 +53,8 @@ def test_handlers(client, conn, capsys):
 
     report = Worker(client, handlers, concurrency=1).run(until_idle=True)
 
-    assert (report.acked, report.dead) == (6, 1)
+    assert (report.acked, report.dead) == (5, 1)
     assert sorted(capsys.readouterr().out.splitlines()) == ["mail to ada", "mail to bob"]
-    assert client.get_job(ids["reports"][0]).progress == {"page": 2}
     assert client.wait(ids["texts"][0], timeout=0) == 3
     assert conn.execute("select sum(at) from events").fetchone() == (3,)
 
@@ -57,7 +62,7 @@ def test_handlers(client, conn, capsys):
 @pytest.mark.slow
 def test_script_creates_its_queue(client, conn, database, monkeypatch):
     monkeypatch.setenv("PGQ_DSN", database)
-    command = [sys.executable, "-c", code(PAGE, "python")]
+    command = [sys.executable, "-c", code(HANDLERS, "python")]
     created = "select from pgq_sql.queues where queue = 'mails'"
 
     with subprocess.Popen(command, stdout=subprocess.PIPE, text=True) as worker:
@@ -73,8 +78,21 @@ def test_script_creates_its_queue(client, conn, database, monkeypatch):
     assert (worker.returncode, output) == (0, "mail to ada\n")
 
 
+def test_tasks_with_progress_and_a_timeout(client):
+    names = {"tasks": Tasks(client)}
+    exec(code(f"{PAGE}#Progress", "python") + code(TIMEOUTS, "python"), names)
+    client.create_queue("default", keep_done=timedelta(hours=1))
+    job = names["make_report"].enqueue(3)
+    names["convert"].enqueue(1)
+
+    report = names["tasks"].worker().run(until_idle=True)
+
+    assert report.acked == 2
+    assert job.get_progress() == {"page": 2}
+
+
 def test_run_time_limit(conn):
-    run_sql(conn, PAGE, 0)
+    run_sql(conn, TIMEOUTS, 0)
 
     lease = "select lease_until - observed_at from pgq_sql.claim('videos', 'me', 1, '1 day')"
     assert conn.execute(lease).fetchone() == (timedelta(hours=1),)
