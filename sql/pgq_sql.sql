@@ -14129,7 +14129,10 @@ comment on function enqueue_outbox is $comment$
 Stores a job for a queue on another server in a local queue, in the caller's transaction.
 
 Returns the id of the job in the outbox. A forwarder claims that job and passes its payload to
-`deliver_outbox` on the other server.
+`deliver_outbox` on the other server. It acks after that call has committed.
+
+Ungrouped jobs can be reordered, unless they have the same priority and replace or debounce the same
+dedup key. The outbox's `max_payload` applies to the payload, headers and options together.
 
 Arguments:
   outbox: The name of the local queue, which must have the policy `standard`.
@@ -14137,7 +14140,8 @@ Arguments:
   payload: The payload of the job, as in `enqueue`.
   headers: The headers of the job, as in `enqueue`.
   options: A JSON object with the options of `enqueue` and its other arguments, except `parent_id`,
-    `depends_on` and `on_dead`. A `delay` counts from this call.
+    `depends_on` and `on_dead`. A `delay` counts from this call. Dedup windows, and the `expires_in`
+    of a job that is due, count from the delivery.
 
 Errors: JQ001 (no such outbox), JQ004 (the outbox has a policy), JQ005, JQ007, 22023.
 
@@ -25445,6 +25449,11 @@ Grants a capability to a role.
 
 A role may have several capabilities. Only the owner of the schema may call this function.
 
+This function, `revoke_access` and upgrades revoke direct grants. They keep `USAGE`, `SELECT`, and a
+named role's `EXECUTE` on the observer's functions, unless that role was granted all functions.
+
+After you rename a role, grant again: a dump without privileges identifies roles by name.
+
 Arguments:
   role: An existing role other than the owner. The name is case-sensitive.
   capability: `producer` (enqueue), `worker` (claim, settle, sweep), `observer` (inspect) or `admin`
@@ -25492,6 +25501,7 @@ comment on function revoke_access is $comment$
 Revokes a capability from a role.
 
 Does nothing if the role does not have it. Only the owner of the schema may call this function.
+The role also loses a direct grant of the capability's views, unless it can read the table `job`.
 
 Arguments:
   role: An existing role other than the owner. The name is case-sensitive.
@@ -27356,6 +27366,9 @@ all others except read privileges. If the record of the release is missing, it r
 as they are now. It changes no job, queue, index or function, and can be called at any time. Only
 the owner of the schema may call it.
 
+Also call it after you load a data-only dump into a new installation. That dump must exclude the
+tables `alembic_version` and `routine`.
+
 Errors: 25001 above READ COMMITTED.
 
 Example:
@@ -27490,6 +27503,10 @@ Makes the storage of all jobs of this installation logged or unlogged.
 A server crash or a failover deletes unlogged jobs, including dead and retained ones, but keeps
 queues, schedules, subscriptions and grants. A change rewrites the tables and blocks other calls.
 
+Standbys and logical replicas do not get unlogged jobs. The first call after a crash creates a
+sequence, which event triggers must allow. If calls fail with `bad magic number in sequence` after a
+failover, run `CHECKPOINT` and restart the server in immediate mode.
+
 Arguments:
   storage: `logged` or `unlogged`. Only an installation without jobs can become unlogged.
 
@@ -27596,7 +27613,7 @@ comment on function set_shard is $comment$
 Makes this installation a shard, with its own range of job ids.
 
 Only shard 0 can change its number, and only while it has no live, dead or retained jobs. Repeating
-the call changes nothing.
+the call changes nothing. Before a data-only restore, set the number of the target.
 
 Arguments:
   number: The shard number, 0 to 127. The shard's `2^46` job ids begin at `number << 46`.
@@ -34906,7 +34923,8 @@ maintenance, so after an empty result, sleep only for the time that `claim_delay
 
 Arguments:
   queues: Queue names, which are tried in order. A name with `*`, which stands for any characters,
-    is a pattern. A pattern never raises JQ001.
+    is a pattern, whose queues are tried in random order. A missing queue raises JQ001, which also
+    rolls back the settlements. A pattern never does.
   worker: A label of 1 to 200 bytes, as in `claim`.
   n: The maximum number of jobs to claim in all. Null or a value below 1 claims none.
   job_ids: The jobs to settle. Null settles none.

@@ -33,6 +33,7 @@ comment on function revoke_access is $comment$
 Revokes a capability from a role.
 
 Does nothing if the role does not have it. Only the owner of the schema may call this function.
+The role also loses a direct grant of the capability's views, unless it can read the table `job`.
 
 Arguments:
   role: An existing role other than the owner. The name is case-sensitive.

@@ -173,7 +173,8 @@ maintenance, so after an empty result, sleep only for the time that `claim_delay
 
 Arguments:
   queues: Queue names, which are tried in order. A name with `*`, which stands for any characters,
-    is a pattern. A pattern never raises JQ001.
+    is a pattern, whose queues are tried in random order. A missing queue raises JQ001, which also
+    rolls back the settlements. A pattern never does.
   worker: A label of 1 to 200 bytes, as in `claim`.
   n: The maximum number of jobs to claim in all. Null or a value below 1 claims none.
   job_ids: The jobs to settle. Null settles none.

@@ -33,6 +33,9 @@ all others except read privileges. If the record of the release is missing, it r
 as they are now. It changes no job, queue, index or function, and can be called at any time. Only
 the owner of the schema may call it.
 
+Also call it after you load a data-only dump into a new installation. That dump must exclude the
+tables `alembic_version` and `routine`.
+
 Errors: 25001 above READ COMMITTED.
 
 Example:

@@ -49,7 +49,7 @@ comment on function set_shard is $comment$
 Makes this installation a shard, with its own range of job ids.
 
 Only shard 0 can change its number, and only while it has no live, dead or retained jobs. Repeating
-the call changes nothing.
+the call changes nothing. Before a data-only restore, set the number of the target.
 
 Arguments:
   number: The shard number, 0 to 127. The shard's `2^46` job ids begin at `number << 46`.

@@ -50,6 +50,10 @@ Makes the storage of all jobs of this installation logged or unlogged.
 A server crash or a failover deletes unlogged jobs, including dead and retained ones, but keeps
 queues, schedules, subscriptions and grants. A change rewrites the tables and blocks other calls.
 
+Standbys and logical replicas do not get unlogged jobs. The first call after a crash creates a
+sequence, which event triggers must allow. If calls fail with `bad magic number in sequence` after a
+failover, run `CHECKPOINT` and restart the server in immediate mode.
+
 Arguments:
   storage: `logged` or `unlogged`. Only an installation without jobs can become unlogged.
 

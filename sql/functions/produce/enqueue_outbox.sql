@@ -56,7 +56,10 @@ comment on function enqueue_outbox is $comment$
 Stores a job for a queue on another server in a local queue, in the caller's transaction.
 
 Returns the id of the job in the outbox. A forwarder claims that job and passes its payload to
-`deliver_outbox` on the other server.
+`deliver_outbox` on the other server. It acks after that call has committed.
+
+Ungrouped jobs can be reordered, unless they have the same priority and replace or debounce the same
+dedup key. The outbox's `max_payload` applies to the payload, headers and options together.
 
 Arguments:
   outbox: The name of the local queue, which must have the policy `standard`.
@@ -64,7 +67,8 @@ Arguments:
   payload: The payload of the job, as in `enqueue`.
   headers: The headers of the job, as in `enqueue`.
   options: A JSON object with the options of `enqueue` and its other arguments, except `parent_id`,
-    `depends_on` and `on_dead`. A `delay` counts from this call.
+    `depends_on` and `on_dead`. A `delay` counts from this call. Dedup windows, and the `expires_in`
+    of a job that is due, count from the delivery.
 
 Errors: JQ001 (no such outbox), JQ004 (the outbox has a policy), JQ005, JQ007, 22023.
 
