@@ -33,7 +33,8 @@ def serve_health(
     """Serve `/livez` and `/readyz` in background threads until the context exits.
 
     The context's value is the port, which the system chooses if `port` is 0. This raises OSError if
-    it cannot listen on the address.
+    it cannot listen on the address. The responses omit `Health.problems`, which can name database
+    hosts and roles.
     """
     if not 0 <= port <= _MAX_PORT:
         raise InvalidArgument(f"port must be between 0 and {_MAX_PORT}, not {port}")

@@ -11,9 +11,12 @@ has set another propagator. Names follow OpenTelemetry's messaging conventions.
   producer's span and also links to it. A batch's span starts a new trace and links to the producer
   span of each job.
 
+A redriven job keeps its context. Each job of a schedule starts a new trace. The attributes with the
+prefix `messaging.pgq_sql.` are `attempt`, `task`, `outcome` (of an enqueue) and `disposition`. The
+worker logs a failure after the span has ended, so that record has no trace id.
+
 Any exception other than Retry, Snooze, PauseGroup and JobWaiting sets the span's status to error.
-The attribute `messaging.pgq_sql.disposition` records an ack, one of these, DeadLetter or
-AbandonLease.
+`disposition` is `ack`, `retry`, `snooze`, `pause_group`, `wait`, `abandon` or `dead_letter`.
 """
 
 from __future__ import annotations

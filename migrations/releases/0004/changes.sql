@@ -10089,12 +10089,24 @@ Returns the reasons why a job is not running, most important first.
 Returns no rows if the job is running, has ended or does not exist. A job that `on_dead` has
 cancelled has the reason `failed dependency`.
 
-`reason` is `queue dropped`, `expired`, `paused`, `suspended`, `lease expired`, `children`,
-`dependency`, `failed dependency`, `unchecked`, `wait`, `scheduled`, `backoff`, `suspect`,
-`blocked group`, `group paused`, `group rate limit`, `group`, `max running`, `rate limit` or
-`no live worker`. If a claim could take the job, the last reason is `backlog` or `ready`.
+* `queue dropped`, `expired`: the job will not run, and a sweep will end it.
+* `paused`, `suspended`: the queue or the job must be resumed.
+* `lease expired`: a claim or sweep must recover the job.
+* `children`, `dependency`: a prerequisite is live.
+* `failed dependency`: a prerequisite failed, so `on_dead` holds or cancels the job.
+* `unchecked`: the latest 1,000 prerequisites have ended, and a claim must check the rest.
+* `wait`: the job sleeps or awaits a signal. Each of up to 100 open waits has a row.
+* `scheduled`, `backoff`: the first attempt or a retry is not due.
+* `suspect`: a claim postponed the job because its leases keep expiring.
+* `blocked group`: a dead job blocks the group.
+* `group paused`, `group rate limit`: the group is paused or has reached its rate.
+* `group`: other jobs hold the group's slots or get them first.
+* `max running`, `rate limit`: the queue has reached that limit.
+* `no live worker`: no worker that calls `report_worker` serves the queue.
+* `backlog`, `ready`: a claim could take the job. With `backlog`, other due jobs precede it.
 
-A job has the reason `wait` once for each of up to 100 open waits, including sleeps.
+The function does not see uncommitted claims or row locks. It skips at most 1,000 suspended or
+dependent jobs to find the first job of a group.
 
 `detail` is for display. `blocking_job_id` is a job that this one waits for, and `until` is when the
 reason ends. Either can be null.
@@ -11052,6 +11064,52 @@ Example:
   -- 1 | 0 | 1
 $comment$;
 
+comment on function queue_series is $comment$
+Returns the throughput, backlog and latency of a queue over time.
+
+The result has one row for each step of the period, oldest first. The counts and times come from
+`report_worker`, and maintenance adds expired leases and expired jobs.
+
+`dead` includes dead letters, and omits jobs that die because of another job. A wait lasts from
+`run_at` to the claim, and a run is one handler call. A Python worker samples the waits of claims of
+16 or more jobs. A killed worker loses the counts since its last report.
+
+`backlog` and `oldest_ready` are the largest samples of the step. `backlog` counts the ready jobs,
+up to 100,000 per queue and priority. `report_worker` and `sweep` take one sample per minute, and
+`backlog` is null if neither was called.
+
+Arguments:
+  queue: The name of the queue. Null combines all queues.
+  period: The length of the series, which ends with the current minute. Whole minutes, from 1 minute
+    to 24 hours.
+  step: The time that each row covers. Whole minutes, from 1 minute to 24 hours.
+
+Errors: JQ001, 22023.
+
+Example:
+  select start_at, completed, dead, backlog
+  from pgq_sql.queue_series(queue => 'emails', period => '1 hour', step => '10 minutes');
+$comment$;
+
+comment on function queue_stats is $comment$
+Returns the statistics of a queue as one row of `queue_state`.
+
+Jobs that wait for the end of a group's pause or for its rate count as waiting, although the view
+`jobs` and filters can show them as ready or scheduled. The jobs of a paused queue count as ready.
+Use `count_dead_letters` for the jobs that went to a dead-letter queue.
+
+Arguments:
+  queue: The name of the queue.
+  bound: How many rows each count may read per priority, at least 1. A count that reaches this limit
+    is a lower bound, and `exact` is then false.
+
+Errors: JQ001, 22023.
+
+Example:
+  select ready, running, dead, exact from pgq_sql.queue_stats('emails');
+  -- 1 | 1 | 1 | t
+$comment$;
+
 create or replace function redrive(
   dead_ids bigint[] default null,
   queue text default null,
@@ -11458,7 +11516,9 @@ Records the state of a worker in the view `workers`, and its counts for `queue_s
 
 Call it at the interval `every`, and with `stopped => true` at exit. Returns false and changes
 nothing if the instance has already reported this or a higher `seq`, so a numbered report can be
-resent.
+resent. Choose a random `instance` at each start, and give each report its own transaction.
+
+In `counts`, `run_seconds` is the sum of `runs` measurements, and `wait_seconds` that of `waits`.
 
 Arguments:
   worker: The label that the worker passes to `claim`.
@@ -11548,6 +11608,9 @@ The job has the same id, settings and dedup key, and no attempts used. The funct
 `restored`, or `suspended` if the job had children or unmet dependencies. After `resume`, such a job
 waits for them again only if `on_dead` had cancelled it. If the job that failed is still dead or
 cancelled, the restored job is held, as with `on_dead => 'hold'`.
+
+The job keeps a future run time, but not its progress or dedup window. Its expiry restarts, and it
+joins the end of its queue and group. Its parent and held dependents wait for it again.
 
 The other results change nothing: `duplicate` if another job holds the dedup key; `live`, `dead` or
 `done` if the job is not cancelled; and `gone` if it is not stored.

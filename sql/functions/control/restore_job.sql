@@ -57,6 +57,9 @@ The job has the same id, settings and dedup key, and no attempts used. The funct
 waits for them again only if `on_dead` had cancelled it. If the job that failed is still dead or
 cancelled, the restored job is held, as with `on_dead => 'hold'`.
 
+The job keeps a future run time, but not its progress or dedup window. Its expiry restarts, and it
+joins the end of its queue and group. Its parent and held dependents wait for it again.
+
 The other results change nothing: `duplicate` if another job holds the dedup key; `live`, `dead` or
 `done` if the job is not cancelled; and `gone` if it is not stored.
 

@@ -124,12 +124,24 @@ Returns the reasons why a job is not running, most important first.
 Returns no rows if the job is running, has ended or does not exist. A job that `on_dead` has
 cancelled has the reason `failed dependency`.
 
-`reason` is `queue dropped`, `expired`, `paused`, `suspended`, `lease expired`, `children`,
-`dependency`, `failed dependency`, `unchecked`, `wait`, `scheduled`, `backoff`, `suspect`,
-`blocked group`, `group paused`, `group rate limit`, `group`, `max running`, `rate limit` or
-`no live worker`. If a claim could take the job, the last reason is `backlog` or `ready`.
+* `queue dropped`, `expired`: the job will not run, and a sweep will end it.
+* `paused`, `suspended`: the queue or the job must be resumed.
+* `lease expired`: a claim or sweep must recover the job.
+* `children`, `dependency`: a prerequisite is live.
+* `failed dependency`: a prerequisite failed, so `on_dead` holds or cancels the job.
+* `unchecked`: the latest 1,000 prerequisites have ended, and a claim must check the rest.
+* `wait`: the job sleeps or awaits a signal. Each of up to 100 open waits has a row.
+* `scheduled`, `backoff`: the first attempt or a retry is not due.
+* `suspect`: a claim postponed the job because its leases keep expiring.
+* `blocked group`: a dead job blocks the group.
+* `group paused`, `group rate limit`: the group is paused or has reached its rate.
+* `group`: other jobs hold the group's slots or get them first.
+* `max running`, `rate limit`: the queue has reached that limit.
+* `no live worker`: no worker that calls `report_worker` serves the queue.
+* `backlog`, `ready`: a claim could take the job. With `backlog`, other due jobs precede it.
 
-A job has the reason `wait` once for each of up to 100 open waits, including sleeps.
+The function does not see uncommitted claims or row locks. It skips at most 1,000 suspended or
+dependent jobs to find the first job of a group.
 
 `detail` is for display. `blocking_job_id` is a job that this one waits for, and `until` is when the
 reason ends. Either can be null.

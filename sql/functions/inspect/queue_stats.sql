@@ -132,8 +132,9 @@ $$;
 comment on function queue_stats is $comment$
 Returns the statistics of a queue as one row of `queue_state`.
 
-Jobs that wait for the end of a group's pause or for its rate count as waiting. Use
-`count_dead_letters` for the jobs that went to a dead-letter queue.
+Jobs that wait for the end of a group's pause or for its rate count as waiting, although the view
+`jobs` and filters can show them as ready or scheduled. The jobs of a paused queue count as ready.
+Use `count_dead_letters` for the jobs that went to a dead-letter queue.
 
 Arguments:
   queue: The name of the queue.

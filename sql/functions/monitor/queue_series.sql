@@ -87,6 +87,10 @@ Returns the throughput, backlog and latency of a queue over time.
 The result has one row for each step of the period, oldest first. The counts and times come from
 `report_worker`, and maintenance adds expired leases and expired jobs.
 
+`dead` includes dead letters, and omits jobs that die because of another job. A wait lasts from
+`run_at` to the claim, and a run is one handler call. A Python worker samples the waits of claims of
+16 or more jobs. A killed worker loses the counts since its last report.
+
 `backlog` and `oldest_ready` are the largest samples of the step. `backlog` counts the ready jobs,
 up to 100,000 per queue and priority. `report_worker` and `sweep` take one sample per minute, and
 `backlog` is null if neither was called.

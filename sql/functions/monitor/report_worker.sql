@@ -111,7 +111,9 @@ Records the state of a worker in the view `workers`, and its counts for `queue_s
 
 Call it at the interval `every`, and with `stopped => true` at exit. Returns false and changes
 nothing if the instance has already reported this or a higher `seq`, so a numbered report can be
-resent.
+resent. Choose a random `instance` at each start, and give each report its own transaction.
+
+In `counts`, `run_seconds` is the sum of `runs` measurements, and `wait_seconds` that of `waits`.
 
 Arguments:
   worker: The label that the worker passes to `claim`.

@@ -65,7 +65,7 @@ def test_the_first_row_has_the_defaults(conn, client):
     assert conn.execute(query, WINDOWS[0][:3]).fetchone() == (True,)
 
 
-@pytest.mark.parametrize("page", [RETRIES, OPERATE])
+@pytest.mark.parametrize("page", [RETRIES, OPERATE, "docs/howto/inspect.md"])
 @pytest.mark.parametrize("pause", [0.001, 60], ids=["pasted", "read slowly"])
 def test_the_sql_returns_what_the_page_shows(conn, page, pause):
     run_sql(conn, page, pause)

@@ -35,7 +35,8 @@ from pgq_sql.testing import drain
 from support.servers import ROOT, wait_for_lock, wait_until
 from support.workers import WAIT_TIMEOUT, Record
 
-GUIDE = ROOT / "docs" / "howto" / "observe.md"
+GUIDE = ROOT / "docs" / "howto" / "metrics.md"
+REFERENCE = ROOT / "docs" / "reference" / "metrics.md"
 HOUR = timedelta(hours=1)
 
 
@@ -326,7 +327,7 @@ class TestTimed:
 
 
 def test_the_guides_example(client, database, tmp_path):
-    """The example exports exactly the metrics that the guide lists for one server."""
+    """The example exports exactly the metrics that the reference lists for one server."""
     text = GUIDE.read_text()
     (example,) = re.findall(r"^```python\n# work.py\n(.*?)^```", text, re.MULTILINE | re.DOTALL)
     with socket.create_server(("127.0.0.1", 0)) as free:
@@ -366,7 +367,7 @@ def test_the_guides_example(client, database, tmp_path):
         working.wait()
     assert (working.returncode, out, err) == (0, "ada\n", "")
     names = {re.sub(r"_(count|sum)(?=\{)", "", name) for name in exported}
-    listed = re.findall(r"^\| `(pgq_[^`]*)` \|(?!.*Only on a \[router)", text, re.MULTILINE)
+    listed = re.findall(r"(?m)^\| `(pgq_[^`]*)` \|(?!.*Only on a \[router)", REFERENCE.read_text())
     assert names == set(listed)
 
 

@@ -33,7 +33,7 @@ from support.servers import ROOT
 from support.spans import attributes, ids, key, links, recording
 from support.workers import Record
 
-GUIDE = ROOT / "docs" / "howto" / "observe.md"
+GUIDE = ROOT / "docs" / "howto" / "metrics.md"
 
 
 @pytest.fixture
@@ -370,7 +370,9 @@ def test_the_guides_example(client, spans, database, monkeypatch):
     monkeypatch.setenv("PGQ_DSN", database)
     exec(compile(example, "traces.py", "exec"), {})
     assert [span.name for span in spans.all()] == ["send emails", "process emails"]
-    for name in re.findall(r"`(\w+)`", GUIDE.read_text().partition("`messaging.pgq_sql.` ")[2])[:3]:
+    names = re.findall(r"`(\w+)`", tracing.__doc__.partition("`messaging.pgq_sql.` ")[2])[:4]
+    assert len(names) == 4
+    for name in names:
         assert f'"messaging.pgq_sql.{name}"' in Path(tracing.__file__).read_text()
 
 
