@@ -98,7 +98,7 @@ def worker_command(source):
     if source == "container":
         dockerfile = code(PAGE, "dockerfile").replace(", \\\n", ",")
         return [*json.loads(re.search(r"(?m)^CMD (.*)", dockerfile)[1]), "--queue-metrics"]
-    return shlex.split(code(f"{PAGE}#Plan connections", "sh"))
+    return shlex.split(code("docs/howto/connections.md#Connection poolers", "sh"))
 
 
 @pytest.mark.parametrize("source", ["unit", "container", "pooler"])
