@@ -32,7 +32,7 @@ schema. In psql, `\\df+ pgq_sql.ack` shows the same text for one function.
 Call functions by their qualified names, with named arguments. Null for an optional argument means
 its default, unless the entry says otherwise. Errors have the SQLSTATEs of
 [the error table](errors.md). A role may call a function if it has one of the listed
-[capabilities](../howto/install.md#access).
+[capabilities](../howto/access.md).
 
 ## Functions by task
 
