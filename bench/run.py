@@ -26,12 +26,15 @@ def environment(server: Server, rounds: int) -> str:
     model = re.search(r"model name\s*: (.*)", Path("/proc/cpuinfo").read_text())
     memory = os.sysconf("SC_PHYS_PAGES") * os.sysconf("SC_PAGE_SIZE") / 2**30
     settings = server.about()
+    synced = {peer.name for peer in task_queues.PEERS if peer.synced_redis}
     versions = {
         "PostgreSQL": settings.pop("server_version"),
         "Python": platform.python_version(),
         **{name: version(name) for name in ("pgq_sql", "psycopg", "pgqueuer")},
         "pgmq": pgmq_file("VERSION").strip(),
-        **task_queues.peer_versions(),
+        **{
+            name: found for name, found in task_queues.peer_versions().items() if name not in synced
+        },
         **({"DBOS": found} if (found := steps.dbos_version()) else {}),
         **({"Node.js": found, **node.PACKAGES} if (found := node.version()) else {}),
     }

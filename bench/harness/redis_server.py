@@ -17,14 +17,19 @@ HOST = "127.0.0.1"
 
 
 @contextmanager
-def temporary_redis() -> Iterator[tuple[str, int]]:
-    """Start Redis with default settings on a free loopback port, and yield its URL and PID."""
+def temporary_redis(*, synced: bool) -> Iterator[tuple[str, int]]:
+    """Start Redis on a free loopback port, and yield its URL and PID.
+
+    If `synced`, it syncs each write to disk before it answers. Other settings are the defaults.
+    """
     with socket.create_server((HOST, 0)) as probe:
         port = probe.getsockname()[1]
     with tempfile.TemporaryDirectory() as folder:
         log = Path(folder, "log")
         log.touch()
         options = ["--bind", HOST, "--port", str(port), "--dir", folder, "--logfile", str(log)]
+        if synced:
+            options += ["--appendonly", "yes", "--appendfsync", "always"]
         with subprocess.Popen([PROGRAM, *options]) as popen:
             try:
                 # A connection would not show that this process is the one that has the port.

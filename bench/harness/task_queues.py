@@ -12,7 +12,7 @@ import time
 from collections import defaultdict
 from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager, suppress
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from functools import cache
 from importlib.metadata import PackageNotFoundError, version
 from pathlib import Path
@@ -38,13 +38,19 @@ class TaskLibrary:
     backlog: int
     """The number of no-op jobs that one worker finishes in a few seconds."""
     on_redis: bool = False
+    synced_redis: bool = False
+    """True if Redis syncs each write to disk, as PostgreSQL does for each commit."""
 
 
 OURS = TaskLibrary("pgq_sql", "pgq_sql", "pgq_app", 25_000)
+CELERY = TaskLibrary("Celery", "celery", "celery_app", 2500, on_redis=True)
+DRAMATIQ = TaskLibrary("Dramatiq", "dramatiq", "dramatiq_app", 6000, on_redis=True)
 PEERS = [
     TaskLibrary("procrastinate", "procrastinate", "procrastinate_app", 1000),
-    TaskLibrary("Celery", "celery", "celery_app", 2500, on_redis=True),
-    TaskLibrary("Dramatiq", "dramatiq", "dramatiq_app", 6000, on_redis=True),
+    CELERY,
+    replace(CELERY, name="synced Celery", backlog=1500, synced_redis=True),
+    DRAMATIQ,
+    replace(DRAMATIQ, name="synced Dramatiq", backlog=3000, synced_redis=True),
     TaskLibrary("django-tasks-db", "django-tasks-db", "django_app", 500),
 ]
 
@@ -81,7 +87,8 @@ class TaskQueue:
         self._processes: list[Process] = []
         self._database = None
         if library.on_redis:
-            url, self._server_pid = stack.enter_context(redis_server.temporary_redis())
+            redis = redis_server.temporary_redis(synced=library.synced_redis)
+            url, self._server_pid = stack.enter_context(redis)
         else:
             schema = our_schema() if library is OURS else ""
             self._database = stack.enter_context(server.database(schema))

@@ -29,11 +29,8 @@ NO_OP_TASKS = Line("Run no-op tasks", "task-worker", "no-op tasks")
 TASK_ENQUEUE = Line("Enqueue one task", "task-enqueue", "enqueue of a task")
 LIFE = Line("Enqueue, claim and ack 1 job", "life-1", "enqueue, claim and ack of 1")
 
-HEADLINES = {
-    NO_OP_TASKS: ["procrastinate", "Celery", "Dramatiq"],
-    TASK_ENQUEUE: ["procrastinate", "Celery", "Dramatiq"],
-    LIFE: ["pgmq"],
-}
+TASK_PEERS = ["procrastinate", "Celery", "synced Celery", "Dramatiq", "synced Dramatiq"]
+HEADLINES = {NO_OP_TASKS: TASK_PEERS, TASK_ENQUEUE: TASK_PEERS, LIFE: ["pgmq"]}
 """The README's lines, and the libraries that it compares with."""
 
 TABLES = {

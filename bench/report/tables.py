@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable
+from decimal import Decimal
 
 from bench.report.layout import Measured
 from bench.report.results import Comparison
@@ -16,6 +17,11 @@ OUTPUT_HEADER = """\
 def number(value: float) -> str:
     """Format a measured value with about three digits."""
     return f"{value:,.{(value < 100) + (value < 10)}f}"
+
+
+def ratio(value: float) -> str:
+    """Format a ratio with two significant digits."""
+    return f"{Decimal(f'{value:.1e}'):,f}"
 
 
 def unit(row: Comparison) -> str:
@@ -67,14 +73,14 @@ def against_baselines(lines: Measured) -> str:
 def headlines(lines: Measured) -> str:
     """Return the README's table."""
     body = (
-        _cells(line.label, ", ".join(f"{row.ratio:.2f} {TIMES} {row.peer}" for row in rows))
+        _cells(line.label, ", ".join(f"{ratio(row.ratio)} {TIMES} {row.peer}" for row in rows))
         for line, rows in lines.items()
     )
     return _table(["Work", "Throughput"], [], body)
 
 
 def _ratio(row: Comparison) -> str:
-    return f"**{row.ratio:.{2 if row.ratio >= 0.1 else 3}f}**"
+    return f"**{ratio(row.ratio)}**"
 
 
 def _cells(*cells: str) -> str:

@@ -9,6 +9,7 @@
   while 300 jobs wait, so an overloaded library achieves a lower rate, and its latency would keep
   growing in a longer run.
 
+Celery and Dramatiq run twice: with Redis's defaults, and with Redis syncing each write.
 docs/performance.md lists each library's settings, which its module in harness/task_apps applies.
 """
 

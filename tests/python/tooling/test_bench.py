@@ -50,7 +50,7 @@ def test_report_combines_runs_and_shows_losses(tmp_path):
     text = (tmp_path / "docs/performance.md").read_text()
     assert [line for line in text.splitlines() if line.startswith("|") and "**" in line] == [
         "| Enqueue, claim and ack 1 job | jobs/s | 60.0 | 100 (**0.60**) |",
-        "| New group behind 100,000 throttled jobs | an empty queue | ms ↓ | 3.00 | **1.50** |",
+        "| New group behind 100,000 throttled jobs | an empty queue | ms ↓ | 3.00 | **1.5** |",
     ]
     assert text.endswith("life-1: Monday.\n\nheld-group: Tuesday.\n")
     assert "| Enqueue, claim and ack 1 job | 0.60 " in (tmp_path / "README.md").read_text()
@@ -58,6 +58,12 @@ def test_report_combines_runs_and_shows_losses(tmp_path):
     assert (
         plots == set(re.findall(r"plots/\w+\.png", text)) == {"plots/pgmq.png", "plots/groups.png"}
     )
+
+
+def test_published_ratios_have_two_significant_digits():
+    values = (0.004583, 0.0996, 0.6, 0.996, 1.06, 9.96, 34.21, 127, 1549)
+    expected = "0.0046 0.10 0.60 1.0 1.1 10 34 130 1,500"
+    assert " ".join(map(tables.ratio, values)) == expected
 
 
 def test_output_shows_whether_a_target_is_met():
