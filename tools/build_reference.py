@@ -7,8 +7,10 @@ from __future__ import annotations
 
 import re
 import sys
+from collections import Counter
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
+from itertools import groupby, takewhile
 from pathlib import Path
 
 import psycopg
@@ -21,6 +23,8 @@ from pgq_sql._schema._install import migrate
 ROOT = Path(__file__).resolve().parents[1]
 PAGE = ROOT / "docs" / "reference" / "sql.md"
 FIX = "make reference"
+MIN_COMMON = 5
+"""An argument that this many functions share is described once."""
 
 HEAD = """\
 <!-- Written by tools/build_reference.py: edit the COMMENTs in sql/, then `make reference`. -->
@@ -37,6 +41,11 @@ its default, unless the entry says otherwise. Errors have the SQLSTATEs of
 ## Functions by task
 
 {index}
+## Common arguments
+
+An entry lists these required arguments by name only, before its table of the others.
+
+{common}
 ## Sample data
 
 The examples assume a new installation with this data: in the queue `emails`, job 1 is running with
@@ -157,12 +166,14 @@ def functions(conn: Connection[tuple[object, ...]]) -> list[Function]:
 def render(conn: Connection[tuple[object, ...]]) -> str:
     """Return the text of the page."""
     public = functions(conn)
-    parts = [HEAD.format(index=_index({each.name for each in public}), sample=SAMPLE)]
-    parts += map(_entry, public)
-    parts.append("\n## Row types\n")
-    parts += _relations(conn, "c")
-    parts.append("\n## Views\n")
-    parts += _relations(conn, "v")
+    index, common = _index({each.name for each in public}), _common(public)
+    rows = [(name, kind, text) for name, kind, _, text in common]
+    table = _table(("Argument", "Type", "Description"), rows)
+    parts = [HEAD.format(index=index, common=table, sample=SAMPLE)]
+    parts += (_entry(each, common) for each in public)
+    described: dict[tuple[str, ...], str] = {}
+    parts += ["\n## Row types\n", *_relations(conn, "c", described)]
+    parts += ["\n## Views\n", *_relations(conn, "v", described)]
     return "".join(parts)
 
 
@@ -179,13 +190,32 @@ def _index(public: set[str]) -> str:
     return _table(("Task", "Functions"), rows)
 
 
-def _entry(function: Function) -> str:
-    comment = function.comment
-    blocks = [f"### {function.name}", *comment.paragraphs]
-    arguments = [
-        (f"`{name}`", kind, f"`{default}`" if default else "required", comment.arguments[name])
+def _arguments(function: Function) -> list[tuple[str, ...]]:
+    texts = function.comment.arguments
+    return [
+        (f"`{name}`", kind, f"`{default}`" if default else "required", texts[name])
         for name, (kind, default) in function.arguments.items()
     ]
+
+
+def _common(public: list[Function]) -> list[tuple[str, ...]]:
+    """Return the required arguments that many functions describe alike, one for each name."""
+    counts = Counter(row for each in public for row in _arguments(each) if row[2] == "required")
+    common: dict[str, tuple[str, ...]] = {}
+    for row, count in counts.most_common():
+        if count >= MIN_COMMON:
+            common.setdefault(row[0], row)
+    return sorted(common.values())
+
+
+def _entry(function: Function, common: list[tuple[str, ...]]) -> str:
+    comment = function.comment
+    blocks = [f"### {function.name}", *comment.paragraphs]
+    arguments = _arguments(function)
+    if leading := [row[0] for row in takewhile(common.__contains__, arguments)]:
+        del arguments[: len(leading)]
+        end = ", then:" if arguments else "."
+        blocks.append(f"[Arguments](#common-arguments): {', '.join(leading)}{end}")
     if arguments:
         blocks.append(_table(("Argument", "Type", "Default", "Description"), arguments))
     if options := [(f"`{key}`", text) for key, text in comment.options.items()]:
@@ -208,11 +238,25 @@ def _table(titles: Sequence[str], rows: Iterable[Sequence[str]]) -> str:
     return "".join([lines[0], "|---" * len(titles) + "|\n", *lines[1:]])
 
 
-def _relations(conn: Connection[tuple[object, ...]], kind: str) -> list[str]:
+def _relations(
+    conn: Connection[tuple[object, ...]], kind: str, described: dict[tuple[str, ...], str]
+) -> list[str]:
+    """Return the sections. The views of jobs refer to the first description of a column.
+
+    `described` collects the relation that has that description.
+    """
     parts = []
     for name, comment, capability, columns in conn.execute(RELATIONS, [[kind]]):
         assert isinstance(columns, list)
-        rows = [(column, _plain(type_name), text) for column, type_name, text in columns]
+        own = [(column, _plain(type_name), text) for column, type_name, text in columns]
+        rows: list[tuple[str, ...]] = []
+        for first, group in groupby(own, key=described.get):
+            run = list(group)
+            if first and len(run) > 1 and str(name).endswith("jobs"):
+                rows.append((", ".join(row[0] for row in run), "", f"As in [{first}](#{first})."))
+            else:
+                rows += run
+        described.update({row: str(name) for row in rows if row not in described})
         allowed = f" Capability: {capability}." if capability else ""
         parts.append(f"\n### {name}\n\n{comment}{allowed}\n\n")
         parts.append(_table(("Column", "Type", "Description"), rows))
