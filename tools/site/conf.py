@@ -1,5 +1,7 @@
 """Sphinx's settings for the site that tools/build_docs.py builds."""
 
+import shutil
+from pathlib import Path
 from typing import Any
 
 from docutils import nodes
@@ -7,10 +9,15 @@ from pygments.lexers.special import TextLexer
 from sphinx.application import Sphinx
 from sphinx.transforms import SphinxTransform
 
+HERE = Path(__file__).parent
+MERMAID = HERE / "node_modules" / "@mermaid-js" / "tiny"
+
 project = html_title = "pgq_sql"
 root_doc = "README"
 extensions = ["myst_parser"]
 html_theme = "furo"
+html_static_path = ["static"]
+html_css_files = ["diagrams.css"]
 html_copy_source = html_show_copyright = html_use_index = False
 
 # Read the pages as GitHub does.
@@ -48,8 +55,29 @@ def collapse_navigation(_app: Sphinx, _page: str, _template: str, context: Any, 
     context["toctree"] = lambda **options: toctree(**{**options, "collapse": True})
 
 
+def add_scripts(app: Sphinx, page: str, _template: str, _context: Any, tree: Any) -> None:
+    """Load each script only on the pages that need it."""
+    if page == "search":
+        app.add_js_file("ranking.js", loading_method="defer")
+    blocks = tree.findall(nodes.literal_block) if tree else ()
+    if MERMAID.exists() and any(block.get("language") == "mermaid" for block in blocks):
+        app.add_js_file("mermaid/mermaid.tiny.js", loading_method="defer")
+        app.add_js_file("diagrams.js", loading_method="defer")
+
+
+def copy_mermaid(app: Sphinx) -> None:
+    """Make Mermaid and its licenses part of the site, which loads nothing from another host."""
+    if MERMAID.exists():
+        target = app.outdir / "_static" / "mermaid"
+        target.mkdir(parents=True, exist_ok=True)
+        for name in ("dist/mermaid.tiny.js", "LICENSE", "THIRD_PARTY_NOTICES"):
+            shutil.copy(MERMAID / name, target)
+
+
 def setup(app: Sphinx) -> None:
-    """Register the hooks, and show diagrams as text: Mermaid would load from another host."""
+    """Register the hooks. A diagram is a block of text until diagrams.js draws it."""
     app.add_transform(GitHubAnchors)
+    app.connect("builder-inited", copy_mermaid)
     app.connect("html-page-context", collapse_navigation, priority=400)
+    app.connect("html-page-context", add_scripts)
     app.add_lexer("mermaid", TextLexer)

@@ -1,0 +1,27 @@
+// Orders search results. Sphinx scores a match in any heading 15, and a match in the text 5.
+(() => {
+  // The weights put any guide above the changelog and the pages for contributors. A heading in the
+  // reference, such as a function's name, stays above a guide that only mentions the word.
+  const weights = [
+    [/^docs\/(howto|start)\//, 1.2],
+    [/^docs\/(?!internals\/)|^README$/, 1],
+    [/./, 0.05],
+  ];
+  const pageTitleBonus = 20;
+  // A section whose heading matches comes before the page that contains it.
+  const sectionBonus = 3;
+
+  const stemmer = new Stemmer();
+  const stems = (text) =>
+    splitQuery(text.toLowerCase())
+      .filter((word) => !stopwords.has(word))
+      .map((word) => stemmer.stemWord(word));
+  const wanted = stems(new URLSearchParams(location.search).get("q") ?? "");
+
+  Scorer.score = ([page, title, anchor, , score]) => {
+    const isSubject = wanted.every((word) => stems(title).includes(word));
+    const bonus = anchor ? sectionBonus : isSubject ? pageTitleBonus : 0;
+    const [, weight] = weights.find(([pattern]) => pattern.test(page));
+    return weight * (score + bonus);
+  };
+})();
