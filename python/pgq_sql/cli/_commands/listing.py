@@ -231,6 +231,7 @@ def _print_retrying_by_error(ctx: Invocation, job_filter: JobFilter, n: int | No
             for item in found[:n]
         ),
         if_empty="no matching retrying jobs",
+        wrap=True,
         optional=("next run at", "attempts"),
     )
     Result(found[:n], table).print(ctx.as_json)

@@ -30,8 +30,6 @@ HEADINGS = (
     *("queue", "ready", "scheduled", "waiting", "suspended", "running", "dead"),
     *("oldest", "done /min", "dead /min", "retrying", "sleeping", "awaiting signal", "note"),
 )
-OPTIONAL = ("sleeping", "awaiting signal", "done /min", "dead /min")
-"""The columns that a narrow terminal can omit."""
 
 BOUND = 10_000
 """The default bound of `queue_stats`. With the same bound, its `exact` covers the substates too."""
@@ -82,7 +80,14 @@ def stats(
     Counts of large queues are lower bounds.
     """
     found = _read(ctx.client, queue)
-    return Result(found, Table(HEADINGS, map(_row, found), if_empty=NO_QUEUES, optional=OPTIONAL))
+    table = Table(HEADINGS, map(_row, found), if_empty=NO_QUEUES, optional=_optional(found))
+    return Result(found, table)
+
+
+def _optional(found: Sequence[Stats]) -> tuple[str, ...]:
+    """Return the columns that a narrow terminal can omit."""
+    rare = ("sleeping", "awaiting signal", "done /min", "dead /min")
+    return rare if any(item.suspended for item in found) else (*rare, "suspended")
 
 
 def _row(item: Stats) -> list[object]:
@@ -130,7 +135,7 @@ def top(
     """
     found = _read(ctx.client)
     if once or ctx.as_json or (output := terminal()) is None:
-        return Result(found, Table(HEADINGS, _rows_with_total(found), optional=OPTIONAL))
+        return Result(found, Table(HEADINGS, _rows_with_total(found), optional=_optional(found)))
     from rich.live import Live
 
     with (
@@ -161,7 +166,7 @@ def _frame(found: Sequence[Stats], width: int, warning: str = "") -> RenderableT
     now = f"{datetime.now().astimezone():%Y-%m-%d %H:%M:%S}   Press Ctrl-C to exit"
     return Group(
         Text(escape(warning) or now, style="red" if warning else "dim"),
-        build_table(HEADINGS, _rows_with_total(found), width, optional=OPTIONAL),
+        build_table(HEADINGS, _rows_with_total(found), width, optional=_optional(found)),
     )
 
 
