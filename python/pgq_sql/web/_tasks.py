@@ -21,7 +21,7 @@ _SHARED_BOUND = 100_000
 
 
 def tasks(request: Request) -> Response:
-    """List tasks, with those that fail first."""
+    """List tasks, with those that fail most first."""
     if request.state.hide_payloads:
         raise HTTPException(403, "This dashboard hides headers, which contain the names of tasks.")
     period = request.query_params.get("period", "15m")
@@ -32,7 +32,7 @@ def tasks(request: Request) -> Response:
     bound = min(_SHARED_BOUND // queues, BOUND)
     length = timedelta(minutes=PERIODS[period])
     found = client_of(request).task_stats(queue, period=length, bound=bound)
-    found.sort(key=lambda row: (not (row.retrying or row.failed), not row.dead, not row.task))
+    found.sort(key=lambda row: (-row.retrying - row.failed, -row.dead, not row.task))
     rows, following = page_by_position(request, found)
     return render(
         request,

@@ -31,6 +31,7 @@ def test_counts_link_to_their_jobs(page, url, client):
 
 def test_only_the_counts_at_the_bound_are_lower_bounds(page, url, client):
     client.enqueue_many("q", [0] * 1001, headers=[{"task": "a"}] * 1001)
+    client.enqueue("q", headers={"task": "a"}, delay=timedelta(hours=1))
     page.goto(url + "/tasks")
     expect(page.locator("td.number")).to_have_text(
         ["1,000+", "0", "0+", "0", "0", "0", "\N{EN DASH}", "\N{EN DASH}"]
@@ -48,3 +49,10 @@ def test_schedules_name_their_task_unless_headers_are_hidden(page, serve, client
         assert response.status == status
         assert "secret" not in response.text()
         assert 'href="/tasks"' not in response.text()
+
+
+def test_the_task_that_fails_most_is_first(page, url, client):
+    counts = {"a": {"completed": 50}, "b": {"dead": 1}, "c": {"retried": 17}}
+    client.report_worker("w", ["q"], options={"task_counts": {"q": counts}})
+    page.goto(url + "/tasks")
+    expect(page.locator("td.text")).to_have_text(["c", "b", "a"])
