@@ -104,3 +104,18 @@ def test_release_0003_has_no_substates(empty_database):
         for path in ("/", "/queue?name=q", "/jobs?q=queue:q", "/jobs/1"):
             assert "retrying" not in web.get(path).raise_for_status().text.lower(), path
         assert "pgq migrate" in web.get("/retrying").text
+
+
+@pytest.mark.usefixtures("jobs")
+def test_the_link_to_error_groups_drops_no_condition(web):
+    page = web.get("/jobs?queue=q&state=retrying")
+    assert links(page, "Group by error") == ["/retrying?queue=q"]
+    page = web.get("/jobs?queue=q&state=retrying&error_has=refused")
+    assert 'id="job-3"' in page.text
+    assert not links(page, "Group by error")
+
+
+@pytest.mark.usefixtures("jobs")
+def test_an_error_pattern_without_a_state_points_to_retrying_jobs(web):
+    note = web.get("/jobs?error_pattern=refused").text.partition("only on the tab")[2]
+    assert all_pages(web, html.unescape(re.findall('href="(.*?)"', note)[0])) == [3]
