@@ -46,6 +46,7 @@ _TASK = f"""left(case
   end, {MAX_SHOWN + 1})"""
 _DEAD_PER_QUEUE = 100
 _JOBS_FOR_TASK_NAMES = 200
+_QUEUES_FOR_TASK_NAMES = 20
 _TIMES = {
     "ready": ("due", "run_at"),
     "scheduled": ("due", "run_at"),
@@ -99,7 +100,7 @@ def search(request: Request) -> Response:
         found = read_page(request, _columns(request, "find_jobs", _PREVIEW), job_filter)
     except (HTTPException, InvalidArgument, QueueNotFound, UnknownOption) as error:
         problem = error.detail if isinstance(error, HTTPException) else describe(error, queues)[1]
-        values["task"] = _task_names(request, None, [])
+        values["task"] = _task_names(request, None, queues, [])
         completions = _search_box.completions(keys, values)
         return page(status=400, live=False, problem=problem, tabs={}, completions=completions)
     jobs = found.jobs
@@ -112,7 +113,7 @@ def search(request: Request) -> Response:
         count = _counts.matching(request, job_filter)
     _substates.add_to(request, jobs)
     _add_times(request, jobs)
-    values["task"] = _task_names(request, given.get("queue"), jobs)
+    values["task"] = _task_names(request, given.get("queue"), queues, jobs)
     return page(
         problem=None,
         jobs=jobs,
@@ -162,8 +163,13 @@ def _hide_distant_run_times(request: Request, jobs: list[Row]) -> None:
         by_id[job_id]["run_at"] = None
 
 
-def _task_names(request: Request, queue: str | None, listed: list[Row]) -> list[str]:
-    """Return the task names of the listed jobs and of the latest jobs, as suggestions."""
+def _task_names(
+    request: Request, queue: str | None, queues: list[str], listed: list[Row]
+) -> list[str]:
+    """Return the task names of the listed jobs and of the latest jobs, as suggestions.
+
+    One task can have all those jobs, so for a few queues this adds the names in `task_stats`.
+    """
     if request.state.hide_payloads:
         return []
     job_filter = {"queue": queue} if queue else {}
@@ -172,6 +178,10 @@ def _task_names(request: Request, queue: str | None, listed: list[Row]) -> list[
     source = "{schema}.find_jobs(%(filter)s::jsonb, 0, %(n)s::integer)"
     values = {"filter": json.dumps(job_filter), "n": _JOBS_FOR_TASK_NAMES}
     jobs = listed + select(request, [f"{_TASK} as task"], source, None, **values)
+    few = queue in queues if queue else len(queues) <= _QUEUES_FOR_TASK_NAMES
+    if few and has_release(request, "0004"):
+        source = "{schema}.task_stats(%(queue)s::text, '15 min', %(n)s::integer)"
+        jobs += select(request, ["task"], source, queue=queue, n=_JOBS_FOR_TASK_NAMES)
     return sorted({job["task"] for job in jobs if 0 < len(job["task"] or "") <= MAX_SHOWN})
 
 

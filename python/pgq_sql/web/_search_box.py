@@ -14,6 +14,8 @@ from ._filter import JSON_KEYS, KEYS
 
 _WORD = re.compile(r"[^\s:]*")
 _VALUE = re.compile(r'"((?:[^"\\]|\\.)*)"|(?!")\S*', re.DOTALL)
+_CURLY = re.compile(r"[\u201c\u201d\u201e](.*?)[\u201c\u201d](?!\S)", re.DOTALL)
+"""A value in the quotation marks that a phone's keyboard types."""
 _EXAMPLE = 'error:"timed out"'
 
 
@@ -51,6 +53,8 @@ def _split_value(key: str, text: str) -> tuple[str, str]:
             if not text[end : end + 1].strip():
                 return text[:end], text[end:]
         return text.strip(), ""  # The filter reports that it is not JSON.
+    if value := _CURLY.match(text):
+        return value[1], text[value.end() :]
     if not (value := _VALUE.match(text)):
         raise HTTPException(400, f"A closing quote is missing after {text}")
     unquoted = value[0] if value[1] is None else re.sub(r'\\(["\\])', r"\1", value[1])
@@ -59,7 +63,7 @@ def _split_value(key: str, text: str) -> tuple[str, str]:
 
 def term(key: str, value: str) -> str:
     """Return the text that `parse` reads as this condition."""
-    if key not in JSON_KEYS and re.search(r'[\s"]', value):
+    if key not in JSON_KEYS and re.search(r'[\s"\u201c-\u201e]', value):
         value = '"' + re.sub(r'["\\]', r"\\\g<0>", value) + '"'
     return f"{KEYS[key].word}:{value}"
 

@@ -36,6 +36,7 @@ def test_a_search_redirects_to_the_released_url(web):
             {"error_has": '"smtp" timed', "group_key": r"a:b\c"},
         ),
         ('payload:{"to": "a b"} state:dead', {"payload_has": '{"to": "a b"}', "state": "dead"}),
+        ("error:\u201ctimed out\u201d task:\u201ea\u201c", {"error_has": "timed out", "task": "a"}),
         ("error_has:x older_than:2h ids:1,2", {"error_has": "x", "older_than": "2h", "ids": "1,2"}),
     ]:
         page = web.get("/jobs", params={"q": text}).raise_for_status()
@@ -45,7 +46,9 @@ def test_a_search_redirects_to_the_released_url(web):
     assert [web.get("/jobs", params={"q": q}).url.path for q in ("2", " #2")] == ["/jobs/2"] * 2
 
 
-@pytest.mark.parametrize("value", ["a", "a b", '"', "\\", 'a\\" b\\', "a:b", "\n", "'"])
+@pytest.mark.parametrize(
+    "value", ["a", "a b", '"', "\\", 'a\\" b\\', "a:b", "\n", "'", "\u201ca\u201d"]
+)
 def test_a_term_reads_back_as_its_value(value):
     assert _search_box.parse(_search_box.term("task", value), _filter.KEYS) == {"task": value}
 
@@ -141,3 +144,9 @@ def test_jobs_and_health_are_on_the_first_screen(page, url):
         assert page.locator("#job-3").bounding_box()["y"] < lowest
     page.goto(url)
     assert page.locator("#health").bounding_box()["y"] < page.locator(".charts").bounding_box()["y"]
+
+
+@pytest.mark.usefixtures("mails")
+def test_a_backlog_does_not_hide_the_names_of_other_tasks(web, client):
+    client.enqueue_many("q", [0] * 300)
+    assert '<option value="task:bounce">' in web.get("/jobs").text
