@@ -138,6 +138,37 @@ def test_child_processes_run_both_kinds_of_task_and_recover_a_crash(shop):
     ]
 
 
+def test_each_task_has_its_own_figures(shop):
+    shop.write(
+        "run.py",
+        """
+        from dataclasses import replace
+
+        import django
+        from django.core.management import call_command
+
+        django.setup()
+        from pgq_sql.django import client
+        from pgq_sql.worker._worker import _Worker
+        from shop.tasks import add, fail
+
+        _Worker._timings = replace(_Worker._timings, final_report_timeout=60)
+        call_command("migrate")
+        for task in add, add, fail:
+            task.enqueue(9)
+        call_command("pgq", "worker", "--until-idle")
+        add.enqueue(1)
+        for one in client.task_stats("default"):
+            print(one.task, one.queued, one.dead, one.completed, one.failed, bool(one.max_run))
+        """,
+    )
+    done = shop.python("run.py", env={"DJANGO_SETTINGS_MODULE": "settings"})
+    assert done.stdout.splitlines()[-2:] == [
+        "shop.tasks.add 1 0 2 0 True",
+        "shop.tasks.fail 0 1 0 1 True",
+    ]
+
+
 OUTCOME_TASKS = """
 from datetime import timedelta
 

@@ -103,6 +103,27 @@ def check_views(cell, expected):
         assert job.run_at == expected.run_at
 
 
+def check_counts(cell, expected):
+    """The counts of retrying jobs, of tasks and of deaths agree with the views."""
+    job = cell.job()
+    retrying = {"queue": cell.q, "state": "retrying"}
+    found = [one.job_id for one in cell.client.find_jobs(retrying)]
+    if job:
+        has_failed = expected.attempt > 0 and not expected.waited
+        is_retrying = job.state in ("ready", "scheduled") and has_failed
+        assert (job.job_id in found) == is_retrying
+    (substates,) = cell.client.count_substates(cell.q)
+    assert (substates.retrying, substates.exact) == (len(found), True)
+    assert sum(one.count for one in cell.client.count_retrying_by_error(retrying)) == len(found)
+    (figures,) = (one for one in cell.client.queue_metrics() if one.queue == cell.q)
+    tasks = cell.client.task_stats(cell.q)
+    queued = figures.ready + figures.scheduled + figures.waiting + figures.suspended
+    for name, count in {"queued": queued, "retrying": len(found), "dead": figures.dead}.items():
+        assert sum(getattr(one, name) for one in tasks) == count
+    has_died = expected.fate in ("dead", "redriven") and not expected.copied
+    assert (figures.deaths > 0) == has_died
+
+
 def check_delay(cell, expected):
     """Guarantee 7: the job does not start early, even after all other jobs have run."""
     if expected.live and expected.run_at and expected.run_at > cell.now:
@@ -126,6 +147,7 @@ def test_cell(request, shards, operation, feature):
         cell.start()
         operation.apply(cell)
         check_views(cell, cell.expected)
+        check_counts(cell, cell.expected)
         check_delay(cell, cell.expected)
         feature.check(cell, cell.expected)
         cell.end_jobs()
