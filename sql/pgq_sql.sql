@@ -23550,10 +23550,11 @@ comment on function _scan_jobs is 'Private: reads up to n live, dead and done jo
 -- Locks:  none.
 -- Raises: nothing.
 -- Notes:  No index has the substate, because claims would have to update it. The scan reads the
---         first `bound` due jobs and the first `bound` scheduled jobs of each lane. If a lane has
---         more, it also reads `bound` error histories, and with `waits` as many jobs with steps.
---         These belong to any queue, and the most recent tend to have the earliest sweep_at.
---         A queue in which jobs may have been missed has one more row, with a null job_id.
+--         first `bound` due jobs and the first `bound` scheduled jobs of each lane. A queue that
+--         reaches this limit has one more row, with a null job_id. Two samples then find more jobs:
+--         the last due jobs of the lane, where retries join a backlog, and `bound` error histories
+--         (with `waits`, as many jobs with steps). The histories belong to any queue. They cannot
+--         make a count exact, because a job can have used attempts without having a history.
 create or replace function _scan_substates(queue_ids bigint[], bound integer, waits boolean)
 returns table (queue_id bigint, job_id bigint, substate text)
 language plpgsql
@@ -23568,11 +23569,9 @@ declare
   clock constant timestamptz := _now();
   ids bigint[];
   long_queues bigint[];
-  failed bigint[];
-  with_steps bigint[] := '{}'::bigint[];
 begin
   with scanned as (
-    select q.id as queue_id, x.*
+    select q.id as queue_id, x.total, x.ids || last.ids as ids
     from unnest(queue_ids) q (id)
     cross join lateral (
       select distinct i.id from lane i where i.id between _first_lane(q.id) and _last_lane(q.id)
@@ -23592,24 +23591,32 @@ begin
         limit bound
       ) s
     ) x
+    cross join lateral (
+      select array_agg(s.id) filter (where s.candidate) as ids
+      from (
+        select j.id, _may_have_substate(j, clock) as candidate
+        from job j
+        where j.lane_id = l.id and j.lane_id > 0 and j.run_at >= r.earliest and j.run_at < r.before
+          and x.total = bound and r.earliest <= clock
+        order by j.run_at desc, j.id desc
+        limit least(bound, 100)
+      ) s
+    ) last
   )
   select array(select unnest(s.ids) from scanned s),
     array(select distinct s.queue_id from scanned s where s.total = bound)
   into ids, long_queues;
 
   if long_queues <> '{}' then
-    failed := array(
+    ids := ids || array(
       select e.job_id from job_error e where e.sweep_at is not null
       order by e.sweep_at limit bound);
     if waits then
-      with_steps := array(
+      ids := ids || array(
         select s.job_id from job_step s where s.sweep_at is not null
         order by s.sweep_at limit bound);
     end if;
-    ids := ids || failed || with_steps;
-    if bound in (cardinality(failed), cardinality(with_steps)) then
-      return query select q.id, null::bigint, null from unnest(long_queues) q (id);
-    end if;
+    return query select q.id, null::bigint, null from unnest(long_queues) q (id);
   end if;
 
   return query
@@ -24258,9 +24265,8 @@ These substates select some of the `ready` and `scheduled` jobs. A job has at mo
 
 Arguments:
   queue: The queue to count. Null means all queues that have such a job or an inexact count.
-  bound: How many due jobs and how many scheduled jobs to read per priority, at least 1. Further
-    jobs are found by their recorded errors and steps, for up to `bound` jobs of all queues. At both
-    limits, the counts are lower bounds and `exact` is false.
+  bound: How many due jobs and how many scheduled jobs to read per priority, at least 1. At this
+    limit, `exact` is false and the counts are lower bounds, which include a sample of further jobs.
 
 Errors: JQ001, 22023.
 
@@ -31256,8 +31262,9 @@ comment on function _index_findings is 'Private: returns doctor''s findings abou
 -- Locks:  none.
 -- Raises: nothing.
 -- Notes:  Reads 1,000 blocking jobs per queue and 1,000 jobs behind them. In each lane it reads the
---         first 250 due jobs and the first 250 scheduled ones, where retried jobs wait. The
---         findings name a job instead of quoting its error, which can contain a payload.
+--         first 250 due jobs and the first 250 scheduled ones, where retried jobs wait. A retry
+--         that is due joins the end of a backlog, so it also reads the last 100 jobs of that.
+--         The findings name a job instead of quoting its error, which can contain a payload.
 create or replace function _job_findings()
 returns table (severity text, finding text, subject text, detail text, hint text)
 language plpgsql
@@ -31309,12 +31316,12 @@ begin
 
   return query
   with seen as materialized (
-    select q.name, s.*
+    select l.id as lane_id, q.name, s.*
     from (select distinct i.id from lane i) l
     join queue q on q.id = _queue_of(l.id) and q.current
     left join _watermark(l.id) m on m.tail <= clock
     cross join lateral (
-      select j.id, j.attempt,
+      select j.id, j.attempt, j.run_at, j.lease_until,
         -- After a day, a worker retries the job instead of releasing it.
         case when j.token > 0 and j.lease_until is null and j.headers ? 'task'
           and (starts_with(j.last_error, 'unknown task ') or (
@@ -31345,6 +31352,23 @@ begin
         limit 250)
       ) j
     ) s
+  ), attempted as (
+    select s.lane_id, s.id, s.attempt, s.lease_until from seen s where s.attempt > 0
+    union all
+    select backlog.lane_id, j.*
+    from (
+      select s.lane_id, max(s.run_at) as run_at from seen s where s.run_at <= clock
+      group by s.lane_id having count(*) = 250
+    ) backlog
+    cross join lateral (
+      select r.id, r.attempt, r.lease_until
+      from job r
+      where r.lane_id = backlog.lane_id and r.lane_id > 0
+        and r.run_at between backlog.run_at and clock
+      order by r.run_at desc, r.id desc
+      limit 100
+    ) j
+    where j.attempt > 0
   )
   (select 'warning', case when s.task is null then 'outbox fails' else 'unknown task' end,
     format('queue "%s"', s.name),
@@ -31363,7 +31387,11 @@ begin
   group by s.name, s.task
   order by s.name, s.task)
   union all
-  select * from _retry_findings(array(select s.id from seen s where s.attempt >= 3));
+  select * from _retry_findings(array(
+    select a.id from attempted a where a.attempt >= 3
+    union all
+    -- For jobs with fewer attempts, the finding needs only an example.
+    select max(a.id) from attempted a where a.lease_until is null group by a.lane_id));
 end
 $$;
 
@@ -31629,9 +31657,10 @@ comment on function _queue_findings is 'Private: returns doctor''s findings abou
 --
 -- Locks:  none.
 -- Raises: nothing.
--- Notes:  It examines the given jobs, so that it needs no scan besides that of _job_findings.
---         A busy queue usually has a few jobs that always fail, so its threshold is higher. The
---         jobs of an outbox have their own finding.
+-- Notes:  It examines the given jobs, so that it needs no scan besides those of _job_findings.
+--         A busy queue usually has a few jobs that always fail, so its threshold is higher. Behind
+--         a backlog, a job can wait for hours for its second attempt, so the reports of workers
+--         count too. The jobs of an outbox have their own finding.
 create or replace function _retry_findings(ids bigint[])
 returns table (severity text, finding text, subject text, detail text, hint text)
 language plpgsql
@@ -31647,28 +31676,37 @@ declare
 begin
   return query
   select 'warning', 'jobs keep failing', format('queue "%s"', q.name),
-    format('%s or more jobs have failed 3 or more times, such as job %s', f.jobs, f.example),
+    case when f.repeated > 0
+      then format('%s or more jobs have failed 3 or more times, such as job %s',
+        f.repeated, f.example)
+      else format('%s attempts have failed in 15 minutes and none has succeeded, such as job %s',
+        r.retried, f.example)
+    end,
     format('Fix the cause, then promote the jobs. To count them by error, run: '
       'select * from %I.count_retrying_by_error(%L);',
       current_schema(), jsonb_build_object('queue', q.name))
   from (
-    select _queue_of(j.lane_id) as queue_id, count(*) as jobs, min(j.id) as example
+    select _queue_of(j.lane_id) as queue_id, count(*) filter (where j.attempt >= 3) as repeated,
+      coalesce(min(j.id) filter (where j.attempt >= 3), min(j.id)) as example
     from job j
-    where j.id = any (ids) and j.attempt >= 3
+    where j.id = any (ids)
       and (j.max_attempts = 2147483647 and j.headers ? 'queue') is not true
       and case when _may_have_substate(j, clock) then _substate(j.id, clock) = 'retrying' end
     group by 1
   ) f
   cross join lateral (
     select v.name from queue v where v.id = f.queue_id and v.current and not v.paused offset 0) q
-  where f.jobs >= 20 or f.jobs >= 3 and 100 > (
-    select coalesce(sum(m.completed), 0)
+  cross join lateral (
+    select coalesce(sum(m.completed), 0) as completed, sum(m.retried) as retried
     from generate_series(0, 14) ago
     cross join lateral (
-      select x.completed from queue_minute x
+      select x.completed, x.retried from queue_minute x
       where x.minute = date_bin('1 minute', clock, 'epoch') - ago * interval '1 minute'
         and x.queue_id = f.queue_id
-      offset 0) m)
+      offset 0) m
+  ) r
+  where f.repeated >= case when r.completed = 0 then 1 when r.completed < 100 then 3 else 20 end
+    or r.completed = 0 and r.retried >= 20
   order by q.name;
 end
 $$;

@@ -2,7 +2,7 @@
 begin;
 set local search_path = pgq_sql, tap, public;
 \ir support/frozen_clock.sql
-select plan(62);
+select plan(71);
 
 create function pg_temp.later(span interval) returns void language sql as $$
   select set_config('test.ahead', (_now() - now() + span)::text, true)
@@ -161,22 +161,36 @@ select from enqueue_many('long', array_fill('1'::jsonb, '{3}'));
 select retry(job_id, token, 'boom', '1 hour') from claim('long', 'w', 2);
 select wait_for_any(job_id, token, 'reply', '{reply}') from claim('long', 'w');
 select enqueue('long', delay => d) from unnest('{0,1 min,1 year}'::interval[]) d, generate_series(1, 300);
-select is(count_substates('long', 10)::text, '(long,2,0,1,t)', 'other scheduled jobs hide none');
+select is(count_substates('long', 10)::text, '(long,2,0,1,f)', 'other scheduled jobs hide none');
 select pg_temp.later('2 hours');
-select is(count_substates('long', 10)::text, '(long,2,0,1,t)', 'nor does a backlog');
+select is(count_substates('long', 10)::text, '(long,2,0,1,f)', 'nor does a backlog');
+select is(count_substates('long')::text, '(long,2,0,1,t)', 'a count below the bound is exact');
 select is(pg_temp.substates('long'), 'retrying retrying awaiting_signal', 'also from a filter');
-select is(count_substates('long', 1)::text, '(long,1,0,1,f)', 'a count at the bound is not exact');
-select is((select (count, exact)::text from count_retrying_by_error(bound => 1)), '(1,f)', 'nor is a group');
+select is((select (count, exact)::text from count_retrying_by_error(bound => 10)), '(2,f)', 'a group at the bound is not');
+select create_queue('unseen');
+select enqueue('unseen', options => jsonb_build_object('attempt', (i = 20)::integer)) from generate_series(1, 40) i;
+select is(count_substates('unseen', 10)::text, '(unseen,0,0,0,f)', 'nor is a count that misses a job without errors');
+select create_queue('behind');
+select count(enqueue('behind')) from generate_series(1, 40);
+select pg_temp.later('1 second');
+select retry(job_id, token, 'boom', '0') from claim('behind', 'w');
+select is(count_substates('behind', 2)::text, '(behind,1,0,0,f)', 'the errors of another queue hide no retry');
+select is((select retrying from task_stats('behind', bound => 2)), 1::bigint, 'also from the figures of tasks');
+select drop_queue(name, true) from unnest('{unseen,behind}'::text[]) name;
 select drop_queue('long', true);
 select is_empty($$ select * from count_retrying_by_error('{"queue": "long"}') $$, 'a dropped queue has no groups');
 
 create view pg_temp.failing as select * from doctor() where finding = 'jobs keep failing';
 select create_queue('bad', max_attempts => 99);
 select enqueue('bad') from generate_series(1, 2);
-select pg_temp.fail('bad', 'secret', '0') from generate_series(1, 5);
+select pg_temp.fail('bad', 'secret', '0') from generate_series(1, 2);
+select is_empty('table failing', 'two failed attempts are no finding');
+select pg_temp.fail('bad', 'secret', '0');
+select isnt_empty('table failing', 'three are, if no job of the queue succeeds');
+select _add_to_series((_find_queue('bad')).id, _now(), '{"completed": 1}');
 select enqueue('bad');
 select pg_temp.fail('bad', 'secret', '0') from generate_series(1, 2);
-select is_empty('table failing', 'two jobs that always fail are no finding');
+select is_empty('table failing', 'otherwise two jobs that always fail are no finding');
 select pg_temp.fail('bad', 'secret', '0');
 select is((select (severity, subject, detail ~ '^3 or more', detail ~ 'secret')::text from failing),
   '(warning,"queue ""bad""",t,f)', 'three are a warning that does not quote the error');
@@ -192,6 +206,20 @@ select isnt_empty('table failing', 'but twenty are not');
 select count(enqueue('bad', delay => d)) from unnest('{0,1 year}'::interval[]) d, generate_series(1, 300);
 select from change_jobs('reschedule', '{"queue": "bad", "state": "retrying", "new_delay": "1 hour"}');
 select isnt_empty('table failing', 'also beside many ready and later jobs');
+select drop_queue('bad', true);
+
+select create_queue('slow', max_attempts => 99);
+select count(enqueue('slow')) from generate_series(1, 400);
+select pg_temp.later('1 second');
+select count(retry(job_id, token, 'boom', '0')) from claim('slow', 'w', 20);
+select _add_to_series((_find_queue('slow')).id, _now(), '{"retried": 19}');
+select is_empty('table failing', 'a few first failures are no finding');
+select _add_to_series((_find_queue('slow')).id, _now(), '{"retried": 1}');
+select matches((select detail from failing), '^20 attempts have failed', 'twenty are, also behind a backlog');
+select _add_to_series((_find_queue('slow')).id, _now(), '{"completed": 1}');
+select is_empty('table failing', 'unless a job succeeds');
+select enqueue('slow', options => '{"attempt": 3}') from generate_series(1, 3);
+select matches((select detail from failing), '^3 or more jobs', 'a backlog hides no repeated failures');
 
 select * from finish();
 rollback;

@@ -69,8 +69,8 @@ def retrying(request: Request) -> Response:
         )
     except QueueNotFound as error:
         raise HTTPException(*describe(error, queues)) from error
-    # An empty result cannot say whether jobs were missed.
-    exact = all(one.exact for one in counts or client_of(request).count_substates(queue, BOUND))
+    # A queue has no group if the bound hides all its retrying jobs.
+    exact = all(one.exact for one in client_of(request).count_substates(queue, BOUND))
     groups, following = page_by_position(request, counts)
     return render(
         request,

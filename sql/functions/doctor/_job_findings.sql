@@ -4,8 +4,9 @@
 -- Locks:  none.
 -- Raises: nothing.
 -- Notes:  Reads 1,000 blocking jobs per queue and 1,000 jobs behind them. In each lane it reads the
---         first 250 due jobs and the first 250 scheduled ones, where retried jobs wait. The
---         findings name a job instead of quoting its error, which can contain a payload.
+--         first 250 due jobs and the first 250 scheduled ones, where retried jobs wait. A retry
+--         that is due joins the end of a backlog, so it also reads the last 100 jobs of that.
+--         The findings name a job instead of quoting its error, which can contain a payload.
 create or replace function _job_findings()
 returns table (severity text, finding text, subject text, detail text, hint text)
 language plpgsql
@@ -57,12 +58,12 @@ begin
 
   return query
   with seen as materialized (
-    select q.name, s.*
+    select l.id as lane_id, q.name, s.*
     from (select distinct i.id from lane i) l
     join queue q on q.id = _queue_of(l.id) and q.current
     left join _watermark(l.id) m on m.tail <= clock
     cross join lateral (
-      select j.id, j.attempt,
+      select j.id, j.attempt, j.run_at, j.lease_until,
         -- After a day, a worker retries the job instead of releasing it.
         case when j.token > 0 and j.lease_until is null and j.headers ? 'task'
           and (starts_with(j.last_error, 'unknown task ') or (
@@ -93,6 +94,23 @@ begin
         limit 250)
       ) j
     ) s
+  ), attempted as (
+    select s.lane_id, s.id, s.attempt, s.lease_until from seen s where s.attempt > 0
+    union all
+    select backlog.lane_id, j.*
+    from (
+      select s.lane_id, max(s.run_at) as run_at from seen s where s.run_at <= clock
+      group by s.lane_id having count(*) = 250
+    ) backlog
+    cross join lateral (
+      select r.id, r.attempt, r.lease_until
+      from job r
+      where r.lane_id = backlog.lane_id and r.lane_id > 0
+        and r.run_at between backlog.run_at and clock
+      order by r.run_at desc, r.id desc
+      limit 100
+    ) j
+    where j.attempt > 0
   )
   (select 'warning', case when s.task is null then 'outbox fails' else 'unknown task' end,
     format('queue "%s"', s.name),
@@ -111,6 +129,10 @@ begin
   group by s.name, s.task
   order by s.name, s.task)
   union all
-  select * from _retry_findings(array(select s.id from seen s where s.attempt >= 3));
+  select * from _retry_findings(array(
+    select a.id from attempted a where a.attempt >= 3
+    union all
+    -- For jobs with fewer attempts, the finding needs only an example.
+    select max(a.id) from attempted a where a.lease_until is null group by a.lane_id));
 end
 $$;

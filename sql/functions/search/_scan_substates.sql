@@ -3,10 +3,11 @@
 -- Locks:  none.
 -- Raises: nothing.
 -- Notes:  No index has the substate, because claims would have to update it. The scan reads the
---         first `bound` due jobs and the first `bound` scheduled jobs of each lane. If a lane has
---         more, it also reads `bound` error histories, and with `waits` as many jobs with steps.
---         These belong to any queue, and the most recent tend to have the earliest sweep_at.
---         A queue in which jobs may have been missed has one more row, with a null job_id.
+--         first `bound` due jobs and the first `bound` scheduled jobs of each lane. A queue that
+--         reaches this limit has one more row, with a null job_id. Two samples then find more jobs:
+--         the last due jobs of the lane, where retries join a backlog, and `bound` error histories
+--         (with `waits`, as many jobs with steps). The histories belong to any queue. They cannot
+--         make a count exact, because a job can have used attempts without having a history.
 create or replace function _scan_substates(queue_ids bigint[], bound integer, waits boolean)
 returns table (queue_id bigint, job_id bigint, substate text)
 language plpgsql
@@ -21,11 +22,9 @@ declare
   clock constant timestamptz := _now();
   ids bigint[];
   long_queues bigint[];
-  failed bigint[];
-  with_steps bigint[] := '{}'::bigint[];
 begin
   with scanned as (
-    select q.id as queue_id, x.*
+    select q.id as queue_id, x.total, x.ids || last.ids as ids
     from unnest(queue_ids) q (id)
     cross join lateral (
       select distinct i.id from lane i where i.id between _first_lane(q.id) and _last_lane(q.id)
@@ -45,24 +44,32 @@ begin
         limit bound
       ) s
     ) x
+    cross join lateral (
+      select array_agg(s.id) filter (where s.candidate) as ids
+      from (
+        select j.id, _may_have_substate(j, clock) as candidate
+        from job j
+        where j.lane_id = l.id and j.lane_id > 0 and j.run_at >= r.earliest and j.run_at < r.before
+          and x.total = bound and r.earliest <= clock
+        order by j.run_at desc, j.id desc
+        limit least(bound, 100)
+      ) s
+    ) last
   )
   select array(select unnest(s.ids) from scanned s),
     array(select distinct s.queue_id from scanned s where s.total = bound)
   into ids, long_queues;
 
   if long_queues <> '{}' then
-    failed := array(
+    ids := ids || array(
       select e.job_id from job_error e where e.sweep_at is not null
       order by e.sweep_at limit bound);
     if waits then
-      with_steps := array(
+      ids := ids || array(
         select s.job_id from job_step s where s.sweep_at is not null
         order by s.sweep_at limit bound);
     end if;
-    ids := ids || failed || with_steps;
-    if bound in (cardinality(failed), cardinality(with_steps)) then
-      return query select q.id, null::bigint, null from unnest(long_queues) q (id);
-    end if;
+    return query select q.id, null::bigint, null from unnest(long_queues) q (id);
   end if;
 
   return query

@@ -49,9 +49,8 @@ These substates select some of the `ready` and `scheduled` jobs. A job has at mo
 
 Arguments:
   queue: The queue to count. Null means all queues that have such a job or an inexact count.
-  bound: How many due jobs and how many scheduled jobs to read per priority, at least 1. Further
-    jobs are found by their recorded errors and steps, for up to `bound` jobs of all queues. At both
-    limits, the counts are lower bounds and `exact` is false.
+  bound: How many due jobs and how many scheduled jobs to read per priority, at least 1. At this
+    limit, `exact` is false and the counts are lower bounds, which include a sample of further jobs.
 
 Errors: JQ001, 22023.
 

@@ -60,7 +60,7 @@ def test_counts_and_tabs(web):
 @pytest.mark.usefixtures("jobs")
 def test_counts_in_a_long_queue(web, client, monkeypatch):
     client.enqueue_many("q", [0] * 1000)
-    assert "Retrying 4 Sleeping 1 Awaiting signal 1" in text_of(web.get("/jobs"))
+    assert "Retrying 4+ Sleeping 1+ Awaiting signal 1+" in text_of(web.get("/jobs"))
     monkeypatch.setattr(_counts, "SUBSTATE_BOUND", 2)
     assert re.search(r'state=retrying">[234]\+<', web.get("/").text)
 
@@ -81,6 +81,14 @@ def test_act_on_the_jobs_with_one_error(web, client, database):
     with TestClient(create_app(database, auth=lambda _: True, read_only=True)) as reader:
         assert "/matching" not in reader.get("/retrying").text
         assert "/signal" not in reader.get("/jobs").text
+
+
+@pytest.mark.usefixtures("jobs")
+def test_error_groups_admit_that_a_long_queue_can_have_more(web, client):
+    assert "only a part" not in web.get("/retrying").text
+    client.create_queue("long")
+    client.enqueue_many("long", range(1001))
+    assert "only a part" in web.get("/retrying").text
 
 
 @pytest.mark.usefixtures("jobs")
