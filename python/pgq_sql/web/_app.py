@@ -51,7 +51,8 @@ def create_app(
     False to reject it, or a `Response` to send instead, such as a redirect to a login page.
     It can set `request.scope["user"]` to the name that the log of actions shows.
 
-    `read_only` disables all actions. `hide_payloads` omits payloads, headers, progress and results.
+    `read_only` disables all actions. `hide_payloads` omits payloads, headers, task names, progress,
+    results, error details and the values of steps and signals, and rejects filters on them.
     `statement_timeout` limits each query, in seconds.
     """
     if password and auth is None:

@@ -42,6 +42,17 @@ def test_steps(conn, pause):
     assert queue_is_empty(conn)
 
 
+def test_worker_report(conn):
+    conn.execute("select pgq_sql.create_queue('mails')")
+
+    run_sql(conn, "docs/reference/metrics.md", pause=0)
+
+    workers = conn.execute("select worker, running from pgq_sql.workers")
+    assert workers.fetchall() == [("mailer", 3)]
+    completed = conn.execute("select sum(completed) from pgq_sql.queue_series('mails')")
+    assert completed.fetchone() == (120,)
+
+
 @pytest.fixture
 def move_from_pgmq(conn):
     """Install pgmq with the queue `orders`, and return the statement of the migration guide."""
