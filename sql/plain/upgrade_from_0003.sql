@@ -29073,9 +29073,9 @@ declare
   keys text[];
   complete boolean;
   sizes bigint[];
-  share bigint := 0;
-  next_share bigint;
-  large bigint;
+  share integer := 0;
+  next_share integer;
+  large integer;
 begin
   if (n between 1 and 100) is not true then
     raise exception 'n must be between 1 and 100'
@@ -29086,7 +29086,7 @@ begin
   end if;
   select * into keys, complete from _candidate_groups(target.id, tail);
   large := cardinality(keys);
-  sizes := array_fill(1, array[large::integer]);
+  sizes := array_fill(1, array[large]);
   for round in 1..3 loop
     exit when large <= n;
     next_share := 50000 / large;
@@ -29097,7 +29097,7 @@ begin
       from unnest(keys, sizes) with ordinality g (key, size, rank)
       order by g.rank);
     share := next_share;
-    large := (select count(*) from unnest(sizes) size where size > share);
+    large := (select count(*)::integer from unnest(sizes) size where size > share);
   end loop;
 
   return query

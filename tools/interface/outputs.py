@@ -38,6 +38,7 @@ stats
 top
 workers
 throughput
+tasks
 blocked
 doctor
 dead

@@ -7,7 +7,7 @@ from datetime import UTC, datetime, timedelta, timezone
 import pytest
 from psycopg.conninfo import conninfo_to_dict
 
-from pgq_sql import Client, JobState, QueueState, SeriesPoint
+from pgq_sql import Client, JobState, QueueFigures, QueueState, SeriesPoint
 from support.clients import live_jobs
 from support.drivers import DRIVERS, KINDS, SPECIAL, open_psycopg
 
@@ -300,7 +300,7 @@ def normalized(value):
     """Pair a value with its type, and mask the times that differ between runs."""
     if isinstance(value, datetime):
         return value if value.year < 2025 else ("recently", value.tzinfo)
-    if isinstance(value, QueueState):
+    if isinstance(value, QueueState | QueueFigures):
         value = replace(value, oldest_ready=value.oldest_ready and timedelta(0))
     if isinstance(value, SeriesPoint):
         value = replace(value, backlog=None, oldest_ready=None)  # depends on when a minute began
