@@ -21765,8 +21765,14 @@ begin
   select * from _retry_findings(array(
     select a.id from attempted a where a.attempt >= 3
     union all
-    -- For jobs with fewer attempts, the finding needs only an example.
-    select max(a.id) from attempted a where a.lease_until is null group by a.lane_id));
+    -- For jobs with fewer attempts, the finding needs only an example. A job that has failed can
+    -- have reached a wait since then.
+    select (
+      select u.id from unnest(l.ids) u (id) where _substate(u.id, clock) = 'retrying' limit 1)
+    from (
+      select array_agg(a.id order by a.id desc) as ids
+      from attempted a where a.lease_until is null group by a.lane_id
+    ) l));
 end
 $$;
 

@@ -2,7 +2,7 @@
 begin;
 set local search_path = pgq_sql, tap, public;
 \ir support/frozen_clock.sql
-select plan(71);
+select plan(72);
 
 create function pg_temp.later(span interval) returns void language sql as $$
   select set_config('test.ahead', (_now() - now() + span)::text, true)
@@ -220,6 +220,16 @@ select _add_to_series((_find_queue('slow')).id, _now(), '{"completed": 1}');
 select is_empty('table failing', 'unless a job succeeds');
 select enqueue('slow', options => '{"attempt": 3}') from generate_series(1, 3);
 select matches((select detail from failing), '^3 or more jobs', 'a backlog hides no repeated failures');
+select drop_queue('slow', true);
+
+select create_queue('mixed');
+select job_id as first_id from enqueue('mixed') \gset
+select retry(job_id, token, 'boom', '1 hour') from claim('mixed', 'w');
+select enqueue('mixed', options => '{"attempt": 1}');
+select wait_for_any(job_id, token, 'reply', '{reply}'), release(job_id, token, '1 hour') from claim('mixed', 'w');
+select _add_to_series((_find_queue('mixed')).id, _now(), '{"retried": 20}');
+select matches((select detail from failing), format('such as job %s$', :first_id),
+  'a newer job that failed and now waits hides no failures');
 
 select * from finish();
 rollback;
