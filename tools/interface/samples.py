@@ -86,6 +86,18 @@ JOBS = r"""
     select enqueue('steps', '"letter with a step"');
     select save_step(job_id, token, 'charge'), dead_letter(job_id, token) from claim('steps', 'w');
 
+    -- A wait for several signals, and a limit on retry delays that equals the default.
+    select create_queue('reviews', retry_delay => '1 hour', retry_max_delay => '5 min');
+    select enqueue('reviews', '"review"');
+    select wait_for_any(job_id, token, 'verdict', '{approved,rejected}') from claim('reviews', 'w');
+
+    -- The dead letter of a parent that has a child's result.
+    select create_queue('tree_letters');
+    select create_queue('trees', dead_letter_queue => 'tree_letters', keep_done => '36500 days');
+    select enqueue_tree('{"queue": "trees", "payload": "total", "children": [{}]}');
+    select ack(job_id, token, '3') from claim('trees', 'w');
+    select dead_letter(job_id, token) from claim('trees', 'w');
+
     -- Through the public functions, only a race leaves a pending unpark.
     insert into passed_over (queue_id, group_key)
     select id, 'g' from queue where name = 'groups' and current"""

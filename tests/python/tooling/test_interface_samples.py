@@ -2,7 +2,7 @@
 
 import json
 from collections import Counter
-from datetime import timedelta
+from datetime import UTC, datetime, timedelta
 from decimal import Decimal
 from functools import partial
 
@@ -94,6 +94,23 @@ def test_imported_steps_and_group_limits_apply(folder, database):
         seen = []
         drain(client, {"steps": lambda job: seen.append(resume(job))}, reraise=True)
     assert seen == [({"id": 7}, "yes")]
+
+
+def test_imported_waits_limits_and_dead_trees_apply(folder, database):
+    if folder.name < "0.4":
+        pytest.skip("the release did not store these")
+    pgq_json(database, "import", str(folder / "export.jsonl"))
+    with Client(database) as client:
+        (waiting,) = client.list_jobs(queue="reviews")
+        assert client.claim("reviews", "w") == []
+        client.signal(waiting.job_id, "rejected")
+        (job,) = client.claim("reviews", "w")
+        client.retry(job.job_id, job.token)
+        assert client.get_job(job.job_id).run_at < datetime.now(UTC) + timedelta(minutes=10)
+
+        client.redrive_queue("tree_letters")
+        (parent,) = client.claim("trees", "w")
+        assert [child.result for child in client.child_results(parent.job_id)] == [3]
 
 
 def test_tasks_get_their_arguments_and_callers_their_results(folder, client, conn):
