@@ -1,9 +1,12 @@
 """The situations in which a healthy worker could call a step's function twice, and waits."""
 
 import asyncio
+import math
 import time
 from contextlib import suppress
 from datetime import UTC, datetime
+from enum import Enum
+from http import HTTPMethod, HTTPStatus
 from io import BytesIO
 from types import SimpleNamespace
 from urllib.error import HTTPError
@@ -231,6 +234,34 @@ def test_a_step_is_never_retried_after_a_saved_fallback(mode, client, conn):
     assert outcomes(mode.run(client, reads_the_response)) == {"acked": 1, "retried": 2, "dead": 1}
     assert notes(conn, kept) == ["primary", "backup 402"]
     assert notes(conn, lost) == ["primary", "backup no funds"]
+
+
+class Refusal(Enum):
+    DECLINED = object()
+
+
+DETAILS = [HTTPStatus.PAYMENT_REQUIRED, HTTPMethod.POST, Refusal.DECLINED]
+
+
+def branches_on_a_detail(job):
+    refusal = DetailedError(DETAILS[job.payload])
+    refusal.limits = SimpleNamespace(timeout=math.inf)  # JSON cannot store this number
+    try:
+        job.step("primary", lambda: fails_once(job, "primary", refusal))
+    except DetailedError as error:
+        branch = "backup" if error.response is DETAILS[job.payload] else "other"
+        job.step(branch, lambda: note(job.job_id, branch))
+    job.wait_for("go")
+
+
+@in_runners("threads")
+def test_a_replay_keeps_the_enum_members_of_a_failure(mode, client, conn):
+    jobs = [client.enqueue("q", index).job_id for index in range(len(DETAILS))]
+    mode.run(client, branches_on_a_detail)
+    for job_id in jobs:
+        client.signal(job_id, "go")
+    assert outcomes(mode.run(client, branches_on_a_detail)) == {"acked": 3}
+    assert [notes(conn, job_id) for job_id in jobs] == [["primary", "backup"]] * 3
 
 
 async def agent(job):

@@ -101,9 +101,9 @@ class RunningJob(HeldJob):
 
         If the handler catches an exception of `fn` and then saves a step or waits, a replay raises
         it again without calling `fn`. It has the same class, or the nearest base class that is
-        loaded. It keeps the arguments and attributes that are short JSON values, and the numbers in
-        other attributes, such as `response.status_code`. Each such failure counts as a step. If
-        the failure ends the handler, the step is retried.
+        loaded. It keeps the arguments and attributes that are short JSON values, the attributes
+        that are enum members, and the numbers in other attributes, such as `response.status_code`.
+        Each such failure counts as a step. If the failure ends the handler, the step is retried.
 
         With `restart_attempts`, saving the step makes this attempt count as the job's first. That
         requires schema release 0004.

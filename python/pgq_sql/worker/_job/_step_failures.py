@@ -10,12 +10,15 @@ import hashlib
 import itertools
 from collections.abc import Iterator
 from contextlib import suppress
+from enum import Enum
 from types import SimpleNamespace
-from typing import Any
+from typing import Any, TypeVar
 
 from ..._db import _json
 from ._held_job import Failure, StepState
 from ._outcomes import DeadLetter, Retry, Snooze, members
+
+T = TypeVar("T")
 
 MAX_PREFIX_BYTES = 150
 MAX_TEXT = 1000
@@ -107,14 +110,21 @@ def _describe(error: BaseException, depth: int) -> dict[str, Any]:
     attributes = dict(itertools.islice(vars(error).items(), MAX_ITEMS))
     if isinstance(error, OSError) and error.filename is not None:
         attributes["filename"] = error.filename
-    record["attributes"], record["objects"] = {}, {}
+    record["attributes"], record["objects"], record["enums"] = {}, {}, {}
     for name, value in attributes.items():
         record["attributes"][name] = value if _is_plain(value) else None
-        # Such as the status of a response. Its strings and its other objects may be credentials.
-        inner = getattr(value, "__dict__", {}).items()
-        if numbers := {key: one for key, one in inner if type(one) in (int, float, bool)}:
-            record["objects"][name] = dict(itertools.islice(numbers.items(), MAX_ITEMS))
+        if isinstance(value, Enum):
+            record["enums"][name] = [_path(type(value)), value.name]
+        elif not _is_plain(value) and (numbers := _numbers_in(value)):
+            record["objects"][name] = numbers
     return record
+
+
+def _numbers_in(value: object) -> dict[str, object]:
+    """Return attributes such as the status of a response. Its other values may be credentials."""
+    inner = getattr(value, "__dict__", {}).items()
+    numbers = (pair for pair in inner if type(pair[1]) in (int, float, bool) and _is_plain(pair[1]))
+    return dict(itertools.islice(numbers, MAX_ITEMS))
 
 
 def _restore(record: Any, loaded: dict[str, type[Exception]]) -> Exception:
@@ -129,6 +139,10 @@ def _restore(record: Any, loaded: dict[str, type[Exception]]) -> Exception:
             vars(error).update(record.get("attributes", {}))
             for name, numbers in record.get("objects", {}).items():
                 vars(error)[name] = SimpleNamespace(**numbers)
+            for name, (enum_path, member) in record.get("enums", {}).items():
+                for kind in _loaded(Enum):
+                    if _path(kind) == enum_path and member in kind.__members__:
+                        vars(error)[name] = kind[member]
             if isinstance(error, OSError) and vars(error).get("filename") is not None:
                 error.filename = vars(error)["filename"]
             return error
@@ -148,7 +162,7 @@ def _path(kind: type) -> str:
     return ".".join((module, name))  # an f-string would call the name's `__format__`
 
 
-def _loaded(kind: type[Exception]) -> Iterator[type[Exception]]:
+def _loaded(kind: type[T]) -> Iterator[type[T]]:
     yield kind
     for subclass in type.__subclasses__(kind):
         yield from _loaded(subclass)
