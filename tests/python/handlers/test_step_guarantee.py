@@ -236,6 +236,24 @@ def test_a_step_is_never_retried_after_a_saved_fallback(mode, client, conn):
     assert notes(conn, lost) == ["primary", "backup no funds"]
 
 
+def reads_the_response_last(job):
+    try:
+        job.step("primary", lambda: fails_once(job, "primary", DetailedError({1})))
+    except DetailedError as error:
+        job.wait_for("go")
+        job.step("backup", lambda: note(job.job_id, "backup"))
+        error.response.pop()
+
+
+@in_runners("threads")
+def test_a_step_is_not_retried_after_a_fallback_that_the_replay_has_saved(mode, client, conn):
+    job_id = client.enqueue("q").job_id
+    mode.run(client, reads_the_response_last)
+    client.signal(job_id, "go")
+    mode.run(client, reads_the_response_last)
+    assert notes(conn, job_id) == ["primary", "backup"]
+
+
 class Refusal(Enum):
     DECLINED = object()
 

@@ -124,6 +124,8 @@ class StepState:
     """The names of this run. A step on the caller's connection has the id of its transaction."""
     running: set[str] = field(default_factory=set)
     """The steps that have begun and not ended."""
+    has_saved: bool = False
+    """Whether this run has sent the result of a step."""
     longest: float = 0.0
     """The seconds that the slowest step of this run has taken."""
     failures: list[Failure] = field(default_factory=list)

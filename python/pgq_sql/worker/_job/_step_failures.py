@@ -75,6 +75,8 @@ def _incomplete_replays(state: StepState, error: AttributeError) -> list[BaseExc
     After a later step has been saved, a retry might repeat that step's effect in another branch.
     """
     assert state.stored is not None
+    if state.has_saved:
+        return []
     steps = [name for name, one in state.stored.items() if one.kind == "step"]
     return [
         failure.error

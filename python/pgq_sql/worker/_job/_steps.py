@@ -274,6 +274,7 @@ class Steps:
 
     async def _save(self, conn: object, name: str, text: str) -> tuple[str, bool]:
         """Return the stored result, and whether this call has stored it."""
+        self._state.has_saved = True
         job_id, token = self._job.key
         with self._permanent(InvalidArgument, LimitExceeded, PayloadTooLarge, name=name):
             await self._record_failures(conn, self._caught)
