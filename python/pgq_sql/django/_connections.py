@@ -35,6 +35,13 @@ def _before_enqueue(queue: str, keywords: dict[str, Any]) -> dict[str, Any]:
     return keywords
 
 
+def _before_enqueue_tree(node: object) -> None:
+    if this_thread.before_use is not None and isinstance(node, Mapping):
+        this_thread.before_use(node.get("queue"))
+        for child in node.get("children") or ():
+            _before_enqueue_tree(child)
+
+
 def _password(alias: str) -> str | None:
     """Ask the database backend, which may create a token for each connection."""
     return connections[alias].get_connection_params().get("password")
@@ -102,6 +109,11 @@ class DjangoClient(_FromSettings, Client):  # type: ignore[override]
         def enqueue_many(self, queue, *arguments, **keywords):
             _before_enqueue(queue, {})
             return super().enqueue_many(queue, *arguments, **keywords)
+
+        @wraps(Client.enqueue_tree)
+        def enqueue_tree(self, tree, **keywords):
+            _before_enqueue_tree(tree)
+            return super().enqueue_tree(tree, **keywords)
 
     def close(self) -> None:
         """Do nothing, because the client keeps no connection of its own."""

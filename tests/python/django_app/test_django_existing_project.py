@@ -91,7 +91,7 @@ def test_other_apps_enqueue_during_the_first_migrate(tmp_path, server):
         add_app(project, "accounts", TASK)
         project.write("settings.py", "INSTALLED_APPS.reverse()\n")
         project.write("settings.py", 'DATABASES["default"]["OPTIONS"] = {"isolation_level": 3}\n')
-        project.write("accounts/tasks.py", 'tasks.queue("own")\n')
+        project.write("accounts/tasks.py", 'tasks.queue("own")\ntasks.queue("leaves")\n')
         project.write("accounts/migrations/__init__.py", "")
         project.write(
             "accounts/migrations/0001_seed.py",
@@ -101,6 +101,8 @@ def test_other_apps_enqueue_during_the_first_migrate(tmp_path, server):
             from pgq_sql.django import client
 
             def seed(*_):
+                child = reindex.using(queue="leaves").prepare("leaf")
+                reindex.using(children=[child]).enqueue("root")
                 reindex.enqueue("migration")
                 assert client.create_queue("own", max_attempts=1)
 
@@ -130,6 +132,7 @@ def test_other_apps_enqueue_during_the_first_migrate(tmp_path, server):
         printed = project.manage(*WORKER, "--queue", "*", "--concurrency", "1").stdout
         assert "indexed migration" in printed
         assert "indexed receiver" in printed
+        assert printed.index("indexed leaf") < printed.index("indexed root")
 
 
 @pytest.mark.parametrize(("pool", "together"), [({}, 8), ({"max_size": 2, "min_size": 1}, 2)])
