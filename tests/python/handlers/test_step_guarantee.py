@@ -2,7 +2,9 @@
 
 import asyncio
 import math
+import threading
 import time
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 from datetime import UTC, datetime
 from enum import Enum
@@ -422,6 +424,32 @@ async def pages_beside_a_charge(job):
 def test_a_shutdown_does_not_make_a_task_group_cancel_a_running_step(mode, client, conn):
     job_id = client.enqueue("q").job_id
     with mode.running(client, pages_beside_a_charge, drain_timeout=4 * SECOND) as worker:
+        wait_for_note(conn, job_id, "began")
+    assert outcomes(worker.report) == {"released": 1}
+    assert "charge" in [one.name for one in client.get_steps(job_id)]
+
+
+def pages_beside_a_thread(job):
+    stopped = threading.Event()
+
+    def charge():
+        note(job.job_id, "began")
+        stopped.wait(WAIT_TIMEOUT)
+        job.step("receipt", lambda: None)
+
+    with ThreadPoolExecutor() as pool:
+        pool.submit(job.step, "charge", charge)
+        try:
+            for number in range(500):
+                job.step(f"page {number}", lambda: time.sleep(0.05))
+        finally:
+            stopped.set()
+
+
+@in_runners("threads")
+def test_a_shutdown_does_not_stop_a_step_in_another_thread(mode, client, conn):
+    job_id = client.enqueue("q").job_id
+    with mode.running(client, pages_beside_a_thread, drain_timeout=4 * SECOND) as worker:
         wait_for_note(conn, job_id, "began")
     assert outcomes(worker.report) == {"released": 1}
     assert "charge" in [one.name for one in client.get_steps(job_id)]

@@ -328,7 +328,9 @@ class Steps:
                 )
 
     def _require_held(self, label: str) -> None:
-        require_not_waiting(self._job)
+        # A shutdown that has stopped another thread lets a running step end, with its nested steps.
+        if self._enclosing is None or self._job._claim.is_released:
+            require_not_waiting(self._job)
         if self._job._claim.may_be_acked:
             raise InvalidState(f"{label} cannot run after the job's ack")
         if self._job.lost:
