@@ -69,3 +69,13 @@ def test_release_0003_imports_a_sleeping_job(conn, database):
     with Client(database) as client:
         client.import_jobs(lines)
         assert client.signal(2, "nap") == "delivered"
+
+
+def test_child_that_died_in_a_wait_under_0003_gets_its_signal_after_a_redrive(conn):
+    migrate(conn, "0003")
+    conn.execute("select enqueue('q', parent_id => 1)")
+    conn.execute("select wait_for(job_id, token, 'w') from claim('q', 'w')")
+    conn.execute("select dead_letter(1, 1)")
+    migrate(conn, "0004")
+    conn.execute("select signal(2, 'w'), redrive('{1}')")
+    assert value(conn, "select array(select job_id from claim('q', 'w', 2))") == [2]
