@@ -49797,6 +49797,17 @@ declare
     from unnest(alive) u (id)
     where exists (
       select from link l where l.job_id = u.id and not _is_letter_link(l.child, l.outcome) offset 0)
+      and not exists (
+        select
+        from (select j.id from job j
+          where j.id = u.id and j.children = 0 and j.lease_until is not null offset 0) j
+        cross join lateral (
+          select from link l
+          where l.job_id = j.id and l.child and age(l.xmin) > 0
+          order by l.job_id desc, -l.on_id desc
+          limit 1
+        ) l
+        offset 0)
     order by u.id);
   gone constant bigint[] := array(select unnest(ids) except select unnest(alive));
 begin
@@ -60313,7 +60324,9 @@ begin
   with removed as (
     delete from dead_job d where d.id = any (ids)
     returning _job_of_dead(d) as dead, d.queue_id, d.settings, d.group_key, d.blocks,
-      case d.reason when 'parent died' then 'redrive with parent' else 'redrive' end as entry
+      -- Release 0003 kept the run time of a wait, which is no delay.
+      case when d.reason = 'parent died' and _due_before_wait(d.id, d.run_at) = d.run_at
+        then 'redrive with parent' else 'redrive' end as entry
   ), unblocked as (
     insert into passed_over (queue_id, group_key)
     select distinct r.queue_id, r.group_key from removed r where r.blocks

@@ -5,6 +5,8 @@
 -- Notes:  Normally runs at commit. If a job has ended in the meantime, its outcome is copied from
 --         its tombstone (see table link) and its dependents are unparked. A job without children or
 --         dependencies counts as evaluated and keeps its position in its group.
+--         A running parent that a wait woke early keeps children = 0, which _requeue_parents needs.
+--         Unlike a job that gains its first child, it has a child from an older transaction.
 create or replace function _flag_linked(ids bigint[])
 returns void
 language plpgsql
@@ -23,6 +25,17 @@ declare
     from unnest(alive) u (id)
     where exists (
       select from link l where l.job_id = u.id and not _is_letter_link(l.child, l.outcome) offset 0)
+      and not exists (
+        select
+        from (select j.id from job j
+          where j.id = u.id and j.children = 0 and j.lease_until is not null offset 0) j
+        cross join lateral (
+          select from link l
+          where l.job_id = j.id and l.child and age(l.xmin) > 0
+          order by l.job_id desc, -l.on_id desc
+          limit 1
+        ) l
+        offset 0)
     order by u.id);
   gone constant bigint[] := array(select unnest(ids) except select unnest(alive));
 begin

@@ -314,3 +314,26 @@ class TestWorker:
         report = Worker(client, {"q": handle}).run(until_idle=True)
         assert report == Report(claimed=4, acked=3, dead=1)
         assert outcomes == [("acked", None), ("dead", "too large"), ("acked", None)]
+
+
+@pytest.mark.parametrize("link", ["depends_on => '{1}'", "parent_id => 1"])
+def test_a_parent_that_woke_early_runs_again_although_it_gained_a_link(client, conn, link):
+    conn.execute("set search_path = pgq_sql")
+    conn.execute("select create_queue('c'), enqueue('q')")
+    conn.execute("select enqueue('c', parent_id => job_id) from claim('q', 'w')")
+    conn.execute("select wait_for(1, 1, 'go'), signal(1, 'go')")
+    conn.execute("select wait_for(job_id, token, 'go') from claim('q', 'w')")
+    conn.execute(f"select enqueue('c', {link})")
+    ended = conn.execute("select ack(job_id, token) from claim('c', 'w', 2)").rowcount
+    conn.execute("select ack(1, 2)")
+    assert conn.execute("select job_id, children from claim('q', 'w')").fetchall() == [(1, ended)]
+
+
+def test_a_first_child_from_a_savepoint_holds_up_its_released_parent(client, conn):
+    conn.execute("set search_path = pgq_sql")
+    conn.execute("select create_queue('c'), enqueue('q'), enqueue('c', depends_on => '{1}')")
+    conn.execute("select claim('q', 'w')")
+    with conn.transaction(), conn.transaction():
+        conn.execute("select enqueue('c', parent_id => 1)")
+    conn.execute("select release(1, 1)")
+    assert conn.execute("select from claim('q', 'w')").rowcount == 0
