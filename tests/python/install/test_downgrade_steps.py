@@ -71,6 +71,17 @@ def test_release_0003_imports_a_sleeping_job(conn, database):
         assert client.signal(2, "nap") == "delivered"
 
 
+def test_release_0003_imports_a_queue_whose_retry_limit_was_given(conn, database):
+    conn.execute("select create_queue('limited', retry_max_delay => '5 min'), enqueue('limited')")
+    lines = value(conn, "select array(select export_jobs('{limited}'))")
+    conn.execute("select drop_queue('limited', force => true)")
+    migrate(conn, "0003")
+    with Client(database) as client:
+        assert client.import_jobs(lines)["job"] == 1
+    limit = "select retry_max_delay::text from queues where queue = 'limited'"
+    assert value(conn, limit) == "00:05:00"
+
+
 def test_child_that_died_in_a_wait_under_0003_gets_its_signal_after_a_redrive(conn):
     migrate(conn, "0003")
     conn.execute("select enqueue('q', parent_id => 1)")

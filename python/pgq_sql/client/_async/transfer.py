@@ -70,8 +70,8 @@ class Transferring(BaseClient):
                 return await self.import_jobs(lines, options=options, conn=own)
         numbered = enumerate(lines, 1)
         while batch := _next_batch(numbered):
-            if any(map(_WAIT_MARK.search, batch)) and await self._lacks_wait_marks(conn):
-                batch = [_without_wait_marks(line) for line in batch]
+            if any(map(_FLAG_OF_0004.search, batch)) and await self._is_before_0004(conn):
+                batch = [_without_flags(line) for line in batch]
             if counts := await self._rows(conn, "import_jobs", lines=batch, options=options):
                 break
         else:
@@ -81,23 +81,27 @@ class Transferring(BaseClient):
                 raise InvalidArgument(f"line {number}: the input must contain exactly one export")
         return dict(counts)
 
-    async def _lacks_wait_marks(self, conn: AsyncJoinable) -> bool:
+    async def _is_before_0004(self, conn: AsyncJoinable) -> bool:
         release: str = await self._value(conn, "schema_version")
         return release < "0004"
 
 
-_WAIT_MARK = re.compile(r'"(?:sleep|abandoned)": true')
+_FLAG_OF_0004 = re.compile(r'"(?:sleep|abandoned|retry_limit_given)": true')
 
 
-def _without_wait_marks(line: str) -> str:
-    """Remove the fields of a wait that release 0003 rejects and does not need to continue it."""
-    if _WAIT_MARK.search(line):
+def _without_flags(line: str) -> str:
+    """Remove the fields of a wait or a queue that release 0003 rejects and does not need."""
+    if _FLAG_OF_0004.search(line):
         with suppress(ValueError, RecursionError):  # The server reports an invalid line.
             record = json.loads(line)
-            if isinstance(record, dict) and record.get("type") == "step" and "value" not in record:
-                record.pop("sleep", None)
-                record.pop("abandoned", None)
-                return json.dumps(record)
+            match record:
+                case {"type": "step"} if "value" not in record:
+                    record.pop("sleep", None)
+                    record.pop("abandoned", None)
+                    return json.dumps(record)
+                case {"type": "queue"}:
+                    record.pop("retry_limit_given", None)
+                    return json.dumps(record)
     return line
 
 
