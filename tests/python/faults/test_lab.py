@@ -30,7 +30,7 @@ def test_only_a_passing_standard_run_is_saved(monkeypatch, tmp_path, arguments, 
 def test_without_wine_only_an_explicit_run_fails(monkeypatch, tmp_path, capsys):
     monkeypatch.setenv("PATH", str(tmp_path))
 
-    assert set(EXPERIMENTS) - set(runnable_experiments()) == {"windows"}
+    assert set(EXPERIMENTS) - set(runnable_experiments()) == {"alerts", "windows"}
     assert "windows is skipped. Not installed: wine" in capsys.readouterr().out
     with pytest.raises(SystemExit, match="not installed: wine"):
         main(["windows"])

@@ -21,10 +21,10 @@ CALLS = {
     """select deleted = 1 from _delete_moved_queues(
         '{2}', array(select digest from _lock_for_move('{2}')), 1)""": "dead_job",
 }
-# The downgrade from 0004 leaves its new tables, and the next downgrade drops them.
+# The downgrade from 0004 leaves its new tables and types, and the next downgrade drops them.
 STORAGE = """
     select oid from pg_class
-    where relnamespace = 'pgq_sql'::regnamespace and relkind <> 'v'
+    where relnamespace = 'pgq_sql'::regnamespace and relkind not in ('v', 'c')
       and relname !~ '^(job_wait|pruned_pause|death_count|given_retry_limit|task_minute)'"""
 
 

@@ -179,7 +179,7 @@ def test_pause_limit_and_resume_a_group(page, url, client):
     click("Limits…", "Limits of group")
     page.fill("[name=group_limit]", "unlimited")
     click("Save limits", "The limits were changed.")
-    expect(page.locator("#groups tbody")).to_contain_text("unlimited")
+    expect(page.locator("#groups tbody").last).to_contain_text("unlimited")
     click("Resume group", "The group was resumed.")
     assert [job.group_key for job in client.claim("q", "w")] == [key]
     page.get_by_label("Group key").fill("a/b")

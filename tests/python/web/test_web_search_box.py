@@ -89,7 +89,8 @@ def test_lower_bounds_agree_on_all_pages(web, client):
     client.claim("q", "w", n=6)
     for path in ("/", "/queue?name=q", "/jobs", "/jobs?queue=q&state=running", "/jobs?state=ready"):
         page = web.get(path).text
-        assert set(re.findall(r">([\d,]+\+)", page)) == {"1,000+"}, path
+        # No retrying job is among the jobs that a page has read.
+        assert set(re.findall(r">([\d,]+\+)", page)) - {"0+"} == {"1,000+"}, path
         assert ">6<" in page, path
 
 
