@@ -28,7 +28,7 @@ $$;
 create function pg_temp.runs(queue text, call text) returns text language plpgsql as $$
 begin
   execute call using queue;
-  perform sweep();
+  perform sweep_queue(queue);
   return pg_temp.take(queue);
 end
 $$;

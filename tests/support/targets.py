@@ -23,10 +23,12 @@ FULL = (
     "router",
     "web",
     # These files start servers or interpreters, wait on timers, or run thousands of statements.
+    "cli/test_cli_child_metrics.py",
     "cli/test_demo.py",
     "client/test_client_versions.py",
     "client/test_driver_values.py",
     "client/test_encodings.py",
+    "client/test_pool_options.py",
     "client/test_session_settings.py",
     "handlers/test_after_the_ack.py",
     "handlers/test_locked_jobs.py",
@@ -34,12 +36,18 @@ FULL = (
     "schema/test_cron.py",
     "schema/test_dedup_windows.py",
     "schema/test_epoch.py",
+    "schema/test_excess_privileges.py",
     "schema/test_explain.py",
+    "schema/test_group_limits.py",
     "schema/test_growth.py",
     "schema/test_inspection_cost.py",
     "schema/test_lifecycle_matrix.py",
+    "schema/test_maintenance_budget.py",
+    "schema/test_subtransactions.py",
     "tooling/test_build.py",
+    "tooling/test_interface.py",
     "tooling/test_launcher.py",
+    "worker/test_declarations.py",
     "worker/test_leaks.py",
     "worker/test_network_lost_responses.py",
     "worker/test_network_unresponsive.py",
@@ -51,17 +59,26 @@ FULL = (
 
 VERSIONED = (
     "races",
-    "schema",
     "client/test_client_errors.py",
     "faults/test_crashes.py",
     "faults/test_failover.py",
     "faults/test_unlogged.py",
-    "handlers/test_transactions.py",
     "install/test_install.py",
     "install/test_replication.py",
     "install/test_storage.py",
     "install/test_upgrade_live.py",
     "router/test_router_parity.py",
+    "schema/test_bounded_calls.py",
+    "schema/test_catalog.py",
+    "schema/test_doctor.py",
+    "schema/test_epoch.py",
+    "schema/test_excess_privileges.py",
+    "schema/test_group_cost.py",
+    "schema/test_growth.py",
+    "schema/test_maintenance_cost.py",
+    "schema/test_pgtap.py",
+    "schema/test_plans.py",
+    "schema/test_round_robin_cost.py",
     "worker/test_listener.py",
     "worker/test_worker_transaction.py",
 )
@@ -83,8 +100,12 @@ PYTHON = (
 )
 """Tests of annotations, asyncio, child processes, context variables, tracebacks and Django 6.
 
-They may import only the packages of the extra `dev-python`.
+They may import only the packages of the extra `dev-python`. The marker `one_version` leaves out a
+test that depends on the version of neither Python nor Django.
 """
+
+CHILD_TARGETS = {"processes": "full", "loop in processes": "python"}
+"""The only target of a case in `PYTHON` whose mode starts a child process, which takes a second."""
 
 _READS_THE_VERSION = re.compile(r"\bserver[._]version")
 
@@ -92,9 +113,9 @@ _READS_THE_VERSION = re.compile(r"\bserver[._]version")
 def includes(target, item):
     """Return whether a collected test belongs to the target."""
     marker = item.get_closest_marker
-    if target == "python":
-        return may_include(target, item.path)
-    if target == "versioned":
+    if (only := CHILD_TARGETS.get(_runner(item))) and may_include("python", item.path):
+        return target == only
+    if target in ("versioned", "python"):
         return may_include(target, item.path) and not marker("one_version")
     if _is_below(item.path, FULL):
         quick = bool(marker("quick")) and may_include("quick", item.path)
@@ -112,6 +133,12 @@ def may_include(target, file):
     if target == "versioned":
         return _is_below(file, VERSIONED) or bool(_READS_THE_VERSION.search(source))
     return target == "full" or not _is_below(file, FULL) or "mark.quick" in source
+
+
+def _runner(item):
+    """Return the runner of a test's parameter `mode`, if it has one."""
+    mode = item.callspec.params.get("mode") if hasattr(item, "callspec") else None
+    return getattr(mode, "runner", None)
 
 
 def _is_below(file, paths):

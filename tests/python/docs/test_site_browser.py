@@ -67,13 +67,16 @@ def search(page, query):
     [
         ("retry", "docs/howto/retries"),
         ("unique job", "docs/howto/dedup"),
-        ("list_workers", "docs/reference/python/client#list_workers"),
+        pytest.param(
+            "list_workers", "docs/reference/python/client#list_workers", marks=pytest.mark.slow
+        ),
     ],
 )
 def test_search_finds_the_page_first_or_second(page, query, found):
     assert found in search(page, query)[:2]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("query", ["lease", "locking"])
 def test_guides_rank_above_the_changelog_and_the_internals(page, query):
     kinds = re.findall("howto|internals|CHANGELOG", " ".join(search(page, query)))

@@ -40,6 +40,7 @@ def test_every_pattern_finds_mutants():
     assert [kind for kind in KINDS if found[kind] < MIN_MUTANTS.get(kind, 10)] == []
 
 
+@pytest.mark.slow
 def test_every_mutant_can_be_installed(conn):
     """A mutant that fails to install would wrongly count as detected."""
     with conn.transaction():

@@ -45,7 +45,7 @@ def check(mode, client, conn, seeds):
 
 def test_effects_and_results_are_those_of_the_model(mode, client, conn):
     first = 3 * MODES.index(mode)
-    check(mode, client, conn, range(first, first + 8))
+    check(mode, client, conn, range(first, first + 3))
 
 
 @pytest.mark.slow

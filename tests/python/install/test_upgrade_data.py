@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator
+from itertools import product
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
@@ -11,18 +12,36 @@ import pytest
 
 from pgq_sql._schema import _releases
 from support import catalog
-from support.install_methods import INSTALL_METHODS, NEWEST, method_case
+from support.install_methods import INSTALL_METHODS, NEWEST
 from support.servers import Server, install, wait_until
-from support.upgrade import OLDER, Connection, column, installed, migrate, release_cases, value
+from support.upgrade import (
+    OLDER,
+    PREVIOUS,
+    Connection,
+    column,
+    installed,
+    migrate,
+    release_cases,
+    value,
+)
 
 if TYPE_CHECKING:
     from support.fixtures import AsRole, Connect
 
 # Install methods that share their migration command are tested once.
 METHODS = {method.migrate: name for name, method in INSTALL_METHODS.items()}
-every_method = pytest.mark.parametrize(
-    "method", [method_case(name, migration) for migration, name in METHODS.items()]
-)
+
+
+def every_method(runs_in_ci):
+    """Parametrize `method` and `older`. The pairs that the predicate rejects run in the lab."""
+    cases = []
+    for release, (migration, name) in product(OLDER, METHODS.items()):
+        marks = [] if runs_in_ci(name, release) else [pytest.mark.slow]
+        if (name, release) != ("pgq migrate", OLDER[0]):
+            marks.append(pytest.mark.one_version)
+        cases.append(pytest.param(migration, release, id=f"{release}-{name}", marks=marks))
+    return pytest.mark.parametrize(("method", "older"), cases, indirect=["older"], scope="module")
+
 
 # Each job's payload names the case that it covers. Each line runs in its own transaction.
 JOBS = """
@@ -164,7 +183,7 @@ def finish_jobs(roles: dict[str, Connection]) -> None:
     assert admin.execute("select * from doctor()").fetchall() == []
 
 
-@every_method
+@every_method(lambda name, _: name == "pgq migrate")
 def test_upgrade_downgrade_and_upgrade_preserve_data(
     method: Callable[[str, str, str, Path], object],
     older: str,
@@ -184,7 +203,7 @@ def test_upgrade_downgrade_and_upgrade_preserve_data(
     finish_jobs(roles)
 
 
-@every_method
+@every_method(lambda name, release: name == "pgq migrate" or release == PREVIOUS)
 def test_every_method_gives_the_catalog_of_a_direct_installation(
     method, older, fresh_catalog, database, conn, tmp_path
 ):

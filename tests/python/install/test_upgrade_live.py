@@ -8,7 +8,7 @@ from collections.abc import Callable, Iterator
 from concurrent.futures import Future, ThreadPoolExecutor
 from contextlib import ExitStack
 from functools import cache
-from itertools import product
+from itertools import product, starmap
 from pathlib import Path
 from threading import Event
 from typing import TYPE_CHECKING
@@ -70,8 +70,15 @@ CALLS = {
 }
 ACK = "select ack(2, 1) = 'acked'"
 
+IN_CI = [PREVIOUS, NEWEST]
+IN_LAB = OLDER[:-1]
 
-@pytest.fixture(params=release_cases(*OLDER, NEWEST))
+
+def slow(*values):
+    return pytest.param(*values, marks=pytest.mark.slow)
+
+
+@pytest.fixture(params=release_cases(*IN_CI) + [slow(release) for release in IN_LAB])
 def start(request) -> str:
     """The release at which a test's database starts."""
     return request.param
@@ -288,7 +295,7 @@ BLOCKED = {
 
 @pytest.mark.parametrize(
     ("start", "case"),
-    [*product(["0001"], BLOCKED), *product([*OLDER, NEWEST], PAUSED)],
+    [*product(["0001"], BLOCKED), *product(IN_CI, PAUSED), *starmap(slow, product(IN_LAB, PAUSED))],
     indirect=["start"],
 )
 def test_call_in_progress_succeeds_after_the_migration(

@@ -138,7 +138,6 @@ def test_a_named_application_can_replace_all_its_schedules(start, conn):
     assert stored(conn) == {"b": OLD}
 
 
-@pytest.mark.full
 def test_schedules_declared_before_the_upgrade_keep_their_service(deploy, database):
     migrate(database, to="0003", downgrade=True)
     deploy("ab"), deploy("xy", prune=False)
@@ -250,7 +249,6 @@ def test_declared_schedule_equals_a_direct_call(client):
         client.declare_schedules("x", [arguments, arguments])
 
 
-@pytest.mark.full
 def test_older_schema_has_schedules_queues_and_progress(server, start, caplog):
     def handler(job):
         assert job.get_progress() is None
