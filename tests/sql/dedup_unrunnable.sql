@@ -3,7 +3,7 @@ begin;
 set local search_path = pgq_sql, tap, public;
 \ir support/frozen_clock.sql
 \ir support/helpers.sql
-select plan(133);
+select plan(135);
 
 create function pg_temp.pass(duration interval) returns void language sql as $$
   select pg_temp.at((_now() + duration)::text)
@@ -73,6 +73,13 @@ select case j.dedup_key
 from claim('late', 'w', 3) c join jobs j using (job_id);
 select is((select outcome from enqueue('late', dedup_key => k)), expected, 'a job that is ' || k)
 from (values ('soon', 'existing'), ('late', 'inserted'), ('waiting', 'existing')) v (k, expected);
+select enqueue('late', dedup_key => 'exact');
+select retry(job_id, token, delay => '1 min') from claim('late', 'w', 9);
+select is((enqueue('late', dedup_key => 'exact')).outcome, 'inserted',
+  'a job that is due as it expires');
+select suspend(job_id) from enqueue('late', dedup_key => 'suspended');
+select is((enqueue('late', dedup_key => 'suspended')).outcome, 'existing',
+  'a job that is suspended');
 
 -- release_dedup_key agrees with enqueue.
 create temp table prepared as

@@ -3,7 +3,7 @@ begin;
 set local search_path = pgq_sql, tap, public;
 \ir support/frozen_clock.sql
 \ir support/helpers.sql
-select plan(7);
+select plan(8);
 
 select create_queue('q', retry_delay => '1 min');
 select enqueue('q', '"asked"', dedup_key => 'asked');
@@ -34,6 +34,12 @@ select pg_temp.at((_now() + '2 min')::text);
 select is(pg_temp.take(), 'first', 'the retry runs first');
 select pg_temp.settle('ack', 'first');
 select is(pg_temp.take(), 'second', 'the latest payload runs last');
+
+select enqueue('q', '"old"', dedup_key => 'e', group_key => 'e', expires_in => '1 day');
+select retry(job_id, token, delay => '1 h') from claim('q', 'w') where group_key = 'e';
+select enqueue('q', '"new"', dedup_key => 'e', group_key => 'e', dedup_mode => 'replace');
+select is((select run_at from jobs where dedup_key = 'e'), _now() + '1 h',
+  'it keeps the delay of a slot holder that has not expired yet');
 
 select * from finish();
 rollback;

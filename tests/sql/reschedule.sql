@@ -3,7 +3,7 @@ begin;
 set local search_path = pgq_sql, tap, public;
 \ir support/frozen_clock.sql
 \ir support/helpers.sql
-select plan(44);
+select plan(48);
 
 create function pg_temp.move(payload text, delay interval) returns text language sql as $$
   select reschedule(pg_temp.id(payload), _now() + delay)
@@ -86,6 +86,17 @@ select pg_temp.move('w1', '10 min'), resume_group('q', 'w');
 select is(pg_temp.drain(), 'w2', 'resume_group keeps a time that equals the end of the pause');
 select pg_temp.pass('10 min');
 select is(pg_temp.drain(), 'w1', 'that job runs at its time');
+
+select pg_temp.put_group('s1 s2', 's'), suspend(pg_temp.id('s1')), pg_temp.move('s1', '1 min');
+select pg_temp.pass('1 min');
+select is(pg_temp.drain(), 's2', 'a suspended job of a group stays suspended');
+select resume(pg_temp.id('s1'));
+select is(pg_temp.take(), 's1', 'until it is resumed');
+select pg_temp.settle('release', 's1'), pg_temp.move('s1', '1 hour');
+select suspend(pg_temp.id('s1')), resume(pg_temp.id('s1'));
+select is(pg_temp.drain(), '', 'a slot holder keeps its time through a suspension');
+select pg_temp.pass('1 hour');
+select is(pg_temp.drain(), 's1', 'and runs at that time');
 
 -- Expiry.
 select create_queue('expiring', expires_in => '5 min');

@@ -1,7 +1,7 @@
--- A claim reads the clock again after maintenance.
+-- A claim reads the clock again after maintenance and after it evaluates dependencies.
 begin;
 set local search_path = pgq_sql, tap, public;
-select plan(2);
+select plan(3);
 
 create or replace function _run_maintenance(queue_id bigint, sweep_due boolean, lanes_idle boolean)
 returns boolean language sql as $$
@@ -18,6 +18,19 @@ select cmp_ok((select lease_until from jobs), '>=',
 select cmp_ok(_next_maintenance_at((_find_queue('q')).id), '>=',
   date_part('epoch', current_setting('test.maintained_at')::timestamptz) + 0.05,
   'the pause before the next maintenance starts at the end of a long one');
+
+create or replace function _evaluate_lane_heads(queue_id bigint, n integer)
+returns void language sql as $$
+  select pg_sleep(0.001);
+  select set_config('test.evaluated_at', _now()::text, true);
+$$;
+
+select job_id as id from enqueue('q') \gset
+select enqueue('q', depends_on => array[:id]);
+select lease_until from claim('q', 'w') \gset
+select cmp_ok(:'lease_until'::timestamptz, '>=',
+  current_setting('test.evaluated_at')::timestamptz + '1 min',
+  'the evaluation of dependencies does not shorten the lease');
 
 select * from finish();
 rollback;

@@ -2,7 +2,7 @@
 begin;
 set local search_path = pgq_sql, tap, public;
 \ir support/frozen_clock.sql
-select plan(72);
+select plan(74);
 
 create function pg_temp.later(span interval) returns void language sql as $$
   select set_config('test.ahead', (_now() - now() + span)::text, true)
@@ -230,6 +230,13 @@ select wait_for_any(job_id, token, 'reply', '{reply}'), release(job_id, token, '
 select _add_to_series((_find_queue('mixed')).id, _now(), '{"retried": 20}');
 select matches((select detail from failing), format('such as job %s$', :first_id),
   'a newer job that failed and now waits hides no failures');
+select enqueue('mixed');
+select claim('mixed', 'w');
+select matches((select detail from failing), format('such as job %s$', :first_id),
+  'nor does a newer job that is running');
+select job_id as third_id from enqueue('mixed', priority => 1, options => '{"attempt": 3}') \gset
+select matches((select detail from failing), format('3 or more times, such as job %s$', :third_id),
+  'the example of repeated failures is a job that has them');
 
 select * from finish();
 rollback;

@@ -89,6 +89,14 @@ def test_parking_locks_each_paused_group_that_it_holds(queue):
         assert scalar(queue, GROUP_LOCKS) == scalar(queue, PARKED) == 16
 
 
+def test_parking_locks_a_group_whose_first_job_is_locked(queue, connect):
+    queue.execute("select enqueue('q', group_key => 'g1') from generate_series(1, 100)")
+    connect(autocommit=False).execute("select pgq_sql.signal(1, 'approved')")
+    with queue.transaction():
+        assert scalar(queue, PARK)
+        assert scalar(queue, GROUP_LOCKS) == 1
+
+
 def test_a_claim_does_not_lock_a_group_whose_own_slot_is_taken(queue):
     stop_groups(queue, 1)
     queue.execute("select set_group_limits('q', 'g1', 1), enqueue('q', group_key => 'a')")

@@ -158,6 +158,12 @@ def test_a_job_that_is_postponed_during_a_change_continues(stage, slots, stop, l
     assert_continues(stage, slots, [2, 3, 4, 5, 6])
 
 
+def test_a_job_that_is_postponed_during_the_change_of_another_group_stays_so(stage):
+    stage.select("pause_group('q', 'g', duration => '10 min')")
+    assert overlap(stage, "set_group_limits('q', 'other', 5)", CLAIM) == []
+    assert stage.select(RECHECK, POSTPONED) == [1]
+
+
 @lifts
 def test_a_change_commits_just_before_a_claim_holds_the_group(stage, slots, stop, lift):
     stage.select(*stop, ACK_RUNNING, ENQUEUE)

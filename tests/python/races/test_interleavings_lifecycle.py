@@ -83,6 +83,11 @@ def test_concurrent_calls(stage, race):
     stage.race(race)
 
 
+def test_a_claim_skips_a_locked_expired_job_of_another_queue(stage):
+    given = ["create_queue('other')", *["enqueue('other', expires_in => '1 h')"] * 2]
+    stage.race(Race(given, "cancel(1)", late(CLAIM), None, [(2, "dead", 0, 0)]))
+
+
 def test_job_in_legacy_history_is_restored_once(stage):
     stage.select(*cancelled)
     stage.conn.execute(

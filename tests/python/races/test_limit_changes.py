@@ -178,6 +178,10 @@ def test_open_claims_that_parked_jobs_can_each_pause_a_group(stage):
         assert run_step(second, "pause_group('q', 'c')") is True
 
 
+def test_an_unchanged_group_limit_does_not_wait_for_a_claim_that_parked_jobs(stage):
+    assert overlap(stage, CLAIM, "alter_queue('q', group_limit => 1)") is False
+
+
 def test_alter_queue_does_not_wait_for_a_claim_under_a_queue_limit(stage):
     stage.select("alter_queue('q', max_running => 9)", "enqueue('q')", CLAIM, "enqueue('q')")
     assert overlap(stage, CLAIM, "alter_queue('q', max_running => 3)") is True

@@ -6,6 +6,8 @@ from harness.races.interleaving import Stage, run_step
 from support.injection import BLOCK, blocked_call, inject, insert_at, redefine
 
 ENQUEUE = "enqueue('q', group_key => 'g')"
+BACKLOG = """count(*) from enqueue_many(
+    'q', array_fill('1'::jsonb, '{5500}'), group_keys => array_fill('g'::text, '{5500}'))"""
 ROUND_ROBIN = """alter_queue('q', options => '{"group_order": "round_robin"}')"""
 LIMITS = {
     "one slot": "1",
@@ -105,9 +107,7 @@ def test_a_candidate_changes_before_the_claim_locks_it(stage):
 
 @limits
 def test_the_backlog_behind_a_locked_job_hides_no_other_job(stage, limit):
-    keys = "group_keys => array_fill('g'::text, '{5500}')"
-    backlog = f"count(*) from enqueue_many('q', array_fill('1'::jsonb, '{{5500}}'), {keys})"
-    stage.select(limit, backlog, "enqueue('q', group_key => 'h')", "enqueue('q')")
+    stage.select(limit, BACKLOG, "enqueue('q', group_key => 'h')", "enqueue('q')")
     claim = "array(select job_id from claim('q', 'w', 2))"
     sender = stage.session()
     with sender.transaction():
@@ -116,3 +116,12 @@ def test_the_backlog_behind_a_locked_job_hides_no_other_job(stage, limit):
         stage.select(RECHECK)
     assert stage.select("job_id from pop('q')") == 1
     assert stage.select(RECHECK, "job_id from pop('q')") == 2
+
+
+def test_the_backlog_behind_a_running_and_a_locked_job_hides_no_other_job(stage):
+    stage.select(LIMITS["queue"], ENQUEUE, f"count(*) from {CLAIM}", BACKLOG, "enqueue('q')")
+    claim = "array(select job_id from claim('q', 'w'))"
+    sender = stage.session()
+    with sender.transaction():
+        run_step(sender, "signal(2, 'approved')")
+        assert [job for _ in range(3) for job in stage.select(claim)] == [5502]
