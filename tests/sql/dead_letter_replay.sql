@@ -3,7 +3,7 @@ begin;
 set local search_path = pgq_sql, tap, public;
 \ir support/clock.sql
 \ir support/helpers.sql
-select plan(58);
+select plan(59);
 
 select create_queue(name) from string_to_table('letters other', ' ') name;
 select create_queue('plain', keep_done => '1 h', retry_delay => '7 s');
@@ -197,6 +197,16 @@ select import_jobs(lines) from exported;
 select pg_temp.swept();
 select redrive_queue('letters');
 select is(pg_temp.states(), 'p:waiting a:waiting b:ready', 'the tree survives an import');
+select pg_temp.reset();
+
+select pg_temp.dead_tree();
+create temp table elsewhere as select array(
+  select replace(e, '"token": 0', '"token": ' || (5::bigint << 32)) from export_jobs() e) as lines;
+select pg_temp.reset();
+select import_jobs(lines) from elsewhere;
+select redrive_queue('letters');
+select is(max(token), 0::bigint, 'a replay does not take the epoch of another installation')
+from jobs;
 select pg_temp.reset();
 
 -- Dependents.

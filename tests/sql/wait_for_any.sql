@@ -3,7 +3,7 @@ begin;
 set local search_path = pgq_sql, tap, public;
 \ir support/frozen_clock.sql
 \ir support/helpers.sql
-select plan(34);
+select plan(35);
 
 create function pg_temp.later(span interval) returns void language sql as $$
   select set_config('test.ahead', (_now() - now() + span)::text, true);
@@ -80,6 +80,9 @@ select is(pg_temp.claimed(), '1/2', 'it has another attempt');
 select is(
   (select string_agg(attempt || ' ' || error, ', ' order by number) from job_errors),
   '1 one, 1 two', 'and keeps its error history');
+
+select pg_temp.later('1 day');
+select is(restart_attempts(id, token), 'lost', 'an expired lease restarts nothing') from job;
 
 select * from finish();
 rollback;

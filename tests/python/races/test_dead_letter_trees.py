@@ -3,6 +3,8 @@
 import psycopg
 import pytest
 
+from harness.races.interleaving import Race
+from support.injection import BLOCK, blocked_call, inject, wrap
 from support.upgrade import column, value
 
 TREE = '{"queue": "parents", "children": [{"queue": "parts"}]}'
@@ -25,6 +27,7 @@ def sessions(connect):
 
 def test_a_tree_with_a_locked_dead_letter_is_skipped(sessions):
     first, second = sessions
+    second.execute("set lock_timeout = '1 s'")
     with first.transaction():
         first.execute("select signal(job_id, 'seen') from jobs where queue = 'parts.dead'")
         assert column(second, "select queue from redrive_queue('parents.dead')") == []
@@ -60,3 +63,33 @@ def test_a_replay_above_read_committed_warns_about_signals(sessions):
     assert warnings == [
         "signals sent to job 3 since this transaction began are not passed to job 1"
     ]
+
+
+def test_a_dead_letter_that_is_claimed_during_a_replay_stays(sessions):
+    first, second = sessions
+    inject(first, wrap("_dead_tree_ids", after=BLOCK))
+    replay = "select array_agg(queue) from redrive_queue('parents.dead')"
+    with blocked_call(first, second, replay) as call:
+        assert value(first, "select count(*) from claim('parts.dead', 'w')") == 1
+    assert call.end() == ["parents"]
+
+
+CHILD_WITH_LETTERS = [
+    "create_queue('letters')",
+    "create_queue('parts', dead_letter_queue => 'letters')",
+    "enqueue('q')",
+    "enqueue('parts', parent_id => 1)",
+]
+
+
+def test_redrive_leaves_a_dead_letter_whose_claim_it_waited_for(stage):
+    given = [*CHILD_WITH_LETTERS, "dead_letter_job(1)"]
+    redrive = "array_agg(job_id) from redrive('{1}')"
+    final_jobs = [(1, "ready", 0, 0), (3, "running", 1, 1)]
+    stage.race(Race(given, "claim('letters', 'w')", redrive, [1], final_jobs, waits=True))
+
+
+def test_a_child_is_replayed_without_a_parent_whose_ack_it_waited_for(stage):
+    given = [*CHILD_WITH_LETTERS, "dead_letter_job(2)", "claim('q', 'w')"]
+    replay, then = "job_id from redrive_queue('letters')", {"parent_id from jobs": None}
+    stage.race(Race(given, "ack(1, 1)", replay, 2, [(2, "ready", 0, 0)], waits=True, then=then))

@@ -51,3 +51,12 @@ def test_sweep_rechecks_a_range_that_was_passed_after_its_statement_began(stage)
         end $$"""
     )
     assert stage.job_states() == dead(2)
+
+
+def test_sweep_skips_a_locked_job_that_blocked_a_group_of_a_dropped_queue(stage):
+    given = [
+        "alter_queue('q', dead_group => 'block', keep_dead => '1 hour')",
+        "dead_letter_job(job_id) from enqueue('q', group_key => 'g')",
+        "drop_queue('q')",
+    ]
+    stage.race(Race(given, LOCK_JOB, PURGE, 0, [], then={PURGE: 1}))

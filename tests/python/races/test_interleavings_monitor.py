@@ -51,3 +51,11 @@ def test_sweep_leaves_locked_rows_to_the_next_sweep(conn, other, table, time):
     conn.execute(CLOCK.format(3))
     other.execute("select sweep()")
     assert conn.execute(old_rows).fetchall() == []
+
+
+def test_a_report_skips_locked_task_figures_that_have_expired(conn, other):
+    conn.execute(CLOCK.format(1))
+    with conn.transaction():
+        assert conn.execute("select from task_minute for update").rowcount == 1
+        other.execute(f"select {REPORT}")
+    assert conn.execute("select completed from task_stats('q')").fetchall() == [(1,)]

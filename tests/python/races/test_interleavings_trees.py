@@ -343,3 +343,20 @@ def test_cancel_of_many_trees_waits_for_a_locked_child(stage):
             wait_for_lock(stage.conn, canceller.info.backend_pid)
         assert call.end() == 4
     assert stage.job_states() == NONE
+
+
+def test_cancel_of_many_trees_locks_the_other_children_before_it_waits(stage):
+    stage.select(*children_running, CHILD)
+    worker, canceller = stage.session(), stage.session()
+    with canceller.transaction():
+        for _ in range(10):
+            canceller.execute(
+                "select cancel_tree(job_id) from enqueue_tree(%s) where ordinal = 1",
+                ['{"queue": "q", "children": [{}]}'],
+            )
+        with worker.transaction():
+            assert run_step(worker, "ack(2, 1)") == "acked"
+            call = Call(canceller, "select cancel_tree(1)")
+            wait_for_lock(stage.conn, canceller.info.backend_pid)
+            claimed = stage.select(CLAIM)
+        assert (claimed, call.end()) == (None, 3)

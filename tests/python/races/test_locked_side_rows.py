@@ -93,6 +93,14 @@ def test_discard_keeps_the_row_through_which_sweep_finds_a_locked_signal(stage):
     assert stage.select(late("count(*) from sweep()"), left) == 0
 
 
+def test_discard_leaves_a_locked_wait_to_sweep(stage):
+    wait = "wait_for_any(1, 1, 'review', '{yes,no}')"
+    given = ["enqueue('q')", "claim('q', 'w')", wait, "dead_letter_job(1)"]
+    left = "count(*) from job_wait"
+    stage.race(Race(given, lock_all("job_wait"), "discard_dead(array[1])", 1, [], then={left: 1}))
+    assert stage.select(late("count(*) from sweep()"), left) == 0
+
+
 def test_redrive_skips_a_locked_purge_time(stage):
     given = ["""enqueue('q', options => '{"keep_dead": "1 hour"}')""", "dead_letter_job(1)"]
     redrive, then = "count(*) from redrive('{1}')", {"count(*) from dead_purge": 1}

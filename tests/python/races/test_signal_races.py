@@ -3,7 +3,7 @@
 import pytest
 
 from harness.races.interleaving import Race, late, run_step
-from support.injection import NO_SWEEP, blocked_call, inject, insert_at, replace_at, wrap
+from support.injection import BLOCK, NO_SWEEP, blocked_call, inject, insert_at, replace_at, wrap
 from support.servers import wait_for_lock
 from support.sql import Call, scalar
 from support.watermarks import advance_watermark, claim
@@ -186,3 +186,44 @@ def test_a_wait_that_an_open_sweep_has_locked_ends_in_a_later_run(stage, given, 
     then = {late("attempt from claim('q', 'w')"): 1, late(wait): outcome}
     token = stage.select("token + 1 from job")
     stage.race(Race([], "sweep()", wait, "waiting", [(1, "running", 1, token)], then=then))
+
+
+@pytest.mark.parametrize("kind", ["wait", "signal"])
+def test_a_job_is_not_due_at_once_while_a_row_of_its_wait_is_locked(stage, kind):
+    """Otherwise it would run again and again until the sweep that holds the lock commits."""
+    begin = """wait_for_any(1, 1, 'go', '{go}', options => '{"release": false}')"""
+    given = ["enqueue('q')", "claim('q', 'w')", begin, SIGNAL]
+    lock = f"1 from job_step where is_signal = {kind == 'signal'} for update"
+    then = {
+        "run_at >= enqueued_at + interval '1 s' from jobs": True,
+        late("attempt from claim('q', 'w')"): 1,
+    }
+    stage.race(Race(given, lock, WAIT, "waiting", [(1, "running", 1, 2)], then=then))
+
+
+def test_a_woken_parent_that_gains_a_child_before_its_claim_is_evaluated_again(stage):
+    stage.select("create_queue('c')", "enqueue('q')", "claim('q', 'w')")
+    stage.select("enqueue('c', parent_id => 1)", WAIT, SIGNAL, "enqueue('q', priority => 1)")
+    assert stage.select("job_id from claim('q', 'w')") == 3
+    stage.select("enqueue('c', parent_id => 1)", "ack(job_id, token) from claim('c', 'w', 2)")
+    assert stage.select("children from claim('q', 'w')") == 2
+
+
+def test_a_signal_wakes_a_parent_whose_child_has_not_ended(stage):
+    stage.select("create_queue('c')", "enqueue('q')", "claim('q', 'w')")
+    stage.select("enqueue('c', parent_id => 1)", WAIT, SIGNAL)
+    assert claim(stage.conn) == [1]
+
+
+def test_a_stalled_claim_does_not_make_a_running_parent_run_again(worker, session):
+    worker.execute("select create_queue('c'), enqueue('q', depends_on => '{1}')")
+    worker.execute("select ack(1, 1)")
+    inject(worker, NO_SWEEP, wrap("_evaluate_deps", before=BLOCK))
+    with blocked_call(worker, session(), "select count(*) from claim('q', 'w')") as call:
+        assert claim(worker) == [2]
+        worker.execute("""select wait_for_any(2, 1, 'go', '{go}', options => '{"release": false}'),
+            enqueue('c', parent_id => 2)""")
+    assert call.end() == 0
+    worker.execute("select ack(job_id, token) from claim('c', 'w')")
+    assert run_step(worker, "ack(2, 1)") == "acked"
+    assert claim(worker) == []

@@ -68,6 +68,15 @@ def test_a_claim_does_not_read_all_of_a_large_tree(db):
     assert work[1] < 1.5 * work[0]
 
 
+def test_a_new_child_of_a_job_in_a_wait_does_not_read_the_other_children(db):
+    db.execute("select create_queue('children'), enqueue('q'), claim('q', 'w')")
+    db.execute("""
+        select enqueue_many('children', array_fill('1'::jsonb, '{300}'), parent_id => 1);
+        select wait_for(1, 1, 'go')""")
+    child = "select enqueue('children', parent_id => 1); set constraints all immediate"
+    assert reads(db, child) < 100
+
+
 def test_a_sweep_ends_one_large_tree_and_ends_it_whole(db):
     db.execute("select create_queue('children')")
     for _ in range(3):
@@ -128,6 +137,15 @@ def test_no_claim_is_empty_while_dependents_are_deferred(db, function):
     while jobs := db.execute(f"select ack(job_id, token) from {function}('q', 'w', 7)").rowcount:
         finished += jobs
     assert finished == 50
+
+
+def test_a_claim_takes_the_dependents_that_it_has_just_unparked(db):
+    fan_out(db, 20)
+    db.execute(CLAIM)
+    db.execute("select ack(1, 1); create sequence ticks")
+    now = "return timestamptz '2100-01-01Z' + nextval('ticks') * interval '1 us';"
+    inject(db, redefine("_now", now))
+    assert scalar(db, "select count(*) from claim('q', 'w', 100)") == 20
 
 
 def test_claims_do_not_keep_retrying_a_locked_dependent(db, database):
