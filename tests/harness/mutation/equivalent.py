@@ -20,7 +20,6 @@ EQUIVALENT = {
     "_advance_watermarks/comparison/j.run_at < horizon": "moves a boundary by one microsecond",
     "_apply_import/clock/_now() (after r.depth) = 1 then)": "due for a sweep either way",
     "_apply_import/clock/_now() (after r.number = 1 then)": "due for a sweep either way",
-    "_apply_on_dead/fence/j.lease_until is null": "an unevaluated job cannot be claimed",
     "_apply_on_dead/lock/for update skip locked": "_evaluate_deps has locked the rows",
     "_apply_on_dead/wait/skip locked": "_evaluate_deps has locked the rows",
     "_backlogged_groups/comparison/g.ready > target.group_limit": "examines an extra group",
@@ -33,6 +32,12 @@ EQUIVALENT = {
     "_blocked_in_group/comparison/(coalesce(j.resume_at, j.run_at), j.id) < (coalesce(holder.resume_at, holder.run_at), holder.id)": (
         "the job is due, so it cannot match itself"
     ),
+    "_clear_side_rows/lock/for update (after e.number = 1)": (
+        "the delete also locks the first error before the others"
+    ),
+    "_clear_side_rows/lock/for update (after is not null)": (
+        "the delete waits for the same rows, and a sweep skips the others"
+    ),
     "_defer_group_unparks/clock/_now()": "records an extra group",
     "_defer_group_unparks/comparison/(j.run_at, j.id) >= ('infinity', 0)": "no job has the id 0",
     "_claim_grouped/fence/y.lease_until is null": "a claimed row has a different ctid",
@@ -40,7 +45,7 @@ EQUIVALENT = {
     "_delete_links/lock/for update skip locked": "the delete locks the same rows",
     "_evaluate_deps/comparison/j.run_at < 'infinity'": "a suspended job stays suspended",
     "_evaluate_deps/fence/j.lease_until is null (after < 'infinity' and)": (
-        "an unevaluated job cannot be claimed"
+        "a running job whose children have ended gets the same values after its release"
     ),
     "_evaluate_deps/lock/for update skip locked": (
         "the claim also locks the job, and a new child resets its evaluation"
@@ -75,6 +80,8 @@ EQUIVALENT = {
     "_import_queues/clock/_now()": "only a lower bound for run_at",
     "_insert_job/fence/replaced.token > 0": "_set_started returns a token of 0 or null unchanged",
     "_interface/grant/_now": "_now only returns the time",
+    "_job_findings/comparison/j.attempt > 0": "_substate repeats the check",
+    "_job_findings/comparison/s.attempt > 0": "_substate repeats the check",
     "_lock_batch/clock/j.lease_until > _now()": "the settling statement repeats the check",
     "_lock_group_batch/comparison/target.group_limit > 1": "with one slot, the first job may run",
     "_lock_jobs/fence/j.lease_until is null": "the next statement locks the other jobs too",
@@ -95,6 +102,9 @@ EQUIVALENT = {
     "_reenter_job/comparison/stored.run_at < earliest": (
         "at the boundary, the job has the same run time and group position either way"
     ),
+    "_reenter_job/comparison/stored.run_at > earliest": (
+        "at the boundary, the job has the same run time and group position either way"
+    ),
     "_reserve_key/clock/existing.until > _now()": (
         "affects only a window that ends during the lock wait"
     ),
@@ -107,6 +117,10 @@ EQUIVALENT = {
         "concurrent sweeps skip each other's rows"
     ),
     "_unpark_group_jobs/comparison/s.group_limit > 1": "with one slot, both branches are equal",
+    "_unwrap_dead_letter/clock/_now()": "the same call deletes the row without reading dead_at",
+    "_wake_postponed_jobs/comparison/p.run_at > after (after = queue_id and)": (
+        "the job is already due at the boundary"
+    ),
     "ack/clock/j.lease_until > _now()": "the job cannot be claimed while ack waits for its row",
     "ack_many/clock/j.lease_until > _now()": "same reason as for ack",
     "alter_queue/clock/_now()": "only a lower bound for run_at",

@@ -215,6 +215,19 @@ def test_a_signal_wakes_a_parent_whose_child_has_not_ended(stage):
     assert claim(stage.conn) == [1]
 
 
+def test_a_stalled_claim_does_not_cancel_a_running_parent_whose_child_died(worker, session):
+    worker.execute("select create_queue('c')")
+    worker.execute("select enqueue('q', depends_on => '{1}', on_dead => 'cancel')")
+    worker.execute("select ack(1, 1)")
+    inject(worker, NO_SWEEP, wrap("_evaluate_deps", before=BLOCK))
+    with blocked_call(worker, session(), "select count(*) from claim('q', 'w')") as call:
+        assert claim(worker) == [2]
+        for step in ("enqueue('c', parent_id => 2)", "claim('c', 'w')", "dead_letter(3, 1)"):
+            worker.execute(f"select {step}")
+    assert call.end() == 0
+    assert run_step(worker, "ack(2, 1)") == "acked"
+
+
 def test_a_stalled_claim_does_not_make_a_running_parent_run_again(worker, session):
     worker.execute("select create_queue('c'), enqueue('q', depends_on => '{1}')")
     worker.execute("select ack(1, 1)")
