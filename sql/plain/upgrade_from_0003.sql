@@ -5288,10 +5288,24 @@ declare
       when a.children = 0 and exists (select from link l where l.job_id = a.id and l.child offset 0)
       then exists (select from job_step s where s.job_id = a.id and s.signal is not null offset 0)
     end);
+  final_parent constant bigint := (
+    select min(a.id)
+    from unnest(acked) a
+    where case when a.children is null and a.id <> all (parents) then
+      exists (select from link l where l.job_id = a.id and l.child offset 0)
+        and not exists (
+          select from link l where l.on_id = a.id and l.on_id > 0 and not l.child offset 0)
+    end);
   acked_job job;
   ended job[] := array[]::job[];
   items loose_end[] := array[]::loose_end[];
 begin
+  if final_parent is not null then
+    raise warning 'the job does not run again, because its new children ended before its ack'
+      using errcode = '01JQ1',
+        detail = format('job %s', final_parent),
+        hint = 'Add the children in the transaction that acks the job.';
+  end if;
   if cardinality(parents) = 0 then
     return acked;
   end if;
@@ -6355,7 +6369,7 @@ Arguments:
   dedup_for: How long the key is held. Null holds it for the life of the job.
   dedup_max_wait: With `debounce`, the longest wait after the first call. Null means no limit.
   parent_id: A live job that runs after its children have ended. A running job may add children, and
-    then runs again after them.
+    then runs again after them. If they all end before its ack, the job ends with a warning.
   depends_on: Up to 1000 live jobs that must finish first.
   on_dead: What happens to this job if a child or dependency dies or is cancelled: `run`, `cancel`
     or `hold`. Null means `run` for children and `cancel` for dependencies.
