@@ -3,8 +3,6 @@
 TASKS = """
 from pgq_sql.django import tasks
 
-pytestmark = pytest.mark.one_version
-
 @tasks.task()
 def typed(user_id: int = 0, subject: str = "") -> None: ...
 
