@@ -132,5 +132,7 @@ def test_every_tree_finishes(stage, pool):
     assert unfinished == []
     # A job is stranded only if other sessions skipped it for a transaction that rolled back.
     assert stranded < 5
-    stage.select("discard_dead(queue => 'q')", "discard_dead(queue => 'r')", "sweep()", "sweep()")
+    stage.select("discard_dead(queue => 'q')", "discard_dead(queue => 'r')")
+    # A dependent that was cancelled keeps its links for as long as the history has it.
+    stage.select("set_config('test.ahead', '40 days', false)", "sweep()", "sweep()", "sweep()")
     assert stage.select("count(*) from link") == 0
