@@ -68,6 +68,7 @@ EQUIVALENT = {
         "falls back to _next_in_groups"
     ),
     "_first_in_groups/comparison/j.run_at <= clock": "falls back to _next_in_groups",
+    "_free_slots/comparison/j.run_at <= clock": "unparks extra jobs, but claims enforce the limit",
     "_free_slots/comparison/j.run_at >= _queue_tail(target.id, clock)": (
         "unparks extra jobs, but claims enforce the limit"
     ),

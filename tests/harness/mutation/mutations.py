@@ -347,4 +347,5 @@ def install_mutant(conn: Connection, mutant: Mutant) -> None:
 
 def named(name: str) -> Mutant:
     """Returns the mutant with the given name."""
-    return next(mutant for mutant in mutants() if mutant.name == name)
+    (file,) = FUNCTIONS.glob(f"*/{name.partition('/')[0]}.sql")
+    return next(one for one in mutants_of(file.stem, file.read_text()) if one.name == name)

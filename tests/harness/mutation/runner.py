@@ -13,6 +13,7 @@ import threading
 import time
 from collections import Counter
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import suppress
 from dataclasses import dataclass, field
 from functools import cached_property
 from pathlib import Path
@@ -85,13 +86,14 @@ class MutantRunner:
         self.template = template
         """A database with the unchanged schema and pgTAP."""
         self._profile_lock = threading.Lock()
+        self._catalog_is_clean = False
 
     def killer(self, mutant: Mutant, known: str | None = None) -> str | None:
         """Returns a test that fails with the mutant, or None. Tries `known` first."""
         if mutant.kind in DECLARED:
             return self._failing_catalog_check(mutant)
-        if known is not None and self._kills(known, mutant):
-            return known
+        if known is not None and (found := self._recorded_killer(known, mutant)):
+            return found
         with self._profile_lock:
             profile = self.profile
         races = [str(file) for file in profile.order(mutant.function, RACES)[:MAX_RACE_FILES]]
@@ -161,20 +163,25 @@ class MutantRunner:
             self.server.database(self.template, prefix="mutant") as name,
             psycopg.connect(self.server.dsn(name, self.server.owner)) as conn,
         ):
-            assert _catalog_failure(conn) is None, "a catalog check fails without the mutant"
+            if not self._catalog_is_clean:
+                assert _catalog_failure(conn) is None, "a catalog check fails without the mutant"
+                self._catalog_is_clean = True
             install_mutant(conn, mutant)
             conn.execute("reset search_path")
             return _catalog_failure(conn)
 
-    def _kills(self, known: str, mutant: Mutant) -> bool:
-        """Returns whether a recorded test still exists and fails with the mutant."""
+    def _recorded_killer(self, known: str, mutant: Mutant) -> str | None:
+        """Returns the recorded test if it fails with the mutant, or else another of its file."""
         if known.endswith(".sql"):
             file = ROOT / known
-            return file.exists() and self._failing_file(mutant, [file]) is not None
-        try:
-            return ".py" in known and self.pytest(known, mutant=mutant.name) is not None
-        except LookupError:
-            return False
+            return self._failing_file(mutant, [file]) if file.exists() else None
+        if ".py" in known:
+            # A new case of a test can change the ids of the others.
+            for tests in dict.fromkeys([known, known.partition("::")[0]]):
+                with suppress(LookupError):
+                    if found := self.pytest(tests, mutant=mutant.name):
+                        return found
+        return None
 
     def _failing_file(self, mutant: Mutant | None, files: Sequence[Path]) -> str | None:
         """Returns the first of these pgTAP files that fails."""

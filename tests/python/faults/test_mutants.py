@@ -30,7 +30,7 @@ KILLERS = {
     ),
     "_sweep_lane/call/_register_producer(lane_id)": (
         "races/test_producer_registration.py::test_call_that_sets_run_at_registers_a_producer"
-        "[given9-count(*) from sweep()-1]"
+        "[given11-count(*) from sweep()-1]"
     ),
 }  # fmt: skip
 
