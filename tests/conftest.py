@@ -96,7 +96,10 @@ def pytest_ignore_collect(collection_path, config):
     return None
 
 
+@pytest.hookimpl(tryfirst=True)  # before -m selects tests
 def pytest_collection_modifyitems(config, items):
+    for item in targets.slow_cases(items):
+        item.add_marker("slow")
     if target := _target(config):
         others = [item for item in items if not targets.includes(target, item)]
         config.hook.pytest_deselected(items=others)

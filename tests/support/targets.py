@@ -6,6 +6,7 @@ Likewise, CI repeats the tests of `make test-python` on a second Python version.
 """
 
 import re
+from collections import Counter
 from functools import cache
 from pathlib import Path
 
@@ -58,23 +59,24 @@ FULL = (
 """Tests outside these paths are quick. The markers `quick` and `full` make exceptions."""
 
 VERSIONED = (
-    "races",
     "client/test_client_errors.py",
     "faults/test_crashes.py",
     "faults/test_failover.py",
-    "faults/test_unlogged.py",
     "install/test_install.py",
-    "install/test_replication.py",
-    "install/test_storage.py",
-    "install/test_upgrade_live.py",
-    "router/test_router_parity.py",
+    "races/test_concurrency.py",
+    "races/test_interleavings.py",
+    "races/test_interleavings_groups.py",
+    "races/test_interleavings_trees.py",
+    "races/test_order_races.py",
+    "races/test_timeline.py",
+    "races/test_unlogged_races.py",
+    "races/test_watermarks.py",
     "schema/test_bounded_calls.py",
     "schema/test_catalog.py",
     "schema/test_doctor.py",
     "schema/test_epoch.py",
     "schema/test_excess_privileges.py",
     "schema/test_group_cost.py",
-    "schema/test_growth.py",
     "schema/test_maintenance_cost.py",
     "schema/test_pgtap.py",
     "schema/test_plans.py",
@@ -88,9 +90,19 @@ The marker `one_version` leaves out a case whose SQL another case of the same te
 """
 
 PYTHON = (
-    "django_app",
-    "handlers",
-    "integrations/test_logging_setups.py",
+    "django_app/test_django_backend.py",
+    "django_app/test_django_backport.py",
+    "django_app/test_django_checks.py",
+    "django_app/test_django_existing_project.py",
+    "django_app/test_django_groups.py",
+    "django_app/test_django_guide.py",
+    "handlers/test_exception_groups.py",
+    "handlers/test_exits.py",
+    "handlers/test_failures.py",
+    "handlers/test_handler_timeouts.py",
+    "handlers/test_lost_leases.py",
+    "handlers/test_step_exceptions.py",
+    "handlers/test_transactions.py",
     "integrations/test_task_arguments.py",
     "integrations/test_task_definitions.py",
     "integrations/test_tasks.py",
@@ -105,15 +117,30 @@ test that depends on the version of neither Python nor Django.
 """
 
 CHILD_TARGETS = {"processes": "full", "loop in processes": "python"}
-"""The only target of a case in `PYTHON` whose mode starts a child process, which takes a second."""
+"""The only target of a case whose mode starts a child process, which takes a second."""
 
 _READS_THE_VERSION = re.compile(r"\bserver[._]version")
+
+
+def slow_cases(items):
+    """Yield the tests that belong to the lab although they have no marker `slow`."""
+    seen = Counter()
+    for item in items:
+        if item.get_closest_marker("slow"):
+            continue
+        if _runner(item) == "loop in processes" and not may_include("python", item.path):
+            yield item
+        elif sample := item.get_closest_marker("sample"):
+            test = item.nodeid.partition("[")[0]
+            if seen[test] % sample.args[0]:
+                yield item
+            seen[test] += 1
 
 
 def includes(target, item):
     """Return whether a collected test belongs to the target."""
     marker = item.get_closest_marker
-    if (only := CHILD_TARGETS.get(_runner(item))) and may_include("python", item.path):
+    if only := CHILD_TARGETS.get(_runner(item)):
         return target == only
     if target in ("versioned", "python"):
         return may_include(target, item.path) and not marker("one_version")

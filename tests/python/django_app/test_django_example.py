@@ -13,8 +13,6 @@ from support.releases import tree, versions
 from support.servers import wait_until
 from support.web import checked_page, chromium, running
 
-pytestmark = pytest.mark.one_version
-
 EXAMPLE = "examples/django"
 MANAGE = (sys.executable, "manage.py")
 TIMEOUT = 120

@@ -45,6 +45,7 @@ def test_every_release_has_one_migration():
 
 
 @pytest.mark.parametrize("driver", ["psycopg", "psycopg2"])
+@pytest.mark.sample(2)
 def test_migrate_installs_the_same_catalog(new_project, connect, database, conn, driver):
     if driver == "psycopg2":
         if util.find_spec(driver) is None:
@@ -141,7 +142,6 @@ def test_another_app_can_use_the_schema_until_its_migration_is_reversed(project,
     assert _install.installed(conn) == "0001"
 
 
-@pytest.mark.one_version
 def test_the_output_of_sqlmigrate_runs_in_psql(new_project, connect, database, conn):
     new_project.script(f"""{START}
         for name in {RELEASES!r}:

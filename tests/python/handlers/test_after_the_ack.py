@@ -63,6 +63,7 @@ async def commit_batch_and_continue(batch):
 
 @every_runner
 @pytest.mark.parametrize("way", WAYS)
+@pytest.mark.sample(2)
 def test_a_handler_continues_past_its_old_lease(mode, client, conn, caplog, way):
     job_id = client.enqueue("q", way).job_id
     report = mode.run(client, settle_and_continue)

@@ -23,8 +23,6 @@ from support.handlers import (
 )
 from support.servers import wait_until
 
-pytestmark = pytest.mark.one_version
-
 QUEUE_OPTIONS = {"max_attempts": 3}
 PROMPTLY = 10.0
 """Seconds. A worker that waits until its call times out, after 15 seconds, is too late."""

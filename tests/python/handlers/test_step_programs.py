@@ -43,6 +43,7 @@ def check(mode, client, conn, seeds):
         assert (effects, client.wait(jobs[seed], 0)) == model(program), (seed, program)
 
 
+@pytest.mark.sample(3)
 def test_effects_and_results_are_those_of_the_model(mode, client, conn):
     first = 3 * MODES.index(mode)
     check(mode, client, conn, range(first, first + 3))

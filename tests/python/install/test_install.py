@@ -38,6 +38,7 @@ def empty(empty_database: str) -> Iterator[Connection]:
 
 
 @every_method
+@pytest.mark.sample(3)
 def test_install_and_remove_under_any_schema_name(
     method: InstallMethod, empty_database: str, empty: Connection, conn: Connection, tmp_path: Path
 ) -> None:

@@ -14,6 +14,7 @@ from support.servers import ROOT, wait_until
 
 
 @pytest.mark.parametrize("encoding", ["SQL_ASCII", "LATIN1", "EUC_JP"])
+@pytest.mark.sample(2)
 def test_encodings(server, encoding):
     name = f"{server.owner}_encoded"
     with server.admin() as admin:

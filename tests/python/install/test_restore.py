@@ -46,6 +46,7 @@ def findings(conn):
     [(), ("-O",), ("-O", "-x"), ("-n", "pgq_sql", "--column-inserts", "--load-via-partition-root")],
     ids=" ".join,
 )
+@pytest.mark.sample(2)
 def test_restore_over_the_same_database(options, database, conn, connect, role, dump):
     worker = role()
     before = populate(conn, login(worker)[0])
@@ -128,6 +129,7 @@ def test_schema_only_restore(repair, target, empty_database, database, dump):
 
 
 @pytest.mark.parametrize("release", [*OLDER, NEWEST])
+@pytest.mark.sample(3)
 def test_capabilities_survive_truncating_all_tables(release, database, conn, as_role):
     _install.migrate(database, to=release, downgrade=True)
     granted = {(as_role(capability).info.user, capability) for capability in CAPABILITIES}

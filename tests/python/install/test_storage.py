@@ -43,6 +43,7 @@ def test_logged_tables_have_no_other_column_that_could_name_a_job(conn):
 
 
 @pytest.mark.parametrize("method", ["migrate", "sql", "alembic"])
+@pytest.mark.sample(2)
 def test_a_second_installation(database, conn, method):
     options = ("--schema", "hot", "--shard", "3", "--unlogged")
     if method == "migrate":

@@ -204,6 +204,7 @@ def test_upgrade_downgrade_and_upgrade_preserve_data(
 
 
 @every_method(lambda name, release: name == "pgq migrate" or release == PREVIOUS)
+@pytest.mark.sample(2)
 def test_every_method_gives_the_catalog_of_a_direct_installation(
     method, older, fresh_catalog, database, conn, tmp_path
 ):
@@ -222,6 +223,7 @@ def test_jobs_finish_after_an_upgrade(conn: Connection, as_role: AsRole) -> None
     finish_jobs(roles)
 
 
+@pytest.mark.sample(2)
 def test_jobs_of_the_new_release_finish_after_a_downgrade(
     older: str, conn: Connection, as_role: AsRole
 ) -> None:

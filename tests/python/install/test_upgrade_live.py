@@ -158,6 +158,7 @@ def test_open_producer_does_not_block_the_migration(
 
 @pytest.mark.parametrize("statement", ["table jobs", "table done_jobs", CALLS["get_job"], ACK])
 @from_0001
+@pytest.mark.sample(2)
 def test_calls_succeed_while_the_upgrade_retries(
     statement: str, session: Session, conn: Connection, pool: ThreadPoolExecutor
 ) -> None:
@@ -234,6 +235,7 @@ def test_open_producer_keeps_its_dependency(
 
 @pytest.mark.parametrize("first", [ACK, "table jobs", "table queues", "table access_grant"])
 @from_0001
+@pytest.mark.sample(2)
 def test_no_lock_order_causes_a_deadlock(
     first: str, session: Session, conn: Connection, pool: ThreadPoolExecutor
 ) -> None:
@@ -298,6 +300,7 @@ BLOCKED = {
     [*product(["0001"], BLOCKED), *product(IN_CI, PAUSED), *starmap(slow, product(IN_LAB, PAUSED))],
     indirect=["start"],
 )
+@pytest.mark.sample(2)
 def test_call_in_progress_succeeds_after_the_migration(
     case: str, start: str, end: str, session: Session, conn: Connection, pool: ThreadPoolExecutor
 ) -> None:

@@ -123,6 +123,7 @@ def total(state=None, queue=None):
     )
 
 
+@pytest.mark.sample(2)
 def test_every_place_gives_the_same_counts(dsn):
     with Client(dsn) as client:
         check_sql(dsn, client)

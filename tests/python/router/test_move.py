@@ -125,6 +125,7 @@ def test_outbox_delivers_once_across_a_move_while_a_shard_is_down(cluster, clien
         ("schedule('s', 'other', '@daily')", "select queue from pgq_sql.schedules", [("other",)]),
     ],
 )
+@pytest.mark.sample(2)
 def test_calls_for_all_shards_wait_until_the_old_copy_is_gone(
     cluster, clients, monkeypatch, call, query, expected
 ):

@@ -119,6 +119,7 @@ def test_recovery_after_a_kill_before_each_commit(cluster, older):
 
 
 @pytest.mark.parametrize("older", [(), (1,)])
+@pytest.mark.sample(2)
 def test_repeated_move_finishes_and_keeps_a_later_job_as_dead(cluster, older):
     downgrade(cluster, *older)
     fill(cluster)

@@ -137,8 +137,8 @@ def cells():
             yield pytest.param(row, FEATURES[feature], id=f"{operation}: {feature}", marks=marks)
 
 
-@pytest.mark.one_version
 @pytest.mark.parametrize(("operation", "feature"), list(cells()))
+@pytest.mark.sample(4)
 def test_cell(request, shards, operation, feature):
     if operation.needs_router:
         request.getfixturevalue("routed")

@@ -49,6 +49,7 @@ LARGE_BACKLOGS = {
 
 @pytest.mark.parametrize("call", [CLAIM, "select sweep(32)", "select sweep_queue('q', 32)"])
 @pytest.mark.parametrize("backlog", LARGE_BACKLOGS)
+@pytest.mark.sample(2)
 def test_large_jobs_are_handled_a_few_at_a_time(db, backlog, call):
     setup, rest = LARGE_BACKLOGS[backlog]
     db.execute(setup)

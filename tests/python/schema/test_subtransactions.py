@@ -87,7 +87,6 @@ REPEATED = [
 ]
 
 
-@pytest.mark.one_version
 @pytest.mark.parametrize(("subject", "call"), REPEATED, ids=[call for _, call in REPEATED])
 def test_repeated_call(conn, subject, call):
     conn.execute(SETUP)

@@ -15,27 +15,27 @@ def test_the_listed_paths_exist():
 
 
 @pytest.mark.parametrize(
-    ("folder", "source", "marker", "expected"),
+    ("path", "source", "marker", "expected"),
     [
-        ("new", "", None, {"quick"}),
-        ("new", "", "full", {"full"}),
-        ("install", "", None, {"full"}),
-        ("install", QUICK, None, {"full"}),
-        ("install", QUICK, "quick", {"quick"}),
+        ("new/test_new.py", "", None, {"quick"}),
+        ("new/test_new.py", "", "full", {"full"}),
+        ("install/test_new.py", "", None, {"full"}),
+        ("install/test_new.py", QUICK, None, {"full"}),
+        ("install/test_new.py", QUICK, "quick", {"quick"}),
         # The quick target does not import this file, so the full target must run the test.
-        ("install", "a marker imported from elsewhere", "quick", {"full"}),
-        ("handlers", "", None, {"quick", "python"}),
-        ("handlers", "", "one_version", {"quick"}),
-        ("races", "", None, {"quick", "versioned"}),
-        ("races", "", "one_version", {"quick"}),
-        ("new", "if server.version < 170000:", None, {"quick", "versioned"}),
-        ("web", "conn.info.server_version", None, {"full", "versioned"}),
-        ("new", "show server_version_num", None, {"quick", "versioned"}),
+        ("install/test_new.py", "a marker imported from elsewhere", "quick", {"full"}),
+        ("handlers/test_exits.py", "", None, {"quick", "python"}),
+        ("handlers/test_exits.py", "", "one_version", {"quick"}),
+        ("races/test_timeline.py", "", None, {"quick", "versioned"}),
+        ("races/test_timeline.py", "", "one_version", {"quick"}),
+        ("new/test_new.py", "if server.version < 170000:", None, {"quick", "versioned"}),
+        ("web/test_new.py", "conn.info.server_version", None, {"full", "versioned"}),
+        ("new/test_new.py", "show server_version_num", None, {"quick", "versioned"}),
     ],
 )
-def test_targets_of_a_test(folder, source, marker, expected, tmp_path, monkeypatch):
+def test_targets_of_a_test(path, source, marker, expected, tmp_path, monkeypatch):
     monkeypatch.setattr(targets, "TESTS", tmp_path)
-    file = tmp_path / folder / "test_new.py"
+    file = tmp_path / path
     file.parent.mkdir()
     file.write_text(source)
     item = SimpleNamespace(path=file, get_closest_marker=lambda name: name == marker)
@@ -46,10 +46,10 @@ def test_targets_of_a_test(folder, source, marker, expected, tmp_path, monkeypat
 @pytest.mark.parametrize(
     ("file", "runner", "expected"),
     [
-        ("handlers/test_outcomes.py", "threads", {"quick", "python"}),
-        ("handlers/test_outcomes.py", "processes", {"full"}),
-        ("handlers/test_outcomes.py", "loop in processes", {"python"}),
-        ("integrations/test_task_trees.py", "loop in processes", {"full"}),
+        ("handlers/test_exits.py", "threads", {"quick", "python"}),
+        ("handlers/test_exits.py", "processes", {"full"}),
+        ("handlers/test_exits.py", "loop in processes", {"python"}),
+        ("worker/test_steps.py", "processes", {"full"}),
     ],
 )
 def test_a_case_with_a_child_process_runs_once(file, runner, expected):
@@ -59,3 +59,27 @@ def test_a_case_with_a_child_process_runs_once(file, runner, expected):
         callspec=SimpleNamespace(params={"mode": SimpleNamespace(runner=runner)}),
     )
     assert {name for name in targets.NAMES if targets.includes(name, item)} == expected
+
+
+def case(name, file="handlers/test_outcomes.py", runner=None, **markers):
+    return SimpleNamespace(
+        nodeid=f"{file}::{name}",
+        path=targets.TESTS / file,
+        get_closest_marker={one: SimpleNamespace(args=args) for one, args in markers.items()}.get,
+        callspec=SimpleNamespace(params={"mode": SimpleNamespace(runner=runner)}),
+    )
+
+
+def test_ci_runs_every_nth_of_the_cases_that_are_not_slow():
+    first = [case(f"first[{n}]", sample=[3]) for n in range(5)]
+    second = [case(f"second[{n}]", sample=[2]) for n in range(3)]
+    items = [case("first[slow]", sample=[3], slow=[]), *first, case("other"), *second]
+    assert list(targets.slow_cases(items)) == [first[1], first[2], first[4], second[1]]
+
+
+def test_a_case_for_the_second_python_is_slow_if_that_target_omits_its_file():
+    listed = case("test", "handlers/test_exits.py", "loop in processes")
+    omitted = case("test", "handlers/test_outcomes.py", "loop in processes")
+    assert list(targets.slow_cases([listed, omitted, case("test", runner="processes")])) == [
+        omitted
+    ]
