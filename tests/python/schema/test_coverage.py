@@ -1,15 +1,14 @@
 """Measures the pgTAP tests' statement and branch coverage with plpgsql_check's profiler."""
 
-import os
-import subprocess
 from contextlib import closing
 
 import psycopg
 import pytest
+from psycopg.conninfo import make_conninfo
 
 from support import pgtap
 from support.fixtures import CHOICE
-from support.servers import Choice, install, psql
+from support.servers import Choice, install
 from support.upgrade import RETIRED
 
 STATEMENTS = 0.95
@@ -27,6 +26,13 @@ COVERAGE = """
       -- The profiler fails on polymorphic functions.
       and 'anyarray'::regtype <> all (p.proargtypes::oid[])
     order by 3, 4, 1"""
+
+# The arguments of setval that restore each sequence to its present state.
+SEQUENCES = """
+    select format('%I.%I', schemaname, sequencename), coalesce(last_value, start_value),
+      last_value is not null
+    from pg_sequences
+    where schemaname = 'pgq_sql'"""
 
 
 @pytest.fixture
@@ -58,14 +64,12 @@ def admin(profiled):
 
 @pytest.mark.slow
 def test_coverage(profiled, admin):
+    # The profiler counts by database, so the files share one. Each expects a new installation,
+    # and its rollback does not restore the sequences.
+    sequences = admin.execute(SEQUENCES).fetchall()
     for path in pgtap.FILES:
-        subprocess.run(
-            [psql(), "-X", "-q", "-f", path, profiled],
-            env={**os.environ, "PGOPTIONS": "-c plpgsql_check.profiler=on"},
-            capture_output=True,
-            check=False,
-            timeout=120,
-        )
+        pgtap.run(path, make_conninfo(profiled, options="-c plpgsql_check.profiler=on"))
+        admin.cursor().executemany("select setval(%s, %s, %s)", sequences)
 
     admin.execute("set search_path = pgq_sql")  # the profiler ignores the functions' SET clauses
     rows = admin.execute(COVERAGE, [RETIRED]).fetchall()
