@@ -3,7 +3,7 @@ begin;
 set local search_path = pgq_sql, tap, public;
 \ir support/frozen_clock.sql
 \ir support/helpers.sql
-select plan(28);
+select plan(38);
 
 create function pg_temp.find(filter jsonb, after bigint default 0, n integer default 100)
 returns text language sql as $$
@@ -52,6 +52,32 @@ from unnest(array['[]', '{"queue": null}', '{"state": []}', '{"state": ["late"]}
 select throws_ok($$ select find_jobs('{"colour": 1}') $$, 'JQ005', 'unknown filter key');
 select throws_ok($$ select find_jobs('{"queue": "none"}') $$, 'JQ001');
 select throws_ok($$ select count_matching('{}', -1) $$, '22023', 'bound must not be negative');
+
+select is(pg_temp.find('{"queue": "q", "order": "descending"}'), 'later running dead done',
+  'descending order');
+select is(pg_temp.find('{"queue": "q", "order": "descending"}', pg_temp.id('running'), 1), 'dead',
+  'its next page has lesser ids');
+select throws_ok($$ select find_jobs('{"order": "newest"}') $$, '22023', null, 'an unknown order');
+select throws_ok($$ select count_matching('{"order": "ascending"}') $$, 'JQ005', null,
+  'only find_jobs accepts an order');
+
+select enqueue_tree('{"queue": "other", "payload": "parent", "children": [
+  {"payload": "a", "children": [{"payload": "grandchild"}]}, {"payload": "b"}, {"payload": "c"}]}');
+select jsonb_build_object('parent_id', pg_temp.id('parent')) as children \gset
+select is(pg_temp.find(:'children'), 'a b c', 'the children of a job');
+select is(pg_temp.find(:'children', pg_temp.id('a'), 1), 'b', 'a page of children');
+select is(pg_temp.find(:'children'::jsonb || '{"order": "descending"}', pg_temp.id('c')), 'b a',
+  'in descending order');
+select is(count_matching(:'children'::jsonb || '{"state": "ready"}'), 2::bigint,
+  'other keys narrow the children');
+
+select dead_letter_job(pg_temp.id('b'), 'no user 42');
+select dead_letter_job(pg_temp.id('c'), 'no user 7');
+select results_eq(
+  $$ select origin, pattern, count from count_matching_by_error('{"error_has": "no user"}') $$,
+  $$ values ('other', 'no user #', 2::bigint) $$, 'matching dead jobs are counted by error');
+select is_empty($$ select count_matching_by_error('{"queue": "q", "error_has": "no user"}') $$,
+  'those of other queues are not');
 
 select * from finish();
 rollback;

@@ -2,7 +2,7 @@
 begin;
 set local search_path = pgq_sql, tap, public;
 \ir support/clock.sql
-select plan(25);
+select plan(29);
 select create_queue('q', keep_done => '1 day');
 select enqueue_many('q', array['1', '2', '3']::jsonb[]);
 create temp table j as
@@ -79,6 +79,11 @@ select is((select progress from get_job(:one) where state = 'done'), '"c"',
 select dead_letter(:two, 1);
 select is((select progress from get_job(:two) where state = 'dead'), '"two"',
   'a dead job keeps its progress');
+
+select is(get_progress(:two), '"two"', 'get_progress returns the last progress');
+select is(get_progress(:three), null, 'or null if there is none');
+select is(get_progress(-1), null, 'or if the job does not exist');
+select throws_ok('select get_progress(null)', '22023', null, 'a null job_id is rejected');
 
 select * from finish();
 rollback;
