@@ -85,6 +85,18 @@ def test_parent_moves_to_the_dead_letter_queue_while_its_child_is_acked(stage):
     assert stage.select("outcome from child_results(1)") == "acked"
 
 
+def test_dead_parent_is_discarded_while_its_child_is_acked(stage):
+    """discard_dead skips the link that the ack has locked."""
+    stage.select(*child_running)
+    worker, other = stage.session(), stage.session()
+    other.execute("set statement_timeout = '5s'")
+    with worker.transaction():
+        assert run_step(worker, "ack(2, 1)") == "acked"
+        assert run_step(other, "dead_letter(1, 1)") == "dead"
+        assert run_step(other, "discard_dead('{1}')") == 1
+    assert stage.job_states() == []
+
+
 def test_sweep_skips_a_locked_child_of_a_dead_parent(stage):
     stage.select(*child_running)
     worker, other = stage.session(), stage.session()
