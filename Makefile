@@ -127,7 +127,6 @@ check: $(VENV)/.installed-node ## run the linters and type checkers, and verify 
 sql: $(VENV)/.installed-dev ## build the installation files and the Python description of sql/
 	$(BIN)/python tools/build_sql_indexes.py
 	$(BIN)/python tools/build_sql.py
-	$(BIN)/python tools/build_plain_sql.py
 	$(BIN)/python tools/build_sql_interface.py
 
 sync: $(VENV)/.installed-dev ## generate the synchronous client from the asynchronous one
@@ -141,8 +140,9 @@ reference: $(VENV)/.installed-dev ## generate the SQL, Python and command-line r
 docs: $(VENV)/.installed-docs $(if $(shell command -v npm),$(MERMAID)) ## build the manual as a site in build/site, and check its links
 	@$(BIN)/python tools/build_docs.py
 
-freeze: $(VENV)/.installed-dev ## make the current release's files immutable
+freeze: $(VENV)/.installed-dev ## make the current release's files immutable, and write sql/plain
 	$(BIN)/python tools/build_sql.py --freeze
+	$(BIN)/python tools/build_plain_sql.py
 
 bench: $(VENV)/.installed-bench ## run the benchmarks
 	$(BIN)/python -W ignore -m bench.run $(ARGS)

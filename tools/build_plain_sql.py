@@ -1,7 +1,9 @@
 """Build the files for migration tools in sql/plain from migrations/releases.
 
-sql/plain has the installation and the upgrade from the previous release. --check fails if they are
-out of date. --archive writes an archive that also has the upgrades from all earlier releases.
+When a release is frozen, sql/plain gets its installation and the upgrade from the release before
+it. The upgrade files of earlier releases stay as they are. --check fails if the current release is
+frozen and its files are out of date. --archive writes an archive with the installation of the
+current release and the upgrades to it from all earlier ones.
 """
 
 from __future__ import annotations
@@ -13,6 +15,7 @@ import tempfile
 from collections.abc import Iterable, Sequence
 from pathlib import Path
 
+import build_sql
 from pgq_sql._schema import _install, _plain, _releases
 from pgq_sql._schema._releases import BASE
 from pgq_sql._schema._versions import PACKAGE
@@ -32,10 +35,14 @@ def scripts(starts: Iterable[str]) -> dict[str, bytes]:
     }
 
 
+def release_files() -> dict[str, bytes]:
+    """Return the files that the current release writes to sql/plain."""
+    return scripts([BASE, EARLIER[-1]])
+
+
 def write(folder: Path, files: dict[str, bytes]) -> None:
-    """Replace the contents of a folder."""
-    shutil.rmtree(folder, ignore_errors=True)
-    folder.mkdir()
+    """Write files into a folder."""
+    folder.mkdir(exist_ok=True)
     for name, content in files.items():
         (folder / name).write_bytes(content)
 
@@ -59,11 +66,13 @@ def main(arguments: Sequence[str] | None = None) -> int:
     if options.archive:
         print(f"wrote {archive(options.archive)}")
         return 0
-    wanted = scripts([BASE, EARLIER[-1]])
-    if wanted == {path.name: path.read_bytes() for path in PLAIN.glob("*")}:
+    if f"{build_sql.RELEASES}/{CURRENT}/up.sql" not in build_sql.frozen(ROOT):
+        return 0
+    wanted = release_files()
+    if wanted.items() <= {path.name: path.read_bytes() for path in PLAIN.glob("*")}.items():
         return 0
     if options.check:
-        print("out of date: sql/plain. Run: make sql", file=sys.stderr)
+        print("out of date: sql/plain. Run: make freeze", file=sys.stderr)
         return 1
     write(PLAIN, wanted)
     print("wrote sql/plain")

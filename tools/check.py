@@ -62,7 +62,7 @@ CHECKS = (
         "make reference",
     ),
     Check("build is fresh", python("tools/build_sql.py", "--check"), "make sql"),
-    Check("plain SQL is fresh", python("tools/build_plain_sql.py", "--check"), "make sql"),
+    Check("plain SQL is fresh", python("tools/build_plain_sql.py", "--check"), "make freeze"),
     Check("pgspot", python("tools/spot.py"), "qualify the names that it reports"),
 )
 

@@ -130,6 +130,7 @@ OWN_TESTS = {
         "django_app/test_django_example.py",
     ),
 }
+OWN_TESTS["0.4"] = OWN_TESTS["0.3"]
 """The tests with which each release ran its README, its first pages and its examples."""
 
 

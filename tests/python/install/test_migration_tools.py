@@ -6,17 +6,16 @@ CI installs and upgrades with knex, which also rewrites `?` in the text. `make l
 import psycopg
 import pytest
 
-from support import catalog
+from support import catalog, plain_sql
 from support.install_methods import NEWEST, pgq
 from support.migration_tools import TOOLS, ActiveRecord, Dbmate, Knex
 from support.pages import text_of
 from support.programs import require
 from support.restore import assert_queues_work, populate
-from support.servers import ROOT
 from support.upgrade import PREVIOUS, column, migrate, value
 
-INSTALL = ROOT / "sql/plain/install.sql"
-UPGRADE = ROOT / f"sql/plain/upgrade_from_{PREVIOUS}.sql"
+INSTALL = plain_sql.install().decode()
+UPGRADE = plain_sql.upgrade().decode()
 
 # Fails only the first time. The new table shows where the search path leads.
 AFTERWARDS = "create table afterwards as select 1 / (nextval('public.attempts') - 1)"
@@ -78,7 +77,7 @@ def assert_a_job_runs(conn):
 
 @each(*TOOLS)
 def test_an_installation_is_part_of_the_migration(project, empty_database, target, expected):
-    project.add(INSTALL.read_text("utf-8"), AFTERWARDS)
+    project.add(INSTALL, AFTERWARDS)
     fail_and_repeat(project, empty_database, target)
     assert catalog.read(target) == expected
     assert_a_job_runs(target)
@@ -95,7 +94,7 @@ def test_an_upgrade_is_part_of_the_migration_and_keeps_the_jobs(
         jobs = "select (job_id, queue, payload)::text from pgq_sql.all_jobs order by job_id"
         stored = column(target, jobs)
 
-        project.add(UPGRADE.read_text("utf-8"), AFTERWARDS)
+        project.add(UPGRADE, AFTERWARDS)
         fail_and_repeat(project, empty_database, target)
         assert value(target, "select pgq_sql.schema_version()") == NEWEST
         assert column(target, jobs) == stored
@@ -110,7 +109,7 @@ def test_an_upgrade_is_part_of_the_migration_and_keeps_the_jobs(
 def test_the_history_replays_on_a_new_database(project, first, empty_database, target, expected):
     """The first migration has the installation file of its time, or a newer one."""
     project.add(pgq(None, "sql", "--no-transaction", "--to", first).out, "create table one ()")
-    project.add(UPGRADE.read_text("utf-8"), "alter table public.one add column two int")
+    project.add(UPGRADE, "alter table public.one add column two int")
     project.migrate(empty_database)
     assert applied(project, target) == 2
     # An upgrade keeps the old private functions that running calls may still use.
@@ -120,7 +119,7 @@ def test_the_history_replays_on_a_new_database(project, first, empty_database, t
 
 @each(ActiveRecord, Dbmate)
 def test_the_dumped_structure_works_after_a_repair(project, server, empty_database, expected):
-    project.add(INSTALL.read_text("utf-8"), "create table one ()")
+    project.add(INSTALL, "create table one ()")
     project.migrate(empty_database)
     project.dump(empty_database)
     with server.database() as name:
@@ -130,7 +129,7 @@ def test_the_dumped_structure_works_after_a_repair(project, server, empty_databa
             conn.execute("select pgq_sql.repair()")
             assert catalog.read(conn)["functions"] == expected["functions"]
             assert_a_job_runs(conn)
-            project.add(UPGRADE.read_text("utf-8"), "drop table public.one")
+            project.add(UPGRADE, "drop table public.one")
             project.migrate(dsn)
             assert applied(project, conn) == 2
 

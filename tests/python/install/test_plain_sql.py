@@ -8,13 +8,13 @@ import psycopg
 import pytest
 
 from pgq_sql._schema._versions import PACKAGE
-from support import catalog
+from support import catalog, plain_sql
 from support.install_methods import NEWEST, pgq, psql, run
 from support.servers import ROOT, wait_for_lock
 from support.upgrade import OLDER, PREVIOUS, column, migrate, value
 
-INSTALL = (ROOT / "sql/plain/install.sql").read_bytes()
-UPGRADE = (ROOT / f"sql/plain/upgrade_from_{PREVIOUS}.sql").read_bytes()
+INSTALL = plain_sql.install()
+UPGRADE = plain_sql.upgrade()
 
 # The first DO block of a session defines the settings of PL/pgSQL.
 SETTINGS = "select name || '=' || setting from pg_settings where name !~ '^plpgsql' order by name"
