@@ -2,6 +2,7 @@
 --
 -- Ending a job does not touch this table, so that acks do no extra work. An external id is free
 -- once its job is no longer stored; its next producer or _sweep_external_ids deletes the rows.
+-- A producer can also take the id of a stored job; see _yields_external_ids.
 --
 -- A dead letter and its replay are new jobs. Each adds a row, because an update could wait for a
 -- sweep. Producers and sweeps lock the first row.

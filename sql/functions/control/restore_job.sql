@@ -29,6 +29,8 @@ begin
     return _live_dead_or_gone(job_id);
   elsif ended.outcome = 'acked' then
     return 'done';
+  elsif ended.restore_data ? 'resubmitted' then
+    return 'duplicate';
   end if;
 
   select * into target from queue q where q.id = ended.queue_id and q.current;
@@ -60,8 +62,8 @@ cancelled, the restored job is held, as with `on_dead => 'hold'`.
 The job keeps a future run time, but not its progress or dedup window. Its expiry restarts, and it
 joins the end of its queue and group. Its parent and held dependents wait for it again.
 
-The other results change nothing: `duplicate` if another job holds the dedup key; `live`, `dead` or
-`done` if the job is not cancelled; and `gone` if it is not stored.
+The other results change nothing: `duplicate` if another job holds the dedup key or has taken the
+external id; `live`, `dead` or `done` if the job is not cancelled; and `gone` if it is not stored.
 
 Arguments:
   job_id: The cancelled job.

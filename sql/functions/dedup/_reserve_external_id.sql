@@ -1,9 +1,11 @@
 -- _reserve_external_id: reserves an external id and returns null, or returns the job that it names.
 --
--- Locks:  a free external id; waits for another transaction that has reserved it. Call it before
---         locking dedup keys and jobs.
+-- Locks:  the history row of a job that yields the id; a free external id. Waits for another
+--         transaction that has reserved the id. Call it before locking dedup keys and jobs.
 -- Raises: 40001 above READ COMMITTED if the id was taken or swept after the snapshot.
 -- Notes:  After reserving, the caller inserts the job and calls _assign_external_id.
+--         A job that loses its id is marked as resubmitted, so that restore_job does not repeat
+--         the work of the new job.
 create or replace function _reserve_external_id(queue_id bigint, external_id text)
 returns bigint
 language plpgsql
@@ -19,18 +21,27 @@ declare
   existing record;
 begin
   loop
-    select x.job_id,
-      case when x.job_id <> _no_job() then _external_id_holder(queue_id, external_id) end as holder
+    select h.job_id, h.holder, _yields_external_ids(h.holder) as yields
     into existing
-    from job_external_id x
-    where x.external_id = external_id collate "C" and x.queue_id = queue_id and x.number = 1;
+    from (
+      select x.job_id,
+        case when x.job_id <> _no_job() then _external_id_holder(queue_id, external_id) end
+      from job_external_id x
+      where x.external_id = external_id collate "C" and x.queue_id = queue_id and x.number = 1
+      offset 0
+    ) h (job_id, holder);
     if not found then
       insert into job_external_id (queue_id, job_id, number, created_at, external_id)
       values (queue_id, _no_job(), 1, _now(), external_id)
       on conflict do nothing;
       exit when found;
     else
-      exit when existing.job_id = _no_job() or existing.holder is not null;
+      exit when existing.job_id = _no_job() or not existing.yields;
+      if existing.yields then
+        update done_job d set restore_data = d.restore_data || '{"resubmitted": true}'
+        where d.id = existing.holder;
+        continue when not found;
+      end if;
       -- `is not distinct from` keeps the planner from using the index on job_id.
       perform from job_external_id x
       where x.external_id = external_id collate "C" and x.queue_id = queue_id and x.number = 1

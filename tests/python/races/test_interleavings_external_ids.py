@@ -11,6 +11,16 @@ ENDED = ["alter_queue('q', keep_done => '0')", PUT, "cancel(1)"]
 SWEEP = late("_sweep_external_ids(1)")
 FIRST, SECOND = [(1, "ready", 0, 0)], [(2, "ready", 0, 0)]
 WITH_DLQ = ["create_queue('letters')", "alter_queue('q', dead_letter_queue => 'letters')"]
+# Job 2 has the id, and on_dead cancels it.
+CANCELLED = [
+    "alter_queue('q', keep_done => '0')",
+    "job_id from enqueue('q')",
+    PUT.replace("options", "depends_on => '{1}', options"),
+    "cancel(1)",
+    "count(*) from claim('q', 'w')",
+]
+RESTORE, DISCARD = "restore_job(2)", "discard_done(2)"
+RESTORED, RESUBMITTED = [(2, "suspended", 0, 0)], [(2, "cancelled", 0, 0), (3, "ready", 0, 0)]
 
 
 @pytest.mark.parametrize(
@@ -23,6 +33,12 @@ WITH_DLQ = ["create_queue('letters')", "alter_queue('q', dead_letter_queue => 'l
         Race(ENDED, SWEEP, PUT, 2, SECOND, waits=True, then={PUT: 2}),
         Race(ENDED, PUT, SWEEP, False, SECOND, then={PUT: 2}),
         Race([PUT], SWEEP, PUT, 1, FIRST),
+        Race(CANCELLED, PUT, PUT, 3, RESUBMITTED, waits=True),
+        Race(CANCELLED, PUT, RESTORE, "duplicate", RESUBMITTED, waits=True),
+        Race(CANCELLED, PUT, RESTORE, "suspended", RESTORED, waits=True, commits=False),
+        Race(CANCELLED, RESTORE, PUT, 2, RESTORED, waits=True),
+        Race(CANCELLED, RESTORE, PUT, "40001", RESTORED, waits=True, isolation="repeatable read"),
+        Race(CANCELLED, DISCARD, PUT, 3, RESUBMITTED[1:], waits=True),
         Race(
             [*WITH_DLQ, PUT, CLAIM],
             SWEEP,
