@@ -829,6 +829,7 @@ comment on column dedup.sweep_at is
 --
 -- Ending a job does not touch this table, so that acks do no extra work. An external id is free
 -- once its job is no longer stored; its next producer or _sweep_external_ids deletes the rows.
+-- A producer can also take the id of a stored job; see _yields_external_ids.
 --
 -- A dead letter and its replay are new jobs. Each adds a row, because an update could wait for a
 -- sweep. Producers and sweeps lock the first row.
@@ -1139,7 +1140,7 @@ comment on column dead_scan.writer is 'Transaction id, which distinguishes concu
 comment on column dead_scan.waits is
   'Whether the transactions that were open when the row was written must end first.';
 
--- done_job: finished and cancelled jobs that had keep_done. Rows are never updated.
+-- done_job: finished and cancelled jobs that had keep_done. Only _reserve_external_id updates a row.
 --
 -- keep_until is the time at which the job ended plus its keep_done. The set of
 -- partitions is fixed (done_job_expiring, done_job_permanent): a table created at run time would
@@ -9413,10 +9414,12 @@ comment on function _release_keys is 'Private: releases the dedup keys of delete
 
 -- _reserve_external_id: reserves an external id and returns null, or returns the job that it names.
 --
--- Locks:  a free external id; waits for another transaction that has reserved it. Call it before
---         locking dedup keys and jobs.
+-- Locks:  the history row of a job that yields the id; a free external id. Waits for another
+--         transaction that has reserved the id. Call it before locking dedup keys and jobs.
 -- Raises: 40001 above READ COMMITTED if the id was taken or swept after the snapshot.
 -- Notes:  After reserving, the caller inserts the job and calls _assign_external_id.
+--         A job that loses its id is marked as resubmitted, so that restore_job does not repeat
+--         the work of the new job.
 create or replace function _reserve_external_id(queue_id bigint, external_id text)
 returns bigint
 language plpgsql
@@ -9432,18 +9435,27 @@ declare
   existing record;
 begin
   loop
-    select x.job_id,
-      case when x.job_id <> _no_job() then _external_id_holder(queue_id, external_id) end as holder
+    select h.job_id, h.holder, _yields_external_ids(h.holder) as yields
     into existing
-    from job_external_id x
-    where x.external_id = external_id collate "C" and x.queue_id = queue_id and x.number = 1;
+    from (
+      select x.job_id,
+        case when x.job_id <> _no_job() then _external_id_holder(queue_id, external_id) end
+      from job_external_id x
+      where x.external_id = external_id collate "C" and x.queue_id = queue_id and x.number = 1
+      offset 0
+    ) h (job_id, holder);
     if not found then
       insert into job_external_id (queue_id, job_id, number, created_at, external_id)
       values (queue_id, _no_job(), 1, _now(), external_id)
       on conflict do nothing;
       exit when found;
     else
-      exit when existing.job_id = _no_job() or existing.holder is not null;
+      exit when existing.job_id = _no_job() or not existing.yields;
+      if existing.yields then
+        update done_job d set restore_data = d.restore_data || '{"resubmitted": true}'
+        where d.id = existing.holder;
+        continue when not found;
+      end if;
       -- `is not distinct from` keeps the planner from using the index on job_id.
       perform from job_external_id x
       where x.external_id = external_id collate "C" and x.queue_id = queue_id and x.number = 1
@@ -9911,6 +9923,36 @@ end
 $$;
 
 comment on function _was_claimed is 'Private: returns whether a job is running or has started.';
+
+-- _yields_external_ids: returns whether a producer may take the external ids of a stored job.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  History keeps a job that on_dead has cancelled for longer than its keep_done. That time
+--         only serves restore_job, and must not make a producer drop new work.
+create or replace function _yields_external_ids(job_id bigint)
+returns boolean
+language plpgsql
+stable
+strict
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  if exists (select from job j where j.id = job_id) then
+    return false;
+  end if;
+  return exists (
+    select from done_job d
+    where d.id = job_id and d.restore_data ? 'cause'
+      and d.done_at + coalesce((d.restore_data ->> 'keep_done')::interval, '0') <= _now());
+end
+$$;
+
+comment on function _yields_external_ids is 'Private: returns whether a producer may take the external ids of a stored job.';
 
 -- _add_dependencies: makes newly inserted jobs wait for the jobs in depends_on.
 --
@@ -13102,6 +13144,7 @@ declare
   window_for interval;
   timing text;
   previous record;
+  replacements bigint;
   resolved record;
   taken_id bigint;
   lane bigint;
@@ -13122,6 +13165,7 @@ begin
           end || coalesce(' keep ' || target.keep_done, '');
       end if;
       previous := _last_replacement(target.id, r.dedup_key);
+      replacements := coalesce(previous.calls, 0) + 1;
       if previous.calls >= 100 and previous.timing = timing then
         job_id := previous.job_id;
         outcome := 'replaced';
@@ -13131,7 +13175,7 @@ begin
           retry_max_delay, retry_jitter, group_key, dedup_mode, dedup_for, dedup_max_wait, on_dead,
           headers, keep_done)
         values (
-          target.id, r.dedup_key, previous.calls + 1, job_id, previous.job_row, timing,
+          target.id, r.dedup_key, replacements, job_id, previous.job_row, timing,
           target.version, r.payload, r.priority, r.delay, r.run_at, r.max_attempts,
           r.visibility_timeout, r.expires_in, r.retry_backoff, r.retry_factor, r.retry_delay,
           r.retry_max_delay, r.retry_jitter, r.group_key, r.dedup_mode, r.dedup_for,
@@ -13237,7 +13281,7 @@ begin
       _cleanup_item(replaced.id, lane, null, replaced.group_key, true)]);
   end if;
   if timing is not null and outcome = 'replaced' then
-    perform _record_replacement(job_id, coalesce(previous.calls, 0) + 1, timing);
+    perform _record_replacement(job_id, replacements, timing);
   end if;
   if run_at < clock + interval '1 minute' and not _no_idle_consumer(target.id) then
     perform _notify_if_idle(target.id);
@@ -13850,7 +13894,8 @@ Arguments:
 
 Options:
   external_id: A string of 1 to 1000 bytes that names the job within its queue while the job is
-    stored. A call that repeats it returns `existing`.
+    stored. A call that repeats it returns `existing`, unless `on_dead` has cancelled the job and
+    the job's `keep_done` has ended.
   keep_done: Overrides the queue's `keep_done`. A replacement does not shorten it.
   keep_dead: Overrides the queue's `keep_dead`.
   max_run_time: Overrides the queue's limit on the duration of an attempt. At least 1 ms.
@@ -16955,6 +17000,7 @@ declare
   tick timestamptz := due.tick_at;
   following timestamptz;
   result record;
+  new_job_id bigint;
   enqueued bigint := 0::bigint;
 begin
   if tick < until - due.misfire_window then
@@ -16969,13 +17015,14 @@ begin
     end if;
     if not blocked then
       result := _enqueue_tick(due, tick);
+      blocked := result.outcome = 'existing';
+      new_job_id := result.job_id;
     end if;
-    if blocked or result.outcome = 'existing' then
+    if blocked then
       due.last_skip_at := tick;
-      blocked := true;
     else
       due.last_run_at := tick;
-      due.last_job_id := result.job_id;
+      due.last_job_id := new_job_id;
       enqueued := enqueued + 1;
       blocked := due.overlap = 'skip';
     end if;
@@ -21361,6 +21408,8 @@ begin
     return _live_dead_or_gone(job_id);
   elsif ended.outcome = 'acked' then
     return 'done';
+  elsif ended.restore_data ? 'resubmitted' then
+    return 'duplicate';
   end if;
 
   select * into target from queue q where q.id = ended.queue_id and q.current;
@@ -21392,8 +21441,8 @@ cancelled, the restored job is held, as with `on_dead => 'hold'`.
 The job keeps a future run time, but not its progress or dedup window. Its expiry restarts, and it
 joins the end of its queue and group. Its parent and held dependents wait for it again.
 
-The other results change nothing: `duplicate` if another job holds the dedup key; `live`, `dead` or
-`done` if the job is not cancelled; and `gone` if it is not stored.
+The other results change nothing: `duplicate` if another job holds the dedup key or has taken the
+external id; `live`, `dead` or `done` if the job is not cancelled; and `gone` if it is not stored.
 
 Arguments:
   job_id: The cancelled job.
@@ -28580,6 +28629,7 @@ as $$
 declare
   clock constant timestamptz := _now();
   given record;
+  given_line bigint;
 begin
   for given in
     select l.line, q.name, r.group_key, r.group_limit, r.rate_limit, r.rate_interval, r.paused_until
@@ -28588,6 +28638,7 @@ begin
     where l.type = 'group_setting' and q.id <> all (existing)
     order by l.line
   loop
+    given_line := given.line;
     perform set_group_limits(
       given.name, given.group_key, given.group_limit, given.rate_limit, given.rate_interval);
     perform pause_group(given.name, given.group_key, given.paused_until)
@@ -28606,7 +28657,7 @@ exception when invalid_parameter_value then
     hint text;
   begin
     get stacked diagnostics detail = pg_exception_detail, hint = pg_exception_hint;
-    raise exception 'line %: %', given.line, sqlerrm
+    raise exception 'line %: %', given_line, sqlerrm
       using errcode = '22023', detail = detail, hint = hint;
   end;
 end

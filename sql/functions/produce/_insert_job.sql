@@ -26,6 +26,7 @@ declare
   window_for interval;
   timing text;
   previous record;
+  replacements bigint;
   resolved record;
   taken_id bigint;
   lane bigint;
@@ -46,6 +47,7 @@ begin
           end || coalesce(' keep ' || target.keep_done, '');
       end if;
       previous := _last_replacement(target.id, r.dedup_key);
+      replacements := coalesce(previous.calls, 0) + 1;
       if previous.calls >= 100 and previous.timing = timing then
         job_id := previous.job_id;
         outcome := 'replaced';
@@ -55,7 +57,7 @@ begin
           retry_max_delay, retry_jitter, group_key, dedup_mode, dedup_for, dedup_max_wait, on_dead,
           headers, keep_done)
         values (
-          target.id, r.dedup_key, previous.calls + 1, job_id, previous.job_row, timing,
+          target.id, r.dedup_key, replacements, job_id, previous.job_row, timing,
           target.version, r.payload, r.priority, r.delay, r.run_at, r.max_attempts,
           r.visibility_timeout, r.expires_in, r.retry_backoff, r.retry_factor, r.retry_delay,
           r.retry_max_delay, r.retry_jitter, r.group_key, r.dedup_mode, r.dedup_for,
@@ -161,7 +163,7 @@ begin
       _cleanup_item(replaced.id, lane, null, replaced.group_key, true)]);
   end if;
   if timing is not null and outcome = 'replaced' then
-    perform _record_replacement(job_id, coalesce(previous.calls, 0) + 1, timing);
+    perform _record_replacement(job_id, replacements, timing);
   end if;
   if run_at < clock + interval '1 minute' and not _no_idle_consumer(target.id) then
     perform _notify_if_idle(target.id);

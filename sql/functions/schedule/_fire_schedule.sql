@@ -21,6 +21,7 @@ declare
   tick timestamptz := due.tick_at;
   following timestamptz;
   result record;
+  new_job_id bigint;
   enqueued bigint := 0::bigint;
 begin
   if tick < until - due.misfire_window then
@@ -35,13 +36,14 @@ begin
     end if;
     if not blocked then
       result := _enqueue_tick(due, tick);
+      blocked := result.outcome = 'existing';
+      new_job_id := result.job_id;
     end if;
-    if blocked or result.outcome = 'existing' then
+    if blocked then
       due.last_skip_at := tick;
-      blocked := true;
     else
       due.last_run_at := tick;
-      due.last_job_id := result.job_id;
+      due.last_job_id := new_job_id;
       enqueued := enqueued + 1;
       blocked := due.overlap = 'skip';
     end if;

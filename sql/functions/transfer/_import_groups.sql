@@ -13,6 +13,7 @@ as $$
 declare
   clock constant timestamptz := _now();
   given record;
+  given_line bigint;
 begin
   for given in
     select l.line, q.name, r.group_key, r.group_limit, r.rate_limit, r.rate_interval, r.paused_until
@@ -21,6 +22,7 @@ begin
     where l.type = 'group_setting' and q.id <> all (existing)
     order by l.line
   loop
+    given_line := given.line;
     perform set_group_limits(
       given.name, given.group_key, given.group_limit, given.rate_limit, given.rate_interval);
     perform pause_group(given.name, given.group_key, given.paused_until)
@@ -39,7 +41,7 @@ exception when invalid_parameter_value then
     hint text;
   begin
     get stacked diagnostics detail = pg_exception_detail, hint = pg_exception_hint;
-    raise exception 'line %: %', given.line, sqlerrm
+    raise exception 'line %: %', given_line, sqlerrm
       using errcode = '22023', detail = detail, hint = hint;
   end;
 end

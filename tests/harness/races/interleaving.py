@@ -100,9 +100,9 @@ class Stage:
         for conn in self._open:
             conn.close()
 
-    def session(self, step="", isolation="read committed"):
+    def session(self, step="", isolation="read committed", *, reuse=True):
         """Returns an unused session. Its clock is ahead if `step` is marked as late."""
-        if self._idle:
+        if self._idle and reuse:
             conn = self._idle.pop()
         else:
             conn = psycopg.connect(self._dsn, autocommit=True, application_name="interleaving")

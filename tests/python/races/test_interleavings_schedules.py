@@ -142,3 +142,12 @@ def test_concurrent_sessions_fire_each_missed_tick_once(stage):
     for name in "abcde":
         own = [tick for schedule, tick in ticks if schedule == name]
         assert own == sorted(own)
+
+
+@pytest.mark.parametrize("fire", [FIRE, CLAIM], ids=["sweep", "claim"])
+def test_a_session_that_has_fired_no_tick_can_skip_one(stage, fire):
+    stage.select("enqueue('q')", "job_id from claim('q', 'w')")
+    stage.conn.execute("update pgq_sql.schedule set overlap = 'skip', last_job_id = 1")
+    with stage.session(fire, reuse=False) as new:
+        assert not run_step(new, fire)
+    assert stage.select("last_skip_at is not null and last_error is null from schedule")
