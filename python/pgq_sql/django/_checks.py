@@ -1,4 +1,8 @@
-"""The system checks. What `migrate` can correct is a warning, because an error would stop it."""
+"""The system checks. What `migrate` can correct is a warning, because an error would stop it.
+
+Deployments fail on warnings, so a check that can apply to a working project has the level Info.
+An id never changes, because projects silence it. Its letter therefore need not match its level.
+"""
 
 from __future__ import annotations
 
@@ -41,7 +45,9 @@ def check_configuration(**_: Any) -> list[checks.CheckMessage]:
         if _settings.has_backend() or _settings.current().database != DEFAULT_DB_ALIAS:
             return [checks.Error(str(error), id="pgq_sql.E002")]
         hint = "No task of pgq_sql.django.tasks can be enqueued. Silence this in test settings."
-        return [checks.Warning(str(error), hint=hint, id="pgq_sql.W004")]
+        accepted = "pgq_sql.E002" in settings.SILENCED_SYSTEM_CHECKS
+        kind = checks.Info if accepted else checks.Warning
+        return [kind(str(error), hint=hint, id="pgq_sql.W004")]
     return [] if is_migrate() else _import_errors() or [*_annotation_errors(), *_lifespan_errors()]
 
 
@@ -58,10 +64,10 @@ def check_environment(**_: Any) -> list[checks.CheckMessage]:
     """Report what makes a valid configuration behave otherwise than its author would expect."""
     if is_migrate() or any(one.is_serious() for one in check_configuration()):
         return []
-    return list(_environment_warnings())
+    return list(_environment_messages())
 
 
-def _environment_warnings() -> Iterator[checks.Warning]:
+def _environment_messages() -> Iterator[checks.CheckMessage]:
     for module, error in skipped.items():
         yield checks.Warning(
             f"{module} is ignored, because it cannot be imported: {error}",
@@ -69,19 +75,19 @@ def _environment_warnings() -> Iterator[checks.Warning]:
             id="pgq_sql.W003",
         )
     if not settings.is_overridden("TASKS") and _has_django_tasks():
-        yield checks.Warning(
+        yield checks.Info(
             "TASKS is not set, so Django's tasks run at once in the process that enqueues them",
             hint='Set TASKS = {"default": {"BACKEND": "pgq_sql.django.backend.PgqBackend"}}.',
             id="pgq_sql.W005",
         )
     if django.VERSION < (6,) and _settings.has_backend() and not apps.is_installed("django_tasks"):
-        yield checks.Warning(
+        yield checks.Info(
             "django_tasks is not installed as an app, so it neither checks nor logs tasks",
             hint='Add "django_tasks" to INSTALLED_APPS.',
             id="pgq_sql.W006",
         )
     if find_spec("psycopg2") and _migrating.is_postgresql(_settings.alias()):
-        yield checks.Warning(
+        yield checks.Info(
             "psycopg2 is installed, but Django's ORM uses psycopg 3, which pgq_sql requires",
             hint="Test the code that imports psycopg2 or runs raw SQL. Then uninstall psycopg2.",
             id="pgq_sql.W007",

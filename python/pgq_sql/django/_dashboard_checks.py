@@ -28,7 +28,7 @@ def check_urls(**_: Any) -> list[checks.CheckMessage]:
     """Report a dashboard that is configured or included, but cannot be opened."""
     if _checks.is_migrate() or any(one.is_serious() for one in _checks.check_configuration()):
         return []
-    return [checks.Warning(fault, id="pgq_sql.W008") for fault in _faults()]
+    return [checks.Info(fault, id="pgq_sql.W008") for fault in _faults()]
 
 
 def check_access(**_: Any) -> list[checks.CheckMessage]:
@@ -71,6 +71,9 @@ def _faults() -> Iterator[str]:
 
 
 def _has_users() -> bool:
-    kinds = [import_string(path) for path in settings.MIDDLEWARE]
+    kinds = []
+    for path in settings.MIDDLEWARE:
+        with suppress(ImportError):  # a worker's host may lack the site's middleware
+            kinds.append(import_string(path))
     bases = [base for kind in kinds for base in getattr(kind, "__mro__", ())]
     return any(base.__name__ == "AuthenticationMiddleware" for base in bases)

@@ -89,13 +89,13 @@ class PgqBackend(ConfiguredBackend):
             raise TaskResultDoesNotExist(f"job {result_id}: {error}") from None
 
     def check(self, **_: Any) -> list[checks.CheckMessage]:
-        """Warn if the app is missing. Its own checks do not run in that case."""
+        """Report that the app is missing. Its own checks do not run in that case."""
         # On Django 6, django_tasks checks an instance of its own.
         if apps.is_installed("pgq_sql.django") or task_backends[self.alias] is not self:
             return []
         message = f"TASKS[{self.alias!r}] uses PgqBackend, but migrate does not create its queues"
         hint = 'Add "pgq_sql.django" to INSTALLED_APPS.'
-        return [checks.Warning(message, hint=hint, id="pgq_sql.W009")]
+        return [checks.Info(message, hint=hint, id="pgq_sql.W009")]
 
 
 def prepare(task: base.Task[P, Any], /, *args: P.args, **kwargs: P.kwargs) -> Call:

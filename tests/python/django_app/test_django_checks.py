@@ -1,6 +1,15 @@
 """The system checks name the cause of a wrong configuration."""
 
+import ast
 import json
+import re
+from collections import Counter
+from pathlib import Path
+
+import pgq_sql
+
+FAILING = {"E001": 2, "E002": 1, "E003": 1, "E004": 1, "W001": 2, "W002": 1, "W003": 1, "W004": 1}
+"""How many places report each id above the level Info. None applies to a project that worked."""
 
 WRONG = [
     ([], "E001", "PGQ must be a dict"),
@@ -136,3 +145,17 @@ def test_what_migrate_corrects_is_a_warning_that_migrate_does_not_show(project):
     assert "is at release 0001" in faked
     assert clean == "\n"
     assert "(pgq_sql.W002) queue mail is declared, but unknown" in unknown
+
+
+def test_a_new_check_cannot_fail_a_deployment():
+    """Use `checks.Info`, unless the check applies only to projects that failed on every release."""
+    found = Counter()
+    for file in Path(pgq_sql.__file__).with_name("django").rglob("*.py"):
+        for node in ast.walk(ast.parse(file.read_text())):
+            if not isinstance(node, ast.Call) or (name := ast.unparse(node.func)) == "checks.Info":
+                continue
+            given = {one.arg: ast.unparse(one.value) for one in node.keywords}
+            number = re.search(r"pgq_sql\.(\w+)", given.get("id", ""))
+            if number or re.fullmatch(r"checks\.[A-Z]\w+", name):
+                found[number[1] if number else ast.unparse(node)] += 1
+    assert found == FAILING

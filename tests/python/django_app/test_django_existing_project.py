@@ -194,6 +194,7 @@ def test_tests_run_on_sqlite(project):
     printed = project.manage("test").stderr
     assert "Ran 1 test" in printed
     assert "(pgq_sql.W004)" in printed
+    project.manage("check", "--fail-level=WARNING", status=1)
     project.write("settings.py", BACKEND)
     assert "(pgq_sql.E002)" in project.manage("check", status=1).stderr
 
