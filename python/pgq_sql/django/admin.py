@@ -34,3 +34,5 @@ class _DashboardLink(admin.ModelAdmin):  # type: ignore[type-arg]
         if (url := dashboard_url()) is None:
             raise PermissionDenied
         return HttpResponseRedirect(url)
+
+    change_view = delete_view = history_view = changelist_view

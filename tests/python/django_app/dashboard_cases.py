@@ -13,6 +13,7 @@ from django.apps import apps
 from django.conf import settings
 from django.contrib import admin
 from django.contrib.auth.models import Permission, User
+from django.contrib.contenttypes.models import ContentType
 from django.core.exceptions import ImproperlyConfigured
 from django.core.management import call_command
 from django.core.management.sql import emit_post_migrate_signal
@@ -138,6 +139,31 @@ class DashboardTests(TestCase):
             assert links() == []
         with options(AUTH="cases.missing"):
             assert links() == [link]
+
+    def test_every_url_of_the_admin_answers(self):
+        kind = ContentType.objects.create(app_label="pgq_sql", model="job")
+        self.addCleanup(ContentType.objects.clear_cache)
+        jobs = "/admin/pgq_sql/job/"
+        answers = {
+            **{jobs + end: "/jobs/" for end in ("", "1/change/", "1/delete/", "x/history/")},
+            f"{jobs}1/": f"{jobs}1/change/",
+            f"{jobs}add/": 403,
+            "/admin/autocomplete/?app_label=pgq_sql&model_name=job&field_name=id": 403,
+            f"/admin/r/{kind.pk}/1/": 404,
+        }
+        root = User.objects.create(username="root", is_staff=True, is_superuser=True)
+        for user in (None, self.customer, self.staff, root):
+            client = Client()
+            if user:
+                client.force_login(user)
+            for url, expected in answers.items():
+                response = client.get(url)
+                if user and user.is_staff:
+                    assert response.get("Location", response.status_code) == expected, url
+                else:
+                    assert login_and_next(response) == ("/admin/login/", url)
+        for end in ("1/change/", "1/delete/"):
+            assert client.post(jobs + end, {"post": "yes"})["Location"] == "/jobs/"
 
     def test_the_model_of_the_permissions_needs_no_table_and_no_migration(self):
         assert not list(apps.get_app_config("pgq_sql").get_models())
