@@ -38,7 +38,14 @@ def require_running() -> tuple[HeldJob, Clients]:
     running = running_job.get(None)
     if running is None:
         raise InvalidState("no task is running", hint="Run the task with a worker or drain().")
+    from ..worker._runners._inheritance import is_outdated  # a producer does not get here
+
     job, clients = running
+    if is_outdated(job):
+        raise InvalidState(
+            "no task is running: the task that started this thread has ended",
+            hint="Pass the job to the function that runs in the thread.",
+        )
     context = getattr(job, "_context", None)
     return job, clients.at_server_of(context.client) if context else clients
 
