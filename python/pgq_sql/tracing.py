@@ -47,6 +47,7 @@ from ._db._caller_transaction import AsyncJoinable, Joinable
 from ._integration._decorators import HandlerT, Work, jobs_of, wrap_handler
 from ._text._task_names import shown_task
 from .client._internal import Row
+from .worker._handlers._error_text import with_causes
 from .worker._job._outcomes import consists_of, deciding_member, members
 
 # The traced SQL functions, and the argument (or key of a tree's root) with the destination.
@@ -281,7 +282,7 @@ def _record_error(
     except BaseException:
         # str(error) can raise, and that must not replace the handler's exception.
         text = "(message unavailable)"
-    span.set_status(Status(StatusCode.ERROR, text))
+    span.set_status(Status(StatusCode.ERROR, with_causes(text, error)))
 
 
 class _HeaderGetter(Getter[Mapping[str, object]]):

@@ -16,6 +16,7 @@ from contextvars import ContextVar, copy_context
 from typing import Any, TypeAlias
 
 from ..errors import InvalidState
+from ..worker._handlers._error_text import with_causes
 from ..worker._internal import _django, log_failure, new_thread
 from ._bridge import shared_loop
 from ._definition import signature
@@ -219,7 +220,7 @@ class _Run:
             stage = "at shutdown" if self._stopped.done() else "while the worker ran"
             stage = stage if self.started.done() else "at start-up"
             cause = f"{type(error).__name__}: {error}".partition("\n")[0].removesuffix(": ")
-            self.failure = InvalidState(f"the lifespan failed {stage}: {cause}")
+            self.failure = InvalidState(f"the lifespan failed {stage}: {with_causes(cause, error)}")
             self.failure.__cause__ = error
             for user in self.users.copy():
                 if user.fail:

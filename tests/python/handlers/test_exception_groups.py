@@ -11,6 +11,7 @@ import anyio
 import pytest
 
 from pgq_sql import AbandonLease, BatchConsumer, Consumer, DeadLetter, PauseGroup, Retry, Snooze
+from support.cli import pgq
 from support.handlers import HOUR, every_drain, every_runner, outcomes
 from support.modes import Mode
 
@@ -177,6 +178,58 @@ def test_dead_letter_on_matches_the_group_itself(mode, client):
     jobs = [enqueue(client, payload) for payload in (["error"], {"asyncio": "error"}, "error")]
     mode.run(client, Consumer(handle, dead_letter_on=(ExceptionGroup,)))
     assert [fate(client, job_id) for job_id in jobs] == [FATES["dead"]] * 2 + [FATES["error"]]
+
+
+IN_TASK_GROUP = "ExceptionGroup: unhandled errors in a TaskGroup (1 sub-exception): "
+
+
+@every_runner
+def test_the_first_line_names_the_causes(mode, client, caplog):
+    several = "ExceptionGroup: several (2 sub-exceptions): "
+    both = "KeyError: 'listed in dead_letter_on'; ValueError: boom"
+    cases = [
+        ({"asyncio": "error"}, IN_TASK_GROUP + "ValueError: boom"),
+        ({"anyio": [["error"], "error"]}, IN_TASK_GROUP + "ValueError: boom"),
+        ({"asyncio": "fatal"}, IN_TASK_GROUP + "KeyError: 'listed in dead_letter_on'"),
+        (["error", ["fatal"]], several + both),
+        (["fatal", "error"], several + both),
+    ]
+    jobs = {client.enqueue("q", one, max_attempts=1).job_id: line for one, line in cases}
+    mode.run(client, handle)
+    for job_id, line in jobs.items():
+        assert reasons(client, job_id)[1] == [(line, {"exception": "builtins.ExceptionGroup"})]
+        assert any(message.endswith(f"dead-lettered: {line}") for message in caplog.messages)
+    assert sorted(group.count for group in client.count_dead_by_error()) == [1, 2, 2]
+
+
+def test_the_tables_of_the_command_line_show_the_cause(client, database):
+    client.enqueue("q", {"asyncio": "fatal"}, max_attempts=1)
+    Mode("drain", False).run(client, handle)
+    for options in ((), ("--by-error",)):
+        assert "KeyError: 'listed in dead_letter_on'" in pgq(database, "dead", *options).out
+
+
+def test_a_replayed_failure_of_a_step_names_its_cause(client):
+    calls = []
+
+    def fail():
+        calls.append(None)
+        raise build([["error"]])
+
+    def handler(job):
+        try:
+            job.step("fail", fail)
+        except ExceptionGroup:
+            job.step("compensate", list)
+            if job.attempt == 1:
+                raise OSError from None
+            raise
+
+    job_id = client.enqueue("q", max_attempts=2, retry_delay=0 * HOUR).job_id
+    Mode("drain", False).run(client, handler)
+    assert len(calls) == 1
+    first = client.get_job(job_id).last_error.partition("\n")[0]
+    assert first == "ExceptionGroup: several (1 sub-exception): ValueError: boom"
 
 
 async def task(job, name):

@@ -185,7 +185,7 @@ def test_a_lifespan_that_fails_later_stops_the_worker(client):
         tasks.state().set()
 
     break_it.enqueue()
-    with pytest.raises(InvalidState, match="failed while the worker ran: ExceptionGroup"):
+    with pytest.raises(InvalidState, match=r"while the worker ran: ExceptionGroup.*: OSError$"):
         tasks.worker().run()
 
 

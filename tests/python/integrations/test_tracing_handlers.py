@@ -192,6 +192,15 @@ class TestProcess:
         bare, wrapped = spans.named("process emails")
         assert summary(wrapped) == summary(bare)
 
+    def test_the_status_names_the_cause_of_a_group(self, client, spans):
+        def handle(job):
+            raise ExceptionGroup("several", [OSError("disk is full")])
+
+        client.enqueue("emails", max_attempts=1)
+        drain(client, {"emails": traced(handle)})
+        (span,) = spans.named("process emails")
+        assert span.status.description == "several (1 sub-exception): OSError: disk is full"
+
     def test_exception_whose_str_raises(self, client, spans):
         class OddError(Exception):
             def __str__(self):

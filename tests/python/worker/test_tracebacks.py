@@ -58,7 +58,7 @@ def test_a_short_traceback_is_pythons_own():
     error = caught(fail)
     expected = "".join(traceback.format_exception(error)).rstrip()
     first, _, rest = error_text(error).partition("\n")
-    assert first == "ExceptionGroup: several (2 sub-exceptions)"
+    assert first.startswith("ExceptionGroup: several (2 sub-exceptions): ")
     assert rest.split() == expected.split()
     assert describe(error).log_text is None
 
@@ -105,12 +105,21 @@ def test_messages_are_cut_before_the_applications_frames():
     assert text.count("in caught") == text.count("in fail") == text.count("x...") == 5
 
 
+def test_the_first_line_of_a_group_is_bounded():
+    kinds = ValueError, TypeError, OSError, EOFError
+    group = ExceptionGroup("two\nlines", [kind("x" * 5000 + "\ny") for kind in kinds * 50])
+    first, second, *_ = error_text(group).split("\n")
+    causes = [f"{name}: {'x' * 200}"[:200] for name in ("EOFError", "OSError", "TypeError")]
+    assert first == "ExceptionGroup: two: " + "; ".join([*causes, "..."])
+    assert second == "lines (200 sub-exceptions)"
+
+
 def test_a_huge_group_is_not_read_whole():
     error = caught(translate, 5)
     for _ in range(50):
         error = ExceptionGroup("nested", [error] * 1000)
     description = describe(error)
-    assert description.text.startswith("ExceptionGroup: nested (1000 sub-exceptions)\n")
+    assert description.text.startswith("ExceptionGroup: nested (1000 sub-exceptions): ")
     assert len(description.log_text) <= ERROR_LIMIT >= len(description.text)
 
 

@@ -179,8 +179,11 @@ def truncate(text: str, limit: int = 80) -> str:
 
 
 def first_line(error: str | None) -> str:
-    """Format the start of an error for a table."""
-    return truncate(format_cell((error or "").partition("\n")[0]))
+    """Format the start of an error for a table. An exception group's causes get the full length."""
+    line = format_cell((error or "").partition("\n")[0])
+    group = re.match(r".{,80}? \(\d+ sub-exceptions?\): ", line)
+    start = group.end() if group else 0
+    return line[:start] + truncate(line[start:])
 
 
 def format_count(item: ErrorCount | LetterCount | RetryingCount) -> str:

@@ -6,10 +6,15 @@ from contextlib import suppress
 from typing import NamedTuple
 
 from ..._text._controls import escaped
+from .._job._outcomes import JobWaiting, PauseGroup, Snooze, members
 from ._traceback import NAME_LIMIT, class_path, format_traceback, headline, message
 
 ERROR_LIMIT = 4000
 """The maximum length of the error text stored with a job, in characters."""
+MAX_CAUSES = 3
+CAUSE_LIMIT = 200
+MAX_MEMBERS = 100
+"""The number of a group's members from which its causes are chosen."""
 
 
 class Description(NamedTuple):
@@ -24,14 +29,38 @@ class Description(NamedTuple):
 
 def describe(error: BaseException, package: str | None = None) -> Description:
     """Describe an exception. Never raises. See `format_traceback` for `package`."""
-    return _describe(headline(error), error, error, package)
+    return _describe(with_causes(headline(error), error), error, error, package)
 
 
 def describe_reason(error: BaseException, package: str | None = None) -> Description:
     """Describe a `Retry` or `DeadLetter`: its reason, and the exception that it was raised from."""
     if (cause := error.__cause__) is not None:
-        return _describe(f"{message(error)}\ncaused by {headline(cause)}", error, cause, package)
+        summary = with_causes(headline(cause), cause)
+        return _describe(f"{message(error)}\ncaused by {summary}", error, cause, package)
     return _describe(message(error), error, None, package)
+
+
+def with_causes(text: str, error: BaseException) -> str:
+    """If the exception is a group, name its members at the end of the first line. Never raises.
+
+    The line names one member of each class, in an order that does not depend on which failed
+    first, so that jobs with the same causes are counted together.
+    """
+    with suppress(BaseException):
+        if isinstance(error, BaseExceptionGroup):
+            found = sorted(
+                (isinstance(one, JobWaiting | PauseGroup | Snooze), headline(one))
+                for one in members(error)[:MAX_MEMBERS]
+            )
+            by_class: dict[str, str] = {}
+            for _, line in found:
+                by_class.setdefault(line.partition(":")[0], line.splitlines()[0][:CAUSE_LIMIT])
+            causes = list(by_class.values())
+            if len(causes) > MAX_CAUSES:
+                causes[MAX_CAUSES:] = ["..."]
+            first, newline, rest = text.partition("\n")
+            return f"{first}: {'; '.join(causes)}{newline}{rest}"
+    return text
 
 
 def _describe(
