@@ -31,7 +31,7 @@ jobs:
           fetch-depth: 0 # The tests install the released packages from their commits.
           persist-credentials: false
       # With micromamba, .ci/run also tests on conda-forge's PostgreSQL 18 and Python 3.14.
-      - uses: mamba-org/setup-micromamba@v2
+      - uses: mamba-org/setup-micromamba@v3
         with:
           init-shell: none
           generate-run-shell: false
