@@ -5,7 +5,6 @@ Register `QueueMetrics` and `WorkerMetrics` as collectors, and decorate handlers
 
 from __future__ import annotations
 
-import logging
 import time
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager, suppress
@@ -19,6 +18,7 @@ import pgq_sql  # its attributes import the worker on first use
 
 from . import Client, LetterCount, PgqError, QueueFigures, QueueState, Shard
 from ._integration._decorators import HandlerT, Work, jobs_of, wrap_handler
+from ._text._loggers import safe_logger
 from .client._views import all_stats
 from .errors import NotAllowed, VersionMismatch
 from .worker._runtime._outage import Outage
@@ -32,7 +32,7 @@ JOB_SECONDS = Histogram(
     "pgq_job_seconds", "Handler duration per job or batch.", ["queue"], buckets=SECONDS
 )
 
-log = logging.getLogger("pgq_sql.metrics")
+log = safe_logger("pgq_sql.metrics")
 
 
 class QueueMetrics(Collector):

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import logging
 import time
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
@@ -13,8 +12,9 @@ from typing import Any
 from psycopg.errors import Diagnostic
 
 from .._text._controls import escape_message
+from .._text._loggers import safe_logger
 
-log = logging.getLogger("pgq_sql.client")
+log = safe_logger("pgq_sql.client")
 log.addFilter(escape_message)
 
 SQLSTATE = "01JQ1"

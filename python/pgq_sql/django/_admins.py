@@ -5,7 +5,6 @@ from __future__ import annotations
 import asyncio
 import logging
 from collections.abc import Callable, Iterator
-from contextlib import suppress
 from inspect import iscoroutinefunction
 from typing import Any
 
@@ -13,6 +12,7 @@ import django
 from django.conf import settings
 from django.core import mail
 
+from .._text._loggers import chain, reporting_errors
 from .._text._task_names import shown_task
 from ._connections import this_thread
 
@@ -70,10 +70,10 @@ def _send(job: Any, error: Exception) -> None:
         "pgq_sql.worker", logging.ERROR, __file__, 0, MESSAGE, values, exc_info
     )
     this_thread.headers = {_ERROR_MAIL: True}
-    # The job's own exception must reach the worker.
-    with suppress(Exception):
-        for handler in _mail_handlers("django"):
-            if handler.level <= record.levelno:
+    for handler in _mail_handlers("django"):
+        if handler.level <= record.levelno:
+            # The job's own exception must reach the worker.
+            with reporting_errors(record):
                 handler.handle(record)
     this_thread.headers = None
 
@@ -81,7 +81,5 @@ def _send(job: Any, error: Exception) -> None:
 def _mail_handlers(name: str) -> Iterator[logging.Handler]:
     from django.utils.log import AdminEmailHandler
 
-    logger: logging.Logger | None = logging.getLogger(name)
-    while logger:
+    for logger in chain(logging.getLogger(name)):
         yield from (one for one in logger.handlers if isinstance(one, AdminEmailHandler))
-        logger = logger.parent if logger.propagate else None

@@ -7,7 +7,6 @@ is resumed, so an interrupted move runs no job twice. The router's journal says 
 
 from __future__ import annotations
 
-import logging
 import time
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
@@ -19,6 +18,7 @@ import psycopg
 from .._db._conninfo import Connection
 from .._schema._install import SCHEMA
 from .._text._controls import escape_message
+from .._text._loggers import safe_logger
 from ..client import Client
 from ..errors import InvalidArgument, InvalidState, PgqError
 from . import _journal
@@ -30,7 +30,7 @@ from ._move_shard_0002 import MoveShard0002
 
 TIMEOUT = timedelta(minutes=1)
 
-log = logging.getLogger("pgq_sql.router")
+log = safe_logger("pgq_sql.router")
 log.addFilter(escape_message)
 
 

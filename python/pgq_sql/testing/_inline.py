@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
-import logging
 import threading
 import time
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 
+from .._text._loggers import safe_logger
 from ..client import AsyncClient, Client
 from ..client._internal import joining
 from ..errors import QueueNotFound
@@ -34,7 +34,7 @@ from ._joined import LEASE, JoinedAccess, JoinedProgress, repeat_own_calls
 from ._skipping import Skipping
 from ._transactions import Transaction, for_jobs
 
-log = logging.getLogger("pgq_sql.testing")
+log = safe_logger("pgq_sql.testing")
 
 MAX_RUNS = 1000
 """The number of runs after which a drain without a limit raises Runaway."""

@@ -10,13 +10,14 @@ from contextlib import suppress
 from starlette.requests import Request
 
 from .._text._controls import escape_message
+from .._text._loggers import safe_logger
 from ._outcomes import Result, summaries
 from ._security import basic_credentials
 
 _NAMED = 100
 """The number of jobs that a record names for each outcome."""
 
-log = logging.getLogger("pgq_sql.web.actions")
+log = safe_logger("pgq_sql.web.actions")
 log.addFilter(escape_message)
 
 

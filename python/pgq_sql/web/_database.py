@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import json
-import logging
 import math
 import re
 from collections.abc import Iterable, Iterator
@@ -16,6 +15,7 @@ import psycopg
 
 from .. import errors
 from .._db._conninfo import Connection, Pool
+from .._text._loggers import safe_logger
 from .._text._suggestions import suggest_queue
 from ..client import Client
 from ..client._internal import Source, database_of, queue_transaction
@@ -42,7 +42,7 @@ _STATUS = {
     errors.VersionMismatch: 503,
 }
 
-log = logging.getLogger("pgq_sql.web")
+log = safe_logger("pgq_sql.web")
 
 
 @dataclass(frozen=True)

@@ -38,7 +38,7 @@ from ._runners._threads import ThreadRunner
 from ._runtime._call_timeout import CallTimeout
 from ._runtime._encoded import passing_json_through
 from ._runtime._failures import exit_as_error, log_error
-from ._runtime._log import log
+from ._runtime._log import log, protect_library_loggers
 from ._runtime._timings import TIMINGS
 from ._runtime._watchdog import SIGNAL_CHECK_INTERVAL, Watchdog
 from ._services._shard import find_placement
@@ -150,6 +150,7 @@ class _Worker(HasApplication):
             if self._dispatcher is not None:
                 raise Closed("the worker is already running", hint="Create another worker.")
             collect_orphans()
+            protect_library_loggers()
             if options.processes:
                 from ._process._runner import ProcessRunner
 

@@ -9,7 +9,7 @@ from __future__ import annotations
 import logging
 import sys
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, nullcontext
 from functools import cache
 from importlib.util import find_spec
 from typing import TYPE_CHECKING, Any
@@ -17,6 +17,7 @@ from typing import TYPE_CHECKING, Any
 import django
 from asgiref.sync import async_to_sync
 
+from ..._text._loggers import safe_logger
 from ._api import base, signals
 
 _EXCEPTIONS = {
@@ -27,6 +28,11 @@ _EXCEPTIONS = {
 }
 """The package's name for each exception of `django.tasks`."""
 
+# Django's receivers log to the first two, and `send_robust` logs a receiver's exception to the
+# third. By default, those records cause a mail to ADMINS, which can fail.
+for _name in ("django.tasks", "django_tasks", "django.dispatch"):
+    safe_logger(_name)
+
 
 def send(name: str, sender: type, result: object, *, robust: bool = False) -> None:
     """Send Django's signal, and call the receivers that only the package's signal has.
@@ -34,7 +40,9 @@ def send(name: str, sender: type, result: object, *, robust: bool = False) -> No
     If `robust` is true, a receiver's exception is logged instead of raised.
     """
     signal = getattr(signals, name)
-    (signal.send_robust if robust else signal.send)(sender, task_result=result)
+    # `send_robust` itself fails if the receiver that has raised has no `__qualname__`.
+    with _logging_errors(name, "a receiver") if robust else nullcontext():
+        (signal.send_robust if robust else signal.send)(sender, task_result=result)
     other = getattr(sys.modules.get("django_tasks.signals"), name, signal)
     if other is signal:
         return
@@ -45,12 +53,16 @@ def send(name: str, sender: type, result: object, *, robust: bool = False) -> No
         if receiver in called or getattr(receiver, "__module__", "") == "django_tasks.signals":
             continue
         call = async_to_sync(receiver) if receiver in coroutines else receiver
-        try:
+        with _logging_errors(name, receiver) if robust else nullcontext():
             call(signal=other, sender=sender, task_result=result)
-        except Exception:
-            if not robust:
-                raise
-            logging.getLogger("django.dispatch").exception("%r failed for %s", receiver, name)
+
+
+@contextmanager
+def _logging_errors(name: str, receiver: object) -> Iterator[None]:
+    try:
+        yield
+    except (Exception, SystemExit):
+        logging.getLogger("django.dispatch").exception("%s failed for %s", receiver, name)
 
 
 @contextmanager

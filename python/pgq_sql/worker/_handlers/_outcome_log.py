@@ -21,7 +21,7 @@ def log_failures(settlements: Iterable[Settlement]) -> None:
         if one.job.lost or (one.job._claim.may_be_acked and not one.job._claim.is_acked):
             continue
         expected = _expected_outcome(one)
-        # The job must be settled whatever the application's log handlers raise.
+        # The job must be settled even if a log handler raises SystemExit.
         with suppress(BaseException):
             log_outcome(one, expected)
             one.logged = expected
@@ -68,8 +68,6 @@ def _log_failure(level: int, message: str, settlement: Settlement, reason: str) 
         error, (_, class_path, text) = settlement.failure
         if class_path or level == logging.ERROR:
             exc_info = (type(error), error, from_handler(error))
-            # The application's filters and log handlers may fail on an unusual exception.
-            with suppress(Exception):
-                log_job(level, job, message, reason, exc_info=exc_info, exc_text=text)
-                return
+            log_job(level, job, message, reason, exc_info=exc_info, exc_text=text)
+            return
     log_job(level, job, message, reason)

@@ -14,13 +14,14 @@ import logging
 import os
 import re
 import threading
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Mapping
 from contextlib import closing, suppress
 from functools import partial
 from typing import Any, NamedTuple, TypeAlias
 
+from ..._text._loggers import chain, reporting_errors
 from .._handlers._traceback import is_library
-from .._runtime._log import escape_controls
+from .._runtime._log import escape_controls, protect_library_loggers
 from ._channel import Channel
 from ._log_masks import (
     Values,
@@ -38,6 +39,8 @@ HandlerKey: TypeAlias = tuple[str, str]
 """The name of a logger and the signature of one of its log handlers."""
 Lines: TypeAlias = dict[HandlerKey, list[str | None]]
 """The text for each log handler that both processes have. None means that nothing is left to do."""
+
+_CHILD_RECORD = logging.LogRecord("", 0, __file__, 0, "a record of a child process", (), None)
 
 
 class LoggerSettings(NamedTuple):
@@ -65,6 +68,7 @@ def log_settings() -> dict[str, LoggerSettings]:
 
 def forward_logs(settings: Mapping[str, LoggerSettings], channel: Channel) -> None:
     """Apply the parent's configuration in a child, and send each record to the parent."""
+    protect_library_loggers()
     forwarder = _Forwarder(channel)
     for name, one in settings.items():
         forwarder.configure(logging.getLogger(name), one)
@@ -81,7 +85,10 @@ def serve_logs(channel: Channel) -> None:
     with closing(channel), suppress(EOFError, OSError):
         while True:
             number, function, arguments = channel.receive()
-            channel.send(number, function(*arguments))
+            result = None
+            with reporting_errors(_CHILD_RECORD):
+                result = function(*arguments)
+            channel.send(number, result)
 
 
 def _filter_for_logger(name: str, child_filters: list[str], values: Values) -> Values | None:
@@ -125,7 +132,7 @@ def _handlers_with(key: HandlerKey) -> list[logging.Handler]:
 
 
 def _emit(values: Values, lines: Lines, has_integration: bool) -> None:
-    loggers = _chain(logging.getLogger(values["name"]))
+    loggers = chain(logging.getLogger(values["name"]))
     handlers = [(logger, handler) for logger in loggers for handler in logger.handlers]
     record = record_of(exposed_to((one for _, it in handlers for one in it.filters), values))
     if not handlers and logging.lastResort:
@@ -210,16 +217,14 @@ class _Forwarder:
         if record is None:
             return
         lines: Lines = {}
-        for one in _chain(logger):
+        for one in chain(logger):
             for key, handler, writes_text in self._shared.get(one, ()):
                 lines.setdefault(key, []).append(_format(handler, record) if writes_text else None)
         logger.callHandlers(record)
         # Error trackers such as Sentry's replace this method.
         has_integration = logging.Logger.callHandlers.__module__ != "logging"
-        try:
+        with reporting_errors(record):
             self._in_parent(_emit, values_of(record), lines, has_integration)
-        except Exception:
-            logging.NullHandler().handleError(record)
 
     def _add_masks(self, key: HandlerKey, handler: logging.Handler) -> None:
         """Make the log handler also hide the text that the parent's original would."""
@@ -288,13 +293,12 @@ def _name(value: object) -> str:
 
 
 def _format(handler: logging.Handler, record: logging.LogRecord) -> str | None:
-    if record.levelno < handler.level or (accepted := filtered(handler.filter, record)) is None:
-        return None
     try:
-        return handler.format(accepted)
+        if record.levelno >= handler.level and (accepted := filtered(handler.filter, record)):
+            return handler.format(accepted)
     except Exception:
         handler.handleError(record)
-        return None
+    return None
 
 
 def _write(handler: logging.Handler, record: logging.LogRecord, text: str) -> None:
@@ -306,13 +310,6 @@ def _write(handler: logging.Handler, record: logging.LogRecord, text: str) -> No
     finally:
         vars(handler).pop("format", None)
         handler.release()
-
-
-def _chain(logger: logging.Logger) -> Iterator[logging.Logger]:
-    """Yield the logger and the ancestors to which it propagates."""
-    yield logger
-    if logger.propagate and logger.parent:
-        yield from _chain(logger.parent)
 
 
 def _loggers() -> list[logging.Logger]:

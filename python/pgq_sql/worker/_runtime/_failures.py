@@ -20,7 +20,7 @@ Fail = Callable[[Exception], None]
 
 
 def log_error(message: str, *values: object, error: BaseException | None = None) -> None:
-    """Log an error, or print it if the application's logging raises an exception."""
+    """Log an error, or print it if the application's logging raises SystemExit or the like."""
     try:
         log.error(message, *values, exc_info=error)
     except BaseException as failure:

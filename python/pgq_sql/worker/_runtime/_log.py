@@ -7,11 +7,12 @@ from types import TracebackType
 from typing import TypeAlias
 
 from ..._text._controls import escape_message, escaped
+from ..._text._loggers import safe_logger
 from ..._text._task_names import shown_task
 from ...models import Job
 from ._encoded import decoded
 
-log = logging.getLogger("pgq_sql.worker")
+log = safe_logger("pgq_sql.worker")
 
 ExcInfo: TypeAlias = tuple[type[BaseException], BaseException, TracebackType | None]
 
@@ -28,6 +29,13 @@ def escape_controls(record: logging.LogRecord) -> bool:
 # A logger does not inherit the filters of its parent.
 for _name in ("metrics", "testing", "web", "worker"):
     logging.getLogger(f"pgq_sql.{_name}").addFilter(escape_controls)
+
+
+def protect_library_loggers() -> None:
+    """Keep a log handler from raising inside the libraries that a worker runs on."""
+    psycopg = "psycopg", "psycopg.pool", "psycopg.transaction"
+    for name in (*psycopg, "asyncio", "concurrent.futures", "py.warnings"):
+        safe_logger(name)
 
 
 def log_job(

@@ -1,0 +1,81 @@
+"""Loggers that do not raise the exceptions of the application's logging code.
+
+Python lets the exception of a filter, a record factory or a log handler's `emit` reach the code
+that logs. Only the given logger objects change: their class may be the application's, and error
+trackers and child processes replace its methods, so those are looked up for each record.
+"""
+
+from __future__ import annotations
+
+import logging
+from collections.abc import Iterator
+from contextlib import contextmanager, suppress
+from functools import partial
+from typing import Any, NamedTuple
+
+
+def safe_logger(name: str) -> logging.Logger:
+    """Return the logger of this name, which from now on reports errors instead of raising them."""
+    logger = logging.getLogger(name)
+    methods: dict[str, Any] = {
+        "makeRecord": _make_record,
+        "handle": _handle,
+        "callHandlers": _call_handlers,
+    }
+    for method, function in methods.items():
+        vars(logger).setdefault(method, partial(function, logger))
+    return logger
+
+
+@contextmanager
+def reporting_errors(record: logging.LogRecord) -> Iterator[None]:
+    """Print the block's exception to stderr, as the log handlers of the standard library do."""
+    try:
+        yield
+    except Exception:
+        report_error(record)
+
+
+def report_error(record: logging.LogRecord) -> None:
+    """Print the current exception, which has kept a record from being logged."""
+    with suppress(Exception):  # stderr is closed, or writes to a logger
+        logging.NullHandler().handleError(record)
+
+
+def chain(logger: logging.Logger) -> Iterator[logging.Logger]:
+    """Yield the logger and the ancestors to which it propagates."""
+    yield logger
+    if logger.propagate and logger.parent:
+        yield from chain(logger.parent)
+
+
+def _make_record(logger: logging.Logger, *values: Any, **named: Any) -> logging.LogRecord | None:
+    try:
+        return type(logger).makeRecord(logger, *values, **named)
+    except Exception:
+        # No log handler gets the record, because the factory may be what masks its secrets.
+        report_error(logging.LogRecord(*values[:7]))
+        return None
+
+
+def _handle(logger: logging.Logger, record: logging.LogRecord | None) -> None:
+    if record is not None:
+        with reporting_errors(record):
+            type(logger).handle(logger, record)
+
+
+class _SafeHandler(NamedTuple):
+    level: int
+    handler: logging.Handler
+
+    def handle(self, record: logging.LogRecord) -> None:
+        with reporting_errors(record):
+            self.handler.handle(record)
+
+
+def _call_handlers(logger: logging.Logger, record: logging.LogRecord) -> None:
+    """Pass the record to a copy of the logger, in which one log handler cannot skip the others."""
+    handlers = [_SafeHandler(it.level, it) for one in chain(logger) for it in one.handlers]
+    copy = object.__new__(type(logger))
+    vars(copy).update(vars(logger), handlers=handlers, propagate=False)
+    type(logger).callHandlers(copy, record)
