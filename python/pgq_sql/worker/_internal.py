@@ -23,7 +23,7 @@ from ._host._django_setup import (
     import_application,
     set_up_django,
 )
-from ._host._exit import after_child_exit, event_loop
+from ._host._exit import after_child_exit, event_loop, limit_exit
 from ._host._signals import handle_signals
 from ._job._framework_ack import FrameworkAck, result_encoder
 from ._options import Options, TaskDeclarations
@@ -34,7 +34,7 @@ from ._runtime._encoded import Encoded, decoded, passing_json_through
 from ._runtime._failures import log_failure, new_thread
 from ._runtime._log import log, log_job
 from ._runtime._timings import TIMINGS
-from ._worker import SWEEP_INTERVAL, AsyncWorker, Worker
+from ._worker import DRAIN_TIMEOUT, SWEEP_INTERVAL, AsyncWorker, Worker
 
 
 def options_of(worker: Worker | AsyncWorker) -> Options:
@@ -60,5 +60,5 @@ def configure(
 
 
 def exit_deadline(worker: Worker | AsyncWorker) -> float:
-    """Return the monotonic time at which the drain after a stop signal ends, or else infinity."""
-    return worker._drain_ends if worker._signalled else math.inf
+    """Return the monotonic time at which the drain after a signal or an error ends, or infinity."""
+    return worker._drain_ends if worker._signalled or worker._failure else math.inf

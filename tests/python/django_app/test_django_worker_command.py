@@ -142,3 +142,19 @@ def test_reload_watches_the_project_from_any_directory(shop, client, tmp_path_fa
         finally:
             process.terminate()
     assert process.returncode == 0
+
+
+def test_a_failed_check_ends_the_process_despite_an_apps_thread(project):
+    project.write(
+        "shop/models.py",
+        """
+        import threading
+        from django.core import checks
+
+        threading.Thread(target=threading.Event().wait, name="metrics").start()
+        checks.register(lambda **_: [checks.Error("no license")])
+        """,
+    )
+    printed = project.manage("pgq", "worker", "--drain-timeout=0s", status=1).stderr
+    assert "no license" in printed
+    assert "exiting with threads still running: metrics" in printed

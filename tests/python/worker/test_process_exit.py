@@ -139,12 +139,13 @@ def test_a_program_exits_with_its_own_status(client, conn, start, tmp_path):
         assert terminate(process, conn, tmp_path) == (7, "")
 
 
-@pytest.mark.parametrize("handlers", ["LATER", "LATER_IN_LOOP"])
-def test_without_a_signal_the_command_waits_for_threads(client, start, tmp_path, handlers):
+@pytest.mark.parametrize(("handlers", "name"), [("LATER", "finish"), ("LATER_IN_LOOP", "asyncio_")])
+def test_without_a_signal_the_command_waits_for_threads(client, start, tmp_path, handlers, name):
     client.enqueue("q")
     with start(*PGQ, f"app:{handlers}", "--until-idle", "--drain-timeout=0s") as process:
         assert ending(process)[0] == 0
     assert (tmp_path / "finished").exists()
+    assert re.search(f"waiting for threads to end: .*{name}", (tmp_path / "log").read_text())
 
 
 def test_a_command_that_fails_waits_for_threads(start, tmp_path):
@@ -152,6 +153,56 @@ def test_a_command_that_fails_waits_for_threads(start, tmp_path):
     with start(*PGQ, "app:MISSING", "--until-idle") as process:
         assert ending(process)[0] != 0
     assert (tmp_path / "finished").exists()
+
+
+ENDLESS = """
+if __name__ == "app" and multiprocessing.current_process().name == "MainProcess":
+    threading.Thread(target=time.sleep, args=[600], name="metrics").start()
+"""
+DEAD_THREAD = """
+from pgq_sql import Client, Worker
+client = Client(os.environ["PGQ_DSN"], loads=lambda text: sys.exit(0))
+worker = Worker(client, {"q": print}, drain_timeout=timedelta(0))
+"""
+STUCK_LOOP = """
+from contextlib import asynccontextmanager
+from pgq_sql.tasks import Tasks
+
+@asynccontextmanager
+async def lifespan():
+    global task
+    task = asyncio.create_task(resist())
+    asyncio.get_running_loop().run_in_executor(None, time.sleep, 600)
+    await asyncio.sleep(0)
+    raise OSError("no cache")
+    yield
+
+tasks = Tasks(AsyncClient(os.environ["PGQ_DSN"]), lifespan=lifespan)
+
+@tasks.task(queue="q")
+async def nothing() -> None: ...
+"""
+
+
+@pytest.mark.parametrize(
+    ("code", "arguments", "status"),
+    [
+        ("raise KeyError", "app:HANDLERS --drain-timeout=0s", 1),
+        ("", "app:HANDLERS --drain-timeout=0s --dsn=nonsense", 3),
+        ("", "app:HANDLERS --drain-timeout=0s --schema=missing --processes=1", 1),
+        (DEAD_THREAD, "app:worker", 1),
+        (STUCK_LOOP, "app:tasks --drain-timeout=0s", 1),
+    ],
+    ids=["import", "dsn", "processes", "running", "loop"],
+)
+def test_an_error_limits_the_wait(client, start, tmp_path, code, arguments, status):
+    client.enqueue("q", "unreadable")
+    (tmp_path / "app.py").write_text(APP + ENDLESS + code)
+    with start(*PGQ, *arguments.split()) as process:
+        assert ending(process)[0] == status
+    assert (tmp_path / f"exited-{process.pid}").exists()
+    for message in "waiting for threads to end", "exiting with threads still running":
+        assert re.search(f"{message}: .*metrics", (tmp_path / "log").read_text())
 
 
 @pytest.mark.slow

@@ -12,7 +12,7 @@ from ...client import AsyncClient, Client
 from ...errors import InvalidArgument
 from ...outbox import Forwarder
 from ...worker import AsyncWorker, Schedule, Worker
-from ...worker._internal import configure, options_of, set_up_django
+from ...worker._internal import DRAIN_TIMEOUT, configure, options_of, set_up_django
 from .._command import Invocation, Result, command
 from .._connection import check_dsn
 from .._host import current_host
@@ -36,7 +36,7 @@ from .._input.options import (
 from .._operations.exporter import exporting_metrics
 from .._operations.logs import configure_logging
 from .._operations.reloading import follow_supervisor, supervise
-from .._operations.running import health_checks, run_worker
+from .._operations.running import ExitLimit, health_checks, run_worker
 
 LogLevel = Literal["debug", "info", "warning", "error"]
 
@@ -158,6 +158,7 @@ def worker(
     without waiting for its handlers.
     """
     values = dict(locals())
+    limit = ctx.cleanup.enter_context(ExitLimit(drain_timeout))
     if health_port is None:
         ctx.reject("without --health-port", "health_host")
     if metrics_port is None:
@@ -185,11 +186,12 @@ def worker(
     if schedules is not None:
         given["schedules"] = (*periodic, *load_schedules(schedules))
     configure(loaded, label, references, given)
+    limit.worker = loaded
     with (
         health_checks(loaded, health_host, health_port),
         exporting_metrics(loaded, metrics_host, metrics_port, queue_metrics),
     ):
-        return run_worker(loaded, until_idle)
+        return run_worker(loaded, until_idle, limit)
 
 
 @command()
@@ -212,6 +214,7 @@ def outbox(
 
     The command runs until SIGTERM or Ctrl-C.
     """
+    limit = ctx.cleanup.enter_context(ExitLimit(DRAIN_TIMEOUT))
     check_dsn(ctx.dsn)
     check_dsn(target_dsn, "Check --target-dsn.")
     with (
@@ -233,7 +236,8 @@ def outbox(
         except InvalidArgument as error:
             raise typer.BadParameter(str(error)) from error
         configure_logging("info")
-        return run_worker(forwarder, until_idle)
+        limit.worker = forwarder
+        return run_worker(forwarder, until_idle, limit)
 
 
 def _load_worker(

@@ -1,10 +1,13 @@
 """Runs a worker as the process's only work, from its logging set-up to its exit."""
 
 import asyncio
+import math
 import sys
+import time
 from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager, nullcontext
-from functools import partial
+from dataclasses import dataclass
+from datetime import timedelta
 from typing import Any
 
 import typer
@@ -15,7 +18,14 @@ from ...client._internal import database_of
 from ...errors import InvalidArgument
 from ...health import serve_health
 from ...worker import AsyncWorker, Report, Worker
-from ...worker._internal import client_of, event_loop, exit_deadline, run_resuming
+from ...worker._internal import (
+    client_of,
+    event_loop,
+    exit_deadline,
+    limit_exit,
+    options_of,
+    run_resuming,
+)
 from .._command import Result
 from .._connection import grant_hint
 from .._input.handlers import reporting_exits
@@ -37,7 +47,34 @@ def health_checks(worker: Worker | AsyncWorker, host: str, port: int | None) -> 
         yield
 
 
-def run_worker(worker: Worker | AsyncWorker, until_idle: bool) -> Result:
+@dataclass
+class ExitLimit:
+    """A context that sets how long the process waits for the application's threads at its exit.
+
+    After an exception, the wait ends with `drain_timeout`, so that a supervisor can restart the
+    worker. After a normal end without a stop signal, it has no limit.
+    """
+
+    drain_timeout: timedelta
+    """Applies until there is a worker, which has its own."""
+    worker: Worker | AsyncWorker | None = None
+    _after_error: float = math.inf
+
+    def __enter__(self) -> "ExitLimit":
+        return self
+
+    def __exit__(self, kind: object, *_: object) -> None:
+        if kind is not None:
+            timeout = options_of(self.worker).drain_timeout if self.worker else self.drain_timeout
+            self._after_error = min(self._after_error, time.monotonic() + timeout.total_seconds())
+        limit_exit(self.deadline())
+
+    def deadline(self) -> float:
+        """Return the monotonic time at which the wait ends, or infinity."""
+        return min(self._after_error, exit_deadline(self.worker) if self.worker else math.inf)
+
+
+def run_worker(worker: Worker | AsyncWorker, until_idle: bool, limit: ExitLimit) -> Result:
     """Run the worker until it stops, close its client, and return its counts."""
     client = client_of(worker)
     conninfo = database_of(client).conninfo
@@ -55,7 +92,7 @@ def run_worker(worker: Worker | AsyncWorker, until_idle: bool) -> Result:
             # The application's own psycopg connections reject the default loop of Windows.
             # Elsewhere, the default is a selector loop unless the application has installed one.
             factory = asyncio.SelectorEventLoop if sys.platform == "win32" else None
-            with event_loop(partial(exit_deadline, worker), factory) as runner:
+            with event_loop(limit.deadline, factory) as runner, limit:
                 report = run_resuming(runner, _run_async(worker, client, until_idle))
     return Result(report, ", ".join(f"{name} {count}" for name, count in to_json(report).items()))
 

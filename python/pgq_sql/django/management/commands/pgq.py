@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import logging
 import os
+import time
 from argparse import REMAINDER, ArgumentParser
 from collections.abc import Sequence
 from contextlib import redirect_stderr, redirect_stdout, suppress
@@ -19,7 +20,7 @@ from django.db import OperationalError, connections
 
 from ....cli._app import run, run_program
 from ....cli._host import Host
-from ....worker._internal import is_library
+from ....worker._internal import DRAIN_TIMEOUT, is_library, limit_exit
 from ... import _settings
 from ..._discovery import discover
 from ..._hints import migrate_command
@@ -63,6 +64,9 @@ class Command(BaseCommand):
 
     def handle(self, *args: str, **options: Any) -> None:
         """Run the command. Under `call_command`, a failure raises CommandError."""
+        if self._arguments and self._arguments[0] in ("worker", "outbox"):
+            # The apps may have started threads. The command replaces this limit once it runs.
+            limit_exit(time.monotonic() + DRAIN_TIMEOUT.total_seconds())
         try:
             host = self._host(options["skip_checks"])
             if self._arguments is not None:
