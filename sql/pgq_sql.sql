@@ -1140,7 +1140,7 @@ comment on column dead_scan.writer is 'Transaction id, which distinguishes concu
 comment on column dead_scan.waits is
   'Whether the transactions that were open when the row was written must end first.';
 
--- done_job: finished and cancelled jobs that had keep_done. Only _reserve_external_id updates a row.
+-- done_job: finished and cancelled jobs with keep_done. Only _reserve_external_id updates a row.
 --
 -- keep_until is the time at which the job ended plus its keep_done. The set of
 -- partitions is fixed (done_job_expiring, done_job_permanent): a table created at run time would
