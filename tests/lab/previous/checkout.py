@@ -6,6 +6,7 @@ import subprocess
 import sys
 import tomllib
 
+from bench.harness.baseline import COMMITS
 from lab.previous.renames import rewrite
 from support.servers import ROOT
 
@@ -21,6 +22,9 @@ def prepare(tree, root, commit, renamed):
     subprocess.run(["git", "clone", "--quiet", "--shared", "--no-checkout", root, tree], check=True)
     subprocess.run(["git", "checkout", "--quiet", "--detach", commit], cwd=tree, check=True)
     _keep_pytest_settings(tree)
+    # The tests of upgrades now also start from their own release, whose commit they do not know.
+    with (tree / "bench/harness/baseline.py").open("a", encoding="utf-8") as baseline:
+        baseline.write(f"\nCOMMITS.update({COMMITS!r})\n")
     for folder in TEST_CODE:
         for path in (tree / folder).rglob("*.py"):
             path.write_text(rewrite(path.read_text("utf-8"), renamed), "utf-8")
