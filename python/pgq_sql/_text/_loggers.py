@@ -8,8 +8,9 @@ trackers and child processes replace its methods, so those are looked up for eac
 from __future__ import annotations
 
 import logging
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
+from copy import copy
 from functools import partial
 from typing import Any, NamedTuple
 
@@ -38,8 +39,10 @@ def reporting_errors(record: logging.LogRecord) -> Iterator[None]:
 
 def report_error(record: logging.LogRecord) -> None:
     """Print the current exception, which has kept a record from being logged."""
+    shown = copy(record)
+    shown.args = ()  # no filter has masked them
     with suppress(Exception):  # stderr is closed, or writes to a logger
-        logging.NullHandler().handleError(record)
+        logging.NullHandler().handleError(shown)
 
 
 def chain(logger: logging.Logger) -> Iterator[logging.Logger]:
@@ -60,8 +63,19 @@ def _make_record(logger: logging.Logger, *values: Any, **named: Any) -> logging.
 
 def _handle(logger: logging.Logger, record: logging.LogRecord | None) -> None:
     if record is not None:
-        with reporting_errors(record):
-            type(logger).handle(logger, record)
+        _deliver(partial(type(logger).handle, logger), record)
+
+
+def _deliver(handle: Callable[[logging.LogRecord], object], record: logging.LogRecord) -> None:
+    """After a failure, try once more without the exception, on which filters can fail."""
+    with reporting_errors(record):
+        handle(record)
+        return
+    if record.exc_info:
+        plain = copy(record)
+        plain.exc_info = plain.exc_text = None
+        with suppress(Exception):
+            handle(plain)
 
 
 class _SafeHandler(NamedTuple):
@@ -69,13 +83,12 @@ class _SafeHandler(NamedTuple):
     handler: logging.Handler
 
     def handle(self, record: logging.LogRecord) -> None:
-        with reporting_errors(record):
-            self.handler.handle(record)
+        _deliver(self.handler.handle, record)
 
 
 def _call_handlers(logger: logging.Logger, record: logging.LogRecord) -> None:
     """Pass the record to a copy of the logger, in which one log handler cannot skip the others."""
     handlers = [_SafeHandler(it.level, it) for one in chain(logger) for it in one.handlers]
-    copy = object.__new__(type(logger))
-    vars(copy).update(vars(logger), handlers=handlers, propagate=False)
-    type(logger).callHandlers(copy, record)
+    twin = object.__new__(type(logger))
+    vars(twin).update(vars(logger), handlers=handlers, propagate=False)
+    type(logger).callHandlers(twin, record)

@@ -25,6 +25,8 @@ class Host:
     release_hint: str
     """Says how to migrate to a release other than the latest."""
     queue_hint: str
+    owns_process: bool
+    """Whether the process ends with the command. Otherwise its caller may handle an error."""
 
 
 current_host: ContextVar[Host | None] = ContextVar("pgq_sql.cli", default=None)

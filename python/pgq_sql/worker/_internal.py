@@ -59,6 +59,11 @@ def configure(
     worker._application = replace(worker._application, references=references)
 
 
-def exit_deadline(worker: Worker | AsyncWorker) -> float:
-    """Return the monotonic time at which the drain after a signal or an error ends, or infinity."""
-    return worker._drain_ends if worker._signalled or worker._failure else math.inf
+def exit_deadline(worker: Worker | AsyncWorker, after_error: bool) -> float:
+    """Return when the drain after a signal ends, or with `after_error` also that after an error.
+
+    The result is a monotonic time, or infinity.
+    """
+    return (
+        worker._drain_ends if worker._signalled or (after_error and worker._failure) else math.inf
+    )

@@ -158,3 +158,16 @@ def test_a_failed_check_ends_the_process_despite_an_apps_thread(project):
     printed = project.manage("pgq", "worker", "--drain-timeout=0s", status=1).stderr
     assert "no license" in printed
     assert "exiting with threads still running: metrics" in printed
+
+
+def test_a_caller_that_handles_an_error_keeps_its_threads(project):
+    program = """
+import threading, time
+from django.core.management import CommandError, call_command
+
+try:
+    call_command("pgq", "worker", "missing:handlers", "--drain-timeout=0s")
+except CommandError:
+    threading.Timer(2, print, ["finished"]).start()  # longer than the shortest limited wait
+"""
+    assert "finished" in project.manage("shell", "-c", program).stdout

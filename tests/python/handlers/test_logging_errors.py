@@ -127,6 +127,27 @@ def test_the_record_of_a_captured_warning(client, capsys):
     assert REPORT in capsys.readouterr().err
 
 
+def test_a_filter_that_fails_on_the_exception_gets_the_line_without_it(client, caplog):
+    def by_code(record):
+        return not record.exc_info or record.exc_info[1].code
+
+    caplog.handler.addFilter(by_code)
+    try:
+        assert_outcomes(PLAIN_MODES[0], client)
+    finally:
+        caplog.handler.removeFilter(by_code)
+    assert caplog.text.count("dead-lettered: ValueError: card declined") == 1
+
+
+def test_the_report_omits_arguments_that_no_filter_has_masked(capsys):
+    secret = "hunter2"
+    with broken("handler"):
+        logging.getLogger("pgq_sql.worker").error("password %s", secret)
+    printed = capsys.readouterr().err
+    assert REPORT in printed
+    assert secret not in printed
+
+
 def test_a_closed_stderr(client, monkeypatch, tmp_path):
     with (tmp_path / "stderr").open("w") as stream:
         monkeypatch.setattr("sys.stderr", stream)

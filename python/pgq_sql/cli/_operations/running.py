@@ -28,6 +28,7 @@ from ...worker._internal import (
 )
 from .._command import Result
 from .._connection import grant_hint
+from .._host import current_host
 from .._input.handlers import reporting_exits
 from .._output.messages import FAILED, fail
 from .._output.values import to_json
@@ -52,7 +53,8 @@ class ExitLimit:
     """A context that sets how long the process waits for the application's threads at its exit.
 
     After an exception, the wait ends with `drain_timeout`, so that a supervisor can restart the
-    worker. After a normal end without a stop signal, it has no limit.
+    worker. After a normal end without a stop signal, it has no limit. Nor has it after an
+    exception that the calling program may handle.
     """
 
     drain_timeout: timedelta
@@ -71,7 +73,10 @@ class ExitLimit:
 
     def deadline(self) -> float:
         """Return the monotonic time at which the wait ends, or infinity."""
-        return min(self._after_error, exit_deadline(self.worker) if self.worker else math.inf)
+        host = current_host.get()
+        errors_count = host is None or host.owns_process
+        of_worker = exit_deadline(self.worker, errors_count) if self.worker else math.inf
+        return min(self._after_error, of_worker) if errors_count else of_worker
 
 
 def run_worker(worker: Worker | AsyncWorker, until_idle: bool, limit: ExitLimit) -> Result:

@@ -105,6 +105,7 @@ class Command(BaseCommand):
             migrate_hint=f"Run: {migrate}",
             release_hint=f"Run: {migrate} pgq_sql RELEASE (zero removes the schema)",
             queue_hint=f'If a task or PGQ["QUEUES"] declares it, run: {migrate}',
+            owns_process=self._arguments is not None,
         )
 
     def _before_worker(self, skip_checks: bool) -> None:
