@@ -1140,7 +1140,7 @@ comment on column dead_scan.writer is 'Transaction id, which distinguishes concu
 comment on column dead_scan.waits is
   'Whether the transactions that were open when the row was written must end first.';
 
--- done_job: finished and cancelled jobs with keep_done. Only _reserve_external_id updates a row.
+-- done_job: finished and cancelled jobs with keep_done. Only _obtain_external_id updates a row.
 --
 -- keep_until is the time at which the job ended plus its keep_done. The set of
 -- partitions is fixed (done_job_expiring, done_job_permanent): a table created at run time would
@@ -9332,6 +9332,79 @@ $$;
 
 comment on function _last_replacement is 'Private: describes the transaction''s last row of replacement for a key, if any.';
 
+-- _obtain_external_id: reserves an external id and returns null, or returns the job that it names.
+--
+-- Locks:  the history row of a job that yields the id; a free external id. Waits for another
+--         transaction that has reserved the id. Call it before locking dedup keys and jobs.
+-- Raises: 40001 above READ COMMITTED if the id was taken or swept after the snapshot; the
+--         warning 01JQ1 if it names a job that on_dead has cancelled.
+-- Notes:  After reserving, the caller inserts the job and calls _assign_external_id.
+--         A job that loses its id is marked as resubmitted, so that restore_job does not repeat
+--         the work of the new job.
+create or replace function _obtain_external_id(
+  queue_id bigint,
+  external_id text,
+  depends_on bigint[] default null
+)
+returns bigint
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_variable
+declare
+  existing record;
+begin
+  loop
+    select h.job_id, h.holder, _yields_external_ids(h.holder, depends_on) as yields
+    into existing
+    from (
+      select x.job_id,
+        case when x.job_id <> _no_job() then _external_id_holder(queue_id, external_id) end
+      from job_external_id x
+      where x.external_id = external_id collate "C" and x.queue_id = queue_id and x.number = 1
+      offset 0
+    ) h (job_id, holder);
+    if not found then
+      insert into job_external_id (queue_id, job_id, number, created_at, external_id)
+      values (queue_id, _no_job(), 1, _now(), external_id)
+      on conflict do nothing;
+      exit when found;
+    else
+      exit when existing.job_id = _no_job()
+        or existing.holder is not null and existing.yields is not true;
+      if existing.yields then
+        update done_job d set restore_data = d.restore_data || '{"resubmitted": true}'
+        where d.id = existing.holder;
+        continue when not found;
+      end if;
+      -- `is not distinct from` keeps the planner from using the index on job_id.
+      perform from job_external_id x
+      where x.external_id = external_id collate "C" and x.queue_id = queue_id and x.number = 1
+        and x.job_id is not distinct from existing.job_id
+      for update;
+      continue when not found;
+      delete from job_external_id x
+      where x.external_id = external_id collate "C" and x.queue_id = queue_id;
+    end if;
+  end loop;
+  if not existing.yields then
+    raise warning 'the external id names a job that on_dead has cancelled, so no job was added'
+      using errcode = '01JQ1',
+        detail = format('job %s', existing.holder),
+        hint = 'Restore that job and redrive the failed one. To start again, first remove the '
+          'failed job with discard_dead and the cancelled one with discard_done.';
+  end if;
+  return existing.holder;
+end
+$$;
+
+comment on function _obtain_external_id is 'Private: reserves an external id and returns null, or returns the job that it names.';
+
 -- _record_replacement: records that a trigger has just replaced a job; see table replacement.
 --
 -- Locks:  none.
@@ -9411,66 +9484,6 @@ end
 $$;
 
 comment on function _release_keys is 'Private: releases the dedup keys of deleted jobs.';
-
--- _reserve_external_id: reserves an external id and returns null, or returns the job that it names.
---
--- Locks:  the history row of a job that yields the id; a free external id. Waits for another
---         transaction that has reserved the id. Call it before locking dedup keys and jobs.
--- Raises: 40001 above READ COMMITTED if the id was taken or swept after the snapshot.
--- Notes:  After reserving, the caller inserts the job and calls _assign_external_id.
---         A job that loses its id is marked as resubmitted, so that restore_job does not repeat
---         the work of the new job.
-create or replace function _reserve_external_id(queue_id bigint, external_id text)
-returns bigint
-language plpgsql
-volatile
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-#variable_conflict use_variable
-declare
-  existing record;
-begin
-  loop
-    select h.job_id, h.holder, _yields_external_ids(h.holder) as yields
-    into existing
-    from (
-      select x.job_id,
-        case when x.job_id <> _no_job() then _external_id_holder(queue_id, external_id) end
-      from job_external_id x
-      where x.external_id = external_id collate "C" and x.queue_id = queue_id and x.number = 1
-      offset 0
-    ) h (job_id, holder);
-    if not found then
-      insert into job_external_id (queue_id, job_id, number, created_at, external_id)
-      values (queue_id, _no_job(), 1, _now(), external_id)
-      on conflict do nothing;
-      exit when found;
-    else
-      exit when existing.job_id = _no_job() or not existing.yields;
-      if existing.yields then
-        update done_job d set restore_data = d.restore_data || '{"resubmitted": true}'
-        where d.id = existing.holder;
-        continue when not found;
-      end if;
-      -- `is not distinct from` keeps the planner from using the index on job_id.
-      perform from job_external_id x
-      where x.external_id = external_id collate "C" and x.queue_id = queue_id and x.number = 1
-        and x.job_id is not distinct from existing.job_id
-      for update;
-      continue when not found;
-      delete from job_external_id x
-      where x.external_id = external_id collate "C" and x.queue_id = queue_id;
-    end if;
-  end loop;
-  return existing.holder;
-end
-$$;
-
-comment on function _reserve_external_id is 'Private: reserves an external id and returns null, or returns the job that it names.';
 
 -- _reserve_key: reserves a dedup key and returns null, or returns the job that holds the key.
 --
@@ -9833,7 +9846,7 @@ $$;
 comment on function _take_free_key is 'Private: assigns a free dedup key, without a window, to a new job id and returns the id. Returns null if the key may be held; the caller then uses _resolve_key.';
 
 -- _take_new_external_id: assigns an external id that has no row to a new job id and returns that
--- id. Otherwise returns null; the caller then uses _reserve_external_id.
+-- id. Otherwise returns null; the caller then uses _obtain_external_id.
 --
 -- Locks:  the external id; waits for another transaction that is taking it.
 -- Raises: 40001 above READ COMMITTED if the id was taken after the snapshot.
@@ -9865,7 +9878,7 @@ begin
 end
 $$;
 
-comment on function _take_new_external_id is 'Private: assigns an external id that has no row to a new job id and returns that id. Otherwise returns null; the caller then uses _reserve_external_id.';
+comment on function _take_new_external_id is 'Private: assigns an external id that has no row to a new job id and returns that id. Otherwise returns null; the caller then uses _obtain_external_id.';
 
 -- _transfer_key: takes a dedup key from a live job and reserves it for a new job. Returns false if
 -- the job or key no longer exists, and null if the key's window is open.
@@ -9924,35 +9937,55 @@ $$;
 
 comment on function _was_claimed is 'Private: returns whether a job is running or has started.';
 
--- _yields_external_ids: returns whether a producer may take the external ids of a stored job.
+-- _yields_external_ids: returns whether a new job with these dependencies may take the external ids
+-- of a job that on_dead has cancelled. Returns null for any other job.
 --
 -- Locks:  none.
 -- Raises: nothing.
--- Notes:  History keeps a job that on_dead has cancelled for longer than its keep_done. That time
---         only serves restore_job, and must not make a producer drop new work.
-create or replace function _yields_external_ids(job_id bigint)
+-- Notes:  History keeps such a job for longer than its keep_done. That time only serves
+--         restore_job, and must not make a producer drop new work.
+--         A producer that repeats its calls gets the failed job for that job's external id. The new
+--         job would then lack that dependency or child, so the old one keeps its id.
+create or replace function _yields_external_ids(job_id bigint, depends_on bigint[])
 returns boolean
 language plpgsql
 stable
-strict
 set search_path from current
 set plan_cache_mode = force_generic_plan
 set enable_seqscan = off
 set enable_bitmapscan = off
 set jit = off
 as $$
+#variable_conflict use_variable
+declare
+  kept_until timestamptz;
 begin
-  if exists (select from job j where j.id = job_id) then
-    return false;
+  if job_id is null or exists (select from job j where j.id = job_id) then
+    return null;
   end if;
-  return exists (
-    select from done_job d
-    where d.id = job_id and d.restore_data ? 'cause'
-      and d.done_at + coalesce((d.restore_data ->> 'keep_done')::interval, '0') <= _now());
+  select d.done_at + coalesce((d.restore_data ->> 'keep_done')::interval, '0') into kept_until
+  from done_job d where d.id = job_id and d.restore_data ? 'cause';
+  if not found then
+    return null;
+  end if;
+  return kept_until <= _now()
+    and not exists (
+      select from unnest(depends_on) u (id)
+      where not exists (select from job j where j.id = u.id offset 0))
+    and not exists (
+      select
+      from link l, lateral (
+        select _external_id_holder(x.queue_id, x.external_id) as holder
+        from job_external_id x
+        where x.job_id = l.on_id
+        offset 0
+      ) h
+      where l.job_id = job_id and l.child and l.outcome <> 'acked'
+        and h.holder is not null and _yields_external_ids(h.holder, null) is not true);
 end
 $$;
 
-comment on function _yields_external_ids is 'Private: returns whether a producer may take the external ids of a stored job.';
+comment on function _yields_external_ids is 'Private: returns whether a new job with these dependencies may take the external ids of a job that on_dead has cancelled. Returns null for any other job.';
 
 -- _add_dependencies: makes newly inserted jobs wait for the jobs in depends_on.
 --
@@ -12990,7 +13023,7 @@ begin
     where r.options ->> 'external_id' is not null
     order by 1, 2
   loop
-    ids[i] := _reserve_external_id(target.id, external_id);
+    ids[i] := _obtain_external_id(target.id, external_id, (requests[i]).depends_on);
     if ids[i] is not null or external_id = previous then
       wanted_keys[i] := null;
     end if;
@@ -13294,8 +13327,8 @@ comment on function _insert_job is 'Private: inserts, replaces or deduplicates o
 -- _insert_job_with_options: calls _insert_job unless the job's external id is taken, and stores the
 -- options of the request.
 --
--- Locks:  as _reserve_external_id, then as _insert_job.
--- Raises: as _reserve_external_id and _insert_job.
+-- Locks:  as _obtain_external_id, then as _insert_job.
+-- Raises: as _obtain_external_id and _insert_job.
 create or replace function _insert_job_with_options(
   target queue,
   request job_request,
@@ -13311,7 +13344,7 @@ declare
   result record;
 begin
   if external_id is not null then
-    job_id := _reserve_external_id(target.id, external_id);
+    job_id := _obtain_external_id(target.id, external_id, request.depends_on);
     outcome := 'existing';
     if job_id is not null then
       return;
@@ -13469,7 +13502,7 @@ comment on function _prepare_request is 'Private: validates a request as enqueue
 -- concurrent deliveries do not deadlock.
 --
 -- Locks:  external ids and then dedup keys, each in sorted order, as _enqueue_each.
--- Raises: as _reserve_external_id and _reserve_keys.
+-- Raises: as _obtain_external_id and _reserve_keys.
 -- Notes:  The caller must pass every message to enqueue, which also rejects the invalid keys that
 --         are skipped here. A message whose external id is taken reserves no dedup key.
 create or replace function _reserve_outbox_keys(target queue, messages jsonb[])
@@ -13494,7 +13527,7 @@ begin
     order by 1, u.place
   loop
     if _is_valid_key(item.external_id) then
-      taken := _reserve_external_id(target.id, item.external_id) is not null
+      taken := _obtain_external_id(target.id, item.external_id) is not null
         or item.external_id = previous;
       previous := item.external_id;
       continue when taken;
@@ -13894,8 +13927,8 @@ Arguments:
 
 Options:
   external_id: A string of 1 to 1000 bytes that names the job within its queue while the job is
-    stored. A call that repeats it returns `existing`, unless `on_dead` has cancelled the job and
-    the job's `keep_done` has ended.
+    stored. A call that repeats it returns `existing`, but can take the id of a job that `on_dead`
+    has cancelled.
   keep_done: Overrides the queue's `keep_done`. A replacement does not shorten it.
   keep_dead: Overrides the queue's `keep_dead`.
   max_run_time: Overrides the queue's limit on the duration of an attempt. At least 1 ms.
@@ -28581,7 +28614,7 @@ comment on function _import_expired_leases is 'Private: gives the imported expir
 
 -- _import_external_ids: assigns the external ids of an import to their jobs.
 --
--- Locks:  as _reserve_external_id, in sorted order.
+-- Locks:  as _obtain_external_id, in sorted order.
 -- Raises: JQ004 if the external id of a live job names another job.
 -- Notes:  A dead or done job is imported without an external id that is in use.
 create or replace function _import_external_ids()
@@ -28601,7 +28634,7 @@ begin
     where l.type = 'external_id'
     order by 1, 2
   loop
-    holder := _reserve_external_id(wanted.queue_id, wanted.external_id);
+    holder := _obtain_external_id(wanted.queue_id, wanted.external_id);
     continue when holder is not null and not wanted.live;
     if holder is not null then
       raise exception 'line %: job % already has the external id', wanted.line, holder
@@ -35100,6 +35133,53 @@ Example:
     queues => '{emails}', worker => 'worker-1', n => 10, job_ids => '{1}', tokens => '{1}');
   -- {acked,claimed} | {1,2}
 $comment$;
+
+-- Retired functions, which only calls of the previous release use.
+
+set local check_function_bodies = off;
+
+create or replace function _reserve_external_id(queue_id bigint, external_id text)
+returns bigint
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_variable
+declare
+  existing record;
+begin
+  loop
+    select x.job_id,
+      case when x.job_id <> _no_job() then _external_id_holder(queue_id, external_id) end as holder
+    into existing
+    from job_external_id x
+    where x.external_id = external_id collate "C" and x.queue_id = queue_id and x.number = 1;
+    if not found then
+      insert into job_external_id (queue_id, job_id, number, created_at, external_id)
+      values (queue_id, _no_job(), 1, _now(), external_id)
+      on conflict do nothing;
+      exit when found;
+    else
+      exit when existing.job_id = _no_job() or existing.holder is not null;
+      -- `is not distinct from` keeps the planner from using the index on job_id.
+      perform from job_external_id x
+      where x.external_id = external_id collate "C" and x.queue_id = queue_id and x.number = 1
+        and x.job_id is not distinct from existing.job_id
+      for update;
+      continue when not found;
+      delete from job_external_id x
+      where x.external_id = external_id collate "C" and x.queue_id = queue_id;
+    end if;
+  end loop;
+  return existing.holder;
+end
+$$;
+
+comment on function _reserve_external_id is 'Private: reserves an external id and returns null, or returns the job that it names.';
 
 do $$ begin perform _finish_release(); end $$;
 

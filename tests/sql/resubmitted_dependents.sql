@@ -3,7 +3,7 @@ begin;
 set local search_path = pgq_sql, tap, public;
 \ir support/clock.sql
 \ir support/helpers.sql
-select plan(17);
+select plan(24);
 
 select create_queue('q');
 create function pg_temp.put(name text, keep_done text default '0', depends_on bigint[] default null)
@@ -24,6 +24,11 @@ create temp table old as select payload #>> '{}' as name, job_id from done_jobs;
 
 select is(pg_temp.state('single'), 'cancelled', 'the id names the cancelled job');
 select is(pg_temp.put('first'), 'existing', 'a dead job keeps its id');
+select is(pg_temp.put('single', '0', array[pg_temp.id('first')]), 'existing',
+  'a repeated submission finds the cancelled dependent of the dead job');
+select is(outcome, 'existing', 'also in a batch')
+from enqueue_many('q', '{1}', depends_on => array[pg_temp.id('first')],
+  options => '{"items": [{"external_id": "batch"}]}');
 select is(pg_temp.put('single'), 'inserted', 'a producer takes the id of a cancelled dependent');
 select is(pg_temp.put('single'), 'existing', 'the new job has the id');
 select is(pg_temp.state('single'), 'ready', 'and a lookup finds it');
@@ -60,6 +65,22 @@ select import_jobs(lines) from exported;
 select is(restore_job(pg_temp.id('single')), 'duplicate', 'an import keeps that a job was replaced');
 select is(pg_temp.state('exported'), 'cancelled', 'and the id of a job that was not');
 select is(pg_temp.put('exported'), 'inserted', 'which a producer can still take');
+
+select create_queue('trees');
+create function pg_temp.put_tree() returns text language sql as $$
+  select string_agg(outcome, ' ') from enqueue_tree('{
+    "queue": "trees", "payload": "root", "on_dead": "cancel", "options": {"external_id": "root"},
+    "children": [{
+      "payload": "child", "on_dead": "cancel", "options": {"external_id": "child"},
+      "children": [{"payload": "leaf", "options": {"external_id": "leaf"}}]}]}')
+$$;
+select is(pg_temp.put_tree(), 'inserted inserted inserted', 'a tree has external ids');
+select dead_letter_job(pg_temp.id('leaf'), 'outage'), pg_temp.take('trees'), pg_temp.take('trees');
+select is(state, 'cancelled', 'its root is cancelled') from get_job_by_external_id('trees', 'root');
+select is(pg_temp.put_tree(), 'existing', 'it keeps its id while the dead leaf has one');
+select is(pg_temp.take('trees'), '', 'so that no parent runs without its child');
+select discard_dead(queue => 'trees');
+select is(pg_temp.put_tree(), 'inserted inserted inserted', 'and then can be submitted again');
 
 select * from finish();
 rollback;

@@ -1,5 +1,5 @@
 -- _take_new_external_id: assigns an external id that has no row to a new job id and returns that
--- id. Otherwise returns null; the caller then uses _reserve_external_id.
+-- id. Otherwise returns null; the caller then uses _obtain_external_id.
 --
 -- Locks:  the external id; waits for another transaction that is taking it.
 -- Raises: 40001 above READ COMMITTED if the id was taken after the snapshot.

@@ -1,27 +1,47 @@
--- _yields_external_ids: returns whether a producer may take the external ids of a stored job.
+-- _yields_external_ids: returns whether a new job with these dependencies may take the external ids
+-- of a job that on_dead has cancelled. Returns null for any other job.
 --
 -- Locks:  none.
 -- Raises: nothing.
--- Notes:  History keeps a job that on_dead has cancelled for longer than its keep_done. That time
---         only serves restore_job, and must not make a producer drop new work.
-create or replace function _yields_external_ids(job_id bigint)
+-- Notes:  History keeps such a job for longer than its keep_done. That time only serves
+--         restore_job, and must not make a producer drop new work.
+--         A producer that repeats its calls gets the failed job for that job's external id. The new
+--         job would then lack that dependency or child, so the old one keeps its id.
+create or replace function _yields_external_ids(job_id bigint, depends_on bigint[])
 returns boolean
 language plpgsql
 stable
-strict
 set search_path from current
 set plan_cache_mode = force_generic_plan
 set enable_seqscan = off
 set enable_bitmapscan = off
 set jit = off
 as $$
+#variable_conflict use_variable
+declare
+  kept_until timestamptz;
 begin
-  if exists (select from job j where j.id = job_id) then
-    return false;
+  if job_id is null or exists (select from job j where j.id = job_id) then
+    return null;
   end if;
-  return exists (
-    select from done_job d
-    where d.id = job_id and d.restore_data ? 'cause'
-      and d.done_at + coalesce((d.restore_data ->> 'keep_done')::interval, '0') <= _now());
+  select d.done_at + coalesce((d.restore_data ->> 'keep_done')::interval, '0') into kept_until
+  from done_job d where d.id = job_id and d.restore_data ? 'cause';
+  if not found then
+    return null;
+  end if;
+  return kept_until <= _now()
+    and not exists (
+      select from unnest(depends_on) u (id)
+      where not exists (select from job j where j.id = u.id offset 0))
+    and not exists (
+      select
+      from link l, lateral (
+        select _external_id_holder(x.queue_id, x.external_id) as holder
+        from job_external_id x
+        where x.job_id = l.on_id
+        offset 0
+      ) h
+      where l.job_id = job_id and l.child and l.outcome <> 'acked'
+        and h.holder is not null and _yields_external_ids(h.holder, null) is not true);
 end
 $$;

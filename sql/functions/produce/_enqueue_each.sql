@@ -46,7 +46,7 @@ begin
     where r.options ->> 'external_id' is not null
     order by 1, 2
   loop
-    ids[i] := _reserve_external_id(target.id, external_id);
+    ids[i] := _obtain_external_id(target.id, external_id, (requests[i]).depends_on);
     if ids[i] is not null or external_id = previous then
       wanted_keys[i] := null;
     end if;

@@ -1,8 +1,8 @@
 -- _insert_job_with_options: calls _insert_job unless the job's external id is taken, and stores the
 -- options of the request.
 --
--- Locks:  as _reserve_external_id, then as _insert_job.
--- Raises: as _reserve_external_id and _insert_job.
+-- Locks:  as _obtain_external_id, then as _insert_job.
+-- Raises: as _obtain_external_id and _insert_job.
 create or replace function _insert_job_with_options(
   target queue,
   request job_request,
@@ -18,7 +18,7 @@ declare
   result record;
 begin
   if external_id is not null then
-    job_id := _reserve_external_id(target.id, external_id);
+    job_id := _obtain_external_id(target.id, external_id, request.depends_on);
     outcome := 'existing';
     if job_id is not null then
       return;

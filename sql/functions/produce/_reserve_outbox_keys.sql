@@ -2,7 +2,7 @@
 -- concurrent deliveries do not deadlock.
 --
 -- Locks:  external ids and then dedup keys, each in sorted order, as _enqueue_each.
--- Raises: as _reserve_external_id and _reserve_keys.
+-- Raises: as _obtain_external_id and _reserve_keys.
 -- Notes:  The caller must pass every message to enqueue, which also rejects the invalid keys that
 --         are skipped here. A message whose external id is taken reserves no dedup key.
 create or replace function _reserve_outbox_keys(target queue, messages jsonb[])
@@ -27,7 +27,7 @@ begin
     order by 1, u.place
   loop
     if _is_valid_key(item.external_id) then
-      taken := _reserve_external_id(target.id, item.external_id) is not null
+      taken := _obtain_external_id(target.id, item.external_id) is not null
         or item.external_id = previous;
       previous := item.external_id;
       continue when taken;

@@ -200,8 +200,8 @@ Arguments:
 
 Options:
   external_id: A string of 1 to 1000 bytes that names the job within its queue while the job is
-    stored. A call that repeats it returns `existing`, unless `on_dead` has cancelled the job and
-    the job's `keep_done` has ended.
+    stored. A call that repeats it returns `existing`, but can take the id of a job that `on_dead`
+    has cancelled.
   keep_done: Overrides the queue's `keep_done`. A replacement does not shorten it.
   keep_dead: Overrides the queue's `keep_dead`.
   max_run_time: Overrides the queue's limit on the duration of an attempt. At least 1 ms.

@@ -1,6 +1,6 @@
 -- _import_external_ids: assigns the external ids of an import to their jobs.
 --
--- Locks:  as _reserve_external_id, in sorted order.
+-- Locks:  as _obtain_external_id, in sorted order.
 -- Raises: JQ004 if the external id of a live job names another job.
 -- Notes:  A dead or done job is imported without an external id that is in use.
 create or replace function _import_external_ids()
@@ -20,7 +20,7 @@ begin
     where l.type = 'external_id'
     order by 1, 2
   loop
-    holder := _reserve_external_id(wanted.queue_id, wanted.external_id);
+    holder := _obtain_external_id(wanted.queue_id, wanted.external_id);
     continue when holder is not null and not wanted.live;
     if holder is not null then
       raise exception 'line %: job % already has the external id', wanted.line, holder

@@ -394,10 +394,13 @@ def test_migration_keeps_every_function_that_running_calls_need(end: str, conn: 
     query = """
         select proname, oid, pg_get_function_arguments(oid), pg_get_function_result(oid)
         from pg_proc where pronamespace = 'pgq_sql'::regnamespace"""
+    # Only calls of the release before it use the retired functions of the installed one.
+    retired = _releases.retired(value(conn, "select pgq_sql.schema_version()"))
     bodies = value(
         conn,
         "select string_agg(coalesce(pg_get_function_sqlbody(oid), prosrc), ' ')"
-        " from pg_proc where pronamespace = 'pgq_sql'::regnamespace",
+        " from pg_proc where pronamespace = 'pgq_sql'::regnamespace and proname <> all (%s)",
+        [key.subject.name for key in retired],
     )
     called = set(re.findall(r"\b(_\w+)\s*\(", bodies))
     assert "_now" in called

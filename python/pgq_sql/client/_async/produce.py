@@ -74,9 +74,11 @@ class Producing(BaseClient):
         `max_run_time` limits each attempt, regardless of heartbeats.
 
         `external_id` names the job within its queue while the job is stored, and a call that
-        repeats it returns that job. `suspended`, `attempt`, `last_error` and `child_results` set
-        the initial state. `dedup_aligned` reserves the key until the next multiple of `dedup_for`,
-        counted from the Unix epoch plus `dedup_offset`. These require schema release 0002.
+        repeats it returns that job. It can take the id of a job that `on_dead` has cancelled.
+
+        `suspended`, `attempt`, `last_error` and `child_results` set the initial state.
+        `dedup_aligned` reserves the key until the next multiple of `dedup_for`, counted from the
+        Unix epoch plus `dedup_offset`. These and `external_id` require schema release 0002.
 
         `keep_done` overrides how long the queue keeps the finished job and its result, which `wait`
         returns. It requires schema release 0002.

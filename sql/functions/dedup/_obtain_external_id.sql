@@ -1,12 +1,17 @@
--- _reserve_external_id: reserves an external id and returns null, or returns the job that it names.
+-- _obtain_external_id: reserves an external id and returns null, or returns the job that it names.
 --
 -- Locks:  the history row of a job that yields the id; a free external id. Waits for another
 --         transaction that has reserved the id. Call it before locking dedup keys and jobs.
--- Raises: 40001 above READ COMMITTED if the id was taken or swept after the snapshot.
+-- Raises: 40001 above READ COMMITTED if the id was taken or swept after the snapshot; the
+--         warning 01JQ1 if it names a job that on_dead has cancelled.
 -- Notes:  After reserving, the caller inserts the job and calls _assign_external_id.
 --         A job that loses its id is marked as resubmitted, so that restore_job does not repeat
 --         the work of the new job.
-create or replace function _reserve_external_id(queue_id bigint, external_id text)
+create or replace function _obtain_external_id(
+  queue_id bigint,
+  external_id text,
+  depends_on bigint[] default null
+)
 returns bigint
 language plpgsql
 volatile
@@ -21,7 +26,7 @@ declare
   existing record;
 begin
   loop
-    select h.job_id, h.holder, _yields_external_ids(h.holder) as yields
+    select h.job_id, h.holder, _yields_external_ids(h.holder, depends_on) as yields
     into existing
     from (
       select x.job_id,
@@ -36,7 +41,8 @@ begin
       on conflict do nothing;
       exit when found;
     else
-      exit when existing.job_id = _no_job() or not existing.yields;
+      exit when existing.job_id = _no_job()
+        or existing.holder is not null and existing.yields is not true;
       if existing.yields then
         update done_job d set restore_data = d.restore_data || '{"resubmitted": true}'
         where d.id = existing.holder;
@@ -52,6 +58,13 @@ begin
       where x.external_id = external_id collate "C" and x.queue_id = queue_id;
     end if;
   end loop;
+  if not existing.yields then
+    raise warning 'the external id names a job that on_dead has cancelled, so no job was added'
+      using errcode = '01JQ1',
+        detail = format('job %s', existing.holder),
+        hint = 'Restore that job and redrive the failed one. To start again, first remove the '
+          'failed job with discard_dead and the cancelled one with discard_done.';
+  end if;
   return existing.holder;
 end
 $$;
