@@ -2105,6 +2105,18 @@ $$;
 
 comment on function _array_select is 'Private: returns the elements at the given indexes, in that order. If either argument is null, it returns elements unchanged.';
 
+-- _first_lane: returns the lowest possible lane id of a queue.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _first_lane(queue_id bigint)
+returns bigint
+language sql
+immutable
+return queue_id << 16;
+
+comment on function _first_lane is 'Private: returns the lowest possible lane id of a queue.';
+
 -- _fixed_interval: converts a duration to hours, minutes and seconds.
 --
 -- Locks:  none.
@@ -2149,6 +2161,30 @@ return case when pg_column_compression(value) is null then pg_column_size(value)
 
 comment on function _json_bytes is 'Private: returns the approximate size of a stored JSON value, before compression.';
 
+-- _lane_id: returns the id of the lane for a queue and a priority.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _lane_id(queue_id bigint, priority integer default 0)
+returns bigint
+language sql
+immutable
+return (queue_id << 16) + (priority::bigint + 32768);
+
+comment on function _lane_id is 'Private: returns the id of the lane for a queue and a priority.';
+
+-- _last_lane: returns the highest possible lane id of a queue.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _last_lane(queue_id bigint)
+returns bigint
+language sql
+immutable
+return (queue_id << 16) + 65535;
+
+comment on function _last_lane is 'Private: returns the highest possible lane id of a queue.';
+
 -- _like_pattern: converts a queue name or pattern to a LIKE pattern with the escape character !.
 --
 -- Locks:  none.
@@ -2186,6 +2222,31 @@ immutable
 return 200;
 
 comment on function _max_tasks is 'Private: returns how many task names of a queue have figures of their own.';
+
+-- _priority_of: returns the priority of a lane.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _priority_of(lane_id bigint)
+returns integer
+language sql
+immutable
+return ((lane_id & 65535) - 32768)::integer;
+
+comment on function _priority_of is 'Private: returns the priority of a lane.';
+
+-- _queue_of: returns the id of the queue that a lane belongs to.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  The expression must match the first column of the indexes job_line and job_place.
+create or replace function _queue_of(lane_id bigint)
+returns bigint
+language sql
+immutable
+return lane_id >> 16;
+
+comment on function _queue_of is 'Private: returns the id of the queue that a lane belongs to.';
 
 -- _seconds: converts reported seconds to an interval, limited to what an interval can hold.
 --
@@ -2452,66 +2513,711 @@ return case when _locks_left() is not null
 
 comment on function _spend_locks is 'Private: subtracts n from _locks_left, if that is set.';
 
--- _first_lane: returns the lowest possible lane id of a queue.
+-- _interface: returns one row for each public function and view, and one for _now.
 --
 -- Locks:  none.
 -- Raises: nothing.
-create or replace function _first_lane(queue_id bigint)
-returns bigint
+-- Notes:  capabilities lists those that may use the object. Capabilities do not include each other:
+--         a producer cannot settle jobs and a worker cannot administer queues. `owner` cannot be
+--         granted. Observers need _now because views call it with the reader's privileges.
+--         release is the first release that has the object.
+--         route says what the router does with a call:
+--         * queue, job: forwards it to the shard of the argument queue or job_id;
+--         * all: returns the rows of the view from every shard;
+--         * local: answers it without calling a shard;
+--         * worker, shard: rejects it, because the worker or other caller must connect to a shard;
+--         * custom: runs the code that the Python package has for it in router/_routes.py.
+create or replace function _interface()
+returns table (name text, kind text, capabilities text[], release text, route text)
 language sql
 immutable
-return queue_id << 16;
+set search_path from current
+as $$
+  select v.name, v.kind, v.capabilities::text[], v.release, v.route
+  from (
+    values
+      ('enqueue', 'function', '{producer}', '0001', 'custom'),
+      ('enqueue_many', 'function', '{producer}', '0001', 'custom'),
+      ('publish', 'function', '{producer}', '0001', 'custom'),
+      ('schedule', 'function', '{producer,admin}', '0001', 'custom'),
+      ('declare_schedules', 'function', '{producer,admin}', '0003', 'worker'),
+      ('unschedule', 'function', '{admin}', '0001', 'custom'),
+      ('pause_schedule', 'function', '{admin}', '0001', 'custom'),
+      ('resume_schedule', 'function', '{admin}', '0001', 'custom'),
+      ('run_schedule', 'function', '{admin}', '0003', 'custom'),
+      ('next_runs', 'function', '{producer,worker,observer,admin}', '0001', 'custom'),
+      ('enqueue_outbox', 'function', '{producer}', '0002', 'custom'),
+      ('deliver_outbox', 'function', '{producer}', '0002', 'custom'),
+      ('enqueue_tree', 'function', '{producer}', '0001', 'custom'),
+      ('claim', 'function', '{worker}', '0001', 'worker'),
+      ('claim_group', 'function', '{worker}', '0001', 'worker'),
+      ('settle_and_claim', 'function', '{worker}', '0002', 'worker'),
+      ('poll_queues', 'function', '{worker}', '0002', 'worker'),
+      ('report_worker', 'function', '{worker}', '0002', 'worker'),
+      ('ack', 'function', '{worker}', '0001', 'worker'),
+      ('ack_and_keep', 'function', '{worker}', '0002', 'worker'),
+      ('ack_many', 'function', '{worker}', '0001', 'worker'),
+      ('retry', 'function', '{worker}', '0001', 'worker'),
+      ('retry_many', 'function', '{worker}', '0001', 'worker'),
+      ('dead_letter', 'function', '{worker}', '0001', 'worker'),
+      ('dead_letter_many', 'function', '{worker}', '0001', 'worker'),
+      ('release', 'function', '{worker}', '0001', 'worker'),
+      ('release_many', 'function', '{worker}', '0001', 'worker'),
+      ('heartbeat', 'function', '{worker}', '0001', 'worker'),
+      ('heartbeat_many', 'function', '{worker}', '0001', 'worker'),
+      ('require_lease', 'function', '{worker}', '0001', 'worker'),
+      ('save_step', 'function', '{worker}', '0003', 'worker'),
+      ('wait_for', 'function', '{worker}', '0003', 'worker'),
+      ('wait_for_any', 'function', '{worker}', '0004', 'worker'),
+      ('restart_attempts', 'function', '{worker}', '0004', 'worker'),
+      ('get_steps', 'function', '{worker,observer,admin}', '0003', 'job'),
+      ('get_waits', 'function', '{worker,observer,admin}', '0004', 'job'),
+      ('explain_signal', 'function', '{producer,observer,admin}', '0004', 'job'),
+      ('signal', 'function', '{producer,admin}', '0003', 'job'),
+      ('signal_by_external_id', 'function', '{producer,admin}', '0003', 'queue'),
+      ('child_results', 'function', '{worker,observer,admin}', '0001', 'job'),
+      ('get_progress', 'function', '{worker,observer,admin}', '0003', 'job'),
+      ('job_moved_to', 'function', '{observer,admin}', '0003', 'job'),
+      ('pop', 'function', '{worker}', '0001', 'worker'),
+      ('wait_begin', 'function', '{worker}', '0001', 'worker'),
+      ('wait_end', 'function', '{worker}', '0001', 'worker'),
+      ('next_run_at', 'function', '{worker,observer,admin}', '0001', 'queue'),
+      ('claim_delay_ms', 'function', '{worker}', '0002', 'worker'),
+      ('sweep', 'function', '{worker,admin}', '0001', 'custom'),
+      ('sweep_queue', 'function', '{worker,admin}', '0002', 'queue'),
+      ('reserve_sweep', 'function', '{worker,admin}', '0003', 'worker'),
+      ('raise_epoch', 'function', '{admin}', '0002', 'shard'),
+      ('create_queue', 'function', '{admin}', '0001', 'custom'),
+      ('alter_queue', 'function', '{admin}', '0001', 'custom'),
+      ('pause_queue', 'function', '{admin}', '0001', 'queue'),
+      ('resume_queue', 'function', '{admin}', '0001', 'queue'),
+      ('purge_queue', 'function', '{admin}', '0001', 'queue'),
+      ('drop_queue', 'function', '{admin}', '0001', 'custom'),
+      ('export_jobs', 'function', '{admin}', '0002', 'custom'),
+      ('import_jobs', 'function', '{admin}', '0002', 'shard'),
+      ('subscribe', 'function', '{admin}', '0001', 'custom'),
+      ('unsubscribe', 'function', '{admin}', '0001', 'custom'),
+      ('set_remote_subscriptions', 'function', '{admin}', '0003', 'shard'),
+      ('cancel', 'function', '{admin}', '0001', 'job'),
+      ('cancel_tree', 'function', '{admin}', '0001', 'job'),
+      ('restore_job', 'function', '{admin}', '0002', 'job'),
+      ('dead_letter_job', 'function', '{admin}', '0002', 'job'),
+      ('discard_done', 'function', '{admin}', '0002', 'job'),
+      ('release_dedup_key', 'function', '{admin}', '0002', 'queue'),
+      ('promote', 'function', '{admin}', '0001', 'job'),
+      ('suspend', 'function', '{admin}', '0001', 'job'),
+      ('resume', 'function', '{admin}', '0001', 'job'),
+      ('pause_children', 'function', '{admin}', '0001', 'job'),
+      ('resume_children', 'function', '{admin}', '0001', 'job'),
+      ('reschedule', 'function', '{admin}', '0003', 'job'),
+      ('reprioritize', 'function', '{admin}', '0001', 'job'),
+      ('redrive', 'function', '{admin}', '0001', 'custom'),
+      ('redrive_queue', 'function', '{admin}', '0001', 'custom'),
+      ('discard_dead', 'function', '{admin}', '0001', 'custom'),
+      ('unblock_group', 'function', '{admin}', '0001', 'queue'),
+      ('pause_group', 'function', '{worker,admin}', '0003', 'queue'),
+      ('resume_group', 'function', '{admin}', '0003', 'queue'),
+      ('set_group_limits', 'function', '{admin}', '0003', 'queue'),
+      ('group_settings', 'view', '{observer,admin}', '0003', 'all'),
+      ('unlimited', 'function', '{producer,worker,observer,admin}', '0003', 'local'),
+      ('largest_groups', 'function', '{observer,admin}', '0004', 'queue'),
+      ('blocked_groups', 'function', '{observer,admin}', '0001', 'custom'),
+      ('count_dead_by_error', 'function', '{observer,admin}', '0002', 'custom'),
+      ('count_dead_letters', 'function', '{observer,admin}', '0002', 'custom'),
+      ('get_external_ids', 'function', '{observer,admin}', '0002', 'job'),
+      ('get_job_by_external_id', 'function', '{observer,admin}', '0002', 'queue'),
+      ('get_job_errors', 'function', '{observer,admin}', '0002', 'job'),
+      ('job_errors', 'view', '{observer,admin}', '0002', 'all'),
+      ('get_job', 'function', '{observer,admin}', '0001', 'job'),
+      ('get_result', 'function', '{observer,admin}', '0002', 'job'),
+      ('get_started_at', 'function', '{observer,admin}', '0003', 'job'),
+      ('get_keep_dead', 'function', '{observer,admin}', '0003', 'job'),
+      ('explain_job', 'function', '{observer,admin}', '0002', 'job'),
+      ('job_links', 'function', '{observer,admin}', '0002', 'job'),
+      ('list_jobs', 'function', '{observer,admin}', '0001', 'custom'),
+      ('find_jobs', 'function', '{observer,admin}', '0002', 'custom'),
+      ('count_matching', 'function', '{observer,admin}', '0002', 'custom'),
+      ('count_matching_by_error', 'function', '{observer,admin}', '0003', 'custom'),
+      ('change_jobs', 'function', '{admin}', '0002', 'custom'),
+      ('count_substates', 'function', '{observer,admin}', '0004', 'custom'),
+      ('count_retrying_by_error', 'function', '{observer,admin}', '0004', 'custom'),
+      ('count_jobs', 'function', '{observer,admin}', '0001', 'custom'),
+      ('child_counts', 'function', '{observer,admin}', '0001', 'custom'),
+      ('queue_stats', 'function', '{observer,admin}', '0001', 'queue'),
+      ('queue_metrics', 'function', '{worker,observer,admin}', '0004', 'custom'),
+      ('retry_window', 'function', '{observer,admin}', '0003', 'queue'),
+      ('test_routing', 'function', '{observer,admin}', '0001', 'custom'),
+      ('doctor', 'function', '{observer,admin}', '0001', 'custom'),
+      ('list_workers', 'function', '{observer,admin}', '0002', 'custom'),
+      ('queue_series', 'function', '{observer,admin}', '0002', 'custom'),
+      ('task_stats', 'function', '{observer,admin}', '0004', 'custom'),
+      ('schema_version', 'function', '{producer,worker,observer,admin}', '0001', 'local'),
+      ('min_client_version', 'function', '{producer,worker,observer,admin}', '0002', 'local'),
+      ('shard_number', 'function', '{producer,worker,observer,admin}', '0002', 'local'),
+      ('repair', 'function', '{owner}', '0004', 'custom'),
+      ('set_storage', 'function', '{owner}', '0002', 'shard'),
+      ('set_shard', 'function', '{owner}', '0002', 'shard'),
+      ('grant_access', 'function', '{owner}', '0001', 'custom'),
+      ('revoke_access', 'function', '{owner}', '0001', 'custom'),
+      ('queues', 'view', '{observer,admin}', '0001', 'custom'),
+      ('queue_options', 'view', '{observer,admin}', '0002', 'custom'),
+      ('workers', 'view', '{observer,admin}', '0002', 'all'),
+      ('subscriptions', 'view', '{observer,admin}', '0001', 'all'),
+      ('remote_subscriptions', 'view', '{observer,admin}', '0003', 'custom'),
+      ('dedup_keys', 'view', '{observer,admin}', '0001', 'all'),
+      ('schedules', 'view', '{observer,admin}', '0001', 'all'),
+      ('jobs', 'view', '{observer,admin}', '0001', 'all'),
+      ('dead_jobs', 'view', '{observer,admin}', '0001', 'all'),
+      ('done_jobs', 'view', '{observer,admin}', '0001', 'all'),
+      ('all_jobs', 'view', '{observer,admin}', '0001', 'all'),
+      ('_now', 'function', '{observer,admin}', '0001', null)
+  ) v (name, kind, capabilities, release, route)
+$$;
 
-comment on function _first_lane is 'Private: returns the lowest possible lane id of a queue.';
+comment on function _interface is 'Private: returns one row for each public function and view, and one for _now.';
 
--- _lane_id: returns the id of the lane for a queue and a priority.
+-- _check_caller: rejects a caller that can execute a function only because it is open to PUBLIC.
+--
+-- Locks:  none.
+-- Raises: 42501.
+-- Notes:  A restore without privileges opens every function to PUBLIC. Otherwise PostgreSQL has
+--         already checked the caller, which may be an application's own SECURITY DEFINER function.
+--         current_user is the owner here.
+create or replace function _check_caller(called regproc)
+returns void
+language plpgsql
+stable
+set search_path from current
+as $$
+declare
+  caller name;
+begin
+  if not has_function_privilege('public', called, 'execute') then
+    return;
+  end if;
+  caller := coalesce(nullif(current_setting('role'), 'none')::name, session_user);
+  if not pg_has_role(caller, current_user, 'usage') and not exists (
+    select
+    from _role_capabilities() r
+    join _capabilities() c on c.capability = r.capability
+    join pg_proc p on p.proname = c.name
+    where p.oid = called and pg_has_role(caller, r.grantee, 'usage'))
+  then
+    raise exception 'permission denied for function %', called
+      using errcode = '42501',
+        detail = format('role "%s" does not have the required capability', caller),
+        hint = format('The function is open to PUBLIC, as after a restore without privileges. As '
+          'the owner of the schema, run: select %I.repair();', current_schema());
+  end if;
+end
+$$;
+
+comment on function _check_caller is 'Private: rejects a caller that can execute a function only because it is open to PUBLIC.';
+
+-- _role_capabilities: returns the rows of access_grant whose role still exists.
 --
 -- Locks:  none.
 -- Raises: nothing.
-create or replace function _lane_id(queue_id bigint, priority integer default 0)
-returns bigint
+-- Notes:  After a restore only the name is known, and another role may have taken it. If the
+--         privileges were restored too, the role must hold one: schema_version is part of every
+--         capability.
+create or replace function _role_capabilities()
+returns table (grantee oid, capability text)
+language sql
+stable
+set search_path from current
+as $$
+  select r.oid, a.capability
+  from access_grant a
+  join pg_roles r on r.oid = to_regrole(a.role)
+  join pg_proc p on p.oid = to_regproc('schema_version')
+  where case when a.table_oid = a.tableoid then a.role_oid = r.oid
+    else has_function_privilege(r.oid, p.oid, 'execute')
+      or not exists (select from aclexplode(p.proacl) x where x.grantee <> p.proowner)
+    end
+$$;
+
+comment on function _role_capabilities is 'Private: returns the rows of access_grant whose role still exists.';
+
+-- min_client_version: returns the oldest version of the Python package whose calls this schema
+-- supports.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  A package that finds a schema newer than its own compares its version with this one.
+create or replace function min_client_version()
+returns text
+language plpgsql
+immutable
+security definer
+set search_path from current
+as $$
+begin
+  return '0.1.0';
+end
+$$;
+
+comment on function min_client_version is $comment$
+Returns the oldest version of the Python package whose calls this schema supports.
+
+Example:
+  select pgq_sql.min_client_version();
+  -- 0.1.0
+$comment$;
+
+-- schema_version: returns the installed release.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  A constant, so it describes the installed functions rather than the migration table. The
+--         name `version` would always resolve to PostgreSQL's own function when unqualified.
+create or replace function schema_version()
+returns text
+language plpgsql
+immutable
+security definer
+set search_path from current
+as $$
+begin
+  return '0005';
+end
+$$;
+
+comment on function schema_version is $comment$
+Returns the installed release of the schema.
+
+Example:
+  select pgq_sql.schema_version();
+  -- 0005
+$comment$;
+
+-- _capabilities: returns the functions and views that each capability may use.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  The router of package 0.2 calls this function on each shard.
+create or replace function _capabilities()
+returns table (name text, kind text, capability text)
 language sql
 immutable
-return (queue_id << 16) + (priority::bigint + 32768);
+set search_path from current
+as $$
+  select i.name, i.kind, c.capability
+  from _interface() i
+  cross join lateral unnest(i.capabilities) c (capability)
+$$;
 
-comment on function _lane_id is 'Private: returns the id of the lane for a queue and a priority.';
+comment on function _capabilities is 'Private: returns the functions and views that each capability may use.';
 
--- _last_lane: returns the highest possible lane id of a queue.
+-- _cron_days: returns the days of a month that a cron expression matches, as a bit mask. times is
+-- the result of _parse_cron.
 --
 -- Locks:  none.
 -- Raises: nothing.
-create or replace function _last_lane(queue_id bigint)
+-- Notes:  _parse_cron_field defines the bits for L, LW and #. 34630287489 has every seventh bit
+--         set: multiplying by it repeats a mask of weekdays.
+create or replace function _cron_days(times bigint[], month_begins date)
 returns bigint
-language sql
+language plpgsql
 immutable
-return (queue_id << 16) + 65535;
+set search_path from current
+as $$
+declare
+  last_day constant integer := (month_begins + interval '1 month')::date - month_begins;
+  first_weekday constant integer := date_part('dow', month_begins)::integer;
+  by_date bigint := times[3];
+  by_weekday bigint := (times[5] & 127) * 34630287489 >> first_weekday << 1;
+begin
+  if times[3] >> 32 <> 0 then
+    by_date := by_date
+      | (((times[3] >> 32) & 1) << last_day)
+      | ((times[3] >> 33) << (last_day
+        - case (first_weekday + last_day - 1) % 7 when 6 then 1 when 0 then 2 else 0 end));
+  end if;
+  if times[5] >> 7 <> 0 then
+    for week in 1..6 loop
+      by_weekday := by_weekday | (
+        (((times[5] >> (7 * week)) & 127) * 34630287489 >> first_weekday << 1)
+        & (127::bigint << (case when week = 6 then last_day else 7 * week end - 6)));
+    end loop;
+  end if;
+  return case when times[6] = 1 then by_date | by_weekday else by_date & by_weekday end
+    & ((2::bigint << last_day) - 1);
+end
+$$;
 
-comment on function _last_lane is 'Private: returns the highest possible lane id of a queue.';
+comment on function _cron_days is 'Private: returns the days of a month that a cron expression matches, as a bit mask. times is the result of _parse_cron.';
 
--- _priority_of: returns the priority of a lane.
+-- _cron_next_in_zone: returns the next time at which a cron expression matches in a time zone, or
+-- null. times is the result of _parse_cron.
+--
+-- Locks:  none.
+-- Raises: nothing; the caller has validated the time zone.
+-- Notes:  Daylight saving changes are handled as in Vixie cron. An expression that matches every
+--         hour follows the local clock: it omits a skipped hour and runs twice in a repeated one.
+--         Any other expression runs once for each matching time: at the end of a skipped hour, and
+--         in the first pass of a repeated hour. If its minute field starts with a star, as in `*/10
+--         2 * * *`, it also runs in the second pass.
+--         PostgreSQL resolves an ambiguous local time to the later instant, and moves a nonexistent
+--         one forward by the length of the gap. No zone changes twice in a day.
+create or replace function _cron_next_in_zone(times bigint[], timezone text, after timestamptz)
+returns timestamptz
+language plpgsql
+stable
+set search_path from current
+as $$
+declare
+  hourly constant boolean := times[2] = 16777215;
+  repeats constant boolean := times[7] = 1;
+  wall timestamp := after at time zone timezone;
+  second_pass constant timestamptz := wall at time zone timezone;
+  run timestamptz;
+  shift interval;
+begin
+  loop
+    wall := _cron_next_local(times, wall);
+    run := wall at time zone timezone;
+    shift := run at time zone timezone - wall;
+    if shift > interval '0' then
+      run := _utc_offset_change(timezone, run - shift, run);
+      if hourly then
+        wall := run at time zone timezone - interval '1 minute';
+        continue;
+      end if;
+    else
+      shift := (run - interval '24 hours') at time zone timezone + interval '24 hours' - wall;
+      if shift > interval '0'
+        and (run - shift) at time zone timezone = wall
+        and (run - shift > after or not repeats)
+      then
+        run := run - shift;
+      end if;
+    end if;
+    exit when run > after or run is null;
+  end loop;
+
+  if repeats and second_pass > after then
+    -- `after` is in the first pass of a repeated hour, so the second pass may match before `run`.
+    wall := _utc_offset_change(timezone, after, second_pass) at time zone timezone
+      - interval '1 minute';
+    run := least(run, _cron_next_local(times, wall) at time zone timezone);
+  end if;
+  return run;
+end
+$$;
+
+comment on function _cron_next_in_zone is 'Private: returns the next time at which a cron expression matches in a time zone, or null. times is the result of _parse_cron.';
+
+-- _cron_next_local: returns the next local time at which a cron expression matches, or null. times
+-- is the result of _parse_cron.
 --
 -- Locks:  none.
 -- Raises: nothing.
-create or replace function _priority_of(lane_id bigint)
+-- Notes:  Searches a month at a time, with the matching days as one bit mask. The rarest date,
+--         February 29 on a given weekday, occurs within 40 years, so the search stops there.
+create or replace function _cron_next_local(times bigint[], after timestamp)
+returns timestamp
+language plpgsql
+immutable
+set search_path from current
+as $$
+declare
+  start constant timestamp := date_trunc('minute', after) + interval '1 minute';
+  year integer := date_part('year', start)::integer;
+  month integer := date_part('month', start)::integer;
+  day integer := date_part('day', start)::integer;
+  hour integer := date_part('hour', start)::integer;
+  minute integer := _first_bit(times[1], date_part('minute', start)::integer);
+  last_year constant integer := year + 40;
+  found_day integer;
+begin
+  if minute is null or (times[2] >> hour) & 1 = 0 then
+    hour := _first_bit(times[2], hour + 1);
+    minute := _first_bit(times[1], 0);
+  end if;
+  if hour is null then
+    day := day + 1;
+    hour := _first_bit(times[2], 0);
+  end if;
+  while year <= last_year loop
+    if (times[4] >> month) & 1 = 1 then
+      found_day := _first_bit(_cron_days(times, make_date(year, month, 1)), day);
+      if found_day is not null then
+        if found_day > day then
+          hour := _first_bit(times[2], 0);
+          minute := _first_bit(times[1], 0);
+        end if;
+        return make_timestamp(year, month, found_day, hour, minute, 0);
+      end if;
+    end if;
+    -- In later months, every day is after the start.
+    day := 0;
+    year := year + month / 12;
+    month := month % 12 + 1;
+  end loop;
+  return null;
+end
+$$;
+
+comment on function _cron_next_local is 'Private: returns the next local time at which a cron expression matches, or null. times is the result of _parse_cron.';
+
+-- _cron_value: converts a number or name in a cron field to its value, or null if unknown.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _cron_value(word text, names text[])
 returns integer
 language sql
 immutable
-return ((lane_id & 65535) - 32768)::integer;
+return case when word ~ '^[0-9]' then word::integer else array_position(names, word) - 1 end;
 
-comment on function _priority_of is 'Private: returns the priority of a lane.';
+comment on function _cron_value is 'Private: converts a number or name in a cron field to its value, or null if unknown.';
 
--- _queue_of: returns the id of the queue that a lane belongs to.
+-- _first_bit: returns the position of the lowest set bit at or after start, or null.
 --
 -- Locks:  none.
 -- Raises: nothing.
--- Notes:  The expression must match the first column of the indexes job_line and job_place.
-create or replace function _queue_of(lane_id bigint)
-returns bigint
+create or replace function _first_bit(mask bigint, start integer)
+returns integer
 language sql
 immutable
-return lane_id >> 16;
+return case
+  when mask >> start <> 0
+    then start + bit_count((((mask >> start) & -(mask >> start)) - 1)::bit(64))::integer
+end;
 
-comment on function _queue_of is 'Private: returns the id of the queue that a lane belongs to.';
+comment on function _first_bit is 'Private: returns the position of the lowest set bit at or after start, or null.';
+
+-- _named_zone: returns the argument of AT TIME ZONE that selects a zone of the time zone database.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  AT TIME ZONE prefers abbreviations, so CET would have no daylight saving time, and it
+--         accepts POSIX specifications such as UTC+1. As in the TZ variable, a leading colon
+--         excludes both. A lookup in pg_timezone_names would take about 50 ms.
+--         UTC needs no database. Release 0001 accepts offsets that it lacks, such as Etc/GMT+05.
+create or replace function _named_zone(timezone text)
+returns text
+language sql
+immutable
+return case when timezone ~ '^(UTC|Etc/GMT[+-][0-9]{1,2})$' then timezone else ':' || timezone end;
+
+comment on function _named_zone is 'Private: returns the argument of AT TIME ZONE that selects a zone of the time zone database.';
+
+-- _parse_cron: parses a cron expression into five bit masks and two flags.
+--
+-- Locks:  none.
+-- Raises: 22023; DETAIL names the field.
+-- Notes:  Elements 1 to 5 are the masks of minutes, hours, days, months and weekdays.
+--         Element 6 is 1 if either day field may match. As in Vixie cron, that is the case if
+--         neither starts with a star: `0 0 13 * 5` is every 13th and every Friday, but `0 0 */2 *
+--         5` is every Friday with an odd date.
+--         Element 7 is 1 if the expression also runs in the second pass of a repeated hour; see
+--         _cron_next_in_zone. The hour mask 16777215 has all 24 bits set.
+create or replace function _parse_cron(cron text)
+returns bigint[]
+language plpgsql
+immutable
+strict
+set search_path from current
+as $$
+declare
+  plain constant text := lower(translate(cron, E'\t\n\r', '   ') collate "C");
+  fields text[] := array_remove(string_to_array(
+    case btrim(plain)
+      when '@yearly' then '0 0 1 1 *'
+      when '@annually' then '0 0 1 1 *'
+      when '@monthly' then '0 0 1 * *'
+      when '@weekly' then '0 0 * * 0'
+      when '@daily' then '0 0 * * *'
+      when '@midnight' then '0 0 * * *'
+      when '@hourly' then '0 * * * *'
+      else plain
+    end,
+    ' '), '');
+  masks bigint[];
+begin
+  if cardinality(fields) <> 5 then
+    raise exception 'cron expression is not valid'
+      using errcode = '22023',
+        detail = format('"%s" has %s fields', left(cron, 200), cardinality(fields)),
+        hint =
+          'Use five fields (minute, hour, day of month, month, day of week), or @hourly, @daily, '
+          '@midnight, @weekly, @monthly, @yearly or @annually. For seconds, use the argument '
+          'every.';
+  end if;
+  for i in 1..5 loop
+    if i in (3, 5) and fields[i] = '?' then
+      fields[i] := '*';
+    end if;
+    masks[i] := _parse_cron_field(fields[i], i);
+  end loop;
+  return masks
+    || (fields[3] not like '*%' and fields[5] not like '*%')::integer::bigint
+    || (fields[1] like '*%' or masks[2] = 16777215)::integer::bigint;
+end
+$$;
+
+comment on function _parse_cron is 'Private: parses a cron expression into five bit masks and two flags.';
+
+-- _parse_cron_field: returns the values of one cron field as a bit mask. Bit n stands for value n.
+--
+-- Locks:  none.
+-- Raises: 22023; DETAIL names the field.
+-- Notes:  A step may follow a single number: 10/15 means 10-59/15. A step longer than the field is
+--         rejected, because */90 would silently mean hourly. Sunday is both 0 and 7, so fri-sun is
+--         a valid range. Terms are split with split_part because capture groups are much slower.
+--         Days that depend on the month use higher bits. In the day of month, L is bit 32 and LW is
+--         bit 33. In the day of week, d#n is bit 7 * n + d, and dL is bit 42 + d.
+create or replace function _parse_cron_field(field text, field_number integer)
+returns bigint
+language plpgsql
+immutable
+set search_path from current
+as $$
+declare
+  lowest constant integer := (array[0, 0, 1, 1, 0])[field_number];
+  highest constant integer := (array[59, 23, 31, 12, 7])[field_number];
+  names constant text[] := case field_number
+    when 4 then '{-,jan,feb,mar,apr,may,jun,jul,aug,sep,oct,nov,dec}'::text[]
+    when 5 then '{sun,mon,tue,wed,thu,fri,sat}' end;
+  mask bigint := 0::bigint;
+  nth_weekdays bigint := 0::bigint;
+  term text;
+  span text;
+  step integer;
+  first integer;
+  last integer;
+begin
+  foreach term in array string_to_array(field, ',') loop
+    span := split_part(term, '/', 1);
+    step := null;
+    first := null;
+    if term ~ '^([*]|([0-9]{1,2}|[a-z]{3})(-([0-9]{1,2}|[a-z]{3}))?)(/[0-9]{1,2})?$' then
+      step := nullif(split_part(term, '/', 2), '')::integer;
+      first := case when span = '*' then lowest
+        else _cron_value(split_part(span, '-', 1), names) end;
+      last := case
+        when span like '%-%' then _cron_value(split_part(span, '-', 2), names)
+        when span = '*' or step is not null then highest
+        else first
+      end;
+    elsif field_number = 3 and term in ('l', 'lw') then
+      mask := mask | (1::bigint << case term when 'l' then 32 else 33 end);
+      continue;
+    elsif field_number = 5 and term ~ '^([0-7]|sun|mon|tue|wed|thu|fri|sat)(#[1-5]|l)$' then
+      nth_weekdays := nth_weekdays | (1::bigint << (
+        7 * replace(right(term, 1), 'l', '6')::integer
+        + _cron_value(rtrim(left(term, -1), '#'), names) % 7));
+      continue;
+    end if;
+    if field_number = 5 and last = 0 and first > 0 then
+      last := 7;
+    end if;
+    if not coalesce(
+      first >= lowest
+      and last between first and highest
+      and coalesce(step, 1) between 1 and highest - lowest + 1,
+      false)
+    then
+      raise exception 'cron expression is not valid'
+        using errcode = '22023',
+          detail = format('%s "%s"',
+            (array['minute', 'hour', 'day of month', 'month', 'day of week'])[field_number],
+            left(term, 200)),
+          hint = format(
+            'Use %s to %s%s, * for any, a list (1,3), a range (1-5) or a step (*/2, 1-5/2).%s',
+            lowest, highest, ' or a name such as ' || names[2],
+            case field_number
+              when 3 then ' L is the last day, and LW the last day from Monday to Friday.'
+              when 5 then ' fri#2 is the second Friday of the month, and friL the last.'
+            end);
+    end if;
+    if step is null then
+      mask := mask | (2::bigint << last) - (1::bigint << first);
+    else
+      for value in first..last by step loop
+        mask := mask | (1::bigint << value);
+      end loop;
+    end if;
+  end loop;
+  return case when field_number = 5 then ((mask | (mask >> 7)) & 127) | nth_weekdays
+    else mask end;
+end
+$$;
+
+comment on function _parse_cron_field is 'Private: returns the values of one cron field as a bit mask. Bit n stands for value n.';
+
+-- _utc_offset_change: returns the time at which a time zone changes its UTC offset. There must be a
+-- change in (since, until].
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _utc_offset_change(timezone text, since timestamptz, until timestamptz)
+returns timestamptz
+language plpgsql
+stable
+set search_path from current
+as $$
+declare
+  before constant interval := since at time zone timezone - since at time zone 'UTC';
+  middle timestamptz;
+begin
+  while until - since > interval '1 second' loop
+    middle := since + date_trunc('second', (until - since) / 2);
+    if middle at time zone timezone - middle at time zone 'UTC' = before then
+      since := middle;
+    else
+      until := middle;
+    end if;
+  end loop;
+  return until;
+end
+$$;
+
+comment on function _utc_offset_change is 'Private: returns the time at which a time zone changes its UTC offset. There must be a change in (since, until].';
+
+-- _can_run: returns whether a job is live and can still run. Only such a job absorbs new work.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  A job cannot run if it has no lease and expires before it is due, or if the lease of its
+--         last attempt has expired. It stays in table job until a sweep or claim ends it.
+--         A job with a failed dependency can run until on_dead cancels it, because that dependency
+--         may be redriven.
+create or replace function _can_run(job_id bigint)
+returns boolean
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+  subject record;
+begin
+  select j.expires_at, j.lease_until, j.attempt, j.max_attempts, j.settings,
+    -- A signal, or the end of a group's pause, can make a job due earlier.
+    case when j.run_at >= j.expires_at and j.run_at < 'infinity'
+      then _own_run_at(j) >= j.expires_at and not _is_in_wait(j.id) end as is_due_too_late
+  into subject
+  from job j where j.id = _can_run.job_id;
+  if subject.lease_until > clock then
+    return true;
+  elsif not found or subject.expires_at <= clock then
+    return false;
+  elsif subject.lease_until <= clock then
+    return subject.attempt < coalesce(subject.max_attempts,
+      (select q.max_attempts from queue q where q.version = subject.settings));
+  end if;
+  return subject.is_due_too_late is not true;
+end
+$$;
+
+comment on function _can_run is 'Private: returns whether a job is live and can still run. Only such a job absorbs new work.';
 
 -- _cancelled_by: returns the child or dependency whose failure cancelled a job, or null. The
 -- argument is the column of done_job.
@@ -2545,6 +3251,32 @@ return case when dedup_key is not null or awaited
 
 comment on function _cleanup_item is 'Private: returns the dedup key and group slot to release for a job, or null.';
 
+-- _due_before_wait: returns `due`, or the start of the wait that chose it as the job's run time.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  Call it where a run time outlasts the job's wait or is the base of another time, as in
+--         the history or an expiry. A job that runs again calls its wait, which restores the time.
+create or replace function _due_before_wait(job_id bigint, due timestamptz)
+returns timestamptz
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  return coalesce(
+    (select max(w.created_at) from _open_waits(job_id) w
+      where _is_due_by_wait(due, w.created_at, w.deadline)),
+    due);
+end
+$$;
+
+comment on function _due_before_wait is 'Private: returns `due`, or the start of the wait that chose it as the job''s run time.';
+
 -- _expired_at_export: returns whether an export marks a job's lease as expired, or null if the job
 -- has no lease.
 --
@@ -2571,6 +3303,36 @@ immutable
 return 'lease expired';
 
 comment on function _expiry_error is 'Private: returns the error text of an attempt whose lease expired.';
+
+-- _first_signal: returns the earliest of these signals that a job has and no wait has taken.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _first_signal(job_id bigint, signals text[])
+returns text
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  return (
+    select s.name
+    from unnest(signals) with ordinality u (name, position)
+    cross join lateral (
+      select x.name, x.created_at from job_step x
+      where x.job_id = _first_signal.job_id and x.depth = 0 and x.is_signal
+        and x.name = u.name collate "C" and x.outcome is null
+      offset 0) s
+    order by s.created_at, u.position
+    limit 1);
+end
+$$;
+
+comment on function _first_signal is 'Private: returns the earliest of these signals that a job has and no wait has taken.';
 
 -- _flag_side_rows: makes _has_side_rows true for jobs.
 --
@@ -2634,6 +3396,47 @@ return payload ->> 'schema' = 'pgq_sql.dead-letter.v1' and payload ->> 'queue' i
 
 comment on function _is_dead_letter is 'Private: returns whether a payload is that of a dead letter.';
 
+-- _is_due_by_wait: returns whether `due` is the run time that a wait chooses.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  A job keeps its wait when it is rescheduled, or fails in an attempt that began early, so
+--         only the run time shows the cause. _release_to_wait sets it just after the deadline, or
+--         100 years ahead.
+create or replace function _is_due_by_wait(
+  due timestamptz,
+  began timestamptz,
+  deadline timestamptz
+)
+returns boolean
+language sql
+stable
+return case when deadline is null then due > began + interval '99 years'
+  else due between deadline - interval '1 second' and deadline + interval '1 second' end;
+
+comment on function _is_due_by_wait is 'Private: returns whether `due` is the run time that a wait chooses.';
+
+-- _is_in_wait: returns whether a job has an open wait that it has not left by an ack.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _is_in_wait(job_id bigint)
+returns boolean
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  return exists (select from _open_waits(job_id) w where not w.abandoned);
+end
+$$;
+
+comment on function _is_in_wait is 'Private: returns whether a job has an open wait that it has not left by an ack.';
+
 -- _is_letter_link: returns whether a row of link leads from a dead letter to the job that died.
 --
 -- Locks:  none.
@@ -2657,6 +3460,60 @@ immutable
 return 3;
 
 comment on function _turn_parked_group is 'Private: returns job.turn for a job that is parked until its group has a free slot.';
+
+-- _job_of_dead: converts a row of dead_job to a row of job.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  A redrive calls this for each job, so it is one expression, which the planner inlines.
+--         The values are in the order of the columns of job.
+create or replace function _job_of_dead(d dead_job)
+returns job
+language sql
+immutable
+return row(
+  d.id, _lane_id(d.queue_id, d.priority), d.run_at, d.enqueued_at, d.settings,
+  null, null, -- turn, awaited
+  d.token,
+  null, -- lease_until
+  d.attempt, d.worker, d.error, d.expires_at, d.expires_in, d.keep_done,
+  null, -- resume_at
+  d.redrives, d.dedup_key, d.group_key, d.linked,
+  null, null, -- waits_for, children
+  d.parent_id, d.tree_id, d.on_dead, d.progress, d.max_attempts, d.visibility_timeout,
+  d.retry_backoff, d.retry_factor, d.retry_delay, d.retry_max_delay, d.retry_jitter, d.headers,
+  d.payload
+)::job;
+
+comment on function _job_of_dead is 'Private: converts a row of dead_job to a row of job.';
+
+-- _job_of_done: converts a row of done_job, with its restore_data, to a row of job, by column name.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  The JSON columns are not converted, because they may be too large to nest.
+create or replace function _job_of_done(ended done_job)
+returns job
+language plpgsql
+stable
+set search_path from current
+as $$
+declare
+  converted job := jsonb_populate_record(null::job, ended.restore_data);
+begin
+  converted.lane_id := _lane_id(ended.queue_id, ended.priority);
+  converted.headers := ended.headers;
+  converted.progress := ended.progress;
+  converted.payload := ended.payload;
+  ended.headers := null;
+  ended.progress := null;
+  ended.payload := null;
+  ended.result := null;
+  return jsonb_populate_record(converted, jsonb_strip_nulls(to_jsonb(ended)));
+end
+$$;
+
+comment on function _job_of_done is 'Private: converts a row of done_job, with its restore_data, to a row of job, by column name.';
 
 -- _job_state: returns running, waiting, suspended, scheduled, ready or gone for a job.
 --
@@ -2756,6 +3613,34 @@ $$;
 
 comment on function _lost_or_gone is 'Private: returns the outcome for a stale lease: lost if the job is live, else gone.';
 
+-- _make_due: returns the run_at and resume_at with which a job is due at a new time.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  A job that is parked, suspended or held stays so, and stores the time in resume_at. Any
+--         other job keeps its position in its group, unless that is later than the new time.
+--         `due` must not be before the caller's stamp from _register_producer.
+create or replace function _make_due(
+  inout run_at timestamptz,
+  inout resume_at timestamptz,
+  due timestamptz
+)
+language plpgsql
+immutable
+set search_path from current
+as $$
+begin
+  if run_at = 'infinity' then
+    resume_at := due;
+  else
+    run_at := due;
+    resume_at := case when resume_at <= due then resume_at end;
+  end if;
+end
+$$;
+
+comment on function _make_due is 'Private: returns the run_at and resume_at with which a job is due at a new time.';
+
 -- _needs_evaluation: returns whether a job has links that no claim has evaluated yet.
 --
 -- Locks:  none.
@@ -2780,6 +3665,43 @@ immutable
 return 0;
 
 comment on function _no_job is 'Private: returns the job_id of a dedup key or an external id that no job holds.';
+
+-- _open_waits: returns the waits of a job that have no outcome.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  Reads the job's steps, of which there are at most 1,000.
+create or replace function _open_waits(job_id bigint)
+returns table (
+  name text,
+  signals text[],
+  deadline timestamptz,
+  created_at timestamptz,
+  sleep boolean,
+  abandoned boolean
+)
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  return query
+  select s.name, coalesce(w.signals, array[s.signal]), s.deadline, s.created_at,
+    w.sleep is true, w.abandoned is true
+  from job_step s
+  left join lateral (
+    select * from job_wait x where x.job_id = s.job_id and x.depth = 0 and x.name = s.name offset 0
+  ) w on true
+  where s.job_id = _open_waits.job_id and s.depth = 0 and not s.is_signal
+    and s.signal is not null and s.outcome is null;
+end
+$$;
+
+comment on function _open_waits is 'Private: returns the waits of a job that have no outcome.';
 
 -- _own_run_at: returns the run_at of a job, or its group position if _hold_group has postponed it.
 --
@@ -2813,6 +3735,181 @@ end
 $$;
 
 comment on function _own_run_at is 'Private: returns the run_at of a job, or its group position if _hold_group has postponed it.';
+
+-- _record_suspects: records which of these jobs with expired leases must run apart.
+--
+-- Locks:  their rows of suspect; as _sweep_suspects. The caller has locked the jobs and has not yet
+--         changed last_error.
+-- Raises: nothing.
+-- Notes:  One expiry is an ordinary crash. After the second in a row, a worker may hold four
+--         suspects, which clears most of them quickly. After the third, and for a last attempt, it
+--         may hold one. An expired first attempt never makes a suspect.
+--         A row that still applies to the previous attempt shows that it did not crash,
+--         whatever last_error says: a crash would have replaced or deleted the row.
+create or replace function _record_suspects(job_ids bigint[])
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  perform _sweep_suspects(1000 + cardinality(job_ids));
+
+  with expired as (
+    select x.id, x.attempt, x.one_left, x.attempt > 1 and (x.one_left or x.repeated) as suspected
+    from (
+      select j.id, j.attempt,
+        _may_be_suspect(j.last_error) and not exists (
+          select from suspect p where p.job_id = j.id and p.attempt = j.attempt - 1 offset 0
+        ) as repeated,
+        j.attempt + 1 >= coalesce(
+          j.max_attempts,
+          (select q.max_attempts from queue q where q.version = j.settings)) as one_left
+      from job j
+      where j.id = any (job_ids)
+    ) x
+  ), outdated as (
+    delete from suspect o
+    where o.job_id = any (array(select e.id from expired e where not e.suspected))
+  )
+  insert into suspect as s (job_id, attempt, max_held, since)
+  select e.id, e.attempt + 1, case when e.one_left then 1 else 4 end, _now()
+  from expired e
+  where e.suspected
+  on conflict (job_id) do update
+  set attempt = excluded.attempt, since = excluded.since, holder = null,
+    max_held = case when s.attempt + 1 = excluded.attempt then 1 else excluded.max_held end;
+end
+$$;
+
+comment on function _record_suspects is 'Private: records which of these jobs with expired leases must run apart.';
+
+-- _reenter_job: returns a stored job in the state in which it enters its queue again. `entry` is
+-- redrive, restore or import. The caller inserts the job.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  This function decides what each entry resets. A column that it does not name is kept.
+--         `earliest` is the lowest run_at that the lane's watermarks allow. `expires_in` is that
+--         of the queue version in the job's `settings`; an import does not need it.
+--         A bulk call runs this function for each job, so it reads no table. Where attempts
+--         restart, the caller also calls _reset_side_rows, once for all its jobs.
+--
+--                      redrive        restore        import            replace
+--         attempts     restart        restart        kept              restart
+--         started      kept           no             kept              at its position
+--         due          now            kept           kept              by the new call
+--         group order  kept           last           kept              by the new call
+--         expiry       restarts       restarts       kept              by the new call
+--         dedup key    dropped        kept           kept              kept
+--         steps        kept           kept           kept              deleted (_reset_steps)
+--
+--         A job that died only because of its parent has the entry "redrive with parent". It keeps
+--         a delay that has not passed, unless that is the backoff of a failed attempt.
+--         A move is an import. A replacement takes most columns from the new call, so only its side
+--         rows are reset.
+--         A redriven or restored job never gets a lower token, so a worker with an old lease is
+--         fenced out. An imported job has a new id, so its token only shows whether it has started.
+--         An import releases a lease and refunds its attempt, unless the export marks the lease as
+--         expired. A sweep then recovers that lease like any other.
+create or replace function _reenter_job(
+  stored job,
+  entry text,
+  earliest timestamptz,
+  expires_in interval default null
+)
+returns job
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  grouped constant boolean := stored.group_key is not null;
+begin
+  case entry
+    when 'redrive', 'redrive with parent' then
+      if entry = 'redrive with parent' and stored.attempt = 0 and stored.run_at > earliest then
+        stored.turn := case when grouped then _turn_queued()::smallint end;
+      else
+        stored.resume_at := case when grouped then least(stored.run_at, earliest) end;
+        stored.run_at := earliest;
+        stored.turn := case when grouped then _turn_unparked()::smallint end;
+        stored.awaited := grouped;
+      end if;
+      stored.dedup_key := null;
+      stored.redrives := coalesce(stored.redrives, 0) + 1;
+    when 'restore' then
+      stored.run_at := greatest(stored.run_at, earliest);
+      stored.turn := case when grouped then _turn_queued()::smallint end;
+      stored.token := _set_started(stored.token, false);
+    when 'import' then
+      stored.token := _set_started(0, _has_started(stored.token));
+      if stored.turn is not null and stored.lease_until is not null then
+        stored.turn := _turn_holds_slot()::smallint;
+      end if;
+      if _expired_at_export(stored.lease_until, stored.enqueued_at) then
+        stored.lease_until := _now();
+      else
+        stored.attempt := stored.attempt - num_nonnulls(stored.lease_until);
+        stored.lease_until := null;
+        stored.worker := null;
+      end if;
+      if stored.turn is not null and stored.run_at < earliest then
+        stored.resume_at := coalesce(stored.resume_at, stored.run_at);
+        stored.turn := case stored.turn when _turn_queued() then _turn_unparked()::smallint
+          else stored.turn end;
+        stored.awaited := true;
+      end if;
+      stored.run_at := greatest(stored.run_at, earliest);
+      return stored;
+  end case;
+
+  stored.attempt := 0;
+  stored.worker := null;
+  stored.progress := null;
+  stored.tree_id := null;
+  stored.expires_at := stored.run_at + coalesce(stored.expires_in, expires_in);
+  return stored;
+end
+$$;
+
+comment on function _reenter_job is 'Private: returns a stored job in the state in which it enters its queue again. `entry` is redrive, restore or import. The caller inserts the job.';
+
+-- _reset_side_rows: deletes the side rows that describe the earlier attempts of jobs. With
+-- `options`, it also deletes those that hold their options.
+--
+-- Locks:  those rows. A locked row of suspect or dead_purge is skipped, because a sweep deletes it.
+-- Raises: nothing.
+-- Notes:  The error history and the external ids are kept.
+create or replace function _reset_side_rows(ids bigint[], options boolean)
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  delete from suspect s
+  where s.job_id = any (array(
+    select x.job_id from suspect x where x.job_id = any (ids) for update skip locked));
+  delete from dead_purge p
+  where p.ctid = any (array(
+    select x.ctid from dead_purge x where x.job_id = any (ids) for update skip locked));
+  if options then
+    delete from job_retention r where r.job_id = any (ids);
+    delete from run_limit r where r.job_id = any (ids) and r.token = 0;
+  end if;
+end
+$$;
+
+comment on function _reset_side_rows is 'Private: deletes the side rows that describe the earlier attempts of jobs. With `options`, it also deletes those that hold their options.';
 
 -- _state_names: returns the states of all_jobs.
 --
@@ -2858,6 +3955,42 @@ immutable
 return '{retrying,sleeping,awaiting_signal}'::text[];
 
 comment on function _substate_names is 'Private: returns the substates that the filter key `state` accepts.';
+
+-- _sweep_suspects: checks the first n rows of suspect and deletes those of ended jobs. It returns
+-- whether more may be left.
+--
+-- Locks:  the rows that it deletes (SKIP LOCKED).
+-- Raises: nothing.
+-- Notes:  Rows behind those of n live jobs wait until these jobs have ended.
+create or replace function _sweep_suspects(n integer)
+returns boolean
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  examined constant bigint[] := array(select s.job_id from suspect s order by s.job_id limit n);
+begin
+  if cardinality(examined) = 0 then
+    return false;
+  end if;
+  delete from suspect s
+  where s.job_id = any (array(
+    select e.job_id
+    from suspect e
+    where e.job_id = any (examined)
+      and not exists (select from job j where j.id = e.job_id offset 0)
+    order by e.job_id
+    for update skip locked));
+  return found and cardinality(examined) = n;
+end
+$$;
+
+comment on function _sweep_suspects is 'Private: checks the first n rows of suspect and deletes those of ended jobs. It returns whether more may be left.';
 
 -- _tombstone: returns link.job_id for a row that only records that on_id has failed.
 --
@@ -2963,139 +4096,22 @@ return turn >= _turn_parked_group();
 
 comment on function _is_parked is 'Private: returns whether job.turn is one of the two parked states, or null if it is null.';
 
--- _due_before_wait: returns `due`, or the start of the wait that chose it as the job's run time.
+-- _time_to_resume: returns the resume_at of a job that is being suspended, held or parked on a
+-- prerequisite. The caller sets its run_at to infinity.
 --
 -- Locks:  none.
 -- Raises: nothing.
--- Notes:  Call it where a run time outlasts the job's wait or is the base of another time, as in
---         the history or an expiry. A job that runs again calls its wait, which restores the time.
-create or replace function _due_before_wait(job_id bigint, due timestamptz)
+-- Notes:  resume_at can store either a due time or a position in a group. A job that is not yet due
+--         keeps its time, so that it cannot start early. Any other job keeps its position.
+--         A group parks only due jobs (_park_group_jobs), so it does not need this function.
+create or replace function _time_to_resume(j job, clock timestamptz)
 returns timestamptz
-language plpgsql
-stable
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-begin
-  return coalesce(
-    (select max(w.created_at) from _open_waits(job_id) w
-      where _is_due_by_wait(due, w.created_at, w.deadline)),
-    due);
-end
-$$;
-
-comment on function _due_before_wait is 'Private: returns `due`, or the start of the wait that chose it as the job''s run time.';
-
--- _first_signal: returns the earliest of these signals that a job has and no wait has taken.
---
--- Locks:  none.
--- Raises: nothing.
-create or replace function _first_signal(job_id bigint, signals text[])
-returns text
-language plpgsql
-stable
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-begin
-  return (
-    select s.name
-    from unnest(signals) with ordinality u (name, position)
-    cross join lateral (
-      select x.name, x.created_at from job_step x
-      where x.job_id = _first_signal.job_id and x.depth = 0 and x.is_signal
-        and x.name = u.name collate "C" and x.outcome is null
-      offset 0) s
-    order by s.created_at, u.position
-    limit 1);
-end
-$$;
-
-comment on function _first_signal is 'Private: returns the earliest of these signals that a job has and no wait has taken.';
-
--- _is_due_by_wait: returns whether `due` is the run time that a wait chooses.
---
--- Locks:  none.
--- Raises: nothing.
--- Notes:  A job keeps its wait when it is rescheduled, or fails in an attempt that began early, so
---         only the run time shows the cause. _release_to_wait sets it just after the deadline, or
---         100 years ahead.
-create or replace function _is_due_by_wait(
-  due timestamptz,
-  began timestamptz,
-  deadline timestamptz
-)
-returns boolean
 language sql
 stable
-return case when deadline is null then due > began + interval '99 years'
-  else due between deadline - interval '1 second' and deadline + interval '1 second' end;
+return case when j.run_at > clock and j.run_at < 'infinity' and j.resume_at is not null
+  then _own_run_at(j) else coalesce(j.resume_at, j.run_at) end;
 
-comment on function _is_due_by_wait is 'Private: returns whether `due` is the run time that a wait chooses.';
-
--- _is_in_wait: returns whether a job has an open wait that it has not left by an ack.
---
--- Locks:  none.
--- Raises: nothing.
-create or replace function _is_in_wait(job_id bigint)
-returns boolean
-language plpgsql
-stable
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-begin
-  return exists (select from _open_waits(job_id) w where not w.abandoned);
-end
-$$;
-
-comment on function _is_in_wait is 'Private: returns whether a job has an open wait that it has not left by an ack.';
-
--- _open_waits: returns the waits of a job that have no outcome.
---
--- Locks:  none.
--- Raises: nothing.
--- Notes:  Reads the job's steps, of which there are at most 1,000.
-create or replace function _open_waits(job_id bigint)
-returns table (
-  name text,
-  signals text[],
-  deadline timestamptz,
-  created_at timestamptz,
-  sleep boolean,
-  abandoned boolean
-)
-language plpgsql
-stable
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-begin
-  return query
-  select s.name, coalesce(w.signals, array[s.signal]), s.deadline, s.created_at,
-    w.sleep is true, w.abandoned is true
-  from job_step s
-  left join lateral (
-    select * from job_wait x where x.job_id = s.job_id and x.depth = 0 and x.name = s.name offset 0
-  ) w on true
-  where s.job_id = _open_waits.job_id and s.depth = 0 and not s.is_signal
-    and s.signal is not null and s.outcome is null;
-end
-$$;
-
-comment on function _open_waits is 'Private: returns the waits of a job that have no outcome.';
+comment on function _time_to_resume is 'Private: returns the resume_at of a job that is being suspended, held or parked on a prerequisite. The caller sets its run_at to infinity.';
 
 -- _check_queue_name: rejects an invalid or reserved queue name.
 --
@@ -3451,545 +4467,288 @@ $$;
 
 comment on function _wal_timeline is 'Private: returns the server''s WAL timeline, counted from 0.';
 
--- _interface: returns one row for each public function and view, and one for _now.
+-- _channel: returns the notification channel of a queue, pgq_<oid>_<queue id>.
 --
 -- Locks:  none.
 -- Raises: nothing.
--- Notes:  capabilities lists those that may use the object. Capabilities do not include each other:
---         a producer cannot settle jobs and a worker cannot administer queues. `owner` cannot be
---         granted. Observers need _now because views call it with the reader's privileges.
---         release is the first release that has the object.
---         route says what the router does with a call:
---         * queue, job: forwards it to the shard of the argument queue or job_id;
---         * all: returns the rows of the view from every shard;
---         * local: answers it without calling a shard;
---         * worker, shard: rejects it, because the worker or other caller must connect to a shard;
---         * custom: runs the code that the Python package has for it in router/_routes.py.
-create or replace function _interface()
-returns table (name text, kind text, capabilities text[], release text, route text)
-language sql
-immutable
-set search_path from current
-as $$
-  select v.name, v.kind, v.capabilities::text[], v.release, v.route
-  from (
-    values
-      ('enqueue', 'function', '{producer}', '0001', 'custom'),
-      ('enqueue_many', 'function', '{producer}', '0001', 'custom'),
-      ('publish', 'function', '{producer}', '0001', 'custom'),
-      ('schedule', 'function', '{producer,admin}', '0001', 'custom'),
-      ('declare_schedules', 'function', '{producer,admin}', '0003', 'worker'),
-      ('unschedule', 'function', '{admin}', '0001', 'custom'),
-      ('pause_schedule', 'function', '{admin}', '0001', 'custom'),
-      ('resume_schedule', 'function', '{admin}', '0001', 'custom'),
-      ('run_schedule', 'function', '{admin}', '0003', 'custom'),
-      ('next_runs', 'function', '{producer,worker,observer,admin}', '0001', 'custom'),
-      ('enqueue_outbox', 'function', '{producer}', '0002', 'custom'),
-      ('deliver_outbox', 'function', '{producer}', '0002', 'custom'),
-      ('enqueue_tree', 'function', '{producer}', '0001', 'custom'),
-      ('claim', 'function', '{worker}', '0001', 'worker'),
-      ('claim_group', 'function', '{worker}', '0001', 'worker'),
-      ('settle_and_claim', 'function', '{worker}', '0002', 'worker'),
-      ('poll_queues', 'function', '{worker}', '0002', 'worker'),
-      ('report_worker', 'function', '{worker}', '0002', 'worker'),
-      ('ack', 'function', '{worker}', '0001', 'worker'),
-      ('ack_and_keep', 'function', '{worker}', '0002', 'worker'),
-      ('ack_many', 'function', '{worker}', '0001', 'worker'),
-      ('retry', 'function', '{worker}', '0001', 'worker'),
-      ('retry_many', 'function', '{worker}', '0001', 'worker'),
-      ('dead_letter', 'function', '{worker}', '0001', 'worker'),
-      ('dead_letter_many', 'function', '{worker}', '0001', 'worker'),
-      ('release', 'function', '{worker}', '0001', 'worker'),
-      ('release_many', 'function', '{worker}', '0001', 'worker'),
-      ('heartbeat', 'function', '{worker}', '0001', 'worker'),
-      ('heartbeat_many', 'function', '{worker}', '0001', 'worker'),
-      ('require_lease', 'function', '{worker}', '0001', 'worker'),
-      ('save_step', 'function', '{worker}', '0003', 'worker'),
-      ('wait_for', 'function', '{worker}', '0003', 'worker'),
-      ('wait_for_any', 'function', '{worker}', '0004', 'worker'),
-      ('restart_attempts', 'function', '{worker}', '0004', 'worker'),
-      ('get_steps', 'function', '{worker,observer,admin}', '0003', 'job'),
-      ('get_waits', 'function', '{worker,observer,admin}', '0004', 'job'),
-      ('explain_signal', 'function', '{producer,observer,admin}', '0004', 'job'),
-      ('signal', 'function', '{producer,admin}', '0003', 'job'),
-      ('signal_by_external_id', 'function', '{producer,admin}', '0003', 'queue'),
-      ('child_results', 'function', '{worker,observer,admin}', '0001', 'job'),
-      ('get_progress', 'function', '{worker,observer,admin}', '0003', 'job'),
-      ('job_moved_to', 'function', '{observer,admin}', '0003', 'job'),
-      ('pop', 'function', '{worker}', '0001', 'worker'),
-      ('wait_begin', 'function', '{worker}', '0001', 'worker'),
-      ('wait_end', 'function', '{worker}', '0001', 'worker'),
-      ('next_run_at', 'function', '{worker,observer,admin}', '0001', 'queue'),
-      ('claim_delay_ms', 'function', '{worker}', '0002', 'worker'),
-      ('sweep', 'function', '{worker,admin}', '0001', 'custom'),
-      ('sweep_queue', 'function', '{worker,admin}', '0002', 'queue'),
-      ('reserve_sweep', 'function', '{worker,admin}', '0003', 'worker'),
-      ('raise_epoch', 'function', '{admin}', '0002', 'shard'),
-      ('create_queue', 'function', '{admin}', '0001', 'custom'),
-      ('alter_queue', 'function', '{admin}', '0001', 'custom'),
-      ('pause_queue', 'function', '{admin}', '0001', 'queue'),
-      ('resume_queue', 'function', '{admin}', '0001', 'queue'),
-      ('purge_queue', 'function', '{admin}', '0001', 'queue'),
-      ('drop_queue', 'function', '{admin}', '0001', 'custom'),
-      ('export_jobs', 'function', '{admin}', '0002', 'custom'),
-      ('import_jobs', 'function', '{admin}', '0002', 'shard'),
-      ('subscribe', 'function', '{admin}', '0001', 'custom'),
-      ('unsubscribe', 'function', '{admin}', '0001', 'custom'),
-      ('set_remote_subscriptions', 'function', '{admin}', '0003', 'shard'),
-      ('cancel', 'function', '{admin}', '0001', 'job'),
-      ('cancel_tree', 'function', '{admin}', '0001', 'job'),
-      ('restore_job', 'function', '{admin}', '0002', 'job'),
-      ('dead_letter_job', 'function', '{admin}', '0002', 'job'),
-      ('discard_done', 'function', '{admin}', '0002', 'job'),
-      ('release_dedup_key', 'function', '{admin}', '0002', 'queue'),
-      ('promote', 'function', '{admin}', '0001', 'job'),
-      ('suspend', 'function', '{admin}', '0001', 'job'),
-      ('resume', 'function', '{admin}', '0001', 'job'),
-      ('pause_children', 'function', '{admin}', '0001', 'job'),
-      ('resume_children', 'function', '{admin}', '0001', 'job'),
-      ('reschedule', 'function', '{admin}', '0003', 'job'),
-      ('reprioritize', 'function', '{admin}', '0001', 'job'),
-      ('redrive', 'function', '{admin}', '0001', 'custom'),
-      ('redrive_queue', 'function', '{admin}', '0001', 'custom'),
-      ('discard_dead', 'function', '{admin}', '0001', 'custom'),
-      ('unblock_group', 'function', '{admin}', '0001', 'queue'),
-      ('pause_group', 'function', '{worker,admin}', '0003', 'queue'),
-      ('resume_group', 'function', '{admin}', '0003', 'queue'),
-      ('set_group_limits', 'function', '{admin}', '0003', 'queue'),
-      ('group_settings', 'view', '{observer,admin}', '0003', 'all'),
-      ('unlimited', 'function', '{producer,worker,observer,admin}', '0003', 'local'),
-      ('largest_groups', 'function', '{observer,admin}', '0004', 'queue'),
-      ('blocked_groups', 'function', '{observer,admin}', '0001', 'custom'),
-      ('count_dead_by_error', 'function', '{observer,admin}', '0002', 'custom'),
-      ('count_dead_letters', 'function', '{observer,admin}', '0002', 'custom'),
-      ('get_external_ids', 'function', '{observer,admin}', '0002', 'job'),
-      ('get_job_by_external_id', 'function', '{observer,admin}', '0002', 'queue'),
-      ('get_job_errors', 'function', '{observer,admin}', '0002', 'job'),
-      ('job_errors', 'view', '{observer,admin}', '0002', 'all'),
-      ('get_job', 'function', '{observer,admin}', '0001', 'job'),
-      ('get_result', 'function', '{observer,admin}', '0002', 'job'),
-      ('get_started_at', 'function', '{observer,admin}', '0003', 'job'),
-      ('get_keep_dead', 'function', '{observer,admin}', '0003', 'job'),
-      ('explain_job', 'function', '{observer,admin}', '0002', 'job'),
-      ('job_links', 'function', '{observer,admin}', '0002', 'job'),
-      ('list_jobs', 'function', '{observer,admin}', '0001', 'custom'),
-      ('find_jobs', 'function', '{observer,admin}', '0002', 'custom'),
-      ('count_matching', 'function', '{observer,admin}', '0002', 'custom'),
-      ('count_matching_by_error', 'function', '{observer,admin}', '0003', 'custom'),
-      ('change_jobs', 'function', '{admin}', '0002', 'custom'),
-      ('count_substates', 'function', '{observer,admin}', '0004', 'custom'),
-      ('count_retrying_by_error', 'function', '{observer,admin}', '0004', 'custom'),
-      ('count_jobs', 'function', '{observer,admin}', '0001', 'custom'),
-      ('child_counts', 'function', '{observer,admin}', '0001', 'custom'),
-      ('queue_stats', 'function', '{observer,admin}', '0001', 'queue'),
-      ('queue_metrics', 'function', '{worker,observer,admin}', '0004', 'custom'),
-      ('retry_window', 'function', '{observer,admin}', '0003', 'queue'),
-      ('test_routing', 'function', '{observer,admin}', '0001', 'custom'),
-      ('doctor', 'function', '{observer,admin}', '0001', 'custom'),
-      ('list_workers', 'function', '{observer,admin}', '0002', 'custom'),
-      ('queue_series', 'function', '{observer,admin}', '0002', 'custom'),
-      ('task_stats', 'function', '{observer,admin}', '0004', 'custom'),
-      ('schema_version', 'function', '{producer,worker,observer,admin}', '0001', 'local'),
-      ('min_client_version', 'function', '{producer,worker,observer,admin}', '0002', 'local'),
-      ('shard_number', 'function', '{producer,worker,observer,admin}', '0002', 'local'),
-      ('repair', 'function', '{owner}', '0004', 'custom'),
-      ('set_storage', 'function', '{owner}', '0002', 'shard'),
-      ('set_shard', 'function', '{owner}', '0002', 'shard'),
-      ('grant_access', 'function', '{owner}', '0001', 'custom'),
-      ('revoke_access', 'function', '{owner}', '0001', 'custom'),
-      ('queues', 'view', '{observer,admin}', '0001', 'custom'),
-      ('queue_options', 'view', '{observer,admin}', '0002', 'custom'),
-      ('workers', 'view', '{observer,admin}', '0002', 'all'),
-      ('subscriptions', 'view', '{observer,admin}', '0001', 'all'),
-      ('remote_subscriptions', 'view', '{observer,admin}', '0003', 'custom'),
-      ('dedup_keys', 'view', '{observer,admin}', '0001', 'all'),
-      ('schedules', 'view', '{observer,admin}', '0001', 'all'),
-      ('jobs', 'view', '{observer,admin}', '0001', 'all'),
-      ('dead_jobs', 'view', '{observer,admin}', '0001', 'all'),
-      ('done_jobs', 'view', '{observer,admin}', '0001', 'all'),
-      ('all_jobs', 'view', '{observer,admin}', '0001', 'all'),
-      ('_now', 'function', '{observer,admin}', '0001', null)
-  ) v (name, kind, capabilities, release, route)
-$$;
-
-comment on function _interface is 'Private: returns one row for each public function and view, and one for _now.';
-
--- _check_caller: rejects a caller that can execute a function only because it is open to PUBLIC.
---
--- Locks:  none.
--- Raises: 42501.
--- Notes:  A restore without privileges opens every function to PUBLIC. Otherwise PostgreSQL has
---         already checked the caller, which may be an application's own SECURITY DEFINER function.
---         current_user is the owner here.
-create or replace function _check_caller(called regproc)
-returns void
-language plpgsql
-stable
-set search_path from current
-as $$
-declare
-  caller name;
-begin
-  if not has_function_privilege('public', called, 'execute') then
-    return;
-  end if;
-  caller := coalesce(nullif(current_setting('role'), 'none')::name, session_user);
-  if not pg_has_role(caller, current_user, 'usage') and not exists (
-    select
-    from _role_capabilities() r
-    join _capabilities() c on c.capability = r.capability
-    join pg_proc p on p.proname = c.name
-    where p.oid = called and pg_has_role(caller, r.grantee, 'usage'))
-  then
-    raise exception 'permission denied for function %', called
-      using errcode = '42501',
-        detail = format('role "%s" does not have the required capability', caller),
-        hint = format('The function is open to PUBLIC, as after a restore without privileges. As '
-          'the owner of the schema, run: select %I.repair();', current_schema());
-  end if;
-end
-$$;
-
-comment on function _check_caller is 'Private: rejects a caller that can execute a function only because it is open to PUBLIC.';
-
--- _role_capabilities: returns the rows of access_grant whose role still exists.
---
--- Locks:  none.
--- Raises: nothing.
--- Notes:  After a restore only the name is known, and another role may have taken it. If the
---         privileges were restored too, the role must hold one: schema_version is part of every
---         capability.
-create or replace function _role_capabilities()
-returns table (grantee oid, capability text)
+-- Notes:  Any role can listen on any channel, so the name contains only ids.
+create or replace function _channel(queue_id bigint)
+returns text
 language sql
 stable
-set search_path from current
-as $$
-  select r.oid, a.capability
-  from access_grant a
-  join pg_roles r on r.oid = to_regrole(a.role)
-  join pg_proc p on p.oid = to_regproc('schema_version')
-  where case when a.table_oid = a.tableoid then a.role_oid = r.oid
-    else has_function_privilege(r.oid, p.oid, 'execute')
-      or not exists (select from aclexplode(p.proacl) x where x.grantee <> p.proowner)
-    end
-$$;
+return format('pgq_%s_%s', 'queue'::regclass::oid::bigint, queue_id);
 
-comment on function _role_capabilities is 'Private: returns the rows of access_grant whose role still exists.';
+comment on function _channel is 'Private: returns the notification channel of a queue, pgq_<oid>_<queue id>.';
 
--- min_client_version: returns the oldest version of the Python package whose calls this schema
--- supports.
+-- _idle_lock_key: returns the key of the advisory lock that idle consumers of a queue hold.
 --
 -- Locks:  none.
 -- Raises: nothing.
--- Notes:  A package that finds a schema newer than its own compares its version with this one.
-create or replace function min_client_version()
-returns text
-language plpgsql
-immutable
-security definer
-set search_path from current
-as $$
-begin
-  return '0.1.0';
-end
-$$;
-
-comment on function min_client_version is $comment$
-Returns the oldest version of the Python package whose calls this schema supports.
-
-Example:
-  select pgq_sql.min_client_version();
-  -- 0.1.0
-$comment$;
-
--- schema_version: returns the installed release.
---
--- Locks:  none.
--- Raises: nothing.
--- Notes:  A constant, so it describes the installed functions rather than the migration table. The
---         name `version` would always resolve to PostgreSQL's own function when unqualified.
-create or replace function schema_version()
-returns text
-language plpgsql
-immutable
-security definer
-set search_path from current
-as $$
-begin
-  return '0005';
-end
-$$;
-
-comment on function schema_version is $comment$
-Returns the installed release of the schema.
-
-Example:
-  select pgq_sql.schema_version();
-  -- 0005
-$comment$;
-
--- _capabilities: returns the functions and views that each capability may use.
---
--- Locks:  none.
--- Raises: nothing.
--- Notes:  The router of package 0.2 calls this function on each shard.
-create or replace function _capabilities()
-returns table (name text, kind text, capability text)
+create or replace function _idle_lock_key(queue_id bigint)
+returns bigint
 language sql
-immutable
-set search_path from current
-as $$
-  select i.name, i.kind, c.capability
-  from _interface() i
-  cross join lateral unnest(i.capabilities) c (capability)
-$$;
+stable
+return queue_id # ('queue'::regclass::bigint << 31);
 
-comment on function _capabilities is 'Private: returns the functions and views that each capability may use.';
+comment on function _idle_lock_key is 'Private: returns the key of the advisory lock that idle consumers of a queue hold.';
 
--- _check_arrays: rejects parallel arrays whose indexes do not correspond.
+-- _notify_if_idle: sends a notification if the queue has an idle consumer and notify is on.
 --
--- Locks:  none.
--- Raises: 22023 unless all have one dimension, start at index 1 and have the same length.
--- Notes:  bounds holds the _array_bounds of each named array, or null if it was omitted.
-create or replace function _check_arrays(names text[], bounds text[])
+-- Locks:  tries the queue's idle lock and releases it at once.
+-- Raises: nothing.
+-- Notes:  NOTIFY serializes commits on a server-wide lock, so a busy queue must not send any.
+--         No consumer is idle if the lock is available exclusively. The same holds if it is
+--         unavailable even in shared mode, because another producer then has it exclusively. The
+--         test runs three times because another producer's shared attempt looks like a consumer. A
+--         consumer that becomes idle after the test finds the job by polling.
+create or replace function _notify_if_idle(queue_id bigint)
 returns void
 language plpgsql
-immutable
+volatile
 set search_path from current
 as $$
-declare
-  lengths text[];
 begin
-  if bounds[1] like '[1:%' and bounds[1] not like '%][%'
-    and (bounds[1] <> any (bounds)) is not true
+  for i in 1..3 loop
+    if _no_idle_consumer(queue_id)
+      or not (pg_try_advisory_lock_shared(_idle_lock_key(queue_id))
+        and pg_advisory_unlock_shared(_idle_lock_key(queue_id)))
+    then
+      return;
+    end if;
+  end loop;
+  if exists (
+    select from queue q where q.id = _notify_if_idle.queue_id and q.current and q.notify)
   then
-    return;
+    perform pg_notify(_channel(queue_id), '');
   end if;
-  for i in 1..cardinality(bounds) loop
-    if bounds[i] !~ '^.1:[0-9]*.$' then
-      raise exception '% must be a one-dimensional array that starts at index 1', names[i]
-        using errcode = '22023',
-          detail = format('its bounds are %s', bounds[i]),
-          hint = 'A slice such as items[:] starts at index 1.';
-    end if;
-    lengths[i] := coalesce(substring(bounds[i] from ':([0-9]+)'), '0');
-    if bounds[i] <> bounds[1] then
-      raise exception '% has % % but % has %',
-        names[1], lengths[1], case lengths[1] when '1' then 'element' else 'elements' end,
-        names[i], lengths[i]
-        using errcode = '22023';
-    end if;
+end
+$$;
+
+comment on function _notify_if_idle is 'Private: sends a notification if the queue has an idle consumer and notify is on.';
+
+-- _notify_job_queues: notifies the idle consumers of those jobs that are due within a minute, or
+-- that no longer count toward max_running.
+--
+-- Locks:  as _notify_if_idle.
+-- Raises: nothing.
+create or replace function _notify_job_queues(ids bigint[])
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  queue_id bigint;
+begin
+  for queue_id in
+    select distinct q.id
+    from job j
+    cross join lateral (select * from queue v where v.version = j.settings offset 0) q
+    where j.id = any (ids)
+      and (j.run_at < _now() + interval '1 minute'
+        or j.awaited
+          and (select c.max_running is not null from queue c where c.id = q.id and c.current))
+  loop
+    perform _notify_if_idle(queue_id);
   end loop;
 end
 $$;
 
-comment on function _check_arrays is 'Private: rejects parallel arrays whose indexes do not correspond.';
+comment on function _notify_job_queues is 'Private: notifies the idle consumers of those jobs that are due within a minute, or that no longer count toward max_running.';
 
--- _check_choice: rejects a value that is not one of the choices. Null is accepted.
+-- _no_idle_consumer: returns true only if no consumer of the queue is idle.
+--
+-- Locks:  tries the queue's idle lock exclusively and releases it at once.
+-- Raises: nothing.
+-- Notes:  Idle consumers hold the lock in shared mode (wait_begin). False can also mean that
+--         another producer is testing the lock; _notify_if_idle distinguishes the two.
+create or replace function _no_idle_consumer(queue_id bigint)
+returns boolean
+language sql
+volatile
+return pg_try_advisory_lock(_idle_lock_key(queue_id))
+  and pg_advisory_unlock(_idle_lock_key(queue_id));
+
+comment on function _no_idle_consumer is 'Private: returns true only if no consumer of the queue is idle.';
+
+-- _budget_is_spent: returns whether a task of _sweep_queue, or another task that handles the rows
+-- of one queue, has reached its limit in this call.
 --
 -- Locks:  none.
--- Raises: 22023.
-create or replace function _check_choice(what text, value text, choices text[])
-returns void
-language plpgsql
-immutable
-set search_path from current
-as $$
-begin
-  if value <> all (choices) then
-    raise exception 'unknown %', what
-      using errcode = '22023',
-        detail = format('%s = "%s"', what, left(value, 200)),
-        hint = format('Valid values are: %s.', array_to_string(choices, ', '));
-  end if;
-end
-$$;
-
-comment on function _check_choice is 'Private: rejects a value that is not one of the choices. Null is accepted.';
-
--- _check_duration: rejects a duration outside 0 to 9007199254740 ms. Null is accepted, and so is
--- infinity if forever is true.
---
--- Locks:  none.
--- Raises: 22023.
--- Notes:  A double represents every whole millisecond of this range exactly.
---         The range is tested twice because interval comparison uses 360-day years and
---         _fixed_interval uses 365.25: '-1 year 360 days' is zero in one and negative in the other.
-create or replace function _check_duration(
-  what text,
-  duration interval,
-  forever boolean default false
-)
-returns void
-language plpgsql
-immutable
-set search_path from current
-as $$
-begin
-  if duration is null
-    or _is_valid_duration(duration)
-    or (forever and not isfinite(duration) and duration > '0')
-  then
-    return;
-  end if;
-  raise exception '% is out of range', what
-    using errcode = '22023',
-      detail = format('%s = %s', what, duration),
-      hint = 'Durations are 0 to 9007199254740 ms.';
-end
-$$;
-
-comment on function _check_duration is 'Private: rejects a duration outside 0 to 9007199254740 ms. Null is accepted, and so is infinity if forever is true.';
-
--- _check_group_limit: rejects a limit that is neither between 1 and `most` nor unlimited(). Null is
--- accepted.
---
--- Locks:  none.
--- Raises: 22023.
-create or replace function _check_group_limit(what text, value integer, most integer)
-returns void
-language plpgsql
-immutable
-set search_path from current
-as $$
-begin
-  if value not between 1 and most and value <> unlimited() then
-    raise exception '% is out of range', what
-      using errcode = '22023',
-        detail = format('%s = %s', what, value),
-        hint = format(
-          'The range is 1 to %s, or unlimited(). To stop a group, use pause_group.', most);
-  end if;
-end
-$$;
-
-comment on function _check_group_limit is 'Private: rejects a limit that is neither between 1 and `most` nor unlimited(). Null is accepted.';
-
--- _check_lease: rejects an invalid lease duration. Null is accepted.
---
--- Locks:  none.
--- Raises: 22023.
-create or replace function _check_lease(what text, duration interval)
-returns void
-language plpgsql
-immutable
-set search_path from current
-as $$
-begin
-  perform _check_duration(what, duration);
-  if date_part('epoch', duration) < 0.001 then
-    raise exception '% must be at least 1 ms', what
-      using errcode = '22023', detail = format('%s = %s', what, duration);
-  end if;
-end
-$$;
-
-comment on function _check_lease is 'Private: rejects an invalid lease duration. Null is accepted.';
-
--- _check_options: rejects unknown keys in an options object.
---
--- Locks:  none.
--- Raises: 22023 if it is not a JSON object; JQ005 for an unknown key.
--- Notes:  `options` lets a function gain arguments without changing its signature. The caller
---         first removes the keys that it knows.
-create or replace function _check_options(options jsonb)
-returns void
-language plpgsql
-immutable
-set search_path from current
-as $$
-declare
-  key text;
-begin
-  if options is null or options = '{}' then
-    return;
-  end if;
-  if jsonb_typeof(options) <> 'object' then
-    raise exception 'options must be a JSON object' using errcode = '22023';
-  end if;
-  select k into key from jsonb_object_keys(options) k limit 1;
-  if found then
-    raise exception 'unknown option'
-      using errcode = 'JQ005',
-        detail = format('option "%s"', left(key, 200)),
-        hint = 'Check its spelling and the version of the schema.';
-  end if;
-end
-$$;
-
-comment on function _check_options is 'Private: rejects unknown keys in an options object.';
-
--- _duration_option: returns the duration under a key of options, or null if there is none.
---
--- Locks:  none.
--- Raises: 22023.
--- Notes:  A JSON number is rejected, because languages disagree about its unit.
-create or replace function _duration_option(options jsonb, key text, forever boolean default false)
-returns interval
+-- Raises: nothing.
+-- Notes:  The rows of passed_over do not count, because the unpark of a locked job is deferred
+--         again.
+create or replace function _budget_is_spent()
+returns boolean
 language plpgsql
 stable
 set search_path from current
 as $$
-declare
-  duration interval;
 begin
-  if jsonb_typeof(options -> key) not in ('string', 'null') then
-    raise exception '% must be a string such as "1 hour", got %', key, left(options ->> key, 50)
-      using errcode = '22023';
-  end if;
-  begin
-    duration := (options ->> key)::interval;
-  exception when data_exception then
-    raise exception '% is not a valid interval: "%"', key, left(options ->> key, 50)
-      using errcode = '22023', hint = 'For example "1 hour". "infinity" requires PostgreSQL 17.';
-  end;
-  perform _check_duration(key, duration, forever);
-  return _fixed_interval_or_inf(duration);
+  return exists (
+    select from unnest('{lanes,leases,expiry,dead,keys,dropped,dependents}'::text[]) t (task)
+    where (_budget_left(t.task)).n = 0);
 end
 $$;
 
-comment on function _duration_option is 'Private: returns the duration under a key of options, or null if there is none.';
+comment on function _budget_is_spent is 'Private: returns whether a task of _sweep_queue, or another task that handles the rows of one queue, has reached its limit in this call.';
 
--- _fits: returns whether the JSON text of a value has at most max_bytes bytes.
+-- _job_bytes: returns the size of a live job's JSON values, or 0 if there is no such job.
 --
 -- Locks:  none.
 -- Raises: nothing.
-create or replace function _fits(value jsonb, max_bytes integer)
-returns boolean
-language sql
-immutable
-return octet_length(value::text) <= max_bytes;
+create or replace function _job_bytes(job_id bigint)
+returns bigint
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  return coalesce((
+    select _json_bytes(j.payload)::bigint + coalesce(_json_bytes(j.headers), 0)
+      + coalesce(_json_bytes(j.progress), 0)
+    from job j where j.id = job_id), 0);
+end
+$$;
 
-comment on function _fits is 'Private: returns whether the JSON text of a value has at most max_bytes bytes.';
+comment on function _job_bytes is 'Private: returns the size of a live job''s JSON values, or 0 if there is no such job.';
 
--- _is_number_between: returns whether a JSON value is a number in a range, and an integer if whole.
+-- _jobs_within_budget: returns the jobs that a task may dead-letter in this call, in the given
+-- order, and charges them to its budget.
 --
 -- Locks:  none.
 -- Raises: nothing.
-create or replace function _is_number_between(value jsonb, low numeric, high numeric, whole boolean)
-returns boolean
-language sql
-immutable
-return case when jsonb_typeof(value) = 'number'
-  then value::numeric >= low and value::numeric <= high
-    and (not whole or value::numeric = trunc(value::numeric))
-  else false end;
+-- Notes:  The job that exceeds the budget is included, so that every call makes progress.
+--         A job's descendants die with it and are charged too. If they alone exceed the budget of a
+--         claim, the claim leaves the job to sweep. It then measures no further tree.
+create or replace function _jobs_within_budget(task text, ids bigint[])
+returns bigint[]
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+set enable_hashjoin = off
+set enable_mergejoin = off
+as $$
+declare
+  budget constant jsonb := _budget();
+  allowed constant record := _budget_left(task);
+  taken bigint[];
+  spent_rows bigint := 0::bigint;
+  spent_bytes bigint := 0::bigint;
+  skips_trees boolean := false;
+  root bigint;
+  member bigint;
+  descendants bigint[];
+  tree_bytes bigint;
+begin
+  foreach root in array coalesce(ids, '{}') loop
+    exit when spent_rows >= allowed.n or spent_bytes >= allowed.bytes;
+    tree_bytes := 0::bigint;
+    descendants := '{}';
+    if exists (select from job j where j.id = root and j.linked) then
+      continue when skips_trees;
+      descendants := array(
+        with recursive tree (id) as (
+          select root
+          union all
+          select l.on_id
+          from tree t
+          cross join lateral (
+            select x.on_id from link x
+            where x.job_id = t.id and x.child and x.outcome is null
+            offset 0
+          ) l
+        )
+        select t.id from tree t offset 1 limit budget['rows']::bigint + 1);
+      foreach member in array descendants loop
+        tree_bytes := tree_bytes + _job_bytes(member);
+        exit when tree_bytes > budget['bytes']::bigint;
+      end loop;
+      skips_trees := budget ? 'statement' and (
+        cardinality(descendants) > budget['rows']::bigint or tree_bytes > budget['bytes']::bigint);
+      continue when skips_trees;
+    end if;
+    taken := taken || root;
+    spent_rows := spent_rows + 1 + cardinality(descendants);
+    spent_bytes := spent_bytes + _job_bytes(root) + tree_bytes;
+  end loop;
+  perform _spend_budget(task, spent_rows, spent_bytes);
+  return taken;
+end
+$$;
 
-comment on function _is_number_between is 'Private: returns whether a JSON value is a number in a range, and an integer if whole.';
+comment on function _jobs_within_budget is 'Private: returns the jobs that a task may dead-letter in this call, in the given order, and charges them to its budget.';
 
--- _is_valid_duration: returns whether a duration is in range; see _check_duration.
+-- _open_claim_budget: opens the budget for the maintenance in a claim: 1,000 rows and 2 MiB for
+-- each task.
 --
 -- Locks:  none.
 -- Raises: nothing.
-create or replace function _is_valid_duration(duration interval)
-returns boolean
-language sql
-immutable
-return duration >= '0' and duration <= '9007199254740 ms'
-  and date_part('epoch', duration) between 0 and 9007199254.74;
+-- Notes:  All claims of one statement share a budget, so that a call that claims from many queues
+--         is bounded too. A statement can also be a consumer's loop. It gets a new budget a second
+--         after it last used the old one.
+create or replace function _open_claim_budget()
+returns void
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  statement constant jsonb := extract(epoch from statement_timestamp())::text::jsonb;
+begin
+  if (_budget() -> 'statement' = statement
+    and abs(date_part('epoch', _now()) - (_budget() -> 'spent_at')::double precision) < 1
+  ) is not true then
+    perform set_config(_setting_name('budget'),
+      jsonb_build_object('rows', 1000, 'bytes', 2097152, 'statement', statement)::text, true);
+  end if;
+end
+$$;
 
-comment on function _is_valid_duration is 'Private: returns whether a duration is in range; see _check_duration.';
+comment on function _open_claim_budget is 'Private: opens the budget for the maintenance in a claim: 1,000 rows and 2 MiB for each task.';
+
+-- _renew_budget: gives tasks their rows again, but not their bytes. It returns the most rows that
+-- one of them had used.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  Null selects every task that has begun.
+create or replace function _renew_budget(task text default null)
+returns bigint
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  budget constant jsonb := _budget();
+  used bigint;
+  renewed jsonb;
+begin
+  select max(budget['rows']::bigint - t.value['rows']::bigint),
+    jsonb_object_agg(t.key, jsonb_set(t.value, '{rows}', budget['rows']))
+  into used, renewed
+  from jsonb_each(budget) t
+  where t.value ? 'rows' and t.key = coalesce(task, t.key);
+  if used > 0 then
+    perform set_config(_setting_name('budget'), (budget || renewed)::text, true);
+  end if;
+  return coalesce(used, 0);
+end
+$$;
+
+comment on function _renew_budget is 'Private: gives tasks their rows again, but not their bytes. It returns the most rows that one of them had used.';
 
 -- _apply_job_options: validates the `options` of a job, and returns the queue's settings with the
 -- values that the options override.
@@ -4068,6 +4827,45 @@ $$;
 
 comment on function _check_alignment is 'Private: rejects the options dedup_aligned and dedup_offset where they cannot apply.';
 
+-- _check_arrays: rejects parallel arrays whose indexes do not correspond.
+--
+-- Locks:  none.
+-- Raises: 22023 unless all have one dimension, start at index 1 and have the same length.
+-- Notes:  bounds holds the _array_bounds of each named array, or null if it was omitted.
+create or replace function _check_arrays(names text[], bounds text[])
+returns void
+language plpgsql
+immutable
+set search_path from current
+as $$
+declare
+  lengths text[];
+begin
+  if bounds[1] like '[1:%' and bounds[1] not like '%][%'
+    and (bounds[1] <> any (bounds)) is not true
+  then
+    return;
+  end if;
+  for i in 1..cardinality(bounds) loop
+    if bounds[i] !~ '^.1:[0-9]*.$' then
+      raise exception '% must be a one-dimensional array that starts at index 1', names[i]
+        using errcode = '22023',
+          detail = format('its bounds are %s', bounds[i]),
+          hint = 'A slice such as items[:] starts at index 1.';
+    end if;
+    lengths[i] := coalesce(substring(bounds[i] from ':([0-9]+)'), '0');
+    if bounds[i] <> bounds[1] then
+      raise exception '% has % % but % has %',
+        names[1], lengths[1], case lengths[1] when '1' then 'element' else 'elements' end,
+        names[i], lengths[i]
+        using errcode = '22023';
+    end if;
+  end loop;
+end
+$$;
+
+comment on function _check_arrays is 'Private: rejects parallel arrays whose indexes do not correspond.';
+
 -- _check_batch_keys: validates the dedup options and group keys of a batch.
 --
 -- Locks:  none.
@@ -4099,6 +4897,48 @@ end
 $$;
 
 comment on function _check_batch_keys is 'Private: validates the dedup options and group keys of a batch.';
+
+-- _check_bound: validates the number of rows that a count may read.
+--
+-- Locks:  none.
+-- Raises: 22023 if bound is null or less than 1.
+create or replace function _check_bound(bound integer)
+returns void
+language plpgsql
+immutable
+set search_path from current
+as $$
+begin
+  if bound is null or bound < 1 then
+    raise exception 'bound must be at least 1'
+      using errcode = '22023', detail = format('bound = %s', bound);
+  end if;
+end
+$$;
+
+comment on function _check_bound is 'Private: validates the number of rows that a count may read.';
+
+-- _check_choice: rejects a value that is not one of the choices. Null is accepted.
+--
+-- Locks:  none.
+-- Raises: 22023.
+create or replace function _check_choice(what text, value text, choices text[])
+returns void
+language plpgsql
+immutable
+set search_path from current
+as $$
+begin
+  if value <> all (choices) then
+    raise exception 'unknown %', what
+      using errcode = '22023',
+        detail = format('%s = "%s"', what, left(value, 200)),
+        hint = format('Valid values are: %s.', array_to_string(choices, ', '));
+  end if;
+end
+$$;
+
+comment on function _check_choice is 'Private: rejects a value that is not one of the choices. Null is accepted.';
 
 -- _check_dedup: rejects invalid or conflicting dedup options.
 --
@@ -4156,6 +4996,61 @@ $$;
 
 comment on function _check_dedup is 'Private: rejects invalid or conflicting dedup options.';
 
+-- _check_duration: rejects a duration outside 0 to 9007199254740 ms. Null is accepted, and so is
+-- infinity if forever is true.
+--
+-- Locks:  none.
+-- Raises: 22023.
+-- Notes:  A double represents every whole millisecond of this range exactly.
+--         The range is tested twice because interval comparison uses 360-day years and
+--         _fixed_interval uses 365.25: '-1 year 360 days' is zero in one and negative in the other.
+create or replace function _check_duration(
+  what text,
+  duration interval,
+  forever boolean default false
+)
+returns void
+language plpgsql
+immutable
+set search_path from current
+as $$
+begin
+  if duration is null
+    or _is_valid_duration(duration)
+    or (forever and not isfinite(duration) and duration > '0')
+  then
+    return;
+  end if;
+  raise exception '% is out of range', what
+    using errcode = '22023',
+      detail = format('%s = %s', what, duration),
+      hint = 'Durations are 0 to 9007199254740 ms.';
+end
+$$;
+
+comment on function _check_duration is 'Private: rejects a duration outside 0 to 9007199254740 ms. Null is accepted, and so is infinity if forever is true.';
+
+-- _check_filter: rejects an unknown queue or state in a job filter. Null is accepted.
+--
+-- Locks:  none.
+-- Raises: JQ001 no such queue; 22023 unknown state.
+-- Notes:  The name of a dropped queue is accepted, because its dead and done jobs remain.
+create or replace function _check_filter(queue text, state text)
+returns void
+language plpgsql
+stable
+set search_path from current
+as $$
+begin
+  if queue is not null and _queue_ids(queue) = '{}' then
+    perform _find_queue(queue);
+  end if;
+  perform _check_choice('state', state, _state_names());
+end
+$$;
+
+comment on function _check_filter is 'Private: rejects an unknown queue or state in a job filter. Null is accepted.';
+
 -- _check_group: rejects an empty or oversized group key. item is its index in a batch.
 --
 -- Locks:  none.
@@ -4178,6 +5073,30 @@ end
 $$;
 
 comment on function _check_group is 'Private: rejects an empty or oversized group key. item is its index in a batch.';
+
+-- _check_group_limit: rejects a limit that is neither between 1 and `most` nor unlimited(). Null is
+-- accepted.
+--
+-- Locks:  none.
+-- Raises: 22023.
+create or replace function _check_group_limit(what text, value integer, most integer)
+returns void
+language plpgsql
+immutable
+set search_path from current
+as $$
+begin
+  if value not between 1 and most and value <> unlimited() then
+    raise exception '% is out of range', what
+      using errcode = '22023',
+        detail = format('%s = %s', what, value),
+        hint = format(
+          'The range is 1 to %s, or unlimited(). To stop a group, use pause_group.', most);
+  end if;
+end
+$$;
+
+comment on function _check_group_limit is 'Private: rejects a limit that is neither between 1 and `most` nor unlimited(). Null is accepted.';
 
 -- _check_job: validates the payload, headers, priority and run time of a job.
 --
@@ -4236,6 +5155,86 @@ end
 $$;
 
 comment on function _check_job is 'Private: validates the payload, headers, priority and run time of a job.';
+
+-- _check_job_filter: validates a filter of find_jobs.
+--
+-- Locks:  none.
+-- Raises: JQ005 unknown key; 22023 invalid value; JQ001 no such queue.
+-- Notes:  No key is ignored, because a mistake must not select more jobs than the caller intended.
+create or replace function _check_job_filter(filter jsonb)
+returns void
+language plpgsql
+stable
+set search_path from current
+as $$
+declare
+  types constant jsonb := '{
+    "queue": ["string"],
+    "state": ["string", "array"],
+    "payload_has": ["object", "array", "string", "number", "boolean"],
+    "headers_has": ["object"],
+    "error_has": ["string"],
+    "error_pattern": ["string"],
+    "reason": ["string"],
+    "ids": ["array"],
+    "parent_id": ["number"],
+    "external_id": ["string"],
+    "task": ["string"],
+    "group_key": ["string"],
+    "worker": ["string"],
+    "older_than": ["string"],
+    "newer_than": ["string"]
+  }'::jsonb;
+  key text;
+  value jsonb;
+  age interval;
+begin
+  if jsonb_typeof(filter) is distinct from 'object' then
+    raise exception 'filter must be a JSON object' using errcode = '22023';
+  end if;
+  for key, value in select * from jsonb_each(filter) loop
+    if not types ? key then
+      raise exception 'unknown filter key'
+        using errcode = 'JQ005',
+          detail = format('key "%s"', left(key, 200)),
+          hint = format('Valid keys are: %s.',
+            (select string_agg(k, ', ' order by k) from jsonb_object_keys(types) k));
+    elsif not types -> key ? jsonb_typeof(value) then
+      raise exception 'filter key % must not be a JSON %', key, jsonb_typeof(value)
+        using errcode = '22023', hint = format('Valid types are: %s.', types -> key);
+    elsif key in ('error_has', 'state', 'task') and value in ('""', '[]') then
+      raise exception 'filter key % must not be empty', key using errcode = '22023';
+    elsif key = 'ids' and jsonb_array_length(value) > 1000 then
+      raise exception 'filter key ids must not have more than 1000 elements'
+        using errcode = '22023', detail = format('%s elements', jsonb_array_length(value));
+    elsif key in ('ids', 'parent_id') then
+      if exists (
+        select from jsonb_array_elements('[]' || value) e
+        where case when e::text ~ '^-?[0-9]+$' then abs(e::numeric) > 9223372036854775807
+          else true end)
+      then
+        raise exception 'filter key % accepts only job ids', key
+          using errcode = '22023', detail = format('%s = %s', key, left(value::text, 200));
+      end if;
+    elsif key = 'queue' then
+      perform _check_filter(filter ->> key, null);
+    elsif key = 'state' then
+      perform _check_choice('state', coalesce(s, 'null'), _state_names() || _substate_names())
+      from jsonb_array_elements_text('[]' || value) s;
+    elsif key in ('older_than', 'newer_than') then
+      begin
+        age := (filter ->> key)::interval;
+      exception when data_exception then
+        raise exception 'filter key % must be an interval', key
+          using errcode = '22023', detail = format('%s = %s', key, left(value::text, 200));
+      end;
+      perform _check_duration(key, age);
+    end if;
+  end loop;
+end
+$$;
+
+comment on function _check_job_filter is 'Private: validates a filter of find_jobs.';
 
 -- _check_job_option: validates the value of a job option that is not a duration.
 --
@@ -4325,6 +5324,27 @@ $$;
 
 comment on function _check_jobs is 'Private: raises the error of _check_job for the first invalid item of a batch.';
 
+-- _check_lease: rejects an invalid lease duration. Null is accepted.
+--
+-- Locks:  none.
+-- Raises: 22023.
+create or replace function _check_lease(what text, duration interval)
+returns void
+language plpgsql
+immutable
+set search_path from current
+as $$
+begin
+  perform _check_duration(what, duration);
+  if date_part('epoch', duration) < 0.001 then
+    raise exception '% must be at least 1 ms', what
+      using errcode = '22023', detail = format('%s = %s', what, duration);
+  end if;
+end
+$$;
+
+comment on function _check_lease is 'Private: rejects an invalid lease duration. Null is accepted.';
+
 -- _check_links: validates depends_on and on_dead. Null is accepted.
 --
 -- Locks:  none.
@@ -4394,6 +5414,64 @@ end
 $$;
 
 comment on function _check_node is 'Private: validates the structure of one node of a job tree.';
+
+-- _check_options: rejects unknown keys in an options object.
+--
+-- Locks:  none.
+-- Raises: 22023 if it is not a JSON object; JQ005 for an unknown key.
+-- Notes:  `options` lets a function gain arguments without changing its signature. The caller
+--         first removes the keys that it knows.
+create or replace function _check_options(options jsonb)
+returns void
+language plpgsql
+immutable
+set search_path from current
+as $$
+declare
+  key text;
+begin
+  if options is null or options = '{}' then
+    return;
+  end if;
+  if jsonb_typeof(options) <> 'object' then
+    raise exception 'options must be a JSON object' using errcode = '22023';
+  end if;
+  select k into key from jsonb_object_keys(options) k limit 1;
+  if found then
+    raise exception 'unknown option'
+      using errcode = 'JQ005',
+        detail = format('option "%s"', left(key, 200)),
+        hint = 'Check its spelling and the version of the schema.';
+  end if;
+end
+$$;
+
+comment on function _check_options is 'Private: rejects unknown keys in an options object.';
+
+-- _check_queue_list: validates a list of queue names and patterns, and the arrays that parallel it.
+--
+-- Locks:  none.
+-- Raises: 22023.
+create or replace function _check_queue_list(
+  queues text[],
+  limits integer[] default null,
+  by_group boolean[] default null
+)
+returns void
+language plpgsql
+immutable
+set search_path from current
+as $$
+begin
+  if num_nulls(variadic queues) is distinct from 0 then
+    raise exception 'queues must not be null or contain nulls' using errcode = '22023';
+  end if;
+  perform _check_arrays('{queues,limits,by_group}',
+    array[_array_bounds(queues), _array_bounds(limits), _array_bounds(by_group)]);
+end
+$$;
+
+comment on function _check_queue_list is 'Private: validates a list of queue names and patterns, and the arrays that parallel it.';
 
 -- _check_run_options: validates the lease, expiry and retry options of a job or queue. Null is
 -- accepted.
@@ -4522,6 +5600,77 @@ $$;
 
 comment on function _checked_request is 'Private: validates the run options, keys and links of a job, and returns the request with _fixed_interval applied to its run options.';
 
+-- _duration_option: returns the duration under a key of options, or null if there is none.
+--
+-- Locks:  none.
+-- Raises: 22023.
+-- Notes:  A JSON number is rejected, because languages disagree about its unit.
+create or replace function _duration_option(options jsonb, key text, forever boolean default false)
+returns interval
+language plpgsql
+stable
+set search_path from current
+as $$
+declare
+  duration interval;
+begin
+  if jsonb_typeof(options -> key) not in ('string', 'null') then
+    raise exception '% must be a string such as "1 hour", got %', key, left(options ->> key, 50)
+      using errcode = '22023';
+  end if;
+  begin
+    duration := (options ->> key)::interval;
+  exception when data_exception then
+    raise exception '% is not a valid interval: "%"', key, left(options ->> key, 50)
+      using errcode = '22023', hint = 'For example "1 hour". "infinity" requires PostgreSQL 17.';
+  end;
+  perform _check_duration(key, duration, forever);
+  return _fixed_interval_or_inf(duration);
+end
+$$;
+
+comment on function _duration_option is 'Private: returns the duration under a key of options, or null if there is none.';
+
+-- _fits: returns whether the JSON text of a value has at most max_bytes bytes.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _fits(value jsonb, max_bytes integer)
+returns boolean
+language sql
+immutable
+return octet_length(value::text) <= max_bytes;
+
+comment on function _fits is 'Private: returns whether the JSON text of a value has at most max_bytes bytes.';
+
+-- _is_number_between: returns whether a JSON value is a number in a range, and an integer if whole.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _is_number_between(value jsonb, low numeric, high numeric, whole boolean)
+returns boolean
+language sql
+immutable
+return case when jsonb_typeof(value) = 'number'
+  then value::numeric >= low and value::numeric <= high
+    and (not whole or value::numeric = trunc(value::numeric))
+  else false end;
+
+comment on function _is_number_between is 'Private: returns whether a JSON value is a number in a range, and an integer if whole.';
+
+-- _is_valid_duration: returns whether a duration is in range; see _check_duration.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _is_valid_duration(duration interval)
+returns boolean
+language sql
+immutable
+return duration >= '0' and duration <= '9007199254740 ms'
+  and date_part('epoch', duration) between 0 and 9007199254.74;
+
+comment on function _is_valid_duration is 'Private: returns whether a duration is in range; see _check_duration.';
+
 -- _is_valid_key: returns whether a dedup key or group key has 1 to 1000 bytes.
 --
 -- Locks:  none.
@@ -4533,18 +5682,6 @@ immutable
 return octet_length(key) between 1 and 1000;
 
 comment on function _is_valid_key is 'Private: returns whether a dedup key or group key has 1 to 1000 bytes.';
-
--- _is_valid_headers: returns whether headers are a JSON object of at most max_bytes bytes.
---
--- Locks:  none.
--- Raises: nothing.
-create or replace function _is_valid_headers(headers jsonb, max_bytes integer)
-returns boolean
-language sql
-immutable
-return jsonb_typeof(headers) = 'object' and _fits(headers, max_bytes);
-
-comment on function _is_valid_headers is 'Private: returns whether headers are a JSON object of at most max_bytes bytes.';
 
 -- _is_valid_priority: returns whether a priority is in range.
 --
@@ -4615,6 +5752,18 @@ $$;
 
 comment on function _warn_of_capped_delay is 'Private: warns if a call''s retry_delay and retry_max_delay, or one of them and the queue''s other setting, conflict.';
 
+-- _is_valid_headers: returns whether headers are a JSON object of at most max_bytes bytes.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _is_valid_headers(headers jsonb, max_bytes integer)
+returns boolean
+language sql
+immutable
+return jsonb_typeof(headers) = 'object' and _fits(headers, max_bytes);
+
+comment on function _is_valid_headers is 'Private: returns whether headers are a JSON object of at most max_bytes bytes.';
+
 -- _is_valid_external_id: returns whether a JSON value is a string of 1 to 1000 bytes.
 --
 -- Locks:  none.
@@ -4651,152 +5800,6 @@ return coalesce(_fits(payload, max_payload), false)
   and (run_at is null or _is_valid_run_at(run_at, clock));
 
 comment on function _is_valid_job is 'Private: returns whether _check_job would accept these arguments.';
-
--- _check_bound: validates the number of rows that a count may read.
---
--- Locks:  none.
--- Raises: 22023 if bound is null or less than 1.
-create or replace function _check_bound(bound integer)
-returns void
-language plpgsql
-immutable
-set search_path from current
-as $$
-begin
-  if bound is null or bound < 1 then
-    raise exception 'bound must be at least 1'
-      using errcode = '22023', detail = format('bound = %s', bound);
-  end if;
-end
-$$;
-
-comment on function _check_bound is 'Private: validates the number of rows that a count may read.';
-
--- _check_filter: rejects an unknown queue or state in a job filter. Null is accepted.
---
--- Locks:  none.
--- Raises: JQ001 no such queue; 22023 unknown state.
--- Notes:  The name of a dropped queue is accepted, because its dead and done jobs remain.
-create or replace function _check_filter(queue text, state text)
-returns void
-language plpgsql
-stable
-set search_path from current
-as $$
-begin
-  if queue is not null and _queue_ids(queue) = '{}' then
-    perform _find_queue(queue);
-  end if;
-  perform _check_choice('state', state, _state_names());
-end
-$$;
-
-comment on function _check_filter is 'Private: rejects an unknown queue or state in a job filter. Null is accepted.';
-
--- _check_job_filter: validates a filter of find_jobs.
---
--- Locks:  none.
--- Raises: JQ005 unknown key; 22023 invalid value; JQ001 no such queue.
--- Notes:  No key is ignored, because a mistake must not select more jobs than the caller intended.
-create or replace function _check_job_filter(filter jsonb)
-returns void
-language plpgsql
-stable
-set search_path from current
-as $$
-declare
-  types constant jsonb := '{
-    "queue": ["string"],
-    "state": ["string", "array"],
-    "payload_has": ["object", "array", "string", "number", "boolean"],
-    "headers_has": ["object"],
-    "error_has": ["string"],
-    "error_pattern": ["string"],
-    "reason": ["string"],
-    "ids": ["array"],
-    "parent_id": ["number"],
-    "external_id": ["string"],
-    "task": ["string"],
-    "group_key": ["string"],
-    "worker": ["string"],
-    "older_than": ["string"],
-    "newer_than": ["string"]
-  }'::jsonb;
-  key text;
-  value jsonb;
-  age interval;
-begin
-  if jsonb_typeof(filter) is distinct from 'object' then
-    raise exception 'filter must be a JSON object' using errcode = '22023';
-  end if;
-  for key, value in select * from jsonb_each(filter) loop
-    if not types ? key then
-      raise exception 'unknown filter key'
-        using errcode = 'JQ005',
-          detail = format('key "%s"', left(key, 200)),
-          hint = format('Valid keys are: %s.',
-            (select string_agg(k, ', ' order by k) from jsonb_object_keys(types) k));
-    elsif not types -> key ? jsonb_typeof(value) then
-      raise exception 'filter key % must not be a JSON %', key, jsonb_typeof(value)
-        using errcode = '22023', hint = format('Valid types are: %s.', types -> key);
-    elsif key in ('error_has', 'state', 'task') and value in ('""', '[]') then
-      raise exception 'filter key % must not be empty', key using errcode = '22023';
-    elsif key = 'ids' and jsonb_array_length(value) > 1000 then
-      raise exception 'filter key ids must not have more than 1000 elements'
-        using errcode = '22023', detail = format('%s elements', jsonb_array_length(value));
-    elsif key in ('ids', 'parent_id') then
-      if exists (
-        select from jsonb_array_elements('[]' || value) e
-        where case when e::text ~ '^-?[0-9]+$' then abs(e::numeric) > 9223372036854775807
-          else true end)
-      then
-        raise exception 'filter key % accepts only job ids', key
-          using errcode = '22023', detail = format('%s = %s', key, left(value::text, 200));
-      end if;
-    elsif key = 'queue' then
-      perform _check_filter(filter ->> key, null);
-    elsif key = 'state' then
-      perform _check_choice('state', coalesce(s, 'null'), _state_names() || _substate_names())
-      from jsonb_array_elements_text('[]' || value) s;
-    elsif key in ('older_than', 'newer_than') then
-      begin
-        age := (filter ->> key)::interval;
-      exception when data_exception then
-        raise exception 'filter key % must be an interval', key
-          using errcode = '22023', detail = format('%s = %s', key, left(value::text, 200));
-      end;
-      perform _check_duration(key, age);
-    end if;
-  end loop;
-end
-$$;
-
-comment on function _check_job_filter is 'Private: validates a filter of find_jobs.';
-
--- _check_queue_list: validates a list of queue names and patterns, and the arrays that parallel it.
---
--- Locks:  none.
--- Raises: 22023.
-create or replace function _check_queue_list(
-  queues text[],
-  limits integer[] default null,
-  by_group boolean[] default null
-)
-returns void
-language plpgsql
-immutable
-set search_path from current
-as $$
-begin
-  if num_nulls(variadic queues) is distinct from 0 then
-    raise exception 'queues must not be null or contain nulls' using errcode = '22023';
-  end if;
-  perform _check_arrays('{queues,limits,by_group}',
-    array[_array_bounds(queues), _array_bounds(limits), _array_bounds(by_group)]);
-end
-$$;
-
-comment on function _check_queue_list is 'Private: validates a list of queue names and patterns, and the arrays that parallel it.';
 
 -- _add_lane: inserts a lane unless it exists with the given flags.
 --
@@ -5473,114 +6476,6 @@ end
 $$;
 
 comment on function _producer_clock is 'Private: does the same as _register_producer, in a form that the planner inlines.';
-
--- _channel: returns the notification channel of a queue, pgq_<oid>_<queue id>.
---
--- Locks:  none.
--- Raises: nothing.
--- Notes:  Any role can listen on any channel, so the name contains only ids.
-create or replace function _channel(queue_id bigint)
-returns text
-language sql
-stable
-return format('pgq_%s_%s', 'queue'::regclass::oid::bigint, queue_id);
-
-comment on function _channel is 'Private: returns the notification channel of a queue, pgq_<oid>_<queue id>.';
-
--- _idle_lock_key: returns the key of the advisory lock that idle consumers of a queue hold.
---
--- Locks:  none.
--- Raises: nothing.
-create or replace function _idle_lock_key(queue_id bigint)
-returns bigint
-language sql
-stable
-return queue_id # ('queue'::regclass::bigint << 31);
-
-comment on function _idle_lock_key is 'Private: returns the key of the advisory lock that idle consumers of a queue hold.';
-
--- _notify_if_idle: sends a notification if the queue has an idle consumer and notify is on.
---
--- Locks:  tries the queue's idle lock and releases it at once.
--- Raises: nothing.
--- Notes:  NOTIFY serializes commits on a server-wide lock, so a busy queue must not send any.
---         No consumer is idle if the lock is available exclusively. The same holds if it is
---         unavailable even in shared mode, because another producer then has it exclusively. The
---         test runs three times because another producer's shared attempt looks like a consumer. A
---         consumer that becomes idle after the test finds the job by polling.
-create or replace function _notify_if_idle(queue_id bigint)
-returns void
-language plpgsql
-volatile
-set search_path from current
-as $$
-begin
-  for i in 1..3 loop
-    if _no_idle_consumer(queue_id)
-      or not (pg_try_advisory_lock_shared(_idle_lock_key(queue_id))
-        and pg_advisory_unlock_shared(_idle_lock_key(queue_id)))
-    then
-      return;
-    end if;
-  end loop;
-  if exists (
-    select from queue q where q.id = _notify_if_idle.queue_id and q.current and q.notify)
-  then
-    perform pg_notify(_channel(queue_id), '');
-  end if;
-end
-$$;
-
-comment on function _notify_if_idle is 'Private: sends a notification if the queue has an idle consumer and notify is on.';
-
--- _notify_job_queues: notifies the idle consumers of those jobs that are due within a minute, or
--- that no longer count toward max_running.
---
--- Locks:  as _notify_if_idle.
--- Raises: nothing.
-create or replace function _notify_job_queues(ids bigint[])
-returns void
-language plpgsql
-volatile
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-declare
-  queue_id bigint;
-begin
-  for queue_id in
-    select distinct q.id
-    from job j
-    cross join lateral (select * from queue v where v.version = j.settings offset 0) q
-    where j.id = any (ids)
-      and (j.run_at < _now() + interval '1 minute'
-        or j.awaited
-          and (select c.max_running is not null from queue c where c.id = q.id and c.current))
-  loop
-    perform _notify_if_idle(queue_id);
-  end loop;
-end
-$$;
-
-comment on function _notify_job_queues is 'Private: notifies the idle consumers of those jobs that are due within a minute, or that no longer count toward max_running.';
-
--- _no_idle_consumer: returns true only if no consumer of the queue is idle.
---
--- Locks:  tries the queue's idle lock exclusively and releases it at once.
--- Raises: nothing.
--- Notes:  Idle consumers hold the lock in shared mode (wait_begin). False can also mean that
---         another producer is testing the lock; _notify_if_idle distinguishes the two.
-create or replace function _no_idle_consumer(queue_id bigint)
-returns boolean
-language sql
-volatile
-return pg_try_advisory_lock(_idle_lock_key(queue_id))
-  and pg_advisory_unlock(_idle_lock_key(queue_id));
-
-comment on function _no_idle_consumer is 'Private: returns true only if no consumer of the queue is idle.';
 
 -- _add_error_details: stores details with a job's latest error, and with a dead letter's copy.
 --
@@ -6346,1079 +7241,6 @@ end
 $$;
 
 comment on function _sweep_steps is 'Private: checks the steps of up to n jobs, deletes those whose job is no longer stored, and returns whether more may be due.';
-
--- _cron_days: returns the days of a month that a cron expression matches, as a bit mask. times is
--- the result of _parse_cron.
---
--- Locks:  none.
--- Raises: nothing.
--- Notes:  _parse_cron_field defines the bits for L, LW and #. 34630287489 has every seventh bit
---         set: multiplying by it repeats a mask of weekdays.
-create or replace function _cron_days(times bigint[], month_begins date)
-returns bigint
-language plpgsql
-immutable
-set search_path from current
-as $$
-declare
-  last_day constant integer := (month_begins + interval '1 month')::date - month_begins;
-  first_weekday constant integer := date_part('dow', month_begins)::integer;
-  by_date bigint := times[3];
-  by_weekday bigint := (times[5] & 127) * 34630287489 >> first_weekday << 1;
-begin
-  if times[3] >> 32 <> 0 then
-    by_date := by_date
-      | (((times[3] >> 32) & 1) << last_day)
-      | ((times[3] >> 33) << (last_day
-        - case (first_weekday + last_day - 1) % 7 when 6 then 1 when 0 then 2 else 0 end));
-  end if;
-  if times[5] >> 7 <> 0 then
-    for week in 1..6 loop
-      by_weekday := by_weekday | (
-        (((times[5] >> (7 * week)) & 127) * 34630287489 >> first_weekday << 1)
-        & (127::bigint << (case when week = 6 then last_day else 7 * week end - 6)));
-    end loop;
-  end if;
-  return case when times[6] = 1 then by_date | by_weekday else by_date & by_weekday end
-    & ((2::bigint << last_day) - 1);
-end
-$$;
-
-comment on function _cron_days is 'Private: returns the days of a month that a cron expression matches, as a bit mask. times is the result of _parse_cron.';
-
--- _cron_next_in_zone: returns the next time at which a cron expression matches in a time zone, or
--- null. times is the result of _parse_cron.
---
--- Locks:  none.
--- Raises: nothing; the caller has validated the time zone.
--- Notes:  Daylight saving changes are handled as in Vixie cron. An expression that matches every
---         hour follows the local clock: it omits a skipped hour and runs twice in a repeated one.
---         Any other expression runs once for each matching time: at the end of a skipped hour, and
---         in the first pass of a repeated hour. If its minute field starts with a star, as in `*/10
---         2 * * *`, it also runs in the second pass.
---         PostgreSQL resolves an ambiguous local time to the later instant, and moves a nonexistent
---         one forward by the length of the gap. No zone changes twice in a day.
-create or replace function _cron_next_in_zone(times bigint[], timezone text, after timestamptz)
-returns timestamptz
-language plpgsql
-stable
-set search_path from current
-as $$
-declare
-  hourly constant boolean := times[2] = 16777215;
-  repeats constant boolean := times[7] = 1;
-  wall timestamp := after at time zone timezone;
-  second_pass constant timestamptz := wall at time zone timezone;
-  run timestamptz;
-  shift interval;
-begin
-  loop
-    wall := _cron_next_local(times, wall);
-    run := wall at time zone timezone;
-    shift := run at time zone timezone - wall;
-    if shift > interval '0' then
-      run := _utc_offset_change(timezone, run - shift, run);
-      if hourly then
-        wall := run at time zone timezone - interval '1 minute';
-        continue;
-      end if;
-    else
-      shift := (run - interval '24 hours') at time zone timezone + interval '24 hours' - wall;
-      if shift > interval '0'
-        and (run - shift) at time zone timezone = wall
-        and (run - shift > after or not repeats)
-      then
-        run := run - shift;
-      end if;
-    end if;
-    exit when run > after or run is null;
-  end loop;
-
-  if repeats and second_pass > after then
-    -- `after` is in the first pass of a repeated hour, so the second pass may match before `run`.
-    wall := _utc_offset_change(timezone, after, second_pass) at time zone timezone
-      - interval '1 minute';
-    run := least(run, _cron_next_local(times, wall) at time zone timezone);
-  end if;
-  return run;
-end
-$$;
-
-comment on function _cron_next_in_zone is 'Private: returns the next time at which a cron expression matches in a time zone, or null. times is the result of _parse_cron.';
-
--- _cron_next_local: returns the next local time at which a cron expression matches, or null. times
--- is the result of _parse_cron.
---
--- Locks:  none.
--- Raises: nothing.
--- Notes:  Searches a month at a time, with the matching days as one bit mask. The rarest date,
---         February 29 on a given weekday, occurs within 40 years, so the search stops there.
-create or replace function _cron_next_local(times bigint[], after timestamp)
-returns timestamp
-language plpgsql
-immutable
-set search_path from current
-as $$
-declare
-  start constant timestamp := date_trunc('minute', after) + interval '1 minute';
-  year integer := date_part('year', start)::integer;
-  month integer := date_part('month', start)::integer;
-  day integer := date_part('day', start)::integer;
-  hour integer := date_part('hour', start)::integer;
-  minute integer := _first_bit(times[1], date_part('minute', start)::integer);
-  last_year constant integer := year + 40;
-  found_day integer;
-begin
-  if minute is null or (times[2] >> hour) & 1 = 0 then
-    hour := _first_bit(times[2], hour + 1);
-    minute := _first_bit(times[1], 0);
-  end if;
-  if hour is null then
-    day := day + 1;
-    hour := _first_bit(times[2], 0);
-  end if;
-  while year <= last_year loop
-    if (times[4] >> month) & 1 = 1 then
-      found_day := _first_bit(_cron_days(times, make_date(year, month, 1)), day);
-      if found_day is not null then
-        if found_day > day then
-          hour := _first_bit(times[2], 0);
-          minute := _first_bit(times[1], 0);
-        end if;
-        return make_timestamp(year, month, found_day, hour, minute, 0);
-      end if;
-    end if;
-    -- In later months, every day is after the start.
-    day := 0;
-    year := year + month / 12;
-    month := month % 12 + 1;
-  end loop;
-  return null;
-end
-$$;
-
-comment on function _cron_next_local is 'Private: returns the next local time at which a cron expression matches, or null. times is the result of _parse_cron.';
-
--- _cron_value: converts a number or name in a cron field to its value, or null if unknown.
---
--- Locks:  none.
--- Raises: nothing.
-create or replace function _cron_value(word text, names text[])
-returns integer
-language sql
-immutable
-return case when word ~ '^[0-9]' then word::integer else array_position(names, word) - 1 end;
-
-comment on function _cron_value is 'Private: converts a number or name in a cron field to its value, or null if unknown.';
-
--- _first_bit: returns the position of the lowest set bit at or after start, or null.
---
--- Locks:  none.
--- Raises: nothing.
-create or replace function _first_bit(mask bigint, start integer)
-returns integer
-language sql
-immutable
-return case
-  when mask >> start <> 0
-    then start + bit_count((((mask >> start) & -(mask >> start)) - 1)::bit(64))::integer
-end;
-
-comment on function _first_bit is 'Private: returns the position of the lowest set bit at or after start, or null.';
-
--- _named_zone: returns the argument of AT TIME ZONE that selects a zone of the time zone database.
---
--- Locks:  none.
--- Raises: nothing.
--- Notes:  AT TIME ZONE prefers abbreviations, so CET would have no daylight saving time, and it
---         accepts POSIX specifications such as UTC+1. As in the TZ variable, a leading colon
---         excludes both. A lookup in pg_timezone_names would take about 50 ms.
---         UTC needs no database. Release 0001 accepts offsets that it lacks, such as Etc/GMT+05.
-create or replace function _named_zone(timezone text)
-returns text
-language sql
-immutable
-return case when timezone ~ '^(UTC|Etc/GMT[+-][0-9]{1,2})$' then timezone else ':' || timezone end;
-
-comment on function _named_zone is 'Private: returns the argument of AT TIME ZONE that selects a zone of the time zone database.';
-
--- _parse_cron: parses a cron expression into five bit masks and two flags.
---
--- Locks:  none.
--- Raises: 22023; DETAIL names the field.
--- Notes:  Elements 1 to 5 are the masks of minutes, hours, days, months and weekdays.
---         Element 6 is 1 if either day field may match. As in Vixie cron, that is the case if
---         neither starts with a star: `0 0 13 * 5` is every 13th and every Friday, but `0 0 */2 *
---         5` is every Friday with an odd date.
---         Element 7 is 1 if the expression also runs in the second pass of a repeated hour; see
---         _cron_next_in_zone. The hour mask 16777215 has all 24 bits set.
-create or replace function _parse_cron(cron text)
-returns bigint[]
-language plpgsql
-immutable
-strict
-set search_path from current
-as $$
-declare
-  plain constant text := lower(translate(cron, E'\t\n\r', '   ') collate "C");
-  fields text[] := array_remove(string_to_array(
-    case btrim(plain)
-      when '@yearly' then '0 0 1 1 *'
-      when '@annually' then '0 0 1 1 *'
-      when '@monthly' then '0 0 1 * *'
-      when '@weekly' then '0 0 * * 0'
-      when '@daily' then '0 0 * * *'
-      when '@midnight' then '0 0 * * *'
-      when '@hourly' then '0 * * * *'
-      else plain
-    end,
-    ' '), '');
-  masks bigint[];
-begin
-  if cardinality(fields) <> 5 then
-    raise exception 'cron expression is not valid'
-      using errcode = '22023',
-        detail = format('"%s" has %s fields', left(cron, 200), cardinality(fields)),
-        hint =
-          'Use five fields (minute, hour, day of month, month, day of week), or @hourly, @daily, '
-          '@midnight, @weekly, @monthly, @yearly or @annually. For seconds, use the argument '
-          'every.';
-  end if;
-  for i in 1..5 loop
-    if i in (3, 5) and fields[i] = '?' then
-      fields[i] := '*';
-    end if;
-    masks[i] := _parse_cron_field(fields[i], i);
-  end loop;
-  return masks
-    || (fields[3] not like '*%' and fields[5] not like '*%')::integer::bigint
-    || (fields[1] like '*%' or masks[2] = 16777215)::integer::bigint;
-end
-$$;
-
-comment on function _parse_cron is 'Private: parses a cron expression into five bit masks and two flags.';
-
--- _parse_cron_field: returns the values of one cron field as a bit mask. Bit n stands for value n.
---
--- Locks:  none.
--- Raises: 22023; DETAIL names the field.
--- Notes:  A step may follow a single number: 10/15 means 10-59/15. A step longer than the field is
---         rejected, because */90 would silently mean hourly. Sunday is both 0 and 7, so fri-sun is
---         a valid range. Terms are split with split_part because capture groups are much slower.
---         Days that depend on the month use higher bits. In the day of month, L is bit 32 and LW is
---         bit 33. In the day of week, d#n is bit 7 * n + d, and dL is bit 42 + d.
-create or replace function _parse_cron_field(field text, field_number integer)
-returns bigint
-language plpgsql
-immutable
-set search_path from current
-as $$
-declare
-  lowest constant integer := (array[0, 0, 1, 1, 0])[field_number];
-  highest constant integer := (array[59, 23, 31, 12, 7])[field_number];
-  names constant text[] := case field_number
-    when 4 then '{-,jan,feb,mar,apr,may,jun,jul,aug,sep,oct,nov,dec}'::text[]
-    when 5 then '{sun,mon,tue,wed,thu,fri,sat}' end;
-  mask bigint := 0::bigint;
-  nth_weekdays bigint := 0::bigint;
-  term text;
-  span text;
-  step integer;
-  first integer;
-  last integer;
-begin
-  foreach term in array string_to_array(field, ',') loop
-    span := split_part(term, '/', 1);
-    step := null;
-    first := null;
-    if term ~ '^([*]|([0-9]{1,2}|[a-z]{3})(-([0-9]{1,2}|[a-z]{3}))?)(/[0-9]{1,2})?$' then
-      step := nullif(split_part(term, '/', 2), '')::integer;
-      first := case when span = '*' then lowest
-        else _cron_value(split_part(span, '-', 1), names) end;
-      last := case
-        when span like '%-%' then _cron_value(split_part(span, '-', 2), names)
-        when span = '*' or step is not null then highest
-        else first
-      end;
-    elsif field_number = 3 and term in ('l', 'lw') then
-      mask := mask | (1::bigint << case term when 'l' then 32 else 33 end);
-      continue;
-    elsif field_number = 5 and term ~ '^([0-7]|sun|mon|tue|wed|thu|fri|sat)(#[1-5]|l)$' then
-      nth_weekdays := nth_weekdays | (1::bigint << (
-        7 * replace(right(term, 1), 'l', '6')::integer
-        + _cron_value(rtrim(left(term, -1), '#'), names) % 7));
-      continue;
-    end if;
-    if field_number = 5 and last = 0 and first > 0 then
-      last := 7;
-    end if;
-    if not coalesce(
-      first >= lowest
-      and last between first and highest
-      and coalesce(step, 1) between 1 and highest - lowest + 1,
-      false)
-    then
-      raise exception 'cron expression is not valid'
-        using errcode = '22023',
-          detail = format('%s "%s"',
-            (array['minute', 'hour', 'day of month', 'month', 'day of week'])[field_number],
-            left(term, 200)),
-          hint = format(
-            'Use %s to %s%s, * for any, a list (1,3), a range (1-5) or a step (*/2, 1-5/2).%s',
-            lowest, highest, ' or a name such as ' || names[2],
-            case field_number
-              when 3 then ' L is the last day, and LW the last day from Monday to Friday.'
-              when 5 then ' fri#2 is the second Friday of the month, and friL the last.'
-            end);
-    end if;
-    if step is null then
-      mask := mask | (2::bigint << last) - (1::bigint << first);
-    else
-      for value in first..last by step loop
-        mask := mask | (1::bigint << value);
-      end loop;
-    end if;
-  end loop;
-  return case when field_number = 5 then ((mask | (mask >> 7)) & 127) | nth_weekdays
-    else mask end;
-end
-$$;
-
-comment on function _parse_cron_field is 'Private: returns the values of one cron field as a bit mask. Bit n stands for value n.';
-
--- _utc_offset_change: returns the time at which a time zone changes its UTC offset. There must be a
--- change in (since, until].
---
--- Locks:  none.
--- Raises: nothing.
-create or replace function _utc_offset_change(timezone text, since timestamptz, until timestamptz)
-returns timestamptz
-language plpgsql
-stable
-set search_path from current
-as $$
-declare
-  before constant interval := since at time zone timezone - since at time zone 'UTC';
-  middle timestamptz;
-begin
-  while until - since > interval '1 second' loop
-    middle := since + date_trunc('second', (until - since) / 2);
-    if middle at time zone timezone - middle at time zone 'UTC' = before then
-      since := middle;
-    else
-      until := middle;
-    end if;
-  end loop;
-  return until;
-end
-$$;
-
-comment on function _utc_offset_change is 'Private: returns the time at which a time zone changes its UTC offset. There must be a change in (since, until].';
-
--- _job_of_dead: converts a row of dead_job to a row of job.
---
--- Locks:  none.
--- Raises: nothing.
--- Notes:  A redrive calls this for each job, so it is one expression, which the planner inlines.
---         The values are in the order of the columns of job.
-create or replace function _job_of_dead(d dead_job)
-returns job
-language sql
-immutable
-return row(
-  d.id, _lane_id(d.queue_id, d.priority), d.run_at, d.enqueued_at, d.settings,
-  null, null, -- turn, awaited
-  d.token,
-  null, -- lease_until
-  d.attempt, d.worker, d.error, d.expires_at, d.expires_in, d.keep_done,
-  null, -- resume_at
-  d.redrives, d.dedup_key, d.group_key, d.linked,
-  null, null, -- waits_for, children
-  d.parent_id, d.tree_id, d.on_dead, d.progress, d.max_attempts, d.visibility_timeout,
-  d.retry_backoff, d.retry_factor, d.retry_delay, d.retry_max_delay, d.retry_jitter, d.headers,
-  d.payload
-)::job;
-
-comment on function _job_of_dead is 'Private: converts a row of dead_job to a row of job.';
-
--- _job_of_done: converts a row of done_job, with its restore_data, to a row of job, by column name.
---
--- Locks:  none.
--- Raises: nothing.
--- Notes:  The JSON columns are not converted, because they may be too large to nest.
-create or replace function _job_of_done(ended done_job)
-returns job
-language plpgsql
-stable
-set search_path from current
-as $$
-declare
-  converted job := jsonb_populate_record(null::job, ended.restore_data);
-begin
-  converted.lane_id := _lane_id(ended.queue_id, ended.priority);
-  converted.headers := ended.headers;
-  converted.progress := ended.progress;
-  converted.payload := ended.payload;
-  ended.headers := null;
-  ended.progress := null;
-  ended.payload := null;
-  ended.result := null;
-  return jsonb_populate_record(converted, jsonb_strip_nulls(to_jsonb(ended)));
-end
-$$;
-
-comment on function _job_of_done is 'Private: converts a row of done_job, with its restore_data, to a row of job, by column name.';
-
--- _reenter_job: returns a stored job in the state in which it enters its queue again. `entry` is
--- redrive, restore or import. The caller inserts the job.
---
--- Locks:  none.
--- Raises: nothing.
--- Notes:  This function decides what each entry resets. A column that it does not name is kept.
---         `earliest` is the lowest run_at that the lane's watermarks allow. `expires_in` is that
---         of the queue version in the job's `settings`; an import does not need it.
---         A bulk call runs this function for each job, so it reads no table. Where attempts
---         restart, the caller also calls _reset_side_rows, once for all its jobs.
---
---                      redrive        restore        import            replace
---         attempts     restart        restart        kept              restart
---         started      kept           no             kept              at its position
---         due          now            kept           kept              by the new call
---         group order  kept           last           kept              by the new call
---         expiry       restarts       restarts       kept              by the new call
---         dedup key    dropped        kept           kept              kept
---         steps        kept           kept           kept              deleted (_reset_steps)
---
---         A job that died only because of its parent has the entry "redrive with parent". It keeps
---         a delay that has not passed, unless that is the backoff of a failed attempt.
---         A move is an import. A replacement takes most columns from the new call, so only its side
---         rows are reset.
---         A redriven or restored job never gets a lower token, so a worker with an old lease is
---         fenced out. An imported job has a new id, so its token only shows whether it has started.
---         An import releases a lease and refunds its attempt, unless the export marks the lease as
---         expired. A sweep then recovers that lease like any other.
-create or replace function _reenter_job(
-  stored job,
-  entry text,
-  earliest timestamptz,
-  expires_in interval default null
-)
-returns job
-language plpgsql
-volatile
-set search_path from current
-as $$
-declare
-  grouped constant boolean := stored.group_key is not null;
-begin
-  case entry
-    when 'redrive', 'redrive with parent' then
-      if entry = 'redrive with parent' and stored.attempt = 0 and stored.run_at > earliest then
-        stored.turn := case when grouped then _turn_queued()::smallint end;
-      else
-        stored.resume_at := case when grouped then least(stored.run_at, earliest) end;
-        stored.run_at := earliest;
-        stored.turn := case when grouped then _turn_unparked()::smallint end;
-        stored.awaited := grouped;
-      end if;
-      stored.dedup_key := null;
-      stored.redrives := coalesce(stored.redrives, 0) + 1;
-    when 'restore' then
-      stored.run_at := greatest(stored.run_at, earliest);
-      stored.turn := case when grouped then _turn_queued()::smallint end;
-      stored.token := _set_started(stored.token, false);
-    when 'import' then
-      stored.token := _set_started(0, _has_started(stored.token));
-      if stored.turn is not null and stored.lease_until is not null then
-        stored.turn := _turn_holds_slot()::smallint;
-      end if;
-      if _expired_at_export(stored.lease_until, stored.enqueued_at) then
-        stored.lease_until := _now();
-      else
-        stored.attempt := stored.attempt - num_nonnulls(stored.lease_until);
-        stored.lease_until := null;
-        stored.worker := null;
-      end if;
-      if stored.turn is not null and stored.run_at < earliest then
-        stored.resume_at := coalesce(stored.resume_at, stored.run_at);
-        stored.turn := case stored.turn when _turn_queued() then _turn_unparked()::smallint
-          else stored.turn end;
-        stored.awaited := true;
-      end if;
-      stored.run_at := greatest(stored.run_at, earliest);
-      return stored;
-  end case;
-
-  stored.attempt := 0;
-  stored.worker := null;
-  stored.progress := null;
-  stored.tree_id := null;
-  stored.expires_at := stored.run_at + coalesce(stored.expires_in, expires_in);
-  return stored;
-end
-$$;
-
-comment on function _reenter_job is 'Private: returns a stored job in the state in which it enters its queue again. `entry` is redrive, restore or import. The caller inserts the job.';
-
--- _reset_side_rows: deletes the side rows that describe the earlier attempts of jobs. With
--- `options`, it also deletes those that hold their options.
---
--- Locks:  those rows. A locked row of suspect or dead_purge is skipped, because a sweep deletes it.
--- Raises: nothing.
--- Notes:  The error history and the external ids are kept.
-create or replace function _reset_side_rows(ids bigint[], options boolean)
-returns void
-language plpgsql
-volatile
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-begin
-  delete from suspect s
-  where s.job_id = any (array(
-    select x.job_id from suspect x where x.job_id = any (ids) for update skip locked));
-  delete from dead_purge p
-  where p.ctid = any (array(
-    select x.ctid from dead_purge x where x.job_id = any (ids) for update skip locked));
-  if options then
-    delete from job_retention r where r.job_id = any (ids);
-    delete from run_limit r where r.job_id = any (ids) and r.token = 0;
-  end if;
-end
-$$;
-
-comment on function _reset_side_rows is 'Private: deletes the side rows that describe the earlier attempts of jobs. With `options`, it also deletes those that hold their options.';
-
--- _can_run: returns whether a job is live and can still run. Only such a job absorbs new work.
---
--- Locks:  none.
--- Raises: nothing.
--- Notes:  A job cannot run if it has no lease and expires before it is due, or if the lease of its
---         last attempt has expired. It stays in table job until a sweep or claim ends it.
---         A job with a failed dependency can run until on_dead cancels it, because that dependency
---         may be redriven.
-create or replace function _can_run(job_id bigint)
-returns boolean
-language plpgsql
-volatile
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-declare
-  clock constant timestamptz := _now();
-  subject record;
-begin
-  select j.expires_at, j.lease_until, j.attempt, j.max_attempts, j.settings,
-    -- A signal, or the end of a group's pause, can make a job due earlier.
-    case when j.run_at >= j.expires_at and j.run_at < 'infinity'
-      then _own_run_at(j) >= j.expires_at and not _is_in_wait(j.id) end as is_due_too_late
-  into subject
-  from job j where j.id = _can_run.job_id;
-  if subject.lease_until > clock then
-    return true;
-  elsif not found or subject.expires_at <= clock then
-    return false;
-  elsif subject.lease_until <= clock then
-    return subject.attempt < coalesce(subject.max_attempts,
-      (select q.max_attempts from queue q where q.version = subject.settings));
-  end if;
-  return subject.is_due_too_late is not true;
-end
-$$;
-
-comment on function _can_run is 'Private: returns whether a job is live and can still run. Only such a job absorbs new work.';
-
--- _make_due: returns the run_at and resume_at with which a job is due at a new time.
---
--- Locks:  none.
--- Raises: nothing.
--- Notes:  A job that is parked, suspended or held stays so, and stores the time in resume_at. Any
---         other job keeps its position in its group, unless that is later than the new time.
---         `due` must not be before the caller's stamp from _register_producer.
-create or replace function _make_due(
-  inout run_at timestamptz,
-  inout resume_at timestamptz,
-  due timestamptz
-)
-language plpgsql
-immutable
-set search_path from current
-as $$
-begin
-  if run_at = 'infinity' then
-    resume_at := due;
-  else
-    run_at := due;
-    resume_at := case when resume_at <= due then resume_at end;
-  end if;
-end
-$$;
-
-comment on function _make_due is 'Private: returns the run_at and resume_at with which a job is due at a new time.';
-
--- _time_to_resume: returns the resume_at of a job that is being suspended, held or parked on a
--- prerequisite. The caller sets its run_at to infinity.
---
--- Locks:  none.
--- Raises: nothing.
--- Notes:  resume_at can store either a due time or a position in a group. A job that is not yet due
---         keeps its time, so that it cannot start early. Any other job keeps its position.
---         A group parks only due jobs (_park_group_jobs), so it does not need this function.
-create or replace function _time_to_resume(j job, clock timestamptz)
-returns timestamptz
-language sql
-stable
-return case when j.run_at > clock and j.run_at < 'infinity' and j.resume_at is not null
-  then _own_run_at(j) else coalesce(j.resume_at, j.run_at) end;
-
-comment on function _time_to_resume is 'Private: returns the resume_at of a job that is being suspended, held or parked on a prerequisite. The caller sets its run_at to infinity.';
-
--- _record_suspects: records which of these jobs with expired leases must run apart.
---
--- Locks:  their rows of suspect; as _sweep_suspects. The caller has locked the jobs and has not yet
---         changed last_error.
--- Raises: nothing.
--- Notes:  One expiry is an ordinary crash. After the second in a row, a worker may hold four
---         suspects, which clears most of them quickly. After the third, and for a last attempt, it
---         may hold one. An expired first attempt never makes a suspect.
---         A row that still applies to the previous attempt shows that it did not crash,
---         whatever last_error says: a crash would have replaced or deleted the row.
-create or replace function _record_suspects(job_ids bigint[])
-returns void
-language plpgsql
-volatile
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-begin
-  perform _sweep_suspects(1000 + cardinality(job_ids));
-
-  with expired as (
-    select x.id, x.attempt, x.one_left, x.attempt > 1 and (x.one_left or x.repeated) as suspected
-    from (
-      select j.id, j.attempt,
-        _may_be_suspect(j.last_error) and not exists (
-          select from suspect p where p.job_id = j.id and p.attempt = j.attempt - 1 offset 0
-        ) as repeated,
-        j.attempt + 1 >= coalesce(
-          j.max_attempts,
-          (select q.max_attempts from queue q where q.version = j.settings)) as one_left
-      from job j
-      where j.id = any (job_ids)
-    ) x
-  ), outdated as (
-    delete from suspect o
-    where o.job_id = any (array(select e.id from expired e where not e.suspected))
-  )
-  insert into suspect as s (job_id, attempt, max_held, since)
-  select e.id, e.attempt + 1, case when e.one_left then 1 else 4 end, _now()
-  from expired e
-  where e.suspected
-  on conflict (job_id) do update
-  set attempt = excluded.attempt, since = excluded.since, holder = null,
-    max_held = case when s.attempt + 1 = excluded.attempt then 1 else excluded.max_held end;
-end
-$$;
-
-comment on function _record_suspects is 'Private: records which of these jobs with expired leases must run apart.';
-
--- _sweep_suspects: checks the first n rows of suspect and deletes those of ended jobs. It returns
--- whether more may be left.
---
--- Locks:  the rows that it deletes (SKIP LOCKED).
--- Raises: nothing.
--- Notes:  Rows behind those of n live jobs wait until these jobs have ended.
-create or replace function _sweep_suspects(n integer)
-returns boolean
-language plpgsql
-volatile
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-declare
-  examined constant bigint[] := array(select s.job_id from suspect s order by s.job_id limit n);
-begin
-  if cardinality(examined) = 0 then
-    return false;
-  end if;
-  delete from suspect s
-  where s.job_id = any (array(
-    select e.job_id
-    from suspect e
-    where e.job_id = any (examined)
-      and not exists (select from job j where j.id = e.job_id offset 0)
-    order by e.job_id
-    for update skip locked));
-  return found and cardinality(examined) = n;
-end
-$$;
-
-comment on function _sweep_suspects is 'Private: checks the first n rows of suspect and deletes those of ended jobs. It returns whether more may be left.';
-
--- _budget_is_spent: returns whether a task of _sweep_queue, or another task that handles the rows
--- of one queue, has reached its limit in this call.
---
--- Locks:  none.
--- Raises: nothing.
--- Notes:  The rows of passed_over do not count, because the unpark of a locked job is deferred
---         again.
-create or replace function _budget_is_spent()
-returns boolean
-language plpgsql
-stable
-set search_path from current
-as $$
-begin
-  return exists (
-    select from unnest('{lanes,leases,expiry,dead,keys,dropped,dependents}'::text[]) t (task)
-    where (_budget_left(t.task)).n = 0);
-end
-$$;
-
-comment on function _budget_is_spent is 'Private: returns whether a task of _sweep_queue, or another task that handles the rows of one queue, has reached its limit in this call.';
-
--- _job_bytes: returns the size of a live job's JSON values, or 0 if there is no such job.
---
--- Locks:  none.
--- Raises: nothing.
-create or replace function _job_bytes(job_id bigint)
-returns bigint
-language plpgsql
-stable
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-begin
-  return coalesce((
-    select _json_bytes(j.payload)::bigint + coalesce(_json_bytes(j.headers), 0)
-      + coalesce(_json_bytes(j.progress), 0)
-    from job j where j.id = job_id), 0);
-end
-$$;
-
-comment on function _job_bytes is 'Private: returns the size of a live job''s JSON values, or 0 if there is no such job.';
-
--- _jobs_within_budget: returns the jobs that a task may dead-letter in this call, in the given
--- order, and charges them to its budget.
---
--- Locks:  none.
--- Raises: nothing.
--- Notes:  The job that exceeds the budget is included, so that every call makes progress.
---         A job's descendants die with it and are charged too. If they alone exceed the budget of a
---         claim, the claim leaves the job to sweep. It then measures no further tree.
-create or replace function _jobs_within_budget(task text, ids bigint[])
-returns bigint[]
-language plpgsql
-volatile
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-set enable_hashjoin = off
-set enable_mergejoin = off
-as $$
-declare
-  budget constant jsonb := _budget();
-  allowed constant record := _budget_left(task);
-  taken bigint[];
-  spent_rows bigint := 0::bigint;
-  spent_bytes bigint := 0::bigint;
-  skips_trees boolean := false;
-  root bigint;
-  member bigint;
-  descendants bigint[];
-  tree_bytes bigint;
-begin
-  foreach root in array coalesce(ids, '{}') loop
-    exit when spent_rows >= allowed.n or spent_bytes >= allowed.bytes;
-    tree_bytes := 0::bigint;
-    descendants := '{}';
-    if exists (select from job j where j.id = root and j.linked) then
-      continue when skips_trees;
-      descendants := array(
-        with recursive tree (id) as (
-          select root
-          union all
-          select l.on_id
-          from tree t
-          cross join lateral (
-            select x.on_id from link x
-            where x.job_id = t.id and x.child and x.outcome is null
-            offset 0
-          ) l
-        )
-        select t.id from tree t offset 1 limit budget['rows']::bigint + 1);
-      foreach member in array descendants loop
-        tree_bytes := tree_bytes + _job_bytes(member);
-        exit when tree_bytes > budget['bytes']::bigint;
-      end loop;
-      skips_trees := budget ? 'statement' and (
-        cardinality(descendants) > budget['rows']::bigint or tree_bytes > budget['bytes']::bigint);
-      continue when skips_trees;
-    end if;
-    taken := taken || root;
-    spent_rows := spent_rows + 1 + cardinality(descendants);
-    spent_bytes := spent_bytes + _job_bytes(root) + tree_bytes;
-  end loop;
-  perform _spend_budget(task, spent_rows, spent_bytes);
-  return taken;
-end
-$$;
-
-comment on function _jobs_within_budget is 'Private: returns the jobs that a task may dead-letter in this call, in the given order, and charges them to its budget.';
-
--- _open_claim_budget: opens the budget for the maintenance in a claim: 1,000 rows and 2 MiB for
--- each task.
---
--- Locks:  none.
--- Raises: nothing.
--- Notes:  All claims of one statement share a budget, so that a call that claims from many queues
---         is bounded too. A statement can also be a consumer's loop. It gets a new budget a second
---         after it last used the old one.
-create or replace function _open_claim_budget()
-returns void
-language plpgsql
-volatile
-set search_path from current
-as $$
-declare
-  statement constant jsonb := extract(epoch from statement_timestamp())::text::jsonb;
-begin
-  if (_budget() -> 'statement' = statement
-    and abs(date_part('epoch', _now()) - (_budget() -> 'spent_at')::double precision) < 1
-  ) is not true then
-    perform set_config(_setting_name('budget'),
-      jsonb_build_object('rows', 1000, 'bytes', 2097152, 'statement', statement)::text, true);
-  end if;
-end
-$$;
-
-comment on function _open_claim_budget is 'Private: opens the budget for the maintenance in a claim: 1,000 rows and 2 MiB for each task.';
-
--- _renew_budget: gives tasks their rows again, but not their bytes. It returns the most rows that
--- one of them had used.
---
--- Locks:  none.
--- Raises: nothing.
--- Notes:  Null selects every task that has begun.
-create or replace function _renew_budget(task text default null)
-returns bigint
-language plpgsql
-volatile
-set search_path from current
-as $$
-declare
-  budget constant jsonb := _budget();
-  used bigint;
-  renewed jsonb;
-begin
-  select max(budget['rows']::bigint - t.value['rows']::bigint),
-    jsonb_object_agg(t.key, jsonb_set(t.value, '{rows}', budget['rows']))
-  into used, renewed
-  from jsonb_each(budget) t
-  where t.value ? 'rows' and t.key = coalesce(task, t.key);
-  if used > 0 then
-    perform set_config(_setting_name('budget'), (budget || renewed)::text, true);
-  end if;
-  return coalesce(used, 0);
-end
-$$;
-
-comment on function _renew_budget is 'Private: gives tasks their rows again, but not their bytes. It returns the most rows that one of them had used.';
-
--- _expiry_errors: returns the errors of jobs whose leases have expired, in id order.
---
--- Locks:  none. The caller has locked the jobs.
--- Raises: nothing.
--- Notes:  A lease that ended before its deadline was not renewed, which suggests a crash. If its
---         end is unknown, the current time is used.
-create or replace function _expiry_errors(job_ids bigint[])
-returns text[]
-language plpgsql
-volatile
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-begin
-  return array(
-    select coalesce((
-      select format(
-        'max_run_time of %s s exceeded', trim_scale(extract(epoch from r.max_run_time)))
-      from run_limit r
-      where r.job_id = j.id
-        and r.token = j.token
-        and r.deadline <= coalesce(_lease_end(j), _now())
-    ), _expiry_error())
-    from job j
-    where j.id = any (job_ids)
-    order by j.id);
-end
-$$;
-
-comment on function _expiry_errors is 'Private: returns the errors of jobs whose leases have expired, in id order.';
-
--- _queue_run_limit: returns the max_run_time of a queue, or null.
---
--- Locks:  none.
--- Raises: nothing.
-create or replace function _queue_run_limit(queue_id bigint)
-returns interval
-language plpgsql
-stable
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-begin
-  return (
-    select _fixed_interval((o.value #>> '{}')::interval)
-    from queue_option o
-    where o.queue_id = _queue_run_limit.queue_id and o.name = 'max_run_time');
-end
-$$;
-
-comment on function _queue_run_limit is 'Private: returns the max_run_time of a queue, or null.';
-
--- _start_deadline: records and returns the deadline of the attempt that a claim is starting, or
--- returns null if the job has no max_run_time.
---
--- Locks:  none. The caller has locked the job.
--- Raises: nothing.
--- Notes:  pop is exempt, because its lease must last until its ack. Claims call this only if
---         the job has side rows or its queue has a limit.
-create or replace function _start_deadline(
-  job_id bigint,
-  old_token bigint,
-  queue_limit interval,
-  clock timestamptz
-)
-returns timestamptz
-language plpgsql
-volatile
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-declare
-  duration constant interval := coalesce(
-    (select r.max_run_time from run_limit r
-      where r.job_id = _start_deadline.job_id and r.token = 0),
-    queue_limit);
-begin
-  if duration is null or current_setting(_setting_name('popping'), true) = 'on' then
-    return null;
-  end if;
-  insert into run_limit (job_id, token, max_run_time, deadline, sweep_at)
-  values (job_id, greatest(old_token, pg_sequence_last_value('epoch') << 32) + 1, duration,
-    clock + duration, clock + interval '1 minute')
-  on conflict do nothing;
-  return clock + duration;
-end
-$$;
-
-comment on function _start_deadline is 'Private: records and returns the deadline of the attempt that a claim is starting, or returns null if the job has no max_run_time.';
-
--- _store_run_limit: gives jobs their own max_run_time.
---
--- Locks:  the jobs' rows, which the caller has just inserted, and their rows of run_limit.
--- Raises: nothing.
-create or replace function _store_run_limit(job_ids bigint[], duration interval)
-returns void
-language plpgsql
-volatile
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-begin
-  perform _flag_side_rows(job_ids);
-  insert into run_limit (job_id, token, max_run_time, sweep_at)
-  select u.id, 0, duration, _now() + interval '1 minute'
-  from unnest(job_ids) u (id)
-  group by u.id
-  on conflict (job_id, token) do update set max_run_time = excluded.max_run_time;
-end
-$$;
-
-comment on function _store_run_limit is 'Private: gives jobs their own max_run_time.';
-
--- _sweep_run_limits: checks up to n rows of run_limit, deletes those whose attempt has ended or
--- whose job is no longer stored, and returns whether more may be due.
---
--- Locks:  the rows of run_limit (SKIP LOCKED); as _record_start.
--- Raises: nothing.
--- Notes:  If the deadline shortened the last lease of a job with history, the start is recorded.
-create or replace function _sweep_run_limits(n integer)
-returns boolean
-language plpgsql
-volatile
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-declare
-  clock constant timestamptz := _now();
-  due constant tid[] := array(
-    select r.ctid from run_limit r
-    where r.sweep_at <= clock
-    order by r.sweep_at
-    limit n
-    for update skip locked);
-  ended record;
-begin
-  if cardinality(due) = 0 then
-    return false;
-  end if;
-  for ended in
-    delete from run_limit r
-    where r.ctid = any (due)
-      and not exists (
-        select from _stored_job(r.job_id, clock) j
-        where (r.token = 0 and j.state <> 'acked') or (r.token = j.token and j.state = 'live')
-        offset 0)
-    returning r.job_id, r.token, r.deadline - r.max_run_time as started_at, exists (
-      select from done_job d
-      where d.id = r.job_id and d.keep_until > clock
-        and (d.restore_data ->> 'lease_end')::timestamptz = r.deadline
-      offset 0) as shortened
-  loop
-    if ended.shortened then
-      perform _record_start(ended.job_id, ended.token, ended.started_at);
-    end if;
-  end loop;
-  update run_limit r set sweep_at = clock + interval '6 hours' where r.ctid = any (due);
-  return cardinality(due) = n;
-end
-$$;
-
-comment on function _sweep_run_limits is 'Private: checks up to n rows of run_limit, deletes those whose attempt has ended or whose job is no longer stored, and returns whether more may be due.';
 
 -- _add_dead_scan: adds a range to dead_scan.
 --
@@ -9986,6 +9808,184 @@ end
 $$;
 
 comment on function _yields_external_ids is 'Private: returns whether a new job with these dependencies may take the external ids of a job that on_dead has cancelled. Returns null for any other job.';
+
+-- _expiry_errors: returns the errors of jobs whose leases have expired, in id order.
+--
+-- Locks:  none. The caller has locked the jobs.
+-- Raises: nothing.
+-- Notes:  A lease that ended before its deadline was not renewed, which suggests a crash. If its
+--         end is unknown, the current time is used.
+create or replace function _expiry_errors(job_ids bigint[])
+returns text[]
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  return array(
+    select coalesce((
+      select format(
+        'max_run_time of %s s exceeded', trim_scale(extract(epoch from r.max_run_time)))
+      from run_limit r
+      where r.job_id = j.id
+        and r.token = j.token
+        and r.deadline <= coalesce(_lease_end(j), _now())
+    ), _expiry_error())
+    from job j
+    where j.id = any (job_ids)
+    order by j.id);
+end
+$$;
+
+comment on function _expiry_errors is 'Private: returns the errors of jobs whose leases have expired, in id order.';
+
+-- _queue_run_limit: returns the max_run_time of a queue, or null.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _queue_run_limit(queue_id bigint)
+returns interval
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  return (
+    select _fixed_interval((o.value #>> '{}')::interval)
+    from queue_option o
+    where o.queue_id = _queue_run_limit.queue_id and o.name = 'max_run_time');
+end
+$$;
+
+comment on function _queue_run_limit is 'Private: returns the max_run_time of a queue, or null.';
+
+-- _start_deadline: records and returns the deadline of the attempt that a claim is starting, or
+-- returns null if the job has no max_run_time.
+--
+-- Locks:  none. The caller has locked the job.
+-- Raises: nothing.
+-- Notes:  pop is exempt, because its lease must last until its ack. Claims call this only if
+--         the job has side rows or its queue has a limit.
+create or replace function _start_deadline(
+  job_id bigint,
+  old_token bigint,
+  queue_limit interval,
+  clock timestamptz
+)
+returns timestamptz
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  duration constant interval := coalesce(
+    (select r.max_run_time from run_limit r
+      where r.job_id = _start_deadline.job_id and r.token = 0),
+    queue_limit);
+begin
+  if duration is null or current_setting(_setting_name('popping'), true) = 'on' then
+    return null;
+  end if;
+  insert into run_limit (job_id, token, max_run_time, deadline, sweep_at)
+  values (job_id, greatest(old_token, pg_sequence_last_value('epoch') << 32) + 1, duration,
+    clock + duration, clock + interval '1 minute')
+  on conflict do nothing;
+  return clock + duration;
+end
+$$;
+
+comment on function _start_deadline is 'Private: records and returns the deadline of the attempt that a claim is starting, or returns null if the job has no max_run_time.';
+
+-- _store_run_limit: gives jobs their own max_run_time.
+--
+-- Locks:  the jobs' rows, which the caller has just inserted, and their rows of run_limit.
+-- Raises: nothing.
+create or replace function _store_run_limit(job_ids bigint[], duration interval)
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  perform _flag_side_rows(job_ids);
+  insert into run_limit (job_id, token, max_run_time, sweep_at)
+  select u.id, 0, duration, _now() + interval '1 minute'
+  from unnest(job_ids) u (id)
+  group by u.id
+  on conflict (job_id, token) do update set max_run_time = excluded.max_run_time;
+end
+$$;
+
+comment on function _store_run_limit is 'Private: gives jobs their own max_run_time.';
+
+-- _sweep_run_limits: checks up to n rows of run_limit, deletes those whose attempt has ended or
+-- whose job is no longer stored, and returns whether more may be due.
+--
+-- Locks:  the rows of run_limit (SKIP LOCKED); as _record_start.
+-- Raises: nothing.
+-- Notes:  If the deadline shortened the last lease of a job with history, the start is recorded.
+create or replace function _sweep_run_limits(n integer)
+returns boolean
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+  due constant tid[] := array(
+    select r.ctid from run_limit r
+    where r.sweep_at <= clock
+    order by r.sweep_at
+    limit n
+    for update skip locked);
+  ended record;
+begin
+  if cardinality(due) = 0 then
+    return false;
+  end if;
+  for ended in
+    delete from run_limit r
+    where r.ctid = any (due)
+      and not exists (
+        select from _stored_job(r.job_id, clock) j
+        where (r.token = 0 and j.state <> 'acked') or (r.token = j.token and j.state = 'live')
+        offset 0)
+    returning r.job_id, r.token, r.deadline - r.max_run_time as started_at, exists (
+      select from done_job d
+      where d.id = r.job_id and d.keep_until > clock
+        and (d.restore_data ->> 'lease_end')::timestamptz = r.deadline
+      offset 0) as shortened
+  loop
+    if ended.shortened then
+      perform _record_start(ended.job_id, ended.token, ended.started_at);
+    end if;
+  end loop;
+  update run_limit r set sweep_at = clock + interval '6 hours' where r.ctid = any (due);
+  return cardinality(due) = n;
+end
+$$;
+
+comment on function _sweep_run_limits is 'Private: checks up to n rows of run_limit, deletes those whose attempt has ended or whose job is no longer stored, and returns whether more may be due.';
 
 -- _add_dependencies: makes newly inserted jobs wait for the jobs in depends_on.
 --
@@ -15738,368 +15738,6 @@ Example:
   -- 1 | 1 | retried
 $comment$;
 
--- _delete_dead_jobs: deletes the first of the given dead jobs that fit into the call's budget, and
--- returns their number.
---
--- Locks:  as _delete_side_rows. The caller has locked the dead jobs.
--- Raises: nothing.
--- Notes:  The budget is charged the stored size, because a deletion does not decompress.
-create or replace function _delete_dead_jobs(ids bigint[])
-returns bigint
-language plpgsql
-volatile
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-declare
-  allowed constant record := _budget_left('dead');
-  bytes bigint;
-begin
-  if coalesce(cardinality(ids), 0) = 0 then
-    return 0::bigint;
-  end if;
-  select array_agg(u.id), sum(u.size)::bigint into ids, bytes
-  from (
-    select d.id, d.size, sum(d.size) over (order by d.dead_at, d.id) - d.size as before
-    from (
-      select x.id, x.dead_at,
-        pg_column_size(x.payload)::bigint + coalesce(pg_column_size(x.headers), 0) as size
-      from dead_job x
-      where x.id = any (ids)
-      offset 0
-    ) d
-  ) u
-  where u.before < allowed.bytes;
-  if ids is null then
-    return 0::bigint;
-  end if;
-  delete from dead_job d where d.id = any (ids);
-  perform _spend_budget('dead', cardinality(ids), bytes);
-  perform _delete_side_rows(ids);
-  return cardinality(ids)::bigint;
-end
-$$;
-
-comment on function _delete_dead_jobs is 'Private: deletes the first of the given dead jobs that fit into the call''s budget, and returns their number.';
-
--- _purge_by_own_retention: deletes up to n dead jobs of a queue that are past their own keep_dead,
--- and returns their number.
---
--- Locks:  the rows of dead_purge and dead_job (SKIP LOCKED); as _delete_dead_jobs.
--- Raises: nothing.
--- Notes:  A row is outdated if its job was redriven or deleted while the row was locked.
-create or replace function _purge_by_own_retention(queue_id bigint, n integer)
-returns bigint
-language plpgsql
-volatile
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-declare
-  clock constant timestamptz := _now();
-  ids bigint[];
-  outdated tid[];
-begin
-  select array_agg(u.job_id) filter (where u.applies),
-    array_agg(u.ctid) filter (where not u.applies)
-  into ids, outdated
-  from (
-    select p.ctid, p.job_id, exists (
-      select from dead_job d where d.id = p.job_id and d.redrives = p.redrives offset 0) as applies
-    from dead_purge p
-    where p.queue_id = _purge_by_own_retention.queue_id and p.purge_at < clock
-    order by p.purge_at
-    limit n
-    for update skip locked
-  ) u;
-  if outdated is not null then
-    delete from dead_purge p where p.ctid = any (outdated);
-    perform _spend_budget('dead', cardinality(outdated));
-  end if;
-  if ids is null then
-    return 0::bigint;
-  end if;
-  -- The job may have been redriven and have died again since the statement above.
-  return _delete_dead_jobs(array(
-    select d.id
-    from dead_job d
-    where d.id = any (ids)
-      and not d.blocks
-      and clock - d.dead_at > _own_keep_dead(d.id, d.redrives)
-    for update skip locked));
-end
-$$;
-
-comment on function _purge_by_own_retention is 'Private: deletes up to n dead jobs of a queue that are past their own keep_dead, and returns their number.';
-
--- _purge_by_queue_retention: examines up to n jobs that died before `cutoff`, deletes those without
--- their own keep_dead, and returns their number.
---
--- Locks:  the rows of dead_job and dead_scan (SKIP LOCKED); as _delete_dead_jobs.
--- Raises: nothing.
--- Notes:  The queue's position in dead_scan moves past the other jobs, which count against the
---         budget. A job in the passed range may be locked or uncommitted, so _recheck_dead_jobs
---         reads the range once more.
-create or replace function _purge_by_queue_retention(queue_id bigint, cutoff timestamptz, n integer)
-returns bigint
-language plpgsql
-volatile
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-#variable_conflict use_variable
-declare
-  start constant timestamptz := (select s.dead_after from _dead_scan_start(queue_id, _now()) s);
-  ids bigint[];
-  kept bigint[];
-  last_at timestamptz;
-  step record;
-begin
-  select array_agg(d.id), max(d.dead_at),
-    array_agg(d.id) filter (where _own_keep_dead(d.id, d.redrives) is not null)
-  into ids, last_at, kept
-  from (
-    select x.id, x.dead_at, x.redrives
-    from dead_job x
-    where x.queue_id = queue_id and x.dead_at > start and x.dead_at < cutoff and not x.blocks
-    order by x.dead_at
-    limit n
-    for update skip locked
-  ) d;
-  if kept is null then
-    return _delete_dead_jobs(ids);
-  end if;
-
-  -- A job that died under release 0002 has no row in dead_purge.
-  perform _schedule_dead_purges(kept);
-  step := _purge_dead_range(queue_id, start, last_at, n);
-  perform _spend_budget('dead', cardinality(kept));
-  if step.complete then
-    delete from dead_scan s
-    where s.ctid = any (array(
-      select x.ctid from dead_scan x
-      where x.queue_id = queue_id and x.dead_until = 'infinity'
-      for update skip locked));
-    perform _add_dead_scan(queue_id, last_at, 'infinity', waits => false);
-    perform _add_dead_scan(queue_id, start, last_at, waits => true);
-  end if;
-  return step.purged;
-end
-$$;
-
-comment on function _purge_by_queue_retention is 'Private: examines up to n jobs that died before `cutoff`, deletes those without their own keep_dead, and returns their number.';
-
--- _purge_dead_jobs: deletes up to n dead jobs older than their own or their queue's keep_dead, and
--- returns their number.
---
--- Locks:  as the functions that it calls, which skip locked rows.
--- Raises: nothing.
--- Notes:  A dead job that blocks its group is never purged. A dropped queue has no groups, so
---         up to n of its dead jobs are unblocked first.
-create or replace function _purge_dead_jobs(target queue, n integer)
-returns bigint
-language plpgsql
-volatile
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-declare
-  clock constant timestamptz := _now();
-  cutoff constant timestamptz := case when target.keep_dead < _longest_duration()
-    then clock - target.keep_dead else '-infinity' end;
-  purged bigint := 0::bigint;
-begin
-  if not target.current then
-    perform _unblock_dead_jobs(target.id, least(n, (_budget_left('dead')).n));
-  end if;
-  if exists (select from dead_purge p where p.queue_id = target.id and p.purge_at < clock) then
-    purged := _purge_by_own_retention(target.id, least(n, (_budget_left('dead')).n));
-  end if;
-  purged := purged + _purge_by_queue_retention(
-    target.id, cutoff, least(n - purged, (_budget_left('dead')).n)::integer);
-  if exists (select from dead_scan s where s.queue_id = target.id) then
-    purged := purged + _recheck_dead_jobs(
-      target.id, cutoff, least(n - purged, (_budget_left('dead')).n)::integer);
-  end if;
-  return purged;
-end
-$$;
-
-comment on function _purge_dead_jobs is 'Private: deletes up to n dead jobs older than their own or their queue''s keep_dead, and returns their number.';
-
--- _purge_dead_range: deletes up to n jobs without their own keep_dead from a range of dead_at.
--- `complete` is false if a limit may have stopped it.
---
--- Locks:  the dead_job rows (SKIP LOCKED); as _delete_dead_jobs.
--- Raises: nothing.
--- Notes:  The caller chooses a range of at most n jobs, plus those that died in the same statement
---         as the last one. The index has no order among these, so a range cannot divide them.
-create or replace function _purge_dead_range(
-  queue_id bigint,
-  dead_after timestamptz,
-  dead_until timestamptz,
-  n integer,
-  out purged bigint,
-  out complete boolean
-)
-language plpgsql
-volatile
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-declare
-  ids constant bigint[] := array(
-    select d.id
-    from dead_job d
-    where d.queue_id = _purge_dead_range.queue_id
-      and d.dead_at > dead_after and d.dead_at <= dead_until
-      and not d.blocks
-      and _own_keep_dead(d.id, d.redrives) is null
-    order by d.dead_at
-    limit n
-    for update skip locked);
-begin
-  purged := _delete_dead_jobs(ids);
-  complete := purged = cardinality(ids) and purged < n;
-end
-$$;
-
-comment on function _purge_dead_range is 'Private: deletes up to n jobs without their own keep_dead from a range of dead_at. `complete` is false if a limit may have stopped it.';
-
--- _recheck_dead_jobs: examines up to n jobs in the finite ranges of dead_scan, deletes those
--- without their own keep_dead, and returns their number.
---
--- Locks:  the rows of dead_scan (SKIP LOCKED); as _purge_dead_range.
--- Raises: nothing.
--- Notes:  A range stays until no such job is left in it. It also stays while it ends after
---         `cutoff`, which happens when keep_dead is raised. The queue's position is deleted with
---         the last job before it, or if the clock was set back before it.
-create or replace function _recheck_dead_jobs(queue_id bigint, cutoff timestamptz, n integer)
-returns bigint
-language plpgsql
-volatile
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-#variable_conflict use_variable
-declare
-  start timestamptz;
-  scan record;
-  examined bigint;
-  last_at timestamptz;
-  deleted bigint;
-  purged bigint := 0::bigint;
-begin
-  for scan in
-    select s.ctid, s.dead_after, s.dead_until,
-      s.waits and age(s.xmin) <= age(pg_snapshot_xmin(pg_current_snapshot())::xid) as waiting
-    from dead_scan s
-    where s.queue_id = queue_id
-    order by s.dead_until
-    limit least(n, 100)
-  loop
-    exit when n <= 0;
-    if scan.dead_until = 'infinity' then
-      continue when scan.dead_after < _now() and exists (
-        select from dead_job d where d.queue_id = queue_id and d.dead_at <= scan.dead_after);
-    else
-      continue when scan.waiting;
-    end if;
-    perform from dead_scan s where s.ctid = scan.ctid for update skip locked;
-    continue when not found;
-
-    start := (select s.dead_after from _dead_scan_start(queue_id, _now()) s);
-    if scan.dead_until < 'infinity' and scan.dead_after < start then
-      scan.dead_until := least(scan.dead_until, start);
-      select count(*), max(d.dead_at) into examined, last_at
-      from (
-        select x.dead_at
-        from dead_job x
-        where x.queue_id = queue_id
-          and x.dead_at > scan.dead_after and x.dead_at <= scan.dead_until
-          and not x.blocks
-        order by x.dead_at
-        limit n
-      ) d;
-      if examined > 0 then
-        exit when last_at >= cutoff;
-        deleted := (_purge_dead_range(queue_id, scan.dead_after, last_at, n)).purged;
-        purged := purged + deleted;
-        n := n - examined::integer;
-        perform _spend_budget('dead', greatest(examined - deleted, 0));
-        continue when exists (
-          select from dead_job d
-          where d.queue_id = queue_id
-            and d.dead_at > scan.dead_after and d.dead_at <= last_at
-            and not d.blocks
-            and _own_keep_dead(d.id, d.redrives) is null);
-        if n = 0 and last_at < scan.dead_until then
-          update dead_scan s set dead_after = last_at, waits = false where s.ctid = scan.ctid;
-          exit;
-        end if;
-      end if;
-    end if;
-    delete from dead_scan s where s.ctid = scan.ctid;
-  end loop;
-  return purged;
-end
-$$;
-
-comment on function _recheck_dead_jobs is 'Private: examines up to n jobs in the finite ranges of dead_scan, deletes those without their own keep_dead, and returns their number.';
-
--- _unblock_dead_jobs: starts the retention of up to n dead jobs that blocked a group of a dropped
--- queue.
---
--- Locks:  the dead_job rows (SKIP LOCKED).
--- Raises: nothing.
--- Notes:  Sweeps do this instead of drop_queue, because a job can die during the drop or be
---         imported after it, and because releases before 0004 left such rows.
-create or replace function _unblock_dead_jobs(queue_id bigint, n integer)
-returns void
-language plpgsql
-volatile
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-declare
-  ids constant bigint[] := array(
-    select d.id from dead_job d
-    where d.queue_id = _unblock_dead_jobs.queue_id and d.blocks
-    order by d.group_key
-    limit n
-    for update skip locked);
-begin
-  if cardinality(ids) > 0 then
-    update dead_job d set blocks = false where d.id = any (ids);
-    perform _start_dead_retention(ids);
-    perform _spend_budget('dead', cardinality(ids));
-  end if;
-end
-$$;
-
-comment on function _unblock_dead_jobs is 'Private: starts the retention of up to n dead jobs that blocked a group of a dropped queue.';
-
 -- queues: queues and their current settings.
 create or replace view queues as
 select
@@ -19706,6 +19344,53 @@ $$;
 
 comment on function _dead_tree_ids is 'Private: returns the given dead jobs and dead letters, and those of the other dead members of their trees. Each tree starts at the highest dead ancestor.';
 
+-- _delete_dead_jobs: deletes the first of the given dead jobs that fit into the call's budget, and
+-- returns their number.
+--
+-- Locks:  as _delete_side_rows. The caller has locked the dead jobs.
+-- Raises: nothing.
+-- Notes:  The budget is charged the stored size, because a deletion does not decompress.
+create or replace function _delete_dead_jobs(ids bigint[])
+returns bigint
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  allowed constant record := _budget_left('dead');
+  bytes bigint;
+begin
+  if coalesce(cardinality(ids), 0) = 0 then
+    return 0::bigint;
+  end if;
+  select array_agg(u.id), sum(u.size)::bigint into ids, bytes
+  from (
+    select d.id, d.size, sum(d.size) over (order by d.dead_at, d.id) - d.size as before
+    from (
+      select x.id, x.dead_at,
+        pg_column_size(x.payload)::bigint + coalesce(pg_column_size(x.headers), 0) as size
+      from dead_job x
+      where x.id = any (ids)
+      offset 0
+    ) d
+  ) u
+  where u.before < allowed.bytes;
+  if ids is null then
+    return 0::bigint;
+  end if;
+  delete from dead_job d where d.id = any (ids);
+  perform _spend_budget('dead', cardinality(ids), bytes);
+  perform _delete_side_rows(ids);
+  return cardinality(ids)::bigint;
+end
+$$;
+
+comment on function _delete_dead_jobs is 'Private: deletes the first of the given dead jobs that fit into the call''s budget, and returns their number.';
+
 -- _job_of_letter: returns the id of the job that a dead letter describes, or null if that job has
 -- no links.
 --
@@ -19873,6 +19558,202 @@ $$;
 
 comment on function _lock_dead_trees is 'Private: extends locked dead jobs and dead letters to their whole trees and returns sorted ids. Omits trees that cannot be redriven completely.';
 
+-- _purge_by_own_retention: deletes up to n dead jobs of a queue that are past their own keep_dead,
+-- and returns their number.
+--
+-- Locks:  the rows of dead_purge and dead_job (SKIP LOCKED); as _delete_dead_jobs.
+-- Raises: nothing.
+-- Notes:  A row is outdated if its job was redriven or deleted while the row was locked.
+create or replace function _purge_by_own_retention(queue_id bigint, n integer)
+returns bigint
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+  ids bigint[];
+  outdated tid[];
+begin
+  select array_agg(u.job_id) filter (where u.applies),
+    array_agg(u.ctid) filter (where not u.applies)
+  into ids, outdated
+  from (
+    select p.ctid, p.job_id, exists (
+      select from dead_job d where d.id = p.job_id and d.redrives = p.redrives offset 0) as applies
+    from dead_purge p
+    where p.queue_id = _purge_by_own_retention.queue_id and p.purge_at < clock
+    order by p.purge_at
+    limit n
+    for update skip locked
+  ) u;
+  if outdated is not null then
+    delete from dead_purge p where p.ctid = any (outdated);
+    perform _spend_budget('dead', cardinality(outdated));
+  end if;
+  if ids is null then
+    return 0::bigint;
+  end if;
+  -- The job may have been redriven and have died again since the statement above.
+  return _delete_dead_jobs(array(
+    select d.id
+    from dead_job d
+    where d.id = any (ids)
+      and not d.blocks
+      and clock - d.dead_at > _own_keep_dead(d.id, d.redrives)
+    for update skip locked));
+end
+$$;
+
+comment on function _purge_by_own_retention is 'Private: deletes up to n dead jobs of a queue that are past their own keep_dead, and returns their number.';
+
+-- _purge_by_queue_retention: examines up to n jobs that died before `cutoff`, deletes those without
+-- their own keep_dead, and returns their number.
+--
+-- Locks:  the rows of dead_job and dead_scan (SKIP LOCKED); as _delete_dead_jobs.
+-- Raises: nothing.
+-- Notes:  The queue's position in dead_scan moves past the other jobs, which count against the
+--         budget. A job in the passed range may be locked or uncommitted, so _recheck_dead_jobs
+--         reads the range once more.
+create or replace function _purge_by_queue_retention(queue_id bigint, cutoff timestamptz, n integer)
+returns bigint
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_variable
+declare
+  start constant timestamptz := (select s.dead_after from _dead_scan_start(queue_id, _now()) s);
+  ids bigint[];
+  kept bigint[];
+  last_at timestamptz;
+  step record;
+begin
+  select array_agg(d.id), max(d.dead_at),
+    array_agg(d.id) filter (where _own_keep_dead(d.id, d.redrives) is not null)
+  into ids, last_at, kept
+  from (
+    select x.id, x.dead_at, x.redrives
+    from dead_job x
+    where x.queue_id = queue_id and x.dead_at > start and x.dead_at < cutoff and not x.blocks
+    order by x.dead_at
+    limit n
+    for update skip locked
+  ) d;
+  if kept is null then
+    return _delete_dead_jobs(ids);
+  end if;
+
+  -- A job that died under release 0002 has no row in dead_purge.
+  perform _schedule_dead_purges(kept);
+  step := _purge_dead_range(queue_id, start, last_at, n);
+  perform _spend_budget('dead', cardinality(kept));
+  if step.complete then
+    delete from dead_scan s
+    where s.ctid = any (array(
+      select x.ctid from dead_scan x
+      where x.queue_id = queue_id and x.dead_until = 'infinity'
+      for update skip locked));
+    perform _add_dead_scan(queue_id, last_at, 'infinity', waits => false);
+    perform _add_dead_scan(queue_id, start, last_at, waits => true);
+  end if;
+  return step.purged;
+end
+$$;
+
+comment on function _purge_by_queue_retention is 'Private: examines up to n jobs that died before `cutoff`, deletes those without their own keep_dead, and returns their number.';
+
+-- _purge_dead_jobs: deletes up to n dead jobs older than their own or their queue's keep_dead, and
+-- returns their number.
+--
+-- Locks:  as the functions that it calls, which skip locked rows.
+-- Raises: nothing.
+-- Notes:  A dead job that blocks its group is never purged. A dropped queue has no groups, so
+--         up to n of its dead jobs are unblocked first.
+create or replace function _purge_dead_jobs(target queue, n integer)
+returns bigint
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+  cutoff constant timestamptz := case when target.keep_dead < _longest_duration()
+    then clock - target.keep_dead else '-infinity' end;
+  purged bigint := 0::bigint;
+begin
+  if not target.current then
+    perform _unblock_dead_jobs(target.id, least(n, (_budget_left('dead')).n));
+  end if;
+  if exists (select from dead_purge p where p.queue_id = target.id and p.purge_at < clock) then
+    purged := _purge_by_own_retention(target.id, least(n, (_budget_left('dead')).n));
+  end if;
+  purged := purged + _purge_by_queue_retention(
+    target.id, cutoff, least(n - purged, (_budget_left('dead')).n)::integer);
+  if exists (select from dead_scan s where s.queue_id = target.id) then
+    purged := purged + _recheck_dead_jobs(
+      target.id, cutoff, least(n - purged, (_budget_left('dead')).n)::integer);
+  end if;
+  return purged;
+end
+$$;
+
+comment on function _purge_dead_jobs is 'Private: deletes up to n dead jobs older than their own or their queue''s keep_dead, and returns their number.';
+
+-- _purge_dead_range: deletes up to n jobs without their own keep_dead from a range of dead_at.
+-- `complete` is false if a limit may have stopped it.
+--
+-- Locks:  the dead_job rows (SKIP LOCKED); as _delete_dead_jobs.
+-- Raises: nothing.
+-- Notes:  The caller chooses a range of at most n jobs, plus those that died in the same statement
+--         as the last one. The index has no order among these, so a range cannot divide them.
+create or replace function _purge_dead_range(
+  queue_id bigint,
+  dead_after timestamptz,
+  dead_until timestamptz,
+  n integer,
+  out purged bigint,
+  out complete boolean
+)
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  ids constant bigint[] := array(
+    select d.id
+    from dead_job d
+    where d.queue_id = _purge_dead_range.queue_id
+      and d.dead_at > dead_after and d.dead_at <= dead_until
+      and not d.blocks
+      and _own_keep_dead(d.id, d.redrives) is null
+    order by d.dead_at
+    limit n
+    for update skip locked);
+begin
+  purged := _delete_dead_jobs(ids);
+  complete := purged = cardinality(ids) and purged < n;
+end
+$$;
+
+comment on function _purge_dead_range is 'Private: deletes up to n jobs without their own keep_dead from a range of dead_at. `complete` is false if a limit may have stopped it.';
+
 -- _read_dead_letter: returns the dead job that a dead letter describes. Its id is null unless the
 -- job has links.
 --
@@ -19969,6 +19850,90 @@ end
 $$;
 
 comment on function _read_dead_letter is 'Private: returns the dead job that a dead letter describes. Its id is null unless the job has links.';
+
+-- _recheck_dead_jobs: examines up to n jobs in the finite ranges of dead_scan, deletes those
+-- without their own keep_dead, and returns their number.
+--
+-- Locks:  the rows of dead_scan (SKIP LOCKED); as _purge_dead_range.
+-- Raises: nothing.
+-- Notes:  A range stays until no such job is left in it. It also stays while it ends after
+--         `cutoff`, which happens when keep_dead is raised. The queue's position is deleted with
+--         the last job before it, or if the clock was set back before it.
+create or replace function _recheck_dead_jobs(queue_id bigint, cutoff timestamptz, n integer)
+returns bigint
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_variable
+declare
+  start timestamptz;
+  scan record;
+  examined bigint;
+  last_at timestamptz;
+  deleted bigint;
+  purged bigint := 0::bigint;
+begin
+  for scan in
+    select s.ctid, s.dead_after, s.dead_until,
+      s.waits and age(s.xmin) <= age(pg_snapshot_xmin(pg_current_snapshot())::xid) as waiting
+    from dead_scan s
+    where s.queue_id = queue_id
+    order by s.dead_until
+    limit least(n, 100)
+  loop
+    exit when n <= 0;
+    if scan.dead_until = 'infinity' then
+      continue when scan.dead_after < _now() and exists (
+        select from dead_job d where d.queue_id = queue_id and d.dead_at <= scan.dead_after);
+    else
+      continue when scan.waiting;
+    end if;
+    perform from dead_scan s where s.ctid = scan.ctid for update skip locked;
+    continue when not found;
+
+    start := (select s.dead_after from _dead_scan_start(queue_id, _now()) s);
+    if scan.dead_until < 'infinity' and scan.dead_after < start then
+      scan.dead_until := least(scan.dead_until, start);
+      select count(*), max(d.dead_at) into examined, last_at
+      from (
+        select x.dead_at
+        from dead_job x
+        where x.queue_id = queue_id
+          and x.dead_at > scan.dead_after and x.dead_at <= scan.dead_until
+          and not x.blocks
+        order by x.dead_at
+        limit n
+      ) d;
+      if examined > 0 then
+        exit when last_at >= cutoff;
+        deleted := (_purge_dead_range(queue_id, scan.dead_after, last_at, n)).purged;
+        purged := purged + deleted;
+        n := n - examined::integer;
+        perform _spend_budget('dead', greatest(examined - deleted, 0));
+        continue when exists (
+          select from dead_job d
+          where d.queue_id = queue_id
+            and d.dead_at > scan.dead_after and d.dead_at <= last_at
+            and not d.blocks
+            and _own_keep_dead(d.id, d.redrives) is null);
+        if n = 0 and last_at < scan.dead_until then
+          update dead_scan s set dead_after = last_at, waits = false where s.ctid = scan.ctid;
+          exit;
+        end if;
+      end if;
+    end if;
+    delete from dead_scan s where s.ctid = scan.ctid;
+  end loop;
+  return purged;
+end
+$$;
+
+comment on function _recheck_dead_jobs is 'Private: examines up to n jobs in the finite ranges of dead_scan, deletes those without their own keep_dead, and returns their number.';
 
 -- _redrive_jobs: returns locked dead jobs, and the jobs of locked dead letters, to their queues. It
 -- returns a row for each dead letter. In a dry run, job_id is null if the job would get a new id.
@@ -20105,6 +20070,41 @@ end
 $$;
 
 comment on function _redrive_obstacle is 'Private: returns why a dead job or dead letter cannot return to its queue, as an outcome of change_jobs. It returns null if it can.';
+
+-- _unblock_dead_jobs: starts the retention of up to n dead jobs that blocked a group of a dropped
+-- queue.
+--
+-- Locks:  the dead_job rows (SKIP LOCKED).
+-- Raises: nothing.
+-- Notes:  Sweeps do this instead of drop_queue, because a job can die during the drop or be
+--         imported after it, and because releases before 0004 left such rows.
+create or replace function _unblock_dead_jobs(queue_id bigint, n integer)
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  ids constant bigint[] := array(
+    select d.id from dead_job d
+    where d.queue_id = _unblock_dead_jobs.queue_id and d.blocks
+    order by d.group_key
+    limit n
+    for update skip locked);
+begin
+  if cardinality(ids) > 0 then
+    update dead_job d set blocks = false where d.id = any (ids);
+    perform _start_dead_retention(ids);
+    perform _spend_budget('dead', cardinality(ids));
+  end if;
+end
+$$;
+
+comment on function _unblock_dead_jobs is 'Private: starts the retention of up to n dead jobs that blocked a group of a dropped queue.';
 
 -- _unwrap_dead_letter: replaces a locked dead letter with a row of dead_job, and returns its id.
 -- `members` has the ids of the jobs that are redriven together with it.
@@ -20526,1131 +20526,6 @@ Example:
   select pgq_sql.dead_letter(job_id, token, 'no stock') from pgq_sql.claim('orders', 'worker-1');
   select pgq_sql.unblock_group('orders', 'customer-7');
   -- 1
-$comment$;
-
--- _cancel_locked: cancels jobs that the caller has locked, and returns the count. The ids must
--- include all live descendants.
---
--- Locks:  as _finish_jobs.
--- Raises: nothing.
-create or replace function _cancel_locked(ids bigint[])
-returns bigint
-language plpgsql
-volatile
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-declare
-  ended job[];
-begin
-  with removed as (
-    delete from job j where j.id = any (ids) returning j
-  )
-  select array_agg(r.j) into ended from removed r;
-  if ended is null then
-    return 0::bigint;
-  end if;
-  perform _finish_jobs(ended, 'cancelled');
-  return cardinality(ended)::bigint;
-end
-$$;
-
-comment on function _cancel_locked is 'Private: cancels jobs that the caller has locked, and returns the count. The ids must include all live descendants.';
-
--- _cancel_subtree: cancels a job and its descendants, and returns the count. Returns null and
--- changes nothing if there are descendants and cascade is false.
---
--- Locks:  as _lock_jobs and _cancel_locked.
--- Raises: nothing.
-create or replace function _cancel_subtree(job_id bigint, cascade boolean)
-returns bigint
-language plpgsql
-volatile
-set search_path from current
-as $$
-declare
-  locked bigint[];
-begin
-  if cascade or cardinality(_subtree_ids(array[job_id])) <= 1 then
-    locked := _lock_jobs(array[job_id], descendants => cascade);
-    -- The job can gain a child until it is locked.
-    if cascade or cardinality(_subtree_ids(locked)) <= 1 then
-      return _cancel_locked(locked);
-    end if;
-  end if;
-  return null;
-end
-$$;
-
-comment on function _cancel_subtree is 'Private: cancels a job and its descendants, and returns the count. Returns null and changes nothing if there are descendants and cascade is false.';
-
--- _ids_to_lock: returns the live jobs, and optionally their descendants, in the order of
--- _subtree_ids.
---
--- Locks:  none.
--- Raises: nothing.
-create or replace function _ids_to_lock(ids bigint[], descendants boolean)
-returns bigint[]
-language plpgsql
-stable
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-begin
-  return case when descendants then _subtree_ids(ids) else array(
-    select j.id
-    from job j
-    where j.id = any (ids)
-    order by case when j.turn = _turn_parked_dependency() then -j.id end nulls first, j.id)
-  end;
-end
-$$;
-
-comment on function _ids_to_lock is 'Private: returns the live jobs, and optionally their descendants, in the order of _subtree_ids.';
-
--- _insert_restored_job: makes a live job from a history row. Returns restored or suspended.
---
--- Locks:  as _register_producer, _reset_side_rows and _restore_links.
--- Raises: as _restore_links.
--- Notes:  A job that had prerequisites is suspended, because only _cancel_dependent keeps the links
---         to them. If one of those is still failed, the job is held until that one returns.
-create or replace function _insert_restored_job(ended done_job)
-returns text
-language plpgsql
-volatile
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-declare
-  suspended constant boolean := ended.restore_data ? 'had_prerequisites';
-  has_links constant boolean := exists (select from link l where l.job_id = ended.id);
-  restored job := _job_of_done(ended);
-  settings queue;
-begin
-  select * into settings from queue q where q.version = ended.settings;
-  -- Release 0003 kept the run time of a wait.
-  restored.run_at := _due_before_wait(restored.id, restored.run_at);
-  restored := _reenter_job(
-    restored, 'restore', _register_producer(restored.lane_id), settings.expires_in);
-  perform _reset_side_rows(array[ended.id], options => false);
-  perform _add_lane(restored.lane_id, restored.group_key is not null, has_links and suspended);
-  -- Release 0001 stored no restore_data.
-  if ended.restore_data is null then
-    restored.keep_done := settings.keep_done;
-  end if;
-  restored.waits_for := _failed_dependency(restored.id, restored.on_dead);
-  if suspended then
-    restored.resume_at := restored.run_at;
-    restored.run_at := 'infinity';
-  end if;
-  insert into job overriding system value values (restored.*);
-  if has_links or ended.parent_id is not null
-    or exists (select from link l where l.on_id = ended.id and l.on_id > 0)
-  then
-    perform _restore_links(array[ended.id]);
-  end if;
-  perform _notify_if_idle(ended.queue_id);
-  return case when suspended then 'suspended' else 'restored' end;
-end
-$$;
-
-comment on function _insert_restored_job is 'Private: makes a live job from a history row. Returns restored or suspended.';
-
--- _live_dead_or_gone: returns the outcome for a job that was not found in history.
---
--- Locks:  none.
--- Raises: as _job_state.
-create or replace function _live_dead_or_gone(job_id bigint)
-returns text
-language plpgsql
-volatile
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-begin
-  return case
-    when _job_state(job_id) <> 'gone' then 'live'
-    when exists (select from dead_job d where d.id = job_id) then 'dead'
-    else 'gone'
-  end;
-end
-$$;
-
-comment on function _live_dead_or_gone is 'Private: returns the outcome for a job that was not found in history.';
-
--- _lock_jobs: locks live jobs, and optionally their descendants. Returns the ids that it locked.
---
--- Locks:  their rows, in the order of _subtree_ids.
--- Raises: nothing.
--- Notes:  Other transactions lock the jobs of a tree in other orders. To avoid deadlocks:
---         1. For a single tree, lock the jobs that are not running before a claim can take them.
---            A batch does not, because two batches would each get a part of their common jobs.
---         2. Wait for the others for less than the deadlock timeout. On a timeout, release all
---            locks and start again. After two seconds, wait normally, because two callers may each
---            hold an earlier lock that the other needs.
---         3. Read the jobs again, because a job can gain children or be replaced until locked.
---         Step 2 needs a subtransaction, so _try_lock_jobs comes first.
-create or replace function _lock_jobs(ids bigint[], descendants boolean)
-returns bigint[]
-language plpgsql
-volatile
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-declare
-  caller_timeout constant text := current_setting('lock_timeout');
-  retry_until constant timestamptz := clock_timestamp()
-    + least(nullif(caller_timeout::interval, '0'), interval '2 seconds');
-  may_retry boolean;
-  wanted bigint[] := _ids_to_lock(ids, descendants);
-  locked bigint[];
-begin
-  if _try_lock_jobs(wanted) then
-    locked := wanted;
-    wanted := _ids_to_lock(ids, descendants);
-    if not exists (select unnest(wanted) except select unnest(locked)) then
-      return wanted;
-    end if;
-  end if;
-  loop
-    may_retry := clock_timestamp() < retry_until;
-    begin
-      if may_retry then
-        perform set_config('lock_timeout', concat((100 + random() * 100)::integer, 'ms'), true);
-      end if;
-      locked := '{}'::bigint[];
-      loop
-        wanted := _ids_to_lock(ids, descendants);
-        exit when not exists (select unnest(wanted) except select unnest(locked));
-        perform from job j
-        where descendants and cardinality(ids) = 1 and j.id = any (wanted) and j.lease_until is null
-        for update skip locked;
-        locked := array(
-          select u.id
-          from unnest(wanted) u (id)
-          cross join lateral (select from job j where j.id = u.id for update) x);
-      end loop;
-      perform set_config('lock_timeout', caller_timeout, true);
-      exit;
-    exception when lock_not_available then
-      if not may_retry then
-        raise;
-      end if;
-      -- Lets a waiting transaction take the released locks first.
-      perform pg_sleep(0.01);
-    end;
-  end loop;
-  return wanted;
-end
-$$;
-
-comment on function _lock_jobs is 'Private: locks live jobs, and optionally their descendants. Returns the ids that it locked.';
-
--- _new_run_time: validates the arguments of reschedule and returns the time that they specify.
---
--- Locks:  none.
--- Raises: as _check_run_time; 22023 unless exactly one argument is given.
-create or replace function _new_run_time(run_at timestamptz, delay interval)
-returns timestamptz
-language plpgsql
-volatile
-set search_path from current
-as $$
-begin
-  if num_nonnulls(run_at, delay) <> 1 then
-    raise exception 'exactly one of run_at and delay is required' using errcode = '22023';
-  end if;
-  perform _check_run_time(run_at, delay);
-  return coalesce(run_at, _now() + _fixed_interval(delay));
-end
-$$;
-
-comment on function _new_run_time is 'Private: validates the arguments of reschedule and returns the time that they specify.';
-
--- _set_run_time: gives a job without a lease a new run time. The caller has locked its row.
---
--- Locks:  a producer's locks in its lane (_register_producer); its rows of postponed_job; as
---         _unpark_group_jobs.
--- Raises: nothing.
--- Notes:  The time is never before the producer's stamp, so it is not below the lane's watermarks.
---         A job that is suspended, held or parked on a prerequisite stores it in resume_at.
---         A slot holder keeps its slot and position, as in a retry. Any other grouped job that
---         moves to the future is queued again, and passes its turn to the next parked job.
---         Without its rows in postponed_job, _wake_groups leaves the job alone even if the new time
---         equals the end of its group's pause.
-create or replace function _set_run_time(subject job, wanted timestamptz)
-returns void
-language plpgsql
-volatile
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-declare
-  stamp constant timestamptz := _register_producer(subject.lane_id);
-  due constant timestamptz := greatest(wanted, stamp);
-  old_position constant timestamptz := coalesce(subject.resume_at, subject.run_at);
-  lifetime interval;
-  times record;
-  items loose_end[];
-begin
-  if due = stamp and coalesce(nullif(subject.run_at, 'infinity'), subject.resume_at) <= stamp then
-    return;
-  end if;
-  if subject.expires_at is not null then
-    -- An imported job can have a deadline that neither it nor its queue has a setting for.
-    lifetime := coalesce(
-      subject.expires_in,
-      (select q.expires_in from queue q where q.version = subject.settings),
-      _fixed_interval(
-        greatest(subject.expires_at - _due_before_wait(subject.id, old_position), '0')));
-  end if;
-
-  if subject.group_key is null then
-    subject.resume_at := null;
-  elsif subject.turn = _turn_holds_slot() or (due = stamp and old_position <= stamp) then
-    subject.resume_at := old_position;
-  elsif subject.run_at < 'infinity' or subject.turn = _turn_parked_group() then
-    items := array[
-      _cleanup_item(subject.id, subject.lane_id, null, subject.group_key, subject.awaited)];
-    subject.run_at := due;
-    subject.resume_at := null;
-    subject.turn := _turn_queued();
-    subject.awaited := null;
-  end if;
-  times := _make_due(subject.run_at, subject.resume_at, due);
-  subject.run_at := times.run_at;
-  subject.resume_at := times.resume_at;
-  update job j
-  set run_at = subject.run_at,
-    resume_at = subject.resume_at,
-    turn = subject.turn,
-    awaited = subject.awaited,
-    expires_at = due + lifetime
-  where j.id = subject.id;
-
-  if subject.group_key is not null then
-    delete from postponed_job p
-    where p.queue_id = _queue_of(subject.lane_id)
-      and p.group_key = subject.group_key
-      and p.run_at > stamp
-      and p.job_id = subject.id;
-    perform _unpark_group_jobs(items);
-  end if;
-  if subject.run_at < 'infinity' then
-    perform _notify_if_idle(_queue_of(subject.lane_id));
-  end if;
-end
-$$;
-
-comment on function _set_run_time is 'Private: gives a job without a lease a new run time. The caller has locked its row.';
-
--- _try_lock_jobs: locks jobs without a subtransaction if it can, and returns whether it locked all.
---
--- Locks:  their rows (SKIP LOCKED).
--- Raises: nothing.
--- Notes:  Beyond 64 subtransactions, a transaction slows the visibility checks of other sessions.
---         Without one, however, _lock_jobs cannot release a part of the locks to avoid a deadlock.
---         For several jobs, this function therefore declines its first 8 calls in a transaction.
---         A transaction that makes more holds earlier locks that it cannot release either.
-create or replace function _try_lock_jobs(ids bigint[])
-returns boolean
-language plpgsql
-volatile
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-declare
-  counter constant text := _setting_name('declined_locks');
-  declined constant integer := coalesce(nullif(current_setting(counter, true), '')::integer, 0);
-begin
-  if cardinality(ids) > 1 and declined < 8 then
-    perform set_config(counter, (declined + 1)::text, true);
-    return false;
-  end if;
-  return cardinality(ids) = cardinality(array(
-    select j.id from job j where j.id = any (ids) for update skip locked));
-end
-$$;
-
-comment on function _try_lock_jobs is 'Private: locks jobs without a subtransaction if it can, and returns whether it locked all.';
-
--- cancel: cancels a job, even if it is running.
---
--- Locks:  as _cancel_subtree.
--- Raises: 22023 for nulls.
--- Notes:  The job is recorded in history if its queue keeps any. The loop retries if a producer
---         replaces the job concurrently.
-create or replace function cancel(job_id bigint, cascade boolean default false)
-returns text
-language plpgsql
-volatile
-security definer
-set search_path from current
-as $$
-declare
-  cancelled bigint;
-begin
-  perform _check_caller('cancel');
-  if cascade is null then
-    raise exception 'cascade must not be null' using errcode = '22023';
-  end if;
-  loop
-    cancelled := _cancel_subtree(job_id, cascade);
-    if cancelled is null then
-      return 'has children';
-    elsif cancelled > 0 then
-      return 'cancelled';
-    end if;
-    exit when _job_state(job_id) = 'gone';
-  end loop;
-  return 'gone';
-end
-$$;
-
-comment on function cancel is $comment$
-Cancels a job, even if it is running.
-
-Returns `cancelled`, or `gone` if there is no such live job. Returns `has children` and changes
-nothing if the job has unfinished children and `cascade` is false.
-
-If the job is running, its next `heartbeat` or `ack` returns `gone`.
-
-Arguments:
-  job_id: The job to cancel.
-  cascade: Whether to cancel its descendants too.
-
-Errors: 22023.
-
-Example:
-  select pgq_sql.cancel(job_id => 2);
-  -- cancelled
-$comment$;
-
--- cancel_tree: cancels the whole tree that a job belongs to.
---
--- Locks:  as _cancel_subtree.
--- Raises: 22023 for null.
--- Notes:  If the root no longer exists, cancels the given job and its descendants.
-create or replace function cancel_tree(job_id bigint)
-returns bigint
-language plpgsql
-volatile
-security definer
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-declare
-  root bigint;
-begin
-  perform _check_caller('cancel_tree');
-  if job_id is null then
-    raise exception 'job_id must not be null' using errcode = '22023';
-  end if;
-  select (select r.id from job r where r.id = j.tree_id) into root
-  from job j
-  where j.id = cancel_tree.job_id;
-  return _cancel_subtree(coalesce(root, job_id), cascade => true);
-end
-$$;
-
-comment on function cancel_tree is $comment$
-Cancels all live jobs of a tree, including running ones.
-
-Returns the number of jobs cancelled, or 0 if there is no such live job.
-
-Arguments:
-  job_id: Any live job of the tree.
-
-Errors: 22023.
-
-Example:
-  select pgq_sql.enqueue('emails', parent_id => 2);
-  select pgq_sql.cancel_tree(job_id => 2);
-  -- 2
-$comment$;
-
--- dead_letter_job: dead-letters a job that is not running, and its descendants.
---
--- Locks:  as _lock_jobs, _record_errors and _dead_letter_jobs.
--- Raises: 22023 for a null job_id.
--- Notes:  A job that is already running is not locked, so that its worker does not wait.
-create or replace function dead_letter_job(job_id bigint, error text default 'failed')
-returns text
-language plpgsql
-volatile
-security definer
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-begin
-  perform _check_caller('dead_letter_job');
-  perform _apply_job_replacement(job_id);
-  if _job_state(job_id) = 'running' then
-    return 'running';
-  end if;
-  if not job_id = any (_lock_jobs(array[job_id], descendants => true)) then
-    return 'gone';
-  elsif _job_state(job_id) = 'running' then
-    return 'running';
-  end if;
-  perform _record_errors(array[job_id], array[error]) where error is not null;
-  perform _dead_letter_jobs(array[job_id], 'failed', array[error]);
-  return 'dead';
-end
-$$;
-
-comment on function dead_letter_job is $comment$
-Dead-letters a ready, scheduled, waiting or suspended job without a claim.
-
-The effects on the job's group, tree and dedup key are those of `dead_letter`.
-
-Returns `dead`, or `gone` if there is no such live job. Returns `running` and changes nothing if the
-job is running. A job with an expired lease counts as running until it is swept.
-
-Arguments:
-  job_id: The job to dead-letter.
-  error: The error to record. Null keeps the job's last error.
-
-Errors: 22023.
-
-Example:
-  select pgq_sql.dead_letter_job(job_id => 2, error => 'the account was closed');
-  -- dead
-$comment$;
-
--- discard_done: deletes a done or cancelled job and its error history.
---
--- Locks:  the history row; as _delete_side_rows.
--- Raises: 22023 for null.
-create or replace function discard_done(job_id bigint)
-returns text
-language plpgsql
-volatile
-security definer
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-begin
-  perform _check_caller('discard_done');
-  if not _delete_done_job(job_id) then
-    return _live_dead_or_gone(job_id);
-  end if;
-  perform _delete_side_rows(array[job_id]);
-  return 'discarded';
-end
-$$;
-
-comment on function discard_done is $comment$
-Permanently deletes a done or cancelled job, with its result and error history.
-
-An open dedup window stays open, and a live parent can still read the result.
-
-Returns `discarded`, or `gone` if the job is not stored. Returns `live` or `dead` and changes
-nothing if the job is in that state.
-
-Arguments:
-  job_id: The job to delete.
-
-Errors: 22023.
-
-Example:
-  select pgq_sql.discard_done(job_id => 4);
-  -- discarded
-$comment$;
-
--- pause_children: suspends the children of a job.
---
--- Locks:  as suspend, for each.
--- Raises: 22023 for null.
--- Notes:  Running children are not suspended, because sweeps could not find their expired leases.
-create or replace function pause_children(job_id bigint)
-returns bigint
-language plpgsql
-volatile
-security definer
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set enable_hashjoin = off
-set enable_mergejoin = off
-set jit = off
-as $$
-#variable_conflict use_column
-declare
-  children bigint[];
-begin
-  perform _check_caller('pause_children');
-  if pause_children.job_id is null then
-    raise exception 'job_id must not be null' using errcode = '22023';
-  end if;
-  select array_agg(j.id order by j.id) into children
-  from link l
-  cross join lateral (select * from job x where x.id = l.on_id offset 0) j
-  where l.job_id = pause_children.job_id
-    and l.child
-    and j.lease_until is null
-    and (j.run_at < 'infinity' or _is_parked(j.turn));
-  return (select count(*) from unnest(children) c (id) where suspend(c.id) = 'suspended');
-end
-$$;
-
-comment on function pause_children is $comment$
-Suspends the children of a job that are not running.
-
-They stay suspended until `resume_children` or `resume`. Returns the number suspended.
-
-Arguments:
-  job_id: The parent.
-
-Errors: 22023.
-
-Example:
-  select pgq_sql.enqueue('emails', parent_id => 2);
-  select pgq_sql.pause_children(job_id => 2);
-  -- 1
-$comment$;
-
--- promote: makes a scheduled job ready now.
---
--- Locks:  the job's row; a producer's locks in its lane (_register_producer).
--- Raises: 22023 for null.
--- Notes:  The loop retries if the job is reprioritized or replaced concurrently, because the
---         transaction must be registered in the job's current lane.
-create or replace function promote(job_id bigint)
-returns text
-language plpgsql
-volatile
-security definer
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-declare
-  lane bigint;
-  stamp timestamptz;
-  state text;
-begin
-  perform _check_caller('promote');
-  perform _apply_job_replacement(job_id);
-  state := _job_state(job_id);
-  while state = 'scheduled' loop
-    lane := (select j.lane_id from job j where j.id = promote.job_id);
-    stamp := _register_producer(lane);
-    update job j
-    set (run_at, resume_at) = (select * from _make_due(j.run_at, j.resume_at, stamp))
-    where j.id = promote.job_id
-      and j.lane_id = lane
-      and j.lease_until is null
-      and j.run_at < 'infinity'
-      and j.run_at > stamp;
-    if found then
-      perform _notify_if_idle(_queue_of(lane));
-      if _is_in_wait(job_id) then
-        raise notice 'job % still waits', job_id
-          using hint = 'It runs now and returns to its wait. Send a signal to end the wait.';
-      end if;
-      return 'promoted';
-    end if;
-    state := _job_state(job_id);
-  end loop;
-  return state;
-end
-$$;
-
-comment on function promote is $comment$
-Makes a job that is waiting for its run time or retry ready now.
-
-Returns `promoted`, or the job's state if it was not scheduled: `ready`, `waiting`, `running`,
-`suspended` or `gone`. A job with an expired lease counts as running until it is swept.
-
-A wait or sleep does not end: the job runs and waits again, which a notice reports. `get_waits`
-lists the signals that end it.
-
-Arguments:
-  job_id: The scheduled job.
-
-Errors: 22023.
-
-Example:
-  select pgq_sql.reschedule(job_id => 2, delay => '1 hour');
-  select pgq_sql.promote(job_id => 2);
-  -- promoted
-$comment$;
-
--- release_dedup_key: frees a dedup key without changing the job that holds it.
---
--- Locks:  the key's row; as _apply_replacement.
--- Raises: 22023 for nulls; JQ001 no such queue.
--- Notes:  The job keeps its dedup_key column, as after _transfer_key. Ending it does not affect the
---         next holder, because _release_keys compares the job id.
-create or replace function release_dedup_key(queue text, dedup_key text)
-returns boolean
-language plpgsql
-volatile
-security definer
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-declare
-  target_id bigint;
-  released dedup;
-begin
-  perform _check_caller('release_dedup_key');
-  target_id := (_find_queue(queue)).id;
-  if dedup_key is null then
-    raise exception 'dedup_key must not be null' using errcode = '22023';
-  end if;
-  -- This transaction's earlier replacements apply to the old holder, and its later ones do not.
-  perform _apply_replacement(target_id, dedup_key);
-  update replacement r
-  set job_row = null
-  where r.ctid = (select l.row_id from _last_replacement(target_id, dedup_key) l);
-
-  delete from dedup d
-  where d.queue_id = target_id and d.key = dedup_key collate "C"
-  returning d.* into released;
-  return coalesce(released.until > _now(), _can_run(released.job_id));
-end
-$$;
-
-comment on function release_dedup_key is $comment$
-Frees a dedup key and ends its window.
-
-The next `enqueue` with the key inserts a job. The job that held the key is not changed. Returns
-false if the key was not held.
-
-Arguments:
-  queue: The name of the queue.
-  dedup_key: The key to free.
-
-Errors: JQ001, 22023.
-
-Example:
-  select pgq_sql.enqueue('emails', dedup_key => 'digest:42', dedup_for => '1 day');
-  select pgq_sql.release_dedup_key('emails', 'digest:42');
-  -- t
-$comment$;
-
--- reprioritize: changes the priority of a job that is not running.
---
--- Locks:  the job's row; a producer's locks in the new lane (_register_producer).
--- Raises: 22023 for nulls and a priority out of range.
--- Notes:  A ready job gets a new run_at, because claims do not scan behind the watermark of its new
---         lane. A running job cannot move: its retry would enter a lane in which the worker is not
---         registered. The loop retries if a producer replaces the job concurrently.
-create or replace function reprioritize(job_id bigint, priority integer)
-returns text
-language plpgsql
-volatile
-security definer
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-declare
-  lane bigint;
-  before bigint;
-  ordered boolean;
-  linked boolean;
-  stamp timestamptz;
-begin
-  perform _check_caller('reprioritize');
-  perform _apply_job_replacement(job_id);
-  if priority is null or priority not between -32768 and 32767 then
-    raise exception 'priority is out of range'
-      using errcode = '22023',
-        detail = format('priority = %s', priority),
-        hint = 'The range is -32768 to 32767; higher runs first.';
-  end if;
-  loop
-    select _lane_id(_queue_of(j.lane_id), priority), j.lane_id, j.group_key is not null,
-      coalesce(j.linked, false)
-    into lane, before, ordered, linked
-    from job j where j.id = reprioritize.job_id and j.lease_until is null;
-    exit when lane is null or lane = before;
-    stamp := _register_producer(lane);
-    perform _add_lane(lane, ordered, linked);
-    update job j
-    set lane_id = lane,
-      run_at = greatest(j.run_at, stamp),
-      resume_at = case when j.turn = _turn_queued() then coalesce(j.resume_at, j.run_at)
-        else j.resume_at end,
-      turn = case when j.turn = _turn_queued() and j.run_at < 'infinity' then _turn_unparked()
-        else j.turn end,
-      awaited = j.awaited or j.turn is not null
-    where j.id = reprioritize.job_id and j.lease_until is null and j.lane_id <> lane;
-    if found then
-      perform _notify_if_idle(_queue_of(lane));
-      return 'reprioritized';
-    end if;
-  end loop;
-  return _job_state(job_id);
-end
-$$;
-
-comment on function reprioritize is $comment$
-Changes the priority of a job that is not running.
-
-A ready job goes behind the ready jobs of its new priority.
-
-Returns `reprioritized`, or the job's state if nothing changed: `running`, `ready`, `scheduled`,
-`waiting`, `suspended` or `gone`. A job with an expired lease counts as running until it is swept.
-
-Arguments:
-  job_id: The job to change.
-  priority: The new priority, -32768 to 32767. Higher runs first.
-
-Errors: 22023.
-
-Example:
-  select pgq_sql.reprioritize(job_id => 2, priority => 10);
-  -- reprioritized
-$comment$;
-
--- reschedule: changes the run time of a job that is not running.
---
--- Locks:  the job's row; a producer's locks in its lane (_register_producer); as _set_run_time.
--- Raises: as _new_run_time; 22023 if job_id is null.
--- Notes:  The loop retries if a producer replaces the job concurrently.
-create or replace function reschedule(
-  job_id bigint,
-  run_at timestamptz default null,
-  delay interval default null
-)
-returns text
-language plpgsql
-volatile
-security definer
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-declare
-  wanted timestamptz;
-  subject job;
-  state text;
-begin
-  perform _check_caller('reschedule');
-  wanted := _new_run_time(run_at, delay);
-  perform _apply_job_replacement(job_id);
-  loop
-    select j.* into subject
-    from job j where j.id = reschedule.job_id and j.lease_until is null
-    for no key update;
-    if found then
-      perform _set_run_time(subject, wanted);
-      return 'rescheduled';
-    end if;
-    state := _job_state(job_id);
-    exit when state in ('running', 'gone');
-  end loop;
-  return state;
-end
-$$;
-
-comment on function reschedule is $comment$
-Changes the run time of a job that is not running.
-
-Pass exactly one of `run_at` and `delay`. The job's `expires_in` counts from the new time. A job
-that is suspended or waits for another job stays so. A job that holds a slot of its group keeps it;
-any other joins its group at the new time.
-
-Returns `rescheduled`, `running` or `gone`. A job with an expired lease counts as running until it
-is swept.
-
-Arguments:
-  job_id: The job to change.
-  run_at: The new run time. A past time means now, and does not change a job that is already due.
-  delay: The new run time as an interval from now, 0 to 9007199254740 ms.
-
-Errors: 22023.
-
-Example:
-  select pgq_sql.reschedule(job_id => 2, delay => '1 hour');
-  -- rescheduled
-$comment$;
-
--- restore_job: moves a cancelled job from history back to its queue.
---
--- Locks:  the history row; as _resolve_key and _insert_restored_job.
--- Raises: 22023 for null; JQ001 if the job's queue was dropped; JQ003 if its parent has ended.
--- Notes:  The history row is locked before the key, so that only one caller reserves the key.
-create or replace function restore_job(job_id bigint)
-returns text
-language plpgsql
-volatile
-security definer
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-declare
-  ended done_job;
-  target queue;
-begin
-  perform _check_caller('restore_job');
-  select * into ended from done_job d where d.id = job_id and d.keep_until > _now() for update;
-  if not found then
-    select * into ended
-    from done_job_legacy d where d.id = job_id and d.keep_until > _now()
-    for update;
-  end if;
-  if not found then
-    return _live_dead_or_gone(job_id);
-  elsif ended.outcome = 'acked' then
-    return 'done';
-  elsif ended.restore_data ? 'resubmitted' then
-    return 'duplicate';
-  end if;
-
-  select * into target from queue q where q.id = ended.queue_id and q.current;
-  if not found then
-    raise exception 'cannot restore a job whose queue was dropped'
-      using errcode = 'JQ001',
-        detail = format('job %s', job_id),
-        hint = 'Enqueue its payload into another queue.';
-  end if;
-  if ended.dedup_key is not null then
-    if (_resolve_key(target, ended.dedup_key, false, windowed => false)).outcome = 'existing' then
-      return 'duplicate';
-    end if;
-    perform _assign_key(target.id, ended.dedup_key, job_id, _now(), null);
-  end if;
-  perform _delete_done_job(job_id);
-  return _insert_restored_job(ended);
-end
-$$;
-
-comment on function restore_job is $comment$
-Returns a cancelled job from `done_jobs` to its queue.
-
-The job has the same id, settings and dedup key, and no attempts used. The function returns
-`restored`, or `suspended` if the job had children or unmet dependencies. After `resume`, such a job
-waits for them again only if `on_dead` had cancelled it. If the job that failed is still dead or
-cancelled, the restored job is held, as with `on_dead => 'hold'`.
-
-The job keeps a future run time, but not its progress or dedup window. Its expiry restarts, and it
-joins the end of its queue and group. Its parent and held dependents wait for it again.
-
-The other results change nothing: `duplicate` if another job holds the dedup key or has taken the
-external id; `live`, `dead` or `done` if the job is not cancelled; and `gone` if it is not stored.
-
-Arguments:
-  job_id: The cancelled job.
-
-Errors: JQ001 (its queue was dropped), JQ003 (its parent has ended), 22023.
-
-Example:
-  select pgq_sql.cancel(job_id => 2);
-  select pgq_sql.restore_job(job_id => 2);
-  -- restored
-$comment$;
-
--- resume: resumes a suspended job.
---
--- Locks:  the job's row; a producer's locks in its lane (_register_producer).
--- Raises: 22023 for null.
--- Notes:  The job keeps its position in its group. A job held by on_dead = 'hold' runs despite its
---         failed dependency. The loop retries as in promote.
-create or replace function resume(job_id bigint)
-returns text
-language plpgsql
-volatile
-security definer
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-declare
-  lane bigint;
-  stamp timestamptz;
-  state text := _job_state(job_id);
-begin
-  perform _check_caller('resume');
-  while state = 'suspended' loop
-    lane := (select j.lane_id from job j where j.id = resume.job_id);
-    stamp := _register_producer(lane);
-    update job j
-    set run_at = greatest(j.resume_at, stamp),
-      resume_at = case when j.turn is not null then j.resume_at end,
-      turn = case when j.turn is not null then _turn_unparked() end,
-      on_dead = case when j.waits_for is null then j.on_dead else 'run' end,
-      waits_for = null,
-      awaited = j.turn is not null or j.awaited
-    where j.id = resume.job_id
-      and j.lane_id = lane
-      and j.run_at = 'infinity'
-      and _is_parked(j.turn) is not true;
-    if found then
-      perform _notify_if_idle(_queue_of(lane));
-      return 'resumed';
-    end if;
-    state := _job_state(job_id);
-  end loop;
-  return state;
-end
-$$;
-
-comment on function resume is $comment$
-Resumes a suspended job at its original run time, or now if that has passed.
-
-Returns `resumed`, or the job's state if it was not suspended: `ready`, `scheduled`, `waiting`,
-`running` or `gone`.
-
-Arguments:
-  job_id: The suspended job.
-
-Errors: 22023.
-
-Example:
-  select pgq_sql.suspend(job_id => 2);
-  select pgq_sql.resume(job_id => 2);
-  -- resumed
-$comment$;
-
--- resume_children: resumes the suspended children of a job.
---
--- Locks:  as resume, for each.
--- Raises: 22023 for null.
-create or replace function resume_children(job_id bigint)
-returns bigint
-language plpgsql
-volatile
-security definer
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set enable_hashjoin = off
-set enable_mergejoin = off
-set jit = off
-as $$
-#variable_conflict use_column
-declare
-  children bigint[];
-begin
-  perform _check_caller('resume_children');
-  if resume_children.job_id is null then
-    raise exception 'job_id must not be null' using errcode = '22023';
-  end if;
-  select array_agg(j.id order by j.id) into children
-  from link l
-  cross join lateral (select * from job x where x.id = l.on_id offset 0) j
-  where l.job_id = resume_children.job_id
-    and l.child
-    and j.run_at = 'infinity' and _is_parked(j.turn) is not true;
-  return (select count(*) from unnest(children) c (id) where resume(c.id) = 'resumed');
-end
-$$;
-
-comment on function resume_children is $comment$
-Resumes the suspended children of a job, including those suspended individually.
-
-Returns the number resumed.
-
-Arguments:
-  job_id: The parent.
-
-Errors: 22023.
-
-Example:
-  select pgq_sql.enqueue('emails', parent_id => 2);
-  select pgq_sql.pause_children(job_id => 2);
-  select pgq_sql.resume_children(job_id => 2);
-  -- 1
-$comment$;
-
--- suspend: prevents a job from being claimed until resume.
---
--- Locks:  the job's row; as _unpark_group_jobs.
--- Raises: 22023 for null.
--- Notes:  run_at becomes infinity, which claims never scan, so suspended jobs do not slow them. The
---         next job of the group may run. The loop retries if a producer replaces the job
---         concurrently.
-create or replace function suspend(job_id bigint)
-returns text
-language plpgsql
-volatile
-security definer
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-declare
-  state text;
-begin
-  perform _check_caller('suspend');
-  loop
-    if _suspend_job(job_id) then
-      return 'suspended';
-    end if;
-    state := _job_state(job_id);
-    exit when state in ('suspended', 'running', 'gone');
-  end loop;
-  return state;
-end
-$$;
-
-comment on function suspend is $comment$
-Prevents a job from being claimed until `resume`.
-
-The job can still expire. Returns `suspended` (also if it already was), `running` or `gone`. A job
-with an expired lease counts as running until it is swept.
-
-Arguments:
-  job_id: The job to suspend.
-
-Errors: 22023.
-
-Example:
-  select pgq_sql.suspend(job_id => 2);
-  -- suspended
 $comment$;
 
 -- _apply_queue_settings: applies and validates changes to the settings of a queue.
@@ -25877,6 +24752,65 @@ $$;
 
 comment on function _cancel_batch is 'Private: cancels those of the given jobs that still match a filter, with their descendants.';
 
+-- _cancel_locked: cancels jobs that the caller has locked, and returns the count. The ids must
+-- include all live descendants.
+--
+-- Locks:  as _finish_jobs.
+-- Raises: nothing.
+create or replace function _cancel_locked(ids bigint[])
+returns bigint
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  ended job[];
+begin
+  with removed as (
+    delete from job j where j.id = any (ids) returning j
+  )
+  select array_agg(r.j) into ended from removed r;
+  if ended is null then
+    return 0::bigint;
+  end if;
+  perform _finish_jobs(ended, 'cancelled');
+  return cardinality(ended)::bigint;
+end
+$$;
+
+comment on function _cancel_locked is 'Private: cancels jobs that the caller has locked, and returns the count. The ids must include all live descendants.';
+
+-- _cancel_subtree: cancels a job and its descendants, and returns the count. Returns null and
+-- changes nothing if there are descendants and cascade is false.
+--
+-- Locks:  as _lock_jobs and _cancel_locked.
+-- Raises: nothing.
+create or replace function _cancel_subtree(job_id bigint, cascade boolean)
+returns bigint
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  locked bigint[];
+begin
+  if cascade or cardinality(_subtree_ids(array[job_id])) <= 1 then
+    locked := _lock_jobs(array[job_id], descendants => cascade);
+    -- The job can gain a child until it is locked.
+    if cascade or cardinality(_subtree_ids(locked)) <= 1 then
+      return _cancel_locked(locked);
+    end if;
+  end if;
+  return null;
+end
+$$;
+
+comment on function _cancel_subtree is 'Private: cancels a job and its descendants, and returns the count. Returns null and changes nothing if there are descendants and cascade is false.';
+
 -- _change_dead_batch: redrives, replays or discards those of the given dead jobs or dead letters
 -- that still match a filter.
 --
@@ -26025,6 +24959,201 @@ $$;
 
 comment on function _filter_run_time is 'Private: returns the time that the key new_run_at or new_delay of a filter specifies.';
 
+-- _ids_to_lock: returns the live jobs, and optionally their descendants, in the order of
+-- _subtree_ids.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _ids_to_lock(ids bigint[], descendants boolean)
+returns bigint[]
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  return case when descendants then _subtree_ids(ids) else array(
+    select j.id
+    from job j
+    where j.id = any (ids)
+    order by case when j.turn = _turn_parked_dependency() then -j.id end nulls first, j.id)
+  end;
+end
+$$;
+
+comment on function _ids_to_lock is 'Private: returns the live jobs, and optionally their descendants, in the order of _subtree_ids.';
+
+-- _insert_restored_job: makes a live job from a history row. Returns restored or suspended.
+--
+-- Locks:  as _register_producer, _reset_side_rows and _restore_links.
+-- Raises: as _restore_links.
+-- Notes:  A job that had prerequisites is suspended, because only _cancel_dependent keeps the links
+--         to them. If one of those is still failed, the job is held until that one returns.
+create or replace function _insert_restored_job(ended done_job)
+returns text
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  suspended constant boolean := ended.restore_data ? 'had_prerequisites';
+  has_links constant boolean := exists (select from link l where l.job_id = ended.id);
+  restored job := _job_of_done(ended);
+  settings queue;
+begin
+  select * into settings from queue q where q.version = ended.settings;
+  -- Release 0003 kept the run time of a wait.
+  restored.run_at := _due_before_wait(restored.id, restored.run_at);
+  restored := _reenter_job(
+    restored, 'restore', _register_producer(restored.lane_id), settings.expires_in);
+  perform _reset_side_rows(array[ended.id], options => false);
+  perform _add_lane(restored.lane_id, restored.group_key is not null, has_links and suspended);
+  -- Release 0001 stored no restore_data.
+  if ended.restore_data is null then
+    restored.keep_done := settings.keep_done;
+  end if;
+  restored.waits_for := _failed_dependency(restored.id, restored.on_dead);
+  if suspended then
+    restored.resume_at := restored.run_at;
+    restored.run_at := 'infinity';
+  end if;
+  insert into job overriding system value values (restored.*);
+  if has_links or ended.parent_id is not null
+    or exists (select from link l where l.on_id = ended.id and l.on_id > 0)
+  then
+    perform _restore_links(array[ended.id]);
+  end if;
+  perform _notify_if_idle(ended.queue_id);
+  return case when suspended then 'suspended' else 'restored' end;
+end
+$$;
+
+comment on function _insert_restored_job is 'Private: makes a live job from a history row. Returns restored or suspended.';
+
+-- _live_dead_or_gone: returns the outcome for a job that was not found in history.
+--
+-- Locks:  none.
+-- Raises: as _job_state.
+create or replace function _live_dead_or_gone(job_id bigint)
+returns text
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  return case
+    when _job_state(job_id) <> 'gone' then 'live'
+    when exists (select from dead_job d where d.id = job_id) then 'dead'
+    else 'gone'
+  end;
+end
+$$;
+
+comment on function _live_dead_or_gone is 'Private: returns the outcome for a job that was not found in history.';
+
+-- _lock_jobs: locks live jobs, and optionally their descendants. Returns the ids that it locked.
+--
+-- Locks:  their rows, in the order of _subtree_ids.
+-- Raises: nothing.
+-- Notes:  Other transactions lock the jobs of a tree in other orders. To avoid deadlocks:
+--         1. For a single tree, lock the jobs that are not running before a claim can take them.
+--            A batch does not, because two batches would each get a part of their common jobs.
+--         2. Wait for the others for less than the deadlock timeout. On a timeout, release all
+--            locks and start again. After two seconds, wait normally, because two callers may each
+--            hold an earlier lock that the other needs.
+--         3. Read the jobs again, because a job can gain children or be replaced until locked.
+--         Step 2 needs a subtransaction, so _try_lock_jobs comes first.
+create or replace function _lock_jobs(ids bigint[], descendants boolean)
+returns bigint[]
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  caller_timeout constant text := current_setting('lock_timeout');
+  retry_until constant timestamptz := clock_timestamp()
+    + least(nullif(caller_timeout::interval, '0'), interval '2 seconds');
+  may_retry boolean;
+  wanted bigint[] := _ids_to_lock(ids, descendants);
+  locked bigint[];
+begin
+  if _try_lock_jobs(wanted) then
+    locked := wanted;
+    wanted := _ids_to_lock(ids, descendants);
+    if not exists (select unnest(wanted) except select unnest(locked)) then
+      return wanted;
+    end if;
+  end if;
+  loop
+    may_retry := clock_timestamp() < retry_until;
+    begin
+      if may_retry then
+        perform set_config('lock_timeout', concat((100 + random() * 100)::integer, 'ms'), true);
+      end if;
+      locked := '{}'::bigint[];
+      loop
+        wanted := _ids_to_lock(ids, descendants);
+        exit when not exists (select unnest(wanted) except select unnest(locked));
+        perform from job j
+        where descendants and cardinality(ids) = 1 and j.id = any (wanted) and j.lease_until is null
+        for update skip locked;
+        locked := array(
+          select u.id
+          from unnest(wanted) u (id)
+          cross join lateral (select from job j where j.id = u.id for update) x);
+      end loop;
+      perform set_config('lock_timeout', caller_timeout, true);
+      exit;
+    exception when lock_not_available then
+      if not may_retry then
+        raise;
+      end if;
+      -- Lets a waiting transaction take the released locks first.
+      perform pg_sleep(0.01);
+    end;
+  end loop;
+  return wanted;
+end
+$$;
+
+comment on function _lock_jobs is 'Private: locks live jobs, and optionally their descendants. Returns the ids that it locked.';
+
+-- _new_run_time: validates the arguments of reschedule and returns the time that they specify.
+--
+-- Locks:  none.
+-- Raises: as _check_run_time; 22023 unless exactly one argument is given.
+create or replace function _new_run_time(run_at timestamptz, delay interval)
+returns timestamptz
+language plpgsql
+volatile
+set search_path from current
+as $$
+begin
+  if num_nonnulls(run_at, delay) <> 1 then
+    raise exception 'exactly one of run_at and delay is required' using errcode = '22023';
+  end if;
+  perform _check_run_time(run_at, delay);
+  return coalesce(run_at, _now() + _fixed_interval(delay));
+end
+$$;
+
+comment on function _new_run_time is 'Private: validates the arguments of reschedule and returns the time that they specify.';
+
 -- _reschedule_batch: reschedules those of the given jobs that still match a filter.
 --
 -- Locks:  as _lock_jobs and reschedule; none in a dry run.
@@ -26061,6 +25190,86 @@ $$;
 
 comment on function _reschedule_batch is 'Private: reschedules those of the given jobs that still match a filter.';
 
+-- _set_run_time: gives a job without a lease a new run time. The caller has locked its row.
+--
+-- Locks:  a producer's locks in its lane (_register_producer); its rows of postponed_job; as
+--         _unpark_group_jobs.
+-- Raises: nothing.
+-- Notes:  The time is never before the producer's stamp, so it is not below the lane's watermarks.
+--         A job that is suspended, held or parked on a prerequisite stores it in resume_at.
+--         A slot holder keeps its slot and position, as in a retry. Any other grouped job that
+--         moves to the future is queued again, and passes its turn to the next parked job.
+--         Without its rows in postponed_job, _wake_groups leaves the job alone even if the new time
+--         equals the end of its group's pause.
+create or replace function _set_run_time(subject job, wanted timestamptz)
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  stamp constant timestamptz := _register_producer(subject.lane_id);
+  due constant timestamptz := greatest(wanted, stamp);
+  old_position constant timestamptz := coalesce(subject.resume_at, subject.run_at);
+  lifetime interval;
+  times record;
+  items loose_end[];
+begin
+  if due = stamp and coalesce(nullif(subject.run_at, 'infinity'), subject.resume_at) <= stamp then
+    return;
+  end if;
+  if subject.expires_at is not null then
+    -- An imported job can have a deadline that neither it nor its queue has a setting for.
+    lifetime := coalesce(
+      subject.expires_in,
+      (select q.expires_in from queue q where q.version = subject.settings),
+      _fixed_interval(
+        greatest(subject.expires_at - _due_before_wait(subject.id, old_position), '0')));
+  end if;
+
+  if subject.group_key is null then
+    subject.resume_at := null;
+  elsif subject.turn = _turn_holds_slot() or (due = stamp and old_position <= stamp) then
+    subject.resume_at := old_position;
+  elsif subject.run_at < 'infinity' or subject.turn = _turn_parked_group() then
+    items := array[
+      _cleanup_item(subject.id, subject.lane_id, null, subject.group_key, subject.awaited)];
+    subject.run_at := due;
+    subject.resume_at := null;
+    subject.turn := _turn_queued();
+    subject.awaited := null;
+  end if;
+  times := _make_due(subject.run_at, subject.resume_at, due);
+  subject.run_at := times.run_at;
+  subject.resume_at := times.resume_at;
+  update job j
+  set run_at = subject.run_at,
+    resume_at = subject.resume_at,
+    turn = subject.turn,
+    awaited = subject.awaited,
+    expires_at = due + lifetime
+  where j.id = subject.id;
+
+  if subject.group_key is not null then
+    delete from postponed_job p
+    where p.queue_id = _queue_of(subject.lane_id)
+      and p.group_key = subject.group_key
+      and p.run_at > stamp
+      and p.job_id = subject.id;
+    perform _unpark_group_jobs(items);
+  end if;
+  if subject.run_at < 'infinity' then
+    perform _notify_if_idle(_queue_of(subject.lane_id));
+  end if;
+end
+$$;
+
+comment on function _set_run_time is 'Private: gives a job without a lease a new run time. The caller has locked its row.';
+
 -- _still_matching: returns those of the given jobs that match a filter, sorted by id.
 --
 -- Locks:  none.
@@ -26078,6 +25287,137 @@ end
 $$;
 
 comment on function _still_matching is 'Private: returns those of the given jobs that match a filter, sorted by id.';
+
+-- _try_lock_jobs: locks jobs without a subtransaction if it can, and returns whether it locked all.
+--
+-- Locks:  their rows (SKIP LOCKED).
+-- Raises: nothing.
+-- Notes:  Beyond 64 subtransactions, a transaction slows the visibility checks of other sessions.
+--         Without one, however, _lock_jobs cannot release a part of the locks to avoid a deadlock.
+--         For several jobs, this function therefore declines its first 8 calls in a transaction.
+--         A transaction that makes more holds earlier locks that it cannot release either.
+create or replace function _try_lock_jobs(ids bigint[])
+returns boolean
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  counter constant text := _setting_name('declined_locks');
+  declined constant integer := coalesce(nullif(current_setting(counter, true), '')::integer, 0);
+begin
+  if cardinality(ids) > 1 and declined < 8 then
+    perform set_config(counter, (declined + 1)::text, true);
+    return false;
+  end if;
+  return cardinality(ids) = cardinality(array(
+    select j.id from job j where j.id = any (ids) for update skip locked));
+end
+$$;
+
+comment on function _try_lock_jobs is 'Private: locks jobs without a subtransaction if it can, and returns whether it locked all.';
+
+-- cancel: cancels a job, even if it is running.
+--
+-- Locks:  as _cancel_subtree.
+-- Raises: 22023 for nulls.
+-- Notes:  The job is recorded in history if its queue keeps any. The loop retries if a producer
+--         replaces the job concurrently.
+create or replace function cancel(job_id bigint, cascade boolean default false)
+returns text
+language plpgsql
+volatile
+security definer
+set search_path from current
+as $$
+declare
+  cancelled bigint;
+begin
+  perform _check_caller('cancel');
+  if cascade is null then
+    raise exception 'cascade must not be null' using errcode = '22023';
+  end if;
+  loop
+    cancelled := _cancel_subtree(job_id, cascade);
+    if cancelled is null then
+      return 'has children';
+    elsif cancelled > 0 then
+      return 'cancelled';
+    end if;
+    exit when _job_state(job_id) = 'gone';
+  end loop;
+  return 'gone';
+end
+$$;
+
+comment on function cancel is $comment$
+Cancels a job, even if it is running.
+
+Returns `cancelled`, or `gone` if there is no such live job. Returns `has children` and changes
+nothing if the job has unfinished children and `cascade` is false.
+
+If the job is running, its next `heartbeat` or `ack` returns `gone`.
+
+Arguments:
+  job_id: The job to cancel.
+  cascade: Whether to cancel its descendants too.
+
+Errors: 22023.
+
+Example:
+  select pgq_sql.cancel(job_id => 2);
+  -- cancelled
+$comment$;
+
+-- cancel_tree: cancels the whole tree that a job belongs to.
+--
+-- Locks:  as _cancel_subtree.
+-- Raises: 22023 for null.
+-- Notes:  If the root no longer exists, cancels the given job and its descendants.
+create or replace function cancel_tree(job_id bigint)
+returns bigint
+language plpgsql
+volatile
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  root bigint;
+begin
+  perform _check_caller('cancel_tree');
+  if job_id is null then
+    raise exception 'job_id must not be null' using errcode = '22023';
+  end if;
+  select (select r.id from job r where r.id = j.tree_id) into root
+  from job j
+  where j.id = cancel_tree.job_id;
+  return _cancel_subtree(coalesce(root, job_id), cascade => true);
+end
+$$;
+
+comment on function cancel_tree is $comment$
+Cancels all live jobs of a tree, including running ones.
+
+Returns the number of jobs cancelled, or 0 if there is no such live job.
+
+Arguments:
+  job_id: Any live job of the tree.
+
+Errors: 22023.
+
+Example:
+  select pgq_sql.enqueue('emails', parent_id => 2);
+  select pgq_sql.cancel_tree(job_id => 2);
+  -- 2
+$comment$;
 
 -- change_jobs: applies an action to the next batch of the jobs that match a filter.
 --
@@ -26179,6 +25519,666 @@ Example:
   select job_id, outcome
   from pgq_sql.change_jobs('cancel', '{"queue": "emails", "state": "ready"}');
   -- 2 | cancelled
+$comment$;
+
+-- dead_letter_job: dead-letters a job that is not running, and its descendants.
+--
+-- Locks:  as _lock_jobs, _record_errors and _dead_letter_jobs.
+-- Raises: 22023 for a null job_id.
+-- Notes:  A job that is already running is not locked, so that its worker does not wait.
+create or replace function dead_letter_job(job_id bigint, error text default 'failed')
+returns text
+language plpgsql
+volatile
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  perform _check_caller('dead_letter_job');
+  perform _apply_job_replacement(job_id);
+  if _job_state(job_id) = 'running' then
+    return 'running';
+  end if;
+  if not job_id = any (_lock_jobs(array[job_id], descendants => true)) then
+    return 'gone';
+  elsif _job_state(job_id) = 'running' then
+    return 'running';
+  end if;
+  perform _record_errors(array[job_id], array[error]) where error is not null;
+  perform _dead_letter_jobs(array[job_id], 'failed', array[error]);
+  return 'dead';
+end
+$$;
+
+comment on function dead_letter_job is $comment$
+Dead-letters a ready, scheduled, waiting or suspended job without a claim.
+
+The effects on the job's group, tree and dedup key are those of `dead_letter`.
+
+Returns `dead`, or `gone` if there is no such live job. Returns `running` and changes nothing if the
+job is running. A job with an expired lease counts as running until it is swept.
+
+Arguments:
+  job_id: The job to dead-letter.
+  error: The error to record. Null keeps the job's last error.
+
+Errors: 22023.
+
+Example:
+  select pgq_sql.dead_letter_job(job_id => 2, error => 'the account was closed');
+  -- dead
+$comment$;
+
+-- discard_done: deletes a done or cancelled job and its error history.
+--
+-- Locks:  the history row; as _delete_side_rows.
+-- Raises: 22023 for null.
+create or replace function discard_done(job_id bigint)
+returns text
+language plpgsql
+volatile
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  perform _check_caller('discard_done');
+  if not _delete_done_job(job_id) then
+    return _live_dead_or_gone(job_id);
+  end if;
+  perform _delete_side_rows(array[job_id]);
+  return 'discarded';
+end
+$$;
+
+comment on function discard_done is $comment$
+Permanently deletes a done or cancelled job, with its result and error history.
+
+An open dedup window stays open, and a live parent can still read the result.
+
+Returns `discarded`, or `gone` if the job is not stored. Returns `live` or `dead` and changes
+nothing if the job is in that state.
+
+Arguments:
+  job_id: The job to delete.
+
+Errors: 22023.
+
+Example:
+  select pgq_sql.discard_done(job_id => 4);
+  -- discarded
+$comment$;
+
+-- pause_children: suspends the children of a job.
+--
+-- Locks:  as suspend, for each.
+-- Raises: 22023 for null.
+-- Notes:  Running children are not suspended, because sweeps could not find their expired leases.
+create or replace function pause_children(job_id bigint)
+returns bigint
+language plpgsql
+volatile
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set enable_hashjoin = off
+set enable_mergejoin = off
+set jit = off
+as $$
+#variable_conflict use_column
+declare
+  children bigint[];
+begin
+  perform _check_caller('pause_children');
+  if pause_children.job_id is null then
+    raise exception 'job_id must not be null' using errcode = '22023';
+  end if;
+  select array_agg(j.id order by j.id) into children
+  from link l
+  cross join lateral (select * from job x where x.id = l.on_id offset 0) j
+  where l.job_id = pause_children.job_id
+    and l.child
+    and j.lease_until is null
+    and (j.run_at < 'infinity' or _is_parked(j.turn));
+  return (select count(*) from unnest(children) c (id) where suspend(c.id) = 'suspended');
+end
+$$;
+
+comment on function pause_children is $comment$
+Suspends the children of a job that are not running.
+
+They stay suspended until `resume_children` or `resume`. Returns the number suspended.
+
+Arguments:
+  job_id: The parent.
+
+Errors: 22023.
+
+Example:
+  select pgq_sql.enqueue('emails', parent_id => 2);
+  select pgq_sql.pause_children(job_id => 2);
+  -- 1
+$comment$;
+
+-- promote: makes a scheduled job ready now.
+--
+-- Locks:  the job's row; a producer's locks in its lane (_register_producer).
+-- Raises: 22023 for null.
+-- Notes:  The loop retries if the job is reprioritized or replaced concurrently, because the
+--         transaction must be registered in the job's current lane.
+create or replace function promote(job_id bigint)
+returns text
+language plpgsql
+volatile
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  lane bigint;
+  stamp timestamptz;
+  state text;
+begin
+  perform _check_caller('promote');
+  perform _apply_job_replacement(job_id);
+  state := _job_state(job_id);
+  while state = 'scheduled' loop
+    lane := (select j.lane_id from job j where j.id = promote.job_id);
+    stamp := _register_producer(lane);
+    update job j
+    set (run_at, resume_at) = (select * from _make_due(j.run_at, j.resume_at, stamp))
+    where j.id = promote.job_id
+      and j.lane_id = lane
+      and j.lease_until is null
+      and j.run_at < 'infinity'
+      and j.run_at > stamp;
+    if found then
+      perform _notify_if_idle(_queue_of(lane));
+      if _is_in_wait(job_id) then
+        raise notice 'job % still waits', job_id
+          using hint = 'It runs now and returns to its wait. Send a signal to end the wait.';
+      end if;
+      return 'promoted';
+    end if;
+    state := _job_state(job_id);
+  end loop;
+  return state;
+end
+$$;
+
+comment on function promote is $comment$
+Makes a job that is waiting for its run time or retry ready now.
+
+Returns `promoted`, or the job's state if it was not scheduled: `ready`, `waiting`, `running`,
+`suspended` or `gone`. A job with an expired lease counts as running until it is swept.
+
+A wait or sleep does not end: the job runs and waits again, which a notice reports. `get_waits`
+lists the signals that end it.
+
+Arguments:
+  job_id: The scheduled job.
+
+Errors: 22023.
+
+Example:
+  select pgq_sql.reschedule(job_id => 2, delay => '1 hour');
+  select pgq_sql.promote(job_id => 2);
+  -- promoted
+$comment$;
+
+-- release_dedup_key: frees a dedup key without changing the job that holds it.
+--
+-- Locks:  the key's row; as _apply_replacement.
+-- Raises: 22023 for nulls; JQ001 no such queue.
+-- Notes:  The job keeps its dedup_key column, as after _transfer_key. Ending it does not affect the
+--         next holder, because _release_keys compares the job id.
+create or replace function release_dedup_key(queue text, dedup_key text)
+returns boolean
+language plpgsql
+volatile
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  target_id bigint;
+  released dedup;
+begin
+  perform _check_caller('release_dedup_key');
+  target_id := (_find_queue(queue)).id;
+  if dedup_key is null then
+    raise exception 'dedup_key must not be null' using errcode = '22023';
+  end if;
+  -- This transaction's earlier replacements apply to the old holder, and its later ones do not.
+  perform _apply_replacement(target_id, dedup_key);
+  update replacement r
+  set job_row = null
+  where r.ctid = (select l.row_id from _last_replacement(target_id, dedup_key) l);
+
+  delete from dedup d
+  where d.queue_id = target_id and d.key = dedup_key collate "C"
+  returning d.* into released;
+  return coalesce(released.until > _now(), _can_run(released.job_id));
+end
+$$;
+
+comment on function release_dedup_key is $comment$
+Frees a dedup key and ends its window.
+
+The next `enqueue` with the key inserts a job. The job that held the key is not changed. Returns
+false if the key was not held.
+
+Arguments:
+  queue: The name of the queue.
+  dedup_key: The key to free.
+
+Errors: JQ001, 22023.
+
+Example:
+  select pgq_sql.enqueue('emails', dedup_key => 'digest:42', dedup_for => '1 day');
+  select pgq_sql.release_dedup_key('emails', 'digest:42');
+  -- t
+$comment$;
+
+-- reprioritize: changes the priority of a job that is not running.
+--
+-- Locks:  the job's row; a producer's locks in the new lane (_register_producer).
+-- Raises: 22023 for nulls and a priority out of range.
+-- Notes:  A ready job gets a new run_at, because claims do not scan behind the watermark of its new
+--         lane. A running job cannot move: its retry would enter a lane in which the worker is not
+--         registered. The loop retries if a producer replaces the job concurrently.
+create or replace function reprioritize(job_id bigint, priority integer)
+returns text
+language plpgsql
+volatile
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  lane bigint;
+  before bigint;
+  ordered boolean;
+  linked boolean;
+  stamp timestamptz;
+begin
+  perform _check_caller('reprioritize');
+  perform _apply_job_replacement(job_id);
+  if priority is null or priority not between -32768 and 32767 then
+    raise exception 'priority is out of range'
+      using errcode = '22023',
+        detail = format('priority = %s', priority),
+        hint = 'The range is -32768 to 32767; higher runs first.';
+  end if;
+  loop
+    select _lane_id(_queue_of(j.lane_id), priority), j.lane_id, j.group_key is not null,
+      coalesce(j.linked, false)
+    into lane, before, ordered, linked
+    from job j where j.id = reprioritize.job_id and j.lease_until is null;
+    exit when lane is null or lane = before;
+    stamp := _register_producer(lane);
+    perform _add_lane(lane, ordered, linked);
+    update job j
+    set lane_id = lane,
+      run_at = greatest(j.run_at, stamp),
+      resume_at = case when j.turn = _turn_queued() then coalesce(j.resume_at, j.run_at)
+        else j.resume_at end,
+      turn = case when j.turn = _turn_queued() and j.run_at < 'infinity' then _turn_unparked()
+        else j.turn end,
+      awaited = j.awaited or j.turn is not null
+    where j.id = reprioritize.job_id and j.lease_until is null and j.lane_id <> lane;
+    if found then
+      perform _notify_if_idle(_queue_of(lane));
+      return 'reprioritized';
+    end if;
+  end loop;
+  return _job_state(job_id);
+end
+$$;
+
+comment on function reprioritize is $comment$
+Changes the priority of a job that is not running.
+
+A ready job goes behind the ready jobs of its new priority.
+
+Returns `reprioritized`, or the job's state if nothing changed: `running`, `ready`, `scheduled`,
+`waiting`, `suspended` or `gone`. A job with an expired lease counts as running until it is swept.
+
+Arguments:
+  job_id: The job to change.
+  priority: The new priority, -32768 to 32767. Higher runs first.
+
+Errors: 22023.
+
+Example:
+  select pgq_sql.reprioritize(job_id => 2, priority => 10);
+  -- reprioritized
+$comment$;
+
+-- reschedule: changes the run time of a job that is not running.
+--
+-- Locks:  the job's row; a producer's locks in its lane (_register_producer); as _set_run_time.
+-- Raises: as _new_run_time; 22023 if job_id is null.
+-- Notes:  The loop retries if a producer replaces the job concurrently.
+create or replace function reschedule(
+  job_id bigint,
+  run_at timestamptz default null,
+  delay interval default null
+)
+returns text
+language plpgsql
+volatile
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  wanted timestamptz;
+  subject job;
+  state text;
+begin
+  perform _check_caller('reschedule');
+  wanted := _new_run_time(run_at, delay);
+  perform _apply_job_replacement(job_id);
+  loop
+    select j.* into subject
+    from job j where j.id = reschedule.job_id and j.lease_until is null
+    for no key update;
+    if found then
+      perform _set_run_time(subject, wanted);
+      return 'rescheduled';
+    end if;
+    state := _job_state(job_id);
+    exit when state in ('running', 'gone');
+  end loop;
+  return state;
+end
+$$;
+
+comment on function reschedule is $comment$
+Changes the run time of a job that is not running.
+
+Pass exactly one of `run_at` and `delay`. The job's `expires_in` counts from the new time. A job
+that is suspended or waits for another job stays so. A job that holds a slot of its group keeps it;
+any other joins its group at the new time.
+
+Returns `rescheduled`, `running` or `gone`. A job with an expired lease counts as running until it
+is swept.
+
+Arguments:
+  job_id: The job to change.
+  run_at: The new run time. A past time means now, and does not change a job that is already due.
+  delay: The new run time as an interval from now, 0 to 9007199254740 ms.
+
+Errors: 22023.
+
+Example:
+  select pgq_sql.reschedule(job_id => 2, delay => '1 hour');
+  -- rescheduled
+$comment$;
+
+-- restore_job: moves a cancelled job from history back to its queue.
+--
+-- Locks:  the history row; as _resolve_key and _insert_restored_job.
+-- Raises: 22023 for null; JQ001 if the job's queue was dropped; JQ003 if its parent has ended.
+-- Notes:  The history row is locked before the key, so that only one caller reserves the key.
+create or replace function restore_job(job_id bigint)
+returns text
+language plpgsql
+volatile
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  ended done_job;
+  target queue;
+begin
+  perform _check_caller('restore_job');
+  select * into ended from done_job d where d.id = job_id and d.keep_until > _now() for update;
+  if not found then
+    select * into ended
+    from done_job_legacy d where d.id = job_id and d.keep_until > _now()
+    for update;
+  end if;
+  if not found then
+    return _live_dead_or_gone(job_id);
+  elsif ended.outcome = 'acked' then
+    return 'done';
+  elsif ended.restore_data ? 'resubmitted' then
+    return 'duplicate';
+  end if;
+
+  select * into target from queue q where q.id = ended.queue_id and q.current;
+  if not found then
+    raise exception 'cannot restore a job whose queue was dropped'
+      using errcode = 'JQ001',
+        detail = format('job %s', job_id),
+        hint = 'Enqueue its payload into another queue.';
+  end if;
+  if ended.dedup_key is not null then
+    if (_resolve_key(target, ended.dedup_key, false, windowed => false)).outcome = 'existing' then
+      return 'duplicate';
+    end if;
+    perform _assign_key(target.id, ended.dedup_key, job_id, _now(), null);
+  end if;
+  perform _delete_done_job(job_id);
+  return _insert_restored_job(ended);
+end
+$$;
+
+comment on function restore_job is $comment$
+Returns a cancelled job from `done_jobs` to its queue.
+
+The job has the same id, settings and dedup key, and no attempts used. The function returns
+`restored`, or `suspended` if the job had children or unmet dependencies. After `resume`, such a job
+waits for them again only if `on_dead` had cancelled it. If the job that failed is still dead or
+cancelled, the restored job is held, as with `on_dead => 'hold'`.
+
+The job keeps a future run time, but not its progress or dedup window. Its expiry restarts, and it
+joins the end of its queue and group. Its parent and held dependents wait for it again.
+
+The other results change nothing: `duplicate` if another job holds the dedup key or has taken the
+external id; `live`, `dead` or `done` if the job is not cancelled; and `gone` if it is not stored.
+
+Arguments:
+  job_id: The cancelled job.
+
+Errors: JQ001 (its queue was dropped), JQ003 (its parent has ended), 22023.
+
+Example:
+  select pgq_sql.cancel(job_id => 2);
+  select pgq_sql.restore_job(job_id => 2);
+  -- restored
+$comment$;
+
+-- resume: resumes a suspended job.
+--
+-- Locks:  the job's row; a producer's locks in its lane (_register_producer).
+-- Raises: 22023 for null.
+-- Notes:  The job keeps its position in its group. A job held by on_dead = 'hold' runs despite its
+--         failed dependency. The loop retries as in promote.
+create or replace function resume(job_id bigint)
+returns text
+language plpgsql
+volatile
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  lane bigint;
+  stamp timestamptz;
+  state text := _job_state(job_id);
+begin
+  perform _check_caller('resume');
+  while state = 'suspended' loop
+    lane := (select j.lane_id from job j where j.id = resume.job_id);
+    stamp := _register_producer(lane);
+    update job j
+    set run_at = greatest(j.resume_at, stamp),
+      resume_at = case when j.turn is not null then j.resume_at end,
+      turn = case when j.turn is not null then _turn_unparked() end,
+      on_dead = case when j.waits_for is null then j.on_dead else 'run' end,
+      waits_for = null,
+      awaited = j.turn is not null or j.awaited
+    where j.id = resume.job_id
+      and j.lane_id = lane
+      and j.run_at = 'infinity'
+      and _is_parked(j.turn) is not true;
+    if found then
+      perform _notify_if_idle(_queue_of(lane));
+      return 'resumed';
+    end if;
+    state := _job_state(job_id);
+  end loop;
+  return state;
+end
+$$;
+
+comment on function resume is $comment$
+Resumes a suspended job at its original run time, or now if that has passed.
+
+Returns `resumed`, or the job's state if it was not suspended: `ready`, `scheduled`, `waiting`,
+`running` or `gone`.
+
+Arguments:
+  job_id: The suspended job.
+
+Errors: 22023.
+
+Example:
+  select pgq_sql.suspend(job_id => 2);
+  select pgq_sql.resume(job_id => 2);
+  -- resumed
+$comment$;
+
+-- resume_children: resumes the suspended children of a job.
+--
+-- Locks:  as resume, for each.
+-- Raises: 22023 for null.
+create or replace function resume_children(job_id bigint)
+returns bigint
+language plpgsql
+volatile
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set enable_hashjoin = off
+set enable_mergejoin = off
+set jit = off
+as $$
+#variable_conflict use_column
+declare
+  children bigint[];
+begin
+  perform _check_caller('resume_children');
+  if resume_children.job_id is null then
+    raise exception 'job_id must not be null' using errcode = '22023';
+  end if;
+  select array_agg(j.id order by j.id) into children
+  from link l
+  cross join lateral (select * from job x where x.id = l.on_id offset 0) j
+  where l.job_id = resume_children.job_id
+    and l.child
+    and j.run_at = 'infinity' and _is_parked(j.turn) is not true;
+  return (select count(*) from unnest(children) c (id) where resume(c.id) = 'resumed');
+end
+$$;
+
+comment on function resume_children is $comment$
+Resumes the suspended children of a job, including those suspended individually.
+
+Returns the number resumed.
+
+Arguments:
+  job_id: The parent.
+
+Errors: 22023.
+
+Example:
+  select pgq_sql.enqueue('emails', parent_id => 2);
+  select pgq_sql.pause_children(job_id => 2);
+  select pgq_sql.resume_children(job_id => 2);
+  -- 1
+$comment$;
+
+-- suspend: prevents a job from being claimed until resume.
+--
+-- Locks:  the job's row; as _unpark_group_jobs.
+-- Raises: 22023 for null.
+-- Notes:  run_at becomes infinity, which claims never scan, so suspended jobs do not slow them. The
+--         next job of the group may run. The loop retries if a producer replaces the job
+--         concurrently.
+create or replace function suspend(job_id bigint)
+returns text
+language plpgsql
+volatile
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  state text;
+begin
+  perform _check_caller('suspend');
+  loop
+    if _suspend_job(job_id) then
+      return 'suspended';
+    end if;
+    state := _job_state(job_id);
+    exit when state in ('suspended', 'running', 'gone');
+  end loop;
+  return state;
+end
+$$;
+
+comment on function suspend is $comment$
+Prevents a job from being claimed until `resume`.
+
+The job can still expire. Returns `suspended` (also if it already was), `running` or `gone`. A job
+with an expired lease counts as running until it is swept.
+
+Arguments:
+  job_id: The job to suspend.
+
+Errors: 22023.
+
+Example:
+  select pgq_sql.suspend(job_id => 2);
+  -- suspended
 $comment$;
 
 -- _candidate_groups: returns the keys of the groups that may be the largest of a queue, most likely
@@ -28129,6 +28129,43 @@ $$;
 
 comment on function _check_import is 'Private: checks that the records of an import are complete and consistent with each other.';
 
+-- _check_move: returns the ids of queues that can be moved to another shard together.
+--
+-- Locks:  as _lock_queue_table.
+-- Raises: as _find_queue; JQ004 if the move would separate a queue from a dead-letter queue.
+-- Notes:  pgq router move calls the private functions of this folder as the owner of the schema.
+--         Later releases must keep them, because an older package may run the move.
+create or replace function _check_move(queues text[])
+returns bigint[]
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  ids bigint[];
+  split text;
+begin
+  perform _lock_queue_table();
+  ids := array(select (_find_queue(u.name)).id from unnest(queues) u (name));
+  select format('queue "%s" has used the dead-letter queue "%s"', q.name, d.name) into split
+  from queue q
+  join queue d on d.id = q.dead_letter_queue_id and d.current
+  where (q.id = any (ids)) <> (d.id = any (ids))
+    and (q.current or q.id = any (ids) or exists (
+      select from job j
+      where j.lane_id between _first_lane(q.id) and _last_lane(q.id) and j.lane_id > 0
+        and j.settings = q.version))
+  limit 1;
+  if found then
+    raise exception 'cannot move a queue apart from its dead-letter queue'
+      using errcode = 'JQ004', detail = split, hint = 'Move both queues together.';
+  end if;
+  return ids;
+end
+$$;
+
+comment on function _check_move is 'Private: returns the ids of queues that can be moved to another shard together.';
+
 -- _check_record: validates the fields of one export record; see _record_fields.
 --
 -- Locks:  none.
@@ -28292,6 +28329,111 @@ end
 $$;
 
 comment on function _check_step_record is 'Private: validates the export record of a step, wait or signal.';
+
+-- _delete_moved_queues: drops one of the two copies of moved queues, with its jobs and schedules.
+--
+-- Locks:  as _lock_queue_table and _delete_moved_schedules; the lane locks, exclusively, which
+--         waits for open producers; as _lock_for_move, _delete_side_rows and drop_queue.
+-- Raises: as drop_queue.
+-- Notes:  `copied` has the digests that _lock_for_move returned when the copy was made. `deleted`
+--         counts the live and dead jobs that still have one of them. A job that was added, replaced
+--         or restored since, or has got a step or signal, may exist in this form only here. It
+--         stays as a dead job; `kept` counts these.
+--         new_shard is null if the move is being undone.
+create or replace function _delete_moved_queues(
+  queue_ids bigint[],
+  copied bigint[],
+  new_shard integer
+)
+returns table (deleted bigint, kept bigint)
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  names text[];
+  unfinished bigint[];
+  finished bigint[];
+begin
+  perform _lock_queue_table();
+  names := array(select q.name from queue q where q.id = any (queue_ids) and q.current);
+  perform _delete_moved_schedules(names);
+  perform pg_advisory_xact_lock(_lane_lock_key(l.id))
+  from lane l
+  where _queue_of(l.id) = any (queue_ids);
+
+  -- A join could be planned as a nested loop.
+  unfinished := array(
+    select max(u.job_id)
+    from (select * from _lock_for_move(queue_ids) union all select null, unnest(copied)) u
+    group by u.digest
+    having count(*) > 1);
+  with live as (
+    delete from job j where j.id = any (unfinished) returning j.id
+  ), dead as (
+    delete from dead_job d where d.id = any (unfinished) returning d.id
+  ), done as (
+    delete from done_job d where d.queue_id = any (queue_ids) returning d.id
+  ), legacy as (
+    delete from done_job_legacy d where d.queue_id = any (queue_ids) returning d.id
+  )
+  select array(table live union all table dead), array(table done union all table legacy)
+  into unfinished, finished;
+  if new_shard is not null then
+    -- get_result also finds a job through the error history of its dead letter.
+    perform _record_moved_jobs(array(
+      select unnest(unfinished || finished)
+      union
+      select e.failed_job_id from job_error e where e.job_id = any (unfinished || finished)
+    ), new_shard);
+  end if;
+  perform _delete_side_rows(unfinished || finished);
+  delete from job_external_id x where x.queue_id = any (queue_ids);
+
+  update queue q set dead_letter_queue_id = null where q.id = any (queue_ids);
+  perform _dead_letter_jobs(array(
+    select j.id
+    from unnest(queue_ids) q (id)
+    join job j on j.lane_id between _first_lane(q.id) and _last_lane(q.id) and j.lane_id > 0
+    order by j.id
+    for update of j), 'queue dropped');
+  perform drop_queue(n) from unnest(names) n;
+  return query
+  select cardinality(unfinished)::bigint, count(*)
+  from dead_job d
+  where d.queue_id = any (queue_ids);
+end
+$$;
+
+comment on function _delete_moved_queues is 'Private: drops one of the two copies of moved queues, with its jobs and schedules.';
+
+-- _delete_moved_schedules: deletes the schedules of queues that another shard now has.
+--
+-- Locks:  as unschedule; the rows of schedule_declaration.
+-- Raises: nothing.
+-- Notes:  A declaration stays if it also names a queue or a schedule that remains here.
+create or replace function _delete_moved_schedules(queues text[])
+returns void
+language plpgsql
+volatile
+set search_path from current
+as $$
+#variable_conflict use_variable
+declare
+  names constant text[] := array(
+    select s.name from schedule s where s.queue = any (queues) order by s.name);
+begin
+  perform unschedule(n) from unnest(names) n;
+  delete from pruned_pause p where p.queue = any (queues);
+  delete from schedule_declaration d
+  where (d.schedules && names or d.queues && queues)
+    and not exists (select from schedule s where s.name = any (d.schedules))
+    and not exists (
+      select from queue q where q.current and q.name = any (d.queues) and q.name <> all (queues));
+end
+$$;
+
+comment on function _delete_moved_schedules is 'Private: deletes the schedules of queues that another shard now has.';
 
 -- _export_records: returns the records of the given queues, without the header and the end record.
 --
@@ -28529,6 +28671,38 @@ end
 $$;
 
 comment on function _export_records is 'Private: returns the records of the given queues, without the header and the end record.';
+
+-- _export_schedules: returns the schedules of queues, with their options, owners and declarations.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  The result maps each table to its rows as text, because schedule() would not keep the
+--         next tick.
+create or replace function _export_schedules(queues text[])
+returns jsonb
+language plpgsql
+stable
+set search_path from current
+as $$
+#variable_conflict use_variable
+declare
+  names constant text[] := array(select s.name from schedule s where s.queue = any (queues));
+begin
+  return jsonb_build_object(
+    'schedule', array(select s::text from schedule s where s.name = any (names)),
+    'schedule_option', array(select o::text from schedule_option o where o.schedule = any (names)),
+    'schedule_owner', array(
+      select o::text from schedule_owner o
+      where o.schedule = any (names)
+        or o.state = 'pruned' and o.queues && queues
+          and not exists (select from schedule s where s.name = o.schedule)),
+    'pruned_pause', array(select p::text from pruned_pause p where p.queue = any (queues)),
+    'schedule_declaration', array(
+      select d::text from schedule_declaration d where d.schedules && names or d.queues && queues));
+end
+$$;
+
+comment on function _export_schedules is 'Private: returns the schedules of queues, with their options, owners and declarations.';
 
 -- _exported_jobs: returns the live, dead and unexpired done jobs of the given queues.
 --
@@ -28905,6 +29079,62 @@ $$;
 
 comment on function _import_queues is 'Private: inserts the queue records of an import. Returns the ids of queues that existed.';
 
+-- _import_schedules: stores the result of _export_schedules, after the jobs have been imported.
+--
+-- Locks:  the rows that it writes.
+-- Raises: JQ004 if a schedule with one of the names exists.
+-- Notes:  An export from release 0002 has no owners or declarations.
+create or replace function _import_schedules(exported jsonb)
+returns void
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  moved constant schedule[] := array(
+    select r::schedule from jsonb_array_elements_text(exported -> 'schedule') r);
+  names constant text[] := array(select m.name from unnest(moved) m);
+  taken constant text := (select min(s.name) from schedule s where s.name = any (names));
+begin
+  if taken is not null then
+    raise exception 'a schedule with the same name exists on the target shard'
+      using errcode = 'JQ004', detail = format('schedule "%s"', taken),
+        hint = 'Remove one of the two with unschedule on its shard.';
+  end if;
+  insert into schedule select * from unnest(moved);
+  insert into schedule_option
+  select (r::schedule_option).* from jsonb_array_elements_text(exported -> 'schedule_option') r;
+  -- This shard may remember a pruned schedule of the same name.
+  delete from schedule_owner o where o.schedule = any (names);
+  insert into schedule_owner
+  select o.*
+  from jsonb_array_elements_text(exported -> 'schedule_owner') r,
+    unnest(array[r::schedule_owner]) o
+  where o.schedule = any (names) or not exists (select from schedule s where s.name = o.schedule)
+  on conflict do nothing;
+  delete from pruned_pause p where p.schedule = any (names);
+  insert into pruned_pause
+  select p.*
+  from jsonb_array_elements_text(exported -> 'pruned_pause') r, unnest(array[r::pruned_pause]) p
+  where not exists (select from schedule s where s.name = p.schedule)
+  on conflict do nothing;
+  -- A list that either shard has seen replaced must remain an older list.
+  insert into schedule_declaration as d
+  select (r::schedule_declaration).*
+  from jsonb_array_elements_text(exported -> 'schedule_declaration') r
+  on conflict (application, digest) do update
+  set replaced_at = excluded.replaced_at, refused_at = excluded.refused_at
+  where d.replaced_at is null;
+  -- A schedule that skips overlapping ticks needs the new id of its last job.
+  update schedule s
+  set last_job_id = (
+    select max(j.job_id) from jobs j where j.queue = s.queue and j.headers ->> 'schedule' = s.name)
+  where s.name = any (names);
+end
+$$;
+
+comment on function _import_schedules is 'Private: stores the result of _export_schedules, after the jobs have been imported.';
+
 -- _imported_id: returns the id that the running import has assigned to an id of the export.
 --
 -- Locks:  none.
@@ -28948,6 +29178,32 @@ $$;
 
 comment on function _imported_job is 'Private: converts the record of a live job to a row of job, with the ids of this database.';
 
+-- _job_digest: returns a hash by which a move recognizes a job that it has copied.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  The id is not enough, because a replacement keeps it. Only a job with a dedup key can be
+--         replaced, and a debounce keeps enqueued_at too. A job keeps its hash when it dies.
+--         The router stores these hashes until a move has ended, so later releases must compute the
+--         same values. So must router/_move_shard_0002.py.
+create or replace function _job_digest(
+  job_id bigint,
+  enqueued_at timestamptz,
+  dedup_key text,
+  due_at timestamptz,
+  headers jsonb,
+  payload jsonb
+)
+returns bigint
+language sql
+stable
+return hashtextextended(
+  concat_ws(' ', job_id, extract(epoch from enqueued_at),
+    case when dedup_key is not null then concat(extract(epoch from due_at), headers, payload) end),
+  0);
+
+comment on function _job_digest is 'Private: returns a hash by which a move recognizes a job that it has copied.';
+
 -- _json_field: returns an object with one field, or an empty object if the value is SQL null.
 --
 -- Locks:  none.
@@ -28959,6 +29215,48 @@ stable
 return case when value is null then '{}' else jsonb_build_object(name, value) end;
 
 comment on function _json_field is 'Private: returns an object with one field, or an empty object if the value is SQL null.';
+
+-- _lock_for_move: locks the schedules and the live and dead jobs of queues, and returns the jobs.
+--
+-- Locks:  the rows of schedule, dead_job and job.
+-- Raises: nothing.
+-- Notes:  A tick that fired after this call would be missing from the copy.
+--         The steps are read in a new statement, which sees a signal that the locks waited for.
+create or replace function _lock_for_move(queue_ids bigint[])
+returns table (job_id bigint, digest bigint)
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  ids bigint[];
+  digests bigint[];
+begin
+  perform from schedule s
+  where s.queue in (select q.name from queue q where q.id = any (queue_ids) and q.current)
+  order by s.name
+  for update;
+  with dead as (
+    select d.id, _job_digest(d.id, d.enqueued_at, d.dedup_key, d.run_at, d.headers, d.payload)
+    from dead_job d
+    where d.queue_id = any (queue_ids)
+    order by d.id
+    for update
+  ), live as (
+    select j.id, _job_digest(
+      j.id, j.enqueued_at, j.dedup_key, coalesce(j.resume_at, j.run_at), j.headers, j.payload)
+    from unnest(queue_ids) q (id)
+    join job j on j.lane_id between _first_lane(q.id) and _last_lane(q.id) and j.lane_id > 0
+    order by j.id
+    for update of j
+  )
+  select array_agg(u.id), array_agg(u.hash) into ids, digests
+  from (table dead union all table live) u (id, hash);
+  return query select u.id, u.hash # _steps_digest(u.id) from unnest(ids, digests) u (id, hash);
+end
+$$;
+
+comment on function _lock_for_move is 'Private: locks the schedules and the live and dead jobs of queues, and returns the jobs.';
 
 -- _queue_of_job: returns the queue id of a live or dead job, or null.
 --
@@ -29025,6 +29323,31 @@ end
 $$;
 
 comment on function _record_fields is 'Private: returns the known and the required fields of a type of export record.';
+
+-- _record_moved_jobs: records the shard to which jobs have moved, and deletes old records.
+--
+-- Locks:  the rows of moved_jobs. The caller has called _lock_queue_table.
+-- Raises: nothing.
+create or replace function _record_moved_jobs(ids bigint[], new_shard integer)
+returns void
+language plpgsql
+volatile
+set search_path from current
+as $$
+begin
+  delete from moved_jobs m where m.moved_at < _now() - interval '30 days';
+  insert into moved_jobs (first_id, last_id, shard, moved_at, job_ids)
+  select min(n.id), max(n.id), new_shard, _now(), array_agg(n.id)
+  from (select u.id, row_number() over (order by u.id) as ordinal from unnest(ids) u (id)) n
+  group by n.ordinal / 10000
+  -- A restored backup can use an id again.
+  on conflict (last_id) do update
+  set (first_id, shard, moved_at, job_ids) = (
+    excluded.first_id, excluded.shard, excluded.moved_at, excluded.job_ids);
+end
+$$;
+
+comment on function _record_moved_jobs is 'Private: records the shard to which jobs have moved, and deletes old records.';
 
 -- _skip_stored_jobs: removes from an import the jobs that their queue still has after a purge, and
 -- returns their number.
@@ -29118,6 +29441,34 @@ end
 $$;
 
 comment on function _skip_stored_jobs is 'Private: removes from an import the jobs that their queue still has after a purge, and returns their number.';
+
+-- _steps_digest: returns a hash of a job's steps, waits and signals, or 0 if it has none.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  Values are left out, because they never change. As with _job_digest, later releases must
+--         compute the same hashes.
+create or replace function _steps_digest(job_id bigint)
+returns bigint
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  return (
+    select coalesce(bit_xor(hashtextextended(
+      concat_ws(' ', s.depth, s.is_signal, extract(epoch from s.created_at), s.outcome, s.name), 0
+    )), 0)
+    from job_step s
+    where s.job_id = _steps_digest.job_id);
+end
+$$;
+
+comment on function _steps_digest is 'Private: returns a hash of a job''s steps, waits and signals, or 0 if it has none.';
 
 -- _to_record: converts a row to an export record, without null columns and JSON columns.
 --
@@ -29293,357 +29644,6 @@ Example:
   select * from pgq_sql.import_jobs(lines => (select lines from backup));
 $comment$;
 
--- _check_move: returns the ids of queues that can be moved to another shard together.
---
--- Locks:  as _lock_queue_table.
--- Raises: as _find_queue; JQ004 if the move would separate a queue from a dead-letter queue.
--- Notes:  pgq router move calls the private functions of this folder as the owner of the schema.
---         Later releases must keep them, because an older package may run the move.
-create or replace function _check_move(queues text[])
-returns bigint[]
-language plpgsql
-volatile
-set search_path from current
-as $$
-declare
-  ids bigint[];
-  split text;
-begin
-  perform _lock_queue_table();
-  ids := array(select (_find_queue(u.name)).id from unnest(queues) u (name));
-  select format('queue "%s" has used the dead-letter queue "%s"', q.name, d.name) into split
-  from queue q
-  join queue d on d.id = q.dead_letter_queue_id and d.current
-  where (q.id = any (ids)) <> (d.id = any (ids))
-    and (q.current or q.id = any (ids) or exists (
-      select from job j
-      where j.lane_id between _first_lane(q.id) and _last_lane(q.id) and j.lane_id > 0
-        and j.settings = q.version))
-  limit 1;
-  if found then
-    raise exception 'cannot move a queue apart from its dead-letter queue'
-      using errcode = 'JQ004', detail = split, hint = 'Move both queues together.';
-  end if;
-  return ids;
-end
-$$;
-
-comment on function _check_move is 'Private: returns the ids of queues that can be moved to another shard together.';
-
--- _delete_moved_queues: drops one of the two copies of moved queues, with its jobs and schedules.
---
--- Locks:  as _lock_queue_table and _delete_moved_schedules; the lane locks, exclusively, which
---         waits for open producers; as _lock_for_move, _delete_side_rows and drop_queue.
--- Raises: as drop_queue.
--- Notes:  `copied` has the digests that _lock_for_move returned when the copy was made. `deleted`
---         counts the live and dead jobs that still have one of them. A job that was added, replaced
---         or restored since, or has got a step or signal, may exist in this form only here. It
---         stays as a dead job; `kept` counts these.
---         new_shard is null if the move is being undone.
-create or replace function _delete_moved_queues(
-  queue_ids bigint[],
-  copied bigint[],
-  new_shard integer
-)
-returns table (deleted bigint, kept bigint)
-language plpgsql
-volatile
-set search_path from current
-as $$
-declare
-  names text[];
-  unfinished bigint[];
-  finished bigint[];
-begin
-  perform _lock_queue_table();
-  names := array(select q.name from queue q where q.id = any (queue_ids) and q.current);
-  perform _delete_moved_schedules(names);
-  perform pg_advisory_xact_lock(_lane_lock_key(l.id))
-  from lane l
-  where _queue_of(l.id) = any (queue_ids);
-
-  -- A join could be planned as a nested loop.
-  unfinished := array(
-    select max(u.job_id)
-    from (select * from _lock_for_move(queue_ids) union all select null, unnest(copied)) u
-    group by u.digest
-    having count(*) > 1);
-  with live as (
-    delete from job j where j.id = any (unfinished) returning j.id
-  ), dead as (
-    delete from dead_job d where d.id = any (unfinished) returning d.id
-  ), done as (
-    delete from done_job d where d.queue_id = any (queue_ids) returning d.id
-  ), legacy as (
-    delete from done_job_legacy d where d.queue_id = any (queue_ids) returning d.id
-  )
-  select array(table live union all table dead), array(table done union all table legacy)
-  into unfinished, finished;
-  if new_shard is not null then
-    -- get_result also finds a job through the error history of its dead letter.
-    perform _record_moved_jobs(array(
-      select unnest(unfinished || finished)
-      union
-      select e.failed_job_id from job_error e where e.job_id = any (unfinished || finished)
-    ), new_shard);
-  end if;
-  perform _delete_side_rows(unfinished || finished);
-  delete from job_external_id x where x.queue_id = any (queue_ids);
-
-  update queue q set dead_letter_queue_id = null where q.id = any (queue_ids);
-  perform _dead_letter_jobs(array(
-    select j.id
-    from unnest(queue_ids) q (id)
-    join job j on j.lane_id between _first_lane(q.id) and _last_lane(q.id) and j.lane_id > 0
-    order by j.id
-    for update of j), 'queue dropped');
-  perform drop_queue(n) from unnest(names) n;
-  return query
-  select cardinality(unfinished)::bigint, count(*)
-  from dead_job d
-  where d.queue_id = any (queue_ids);
-end
-$$;
-
-comment on function _delete_moved_queues is 'Private: drops one of the two copies of moved queues, with its jobs and schedules.';
-
--- _delete_moved_schedules: deletes the schedules of queues that another shard now has.
---
--- Locks:  as unschedule; the rows of schedule_declaration.
--- Raises: nothing.
--- Notes:  A declaration stays if it also names a queue or a schedule that remains here.
-create or replace function _delete_moved_schedules(queues text[])
-returns void
-language plpgsql
-volatile
-set search_path from current
-as $$
-#variable_conflict use_variable
-declare
-  names constant text[] := array(
-    select s.name from schedule s where s.queue = any (queues) order by s.name);
-begin
-  perform unschedule(n) from unnest(names) n;
-  delete from pruned_pause p where p.queue = any (queues);
-  delete from schedule_declaration d
-  where (d.schedules && names or d.queues && queues)
-    and not exists (select from schedule s where s.name = any (d.schedules))
-    and not exists (
-      select from queue q where q.current and q.name = any (d.queues) and q.name <> all (queues));
-end
-$$;
-
-comment on function _delete_moved_schedules is 'Private: deletes the schedules of queues that another shard now has.';
-
--- _export_schedules: returns the schedules of queues, with their options, owners and declarations.
---
--- Locks:  none.
--- Raises: nothing.
--- Notes:  The result maps each table to its rows as text, because schedule() would not keep the
---         next tick.
-create or replace function _export_schedules(queues text[])
-returns jsonb
-language plpgsql
-stable
-set search_path from current
-as $$
-#variable_conflict use_variable
-declare
-  names constant text[] := array(select s.name from schedule s where s.queue = any (queues));
-begin
-  return jsonb_build_object(
-    'schedule', array(select s::text from schedule s where s.name = any (names)),
-    'schedule_option', array(select o::text from schedule_option o where o.schedule = any (names)),
-    'schedule_owner', array(
-      select o::text from schedule_owner o
-      where o.schedule = any (names)
-        or o.state = 'pruned' and o.queues && queues
-          and not exists (select from schedule s where s.name = o.schedule)),
-    'pruned_pause', array(select p::text from pruned_pause p where p.queue = any (queues)),
-    'schedule_declaration', array(
-      select d::text from schedule_declaration d where d.schedules && names or d.queues && queues));
-end
-$$;
-
-comment on function _export_schedules is 'Private: returns the schedules of queues, with their options, owners and declarations.';
-
--- _import_schedules: stores the result of _export_schedules, after the jobs have been imported.
---
--- Locks:  the rows that it writes.
--- Raises: JQ004 if a schedule with one of the names exists.
--- Notes:  An export from release 0002 has no owners or declarations.
-create or replace function _import_schedules(exported jsonb)
-returns void
-language plpgsql
-volatile
-set search_path from current
-as $$
-declare
-  moved constant schedule[] := array(
-    select r::schedule from jsonb_array_elements_text(exported -> 'schedule') r);
-  names constant text[] := array(select m.name from unnest(moved) m);
-  taken constant text := (select min(s.name) from schedule s where s.name = any (names));
-begin
-  if taken is not null then
-    raise exception 'a schedule with the same name exists on the target shard'
-      using errcode = 'JQ004', detail = format('schedule "%s"', taken),
-        hint = 'Remove one of the two with unschedule on its shard.';
-  end if;
-  insert into schedule select * from unnest(moved);
-  insert into schedule_option
-  select (r::schedule_option).* from jsonb_array_elements_text(exported -> 'schedule_option') r;
-  -- This shard may remember a pruned schedule of the same name.
-  delete from schedule_owner o where o.schedule = any (names);
-  insert into schedule_owner
-  select o.*
-  from jsonb_array_elements_text(exported -> 'schedule_owner') r,
-    unnest(array[r::schedule_owner]) o
-  where o.schedule = any (names) or not exists (select from schedule s where s.name = o.schedule)
-  on conflict do nothing;
-  delete from pruned_pause p where p.schedule = any (names);
-  insert into pruned_pause
-  select p.*
-  from jsonb_array_elements_text(exported -> 'pruned_pause') r, unnest(array[r::pruned_pause]) p
-  where not exists (select from schedule s where s.name = p.schedule)
-  on conflict do nothing;
-  -- A list that either shard has seen replaced must remain an older list.
-  insert into schedule_declaration as d
-  select (r::schedule_declaration).*
-  from jsonb_array_elements_text(exported -> 'schedule_declaration') r
-  on conflict (application, digest) do update
-  set replaced_at = excluded.replaced_at, refused_at = excluded.refused_at
-  where d.replaced_at is null;
-  -- A schedule that skips overlapping ticks needs the new id of its last job.
-  update schedule s
-  set last_job_id = (
-    select max(j.job_id) from jobs j where j.queue = s.queue and j.headers ->> 'schedule' = s.name)
-  where s.name = any (names);
-end
-$$;
-
-comment on function _import_schedules is 'Private: stores the result of _export_schedules, after the jobs have been imported.';
-
--- _job_digest: returns a hash by which a move recognizes a job that it has copied.
---
--- Locks:  none.
--- Raises: nothing.
--- Notes:  The id is not enough, because a replacement keeps it. Only a job with a dedup key can be
---         replaced, and a debounce keeps enqueued_at too. A job keeps its hash when it dies.
---         The router stores these hashes until a move has ended, so later releases must compute the
---         same values. So must router/_move_shard_0002.py.
-create or replace function _job_digest(
-  job_id bigint,
-  enqueued_at timestamptz,
-  dedup_key text,
-  due_at timestamptz,
-  headers jsonb,
-  payload jsonb
-)
-returns bigint
-language sql
-stable
-return hashtextextended(
-  concat_ws(' ', job_id, extract(epoch from enqueued_at),
-    case when dedup_key is not null then concat(extract(epoch from due_at), headers, payload) end),
-  0);
-
-comment on function _job_digest is 'Private: returns a hash by which a move recognizes a job that it has copied.';
-
--- _lock_for_move: locks the schedules and the live and dead jobs of queues, and returns the jobs.
---
--- Locks:  the rows of schedule, dead_job and job.
--- Raises: nothing.
--- Notes:  A tick that fired after this call would be missing from the copy.
---         The steps are read in a new statement, which sees a signal that the locks waited for.
-create or replace function _lock_for_move(queue_ids bigint[])
-returns table (job_id bigint, digest bigint)
-language plpgsql
-volatile
-set search_path from current
-as $$
-declare
-  ids bigint[];
-  digests bigint[];
-begin
-  perform from schedule s
-  where s.queue in (select q.name from queue q where q.id = any (queue_ids) and q.current)
-  order by s.name
-  for update;
-  with dead as (
-    select d.id, _job_digest(d.id, d.enqueued_at, d.dedup_key, d.run_at, d.headers, d.payload)
-    from dead_job d
-    where d.queue_id = any (queue_ids)
-    order by d.id
-    for update
-  ), live as (
-    select j.id, _job_digest(
-      j.id, j.enqueued_at, j.dedup_key, coalesce(j.resume_at, j.run_at), j.headers, j.payload)
-    from unnest(queue_ids) q (id)
-    join job j on j.lane_id between _first_lane(q.id) and _last_lane(q.id) and j.lane_id > 0
-    order by j.id
-    for update of j
-  )
-  select array_agg(u.id), array_agg(u.hash) into ids, digests
-  from (table dead union all table live) u (id, hash);
-  return query select u.id, u.hash # _steps_digest(u.id) from unnest(ids, digests) u (id, hash);
-end
-$$;
-
-comment on function _lock_for_move is 'Private: locks the schedules and the live and dead jobs of queues, and returns the jobs.';
-
--- _record_moved_jobs: records the shard to which jobs have moved, and deletes old records.
---
--- Locks:  the rows of moved_jobs. The caller has called _lock_queue_table.
--- Raises: nothing.
-create or replace function _record_moved_jobs(ids bigint[], new_shard integer)
-returns void
-language plpgsql
-volatile
-set search_path from current
-as $$
-begin
-  delete from moved_jobs m where m.moved_at < _now() - interval '30 days';
-  insert into moved_jobs (first_id, last_id, shard, moved_at, job_ids)
-  select min(n.id), max(n.id), new_shard, _now(), array_agg(n.id)
-  from (select u.id, row_number() over (order by u.id) as ordinal from unnest(ids) u (id)) n
-  group by n.ordinal / 10000
-  -- A restored backup can use an id again.
-  on conflict (last_id) do update
-  set (first_id, shard, moved_at, job_ids) = (
-    excluded.first_id, excluded.shard, excluded.moved_at, excluded.job_ids);
-end
-$$;
-
-comment on function _record_moved_jobs is 'Private: records the shard to which jobs have moved, and deletes old records.';
-
--- _steps_digest: returns a hash of a job's steps, waits and signals, or 0 if it has none.
---
--- Locks:  none.
--- Raises: nothing.
--- Notes:  Values are left out, because they never change. As with _job_digest, later releases must
---         compute the same hashes.
-create or replace function _steps_digest(job_id bigint)
-returns bigint
-language plpgsql
-stable
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-begin
-  return (
-    select coalesce(bit_xor(hashtextextended(
-      concat_ws(' ', s.depth, s.is_signal, extract(epoch from s.created_at), s.outcome, s.name), 0
-    )), 0)
-    from job_step s
-    where s.job_id = _steps_digest.job_id);
-end
-$$;
-
-comment on function _steps_digest is 'Private: returns a hash of a job''s steps, waits and signals, or 0 if it has none.';
-
 -- job_moved_to: returns the shard to which a job has moved.
 --
 -- Locks:  none.
@@ -29676,6 +29676,30 @@ Example:
   select pgq_sql.job_moved_to(job_id => 2);
   -- null
 $comment$;
+
+-- _begin_sweep: validates a call of sweep or sweep_queue, opens its budget and repairs schedules.
+--
+-- Locks:  as _forget_lost_jobs.
+-- Raises: 22023 if n is null or negative; 25001 if the transaction is not READ COMMITTED.
+create or replace function _begin_sweep(caller text, n integer)
+returns void
+language plpgsql
+volatile
+set search_path from current
+as $$
+begin
+  if n is null or n < 0 then
+    raise exception 'n is % but must be at least 0', coalesce(n::text, 'null')
+      using errcode = '22023';
+  end if;
+  perform _require_read_committed(caller);
+  perform set_config(_setting_name('budget'),
+    jsonb_build_object('rows', n, 'bytes', 65536::bigint * greatest(n, 32))::text, true);
+  perform _forget_lost_jobs();
+end
+$$;
+
+comment on function _begin_sweep is 'Private: validates a call of sweep or sweep_queue, opens its budget and repairs schedules.';
 
 -- _dead_letter_expired: dead-letters as many of these expired jobs as the budget allows, and
 -- returns their number.
@@ -29836,61 +29860,6 @@ $$;
 
 comment on function _expire_oldest_jobs is 'Private: dead-letters up to n expired jobs of any queue and returns their number.';
 
--- _expires_for: returns whether the claims of a queue expire the jobs of a lane before others:
--- those of the queue itself, and those that become its dead letters.
---
--- Locks:  none.
--- Raises: nothing.
-create or replace function _expires_for(queue_id bigint, lane_id bigint)
-returns boolean
-language plpgsql
-stable
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-begin
-  return _queue_of(lane_id) = queue_id or coalesce(queue_id = (
-    select q.dead_letter_queue_id from queue q where q.id = _queue_of(lane_id) and q.current
-  ), false);
-end
-$$;
-
-comment on function _expires_for is 'Private: returns whether the claims of a queue expire the jobs of a lane before others: those of the queue itself, and those that become its dead letters.';
-
--- _expiry_checked_at: returns when this session last finished expiring the jobs of a queue, or
--- -infinity if it has not, or if the clock was set back.
---
--- Locks:  none.
--- Raises: nothing.
--- Notes:  While a snapshot is held, job_expires accumulates entries of finished jobs. A claim
---         therefore continues from this time, less three seconds for open producers.
-create or replace function _expiry_checked_at(queue_id bigint, clock timestamptz)
-returns timestamptz
-language sql
-stable
-return coalesce(nullif(least(
-  to_timestamp(
-    nullif(current_setting(_setting_name('expiry') || '_' || queue_id::text, true), '')::bigint),
-  clock + interval '1 second'), clock + interval '1 second'), '-infinity');
-
-comment on function _expiry_checked_at is 'Private: returns when this session last finished expiring the jobs of a queue, or -infinity if it has not, or if the clock was set back.';
-
--- _record_expiry_check: sets the time that _expiry_checked_at returns, in whole seconds.
---
--- Locks:  none.
--- Raises: nothing.
-create or replace function _record_expiry_check(queue_id bigint, clock timestamptz)
-returns text
-language sql
-volatile
-return set_config(_setting_name('expiry') || '_' || queue_id::text,
-  floor(date_part('epoch', clock))::bigint::text, false);
-
-comment on function _record_expiry_check is 'Private: sets the time that _expiry_checked_at returns, in whole seconds.';
-
 -- _expired_leases_past_head: returns the expired leases among the first n jobs from a lane's head.
 -- A null head means the start of the lane.
 --
@@ -29952,6 +29921,251 @@ end
 $$;
 
 comment on function _expired_leases_past_head is 'Private: returns the expired leases among the first n jobs from a lane''s head. A null head means the start of the lane.';
+
+-- _expires_for: returns whether the claims of a queue expire the jobs of a lane before others:
+-- those of the queue itself, and those that become its dead letters.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _expires_for(queue_id bigint, lane_id bigint)
+returns boolean
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  return _queue_of(lane_id) = queue_id or coalesce(queue_id = (
+    select q.dead_letter_queue_id from queue q where q.id = _queue_of(lane_id) and q.current
+  ), false);
+end
+$$;
+
+comment on function _expires_for is 'Private: returns whether the claims of a queue expire the jobs of a lane before others: those of the queue itself, and those that become its dead letters.';
+
+-- _expiry_checked_at: returns when this session last finished expiring the jobs of a queue, or
+-- -infinity if it has not, or if the clock was set back.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  While a snapshot is held, job_expires accumulates entries of finished jobs. A claim
+--         therefore continues from this time, less three seconds for open producers.
+create or replace function _expiry_checked_at(queue_id bigint, clock timestamptz)
+returns timestamptz
+language sql
+stable
+return coalesce(nullif(least(
+  to_timestamp(
+    nullif(current_setting(_setting_name('expiry') || '_' || queue_id::text, true), '')::bigint),
+  clock + interval '1 second'), clock + interval '1 second'), '-infinity');
+
+comment on function _expiry_checked_at is 'Private: returns when this session last finished expiring the jobs of a queue, or -infinity if it has not, or if the clock was set back.';
+
+-- _maintain_queue: runs the bounded maintenance of one queue during a claim, unless another session
+-- has just done so.
+--
+-- Locks:  as _run_maintenance.
+-- Raises: nothing.
+-- Notes:  A session calls this again after 50 ms (_next_maintenance_at), or in its next claim if
+--         work is left. Its first call in each second sweeps. Seconds begin 50 ms early, so that
+--         schedules fire on time.
+--         A watermark from the last 50 ms shows that maintenance has just run. It must be from the
+--         current second, so that at least one session sweeps in each second.
+--         extra_float_digits keeps the times exact that are stored as text in session settings.
+create or replace function _maintain_queue(queue_id bigint)
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+set extra_float_digits = 1
+as $$
+declare
+  before constant double precision := _next_maintenance_at(queue_id);
+  clock constant double precision := date_part('epoch', _now());
+  this_second constant double precision := floor(clock + 0.05);
+  sweep_due constant boolean := floor(before) <> this_second;
+  next_at double precision := clock + 0.05;
+  lanes_idle boolean;
+begin
+  perform set_config(_setting_name('behind'), '', true) where _head_is_behind();
+  perform
+  from lane l
+  cross join _watermark(l.id) m
+  where l.id between _first_lane(queue_id) and _last_lane(queue_id)
+    and date_part('epoch', m.made_at) between greatest(clock, this_second) - 0.05 and next_at;
+  if before = 0 or not found then
+    -- More than nine lanes may include some for _remove_drained_lanes.
+    select count(*) <= 9 and not bool_or(
+      (m.busy or (m.tail, m.tail_id) < (m.head, m.head_id)) is true or exists (
+        select from job j
+        where j.lane_id = l.id
+          and j.lane_id > 0
+          and (j.run_at, j.id) >= (coalesce(m.tail, '-infinity'), coalesce(m.tail_id, 0))
+          and j.run_at <= to_timestamp(clock)
+        offset 0))
+    into lanes_idle
+    from lane l
+    left join _watermark(l.id) m on m.head <= to_timestamp(clock)
+    where l.id between _first_lane(queue_id) and _last_lane(queue_id);
+    if (sweep_due or not lanes_idle) and _run_maintenance(queue_id, sweep_due, lanes_idle) then
+      next_at := 0;
+    elsif date_part('epoch', _now()) > clock + 0.025 then
+      -- A single consumer needs time to work between long sweeps.
+      next_at := date_part('epoch', _now()) + 0.05;
+    end if;
+  end if;
+  perform set_config(_setting_name('tended') || '_' || queue_id, next_at::text, false);
+end
+$$;
+
+comment on function _maintain_queue is 'Private: runs the bounded maintenance of one queue during a claim, unless another session has just done so.';
+
+-- _next_maintenance_at: returns when this session should next maintain a queue, as Unix time. It
+-- returns 0 before the first time and while work is left.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  The value is a session setting, so the check accesses no table.
+create or replace function _next_maintenance_at(queue_id bigint)
+returns double precision
+language sql
+stable
+return coalesce(nullif(
+  current_setting(concat('pgq_sql.tended_', 'queue'::regclass::oid, '_', queue_id), true),
+  ''), '0')::double precision;
+
+comment on function _next_maintenance_at is 'Private: returns when this session should next maintain a queue, as Unix time. It returns 0 before the first time and while work is left.';
+
+-- _next_queues: returns the ids of up to n queues that have lanes, jobs, dead jobs, rows of
+-- dead_scan or dedup keys. It starts after the given id, and continues with the lowest id when it
+-- has reached the highest.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  Every existing queue has a lane. A dropped queue costs nothing once its rows are gone.
+create or replace function _next_queues(after bigint, n bigint)
+returns bigint[]
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  ids bigint[] := '{}'::bigint[];
+  previous bigint := after;
+  wrapped boolean := false;
+begin
+  while cardinality(ids) < n loop
+    previous := least(
+      (select _queue_of(l.id) from lane l where l.id > _last_lane(previous) order by l.id limit 1),
+      (select _queue_of(j.lane_id) from job j
+       where j.lane_id > _last_lane(previous) and j.lane_id > 0 order by j.lane_id limit 1),
+      (select d.queue_id from dead_job d where d.queue_id > previous order by d.queue_id limit 1),
+      (select s.queue_id from dead_scan s where s.queue_id > previous order by s.queue_id limit 1),
+      (select k.queue_id from dedup k where k.queue_id > previous order by k.queue_id limit 1));
+    exit when wrapped and (previous <= after) is not true;
+    if previous is null then
+      wrapped := true;
+      previous := 0;
+    else
+      ids := ids || previous;
+    end if;
+  end loop;
+  return ids;
+end
+$$;
+
+comment on function _next_queues is 'Private: returns the ids of up to n queues that have lanes, jobs, dead jobs, rows of dead_scan or dedup keys. It starts after the given id, and continues with the lowest id when it has reached the highest.';
+
+-- _nothing_to_sweep: returns true only if a queue has no maintenance due outside its lanes.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  Returns false until the session has run _sweep_batch in this minute, and if a job of any
+--         queue has expired since the session last checked.
+create or replace function _nothing_to_sweep(queue_id bigint, clock timestamptz)
+returns boolean
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  since constant timestamptz := _expiry_checked_at(queue_id, clock) - interval '3 seconds';
+begin
+  return exists (
+    select
+    from queue q
+    where q.id = _nothing_to_sweep.queue_id
+      and q.current
+      and current_setting(_setting_name('errors_swept'), true)
+        = floor(date_part('epoch', clock) / 60)::bigint::text
+      and not exists (
+        select from job j where j.expires_at between since and clock
+        union all
+        select from schedule s where s.queue = q.name and s.due_at <= clock + interval '100 ms'
+        union all
+        select from dead_job d
+        where d.queue_id = q.id
+          and d.dead_at > (select s.dead_after from _dead_scan_start(q.id, clock) s)
+          and d.dead_at < clock - least(q.keep_dead, '2000 years')
+        union all
+        select from dead_purge p where p.queue_id = q.id and p.purge_at < clock
+        union all
+        select from dedup k
+        where k.queue_id = q.id
+          and k.sweep_at <= clock
+          and k.sweep_at >= coalesce(
+            (select m.head from _watermark(_key_cursor_id(q.id)) m where m.head <= clock),
+            '-infinity')
+        union all
+        select from passed_over p where p.queue_id = q.id));
+end
+$$;
+
+comment on function _nothing_to_sweep is 'Private: returns true only if a queue has no maintenance due outside its lanes.';
+
+-- _record_expiry_check: sets the time that _expiry_checked_at returns, in whole seconds.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _record_expiry_check(queue_id bigint, clock timestamptz)
+returns text
+language sql
+volatile
+return set_config(_setting_name('expiry') || '_' || queue_id::text,
+  floor(date_part('epoch', clock))::bigint::text, false);
+
+comment on function _record_expiry_check is 'Private: sets the time that _expiry_checked_at returns, in whole seconds.';
+
+-- _record_sweep: records that a sweep starts now, or that a sweep has left work undone.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _record_sweep(unfinished boolean default false)
+returns bigint
+language sql
+volatile
+set search_path from current
+as $$
+  select setval('last_sweep',
+    floor(date_part('epoch', _now()) * 1000)::bigint * case when unfinished then -1 else 1 end)
+$$;
+
+comment on function _record_sweep is 'Private: records that a sweep starts now, or that a sweep has left work undone.';
 
 -- _repair_job_links: removes stale links and repairs the jobs that they affect. It handles up to n
 -- of each kind and returns the number of jobs repaired.
@@ -30071,6 +30285,159 @@ end
 $$;
 
 comment on function _repair_job_links is 'Private: removes stale links and repairs the jobs that they affect. It handles up to n of each kind and returns the number of jobs repaired.';
+
+-- _run_maintenance: runs the steps of _maintain_queue, and returns whether work is left.
+--
+-- Locks:  as _try_sweep_lock, _sweep_batch and _fire_due_schedules.
+-- Raises: nothing. A step that fails, or waits 100 ms for a lock, is rolled back and the claim
+--         continues. Leases are still recovered if possible. The session gets a warning and skips
+--         maintenance for a second; sweep raises the error itself.
+-- Notes:  Unless the lanes are idle and there is nothing else to sweep:
+--         1. Advance the watermarks, because the sweep scans below them. Stop if a head is still
+--            within a run of expired jobs.
+--         2. Stop unless sweep_due is true or a lane is due.
+--         3. Sweep the queue and fire its schedules, within the budget of _open_claim_budget.
+--         This order lets the first claim after any pause recover an expired lease.
+--         Above READ COMMITTED nothing is done, because a watermark could pass jobs that the
+--         snapshot does not see. Such callers depend on other claims or on sweep.
+create or replace function _run_maintenance(queue_id bigint, sweep_due boolean, lanes_idle boolean)
+returns boolean
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+set lock_timeout = '100 ms'
+as $$
+declare
+  clock constant timestamptz := _now();
+  until constant double precision := date_part('epoch', clock) + 0.05;
+  failed_at constant text := _setting_name(concat('failed_', queue_id));
+  unfinished boolean := false;
+  failure text;
+begin
+  if coalesce(current_setting(_setting_name('timeline'), true), '') = '' then
+    perform _handle_failover();
+  end if;
+  -- test point: maintenance isolation check
+  if current_setting('transaction_isolation') <> 'read committed'
+    or until - nullif(current_setting(failed_at, true), '')::double precision between 0 and 1
+  then
+    return false;
+  end if;
+  begin
+    if lanes_idle and _nothing_to_sweep(queue_id, clock) then
+      perform _record_expiry_check(queue_id, clock);
+      return false;
+    end if;
+  exception when others then
+    failure := sqlerrm;
+  end;
+  begin
+    perform _advance_watermarks(queue_id);
+    if _head_is_behind() then
+      return true;
+    end if;
+  exception when others then
+    failure := sqlerrm;
+  end;
+  if (sweep_due or exists (
+      select
+      from lane l
+      cross join _watermark(l.id) m
+      where l.id between _first_lane(queue_id) and _last_lane(queue_id)
+        and (m.tail, m.tail_id) < (m.head, m.head_id)
+        and not m.sweep_at between clock and clock + interval '1 hour'))
+    and _try_sweep_lock(queue_id, floor(until))
+  then
+    perform _open_claim_budget();
+    begin
+      unfinished := _sweep_batch(queue_id, 1000);
+    exception when others then
+      failure := sqlerrm;
+      begin
+        perform _sweep_lanes(queue_id, 1000);
+      exception when others then
+        null;
+      end;
+    end;
+    begin
+      if (_fire_due_schedules(100, queue_id)).unfinished then
+        unfinished := true;
+      end if;
+    exception when others then
+      failure := sqlerrm;
+    end;
+  end if;
+  if failure is not null then
+    perform set_config(failed_at, until::text, false);
+    raise warning 'queue maintenance failed: %', failure
+      using errcode = 'JQ004', hint = 'Call sweep() to see the whole error.';
+  end if;
+  return unfinished;
+end
+$$;
+
+comment on function _run_maintenance is 'Private: runs the steps of _maintain_queue, and returns whether work is left.';
+
+-- _sweep_batch: sweeps a queue for a claim, and returns whether a task stopped at its limit.
+--
+-- Locks:  as _park_group_backlog, _remove_drained_lanes, _sweep_queue, _sweep_errors and
+--         _sweep_external_ids.
+-- Raises: nothing.
+-- Notes:  First parks a group backlog that stalls the head, since it would hide expired leases.
+--         The unpark of a locked job is deferred again, so that task continues only if it shrinks
+--         or has too many rows to count.
+--         Errors, run limits and external ids are not indexed by queue, so it checks at most
+--         100 of each. A session does so once a minute, because the scan passes all deleted rows
+--         that a held snapshot can see.
+create or replace function _sweep_batch(queue_id bigint, n integer)
+returns boolean
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  most_counted constant bigint := 10::bigint * n;
+  deferred constant bigint := _count_deferred_unparks(queue_id, most_counted);
+  errors_swept constant text := _setting_name('errors_swept');
+  this_minute constant text := floor(date_part('epoch', _now()) / 60)::bigint::text;
+  target queue;
+  batch constant integer := least(n, 100);
+begin
+  if _head_is_stalled(queue_id, _now()) then
+    select * into target from queue q where q.id = _sweep_batch.queue_id and q.current;
+    perform _park_group_backlog(target, 100);
+  end if;
+  perform _spend_budget('lanes', _remove_drained_lanes(queue_id, (_budget_left('lanes')).n));
+  -- test point: maintenance sweep
+  perform _sweep_queue(queue_id, n);
+  if current_setting(errors_swept, true) is distinct from this_minute then
+    if (_budget_left('shared')).n = 0 then
+      return true;
+    end if;
+    perform _spend_budget('shared', batch);
+    if _sweep_side_rows(batch) then
+      return true;
+    end if;
+    perform set_config(errors_swept, this_minute, false);
+  end if;
+  if deferred > n then
+    if deferred = most_counted or deferred > _count_deferred_unparks(queue_id, deferred) then
+      return true;
+    end if;
+  end if;
+  return _budget_is_spent();
+end
+$$;
+
+comment on function _sweep_batch is 'Private: sweeps a queue for a claim, and returns whether a task stopped at its limit.';
 
 -- _sweep_dropped_queue: dead-letters up to n jobs of a dropped queue and returns their number.
 --
@@ -30323,373 +30690,6 @@ end
 $$;
 
 comment on function _sweep_lanes is 'Private: recovers expired leases and late commits in the lanes of a queue.';
-
--- _begin_sweep: validates a call of sweep or sweep_queue, opens its budget and repairs schedules.
---
--- Locks:  as _forget_lost_jobs.
--- Raises: 22023 if n is null or negative; 25001 if the transaction is not READ COMMITTED.
-create or replace function _begin_sweep(caller text, n integer)
-returns void
-language plpgsql
-volatile
-set search_path from current
-as $$
-begin
-  if n is null or n < 0 then
-    raise exception 'n is % but must be at least 0', coalesce(n::text, 'null')
-      using errcode = '22023';
-  end if;
-  perform _require_read_committed(caller);
-  perform set_config(_setting_name('budget'),
-    jsonb_build_object('rows', n, 'bytes', 65536::bigint * greatest(n, 32))::text, true);
-  perform _forget_lost_jobs();
-end
-$$;
-
-comment on function _begin_sweep is 'Private: validates a call of sweep or sweep_queue, opens its budget and repairs schedules.';
-
--- _maintain_queue: runs the bounded maintenance of one queue during a claim, unless another session
--- has just done so.
---
--- Locks:  as _run_maintenance.
--- Raises: nothing.
--- Notes:  A session calls this again after 50 ms (_next_maintenance_at), or in its next claim if
---         work is left. Its first call in each second sweeps. Seconds begin 50 ms early, so that
---         schedules fire on time.
---         A watermark from the last 50 ms shows that maintenance has just run. It must be from the
---         current second, so that at least one session sweeps in each second.
---         extra_float_digits keeps the times exact that are stored as text in session settings.
-create or replace function _maintain_queue(queue_id bigint)
-returns void
-language plpgsql
-volatile
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-set extra_float_digits = 1
-as $$
-declare
-  before constant double precision := _next_maintenance_at(queue_id);
-  clock constant double precision := date_part('epoch', _now());
-  this_second constant double precision := floor(clock + 0.05);
-  sweep_due constant boolean := floor(before) <> this_second;
-  next_at double precision := clock + 0.05;
-  lanes_idle boolean;
-begin
-  perform set_config(_setting_name('behind'), '', true) where _head_is_behind();
-  perform
-  from lane l
-  cross join _watermark(l.id) m
-  where l.id between _first_lane(queue_id) and _last_lane(queue_id)
-    and date_part('epoch', m.made_at) between greatest(clock, this_second) - 0.05 and next_at;
-  if before = 0 or not found then
-    -- More than nine lanes may include some for _remove_drained_lanes.
-    select count(*) <= 9 and not bool_or(
-      (m.busy or (m.tail, m.tail_id) < (m.head, m.head_id)) is true or exists (
-        select from job j
-        where j.lane_id = l.id
-          and j.lane_id > 0
-          and (j.run_at, j.id) >= (coalesce(m.tail, '-infinity'), coalesce(m.tail_id, 0))
-          and j.run_at <= to_timestamp(clock)
-        offset 0))
-    into lanes_idle
-    from lane l
-    left join _watermark(l.id) m on m.head <= to_timestamp(clock)
-    where l.id between _first_lane(queue_id) and _last_lane(queue_id);
-    if (sweep_due or not lanes_idle) and _run_maintenance(queue_id, sweep_due, lanes_idle) then
-      next_at := 0;
-    elsif date_part('epoch', _now()) > clock + 0.025 then
-      -- A single consumer needs time to work between long sweeps.
-      next_at := date_part('epoch', _now()) + 0.05;
-    end if;
-  end if;
-  perform set_config(_setting_name('tended') || '_' || queue_id, next_at::text, false);
-end
-$$;
-
-comment on function _maintain_queue is 'Private: runs the bounded maintenance of one queue during a claim, unless another session has just done so.';
-
--- _next_maintenance_at: returns when this session should next maintain a queue, as Unix time. It
--- returns 0 before the first time and while work is left.
---
--- Locks:  none.
--- Raises: nothing.
--- Notes:  The value is a session setting, so the check accesses no table.
-create or replace function _next_maintenance_at(queue_id bigint)
-returns double precision
-language sql
-stable
-return coalesce(nullif(
-  current_setting(concat('pgq_sql.tended_', 'queue'::regclass::oid, '_', queue_id), true),
-  ''), '0')::double precision;
-
-comment on function _next_maintenance_at is 'Private: returns when this session should next maintain a queue, as Unix time. It returns 0 before the first time and while work is left.';
-
--- _next_queues: returns the ids of up to n queues that have lanes, jobs, dead jobs, rows of
--- dead_scan or dedup keys. It starts after the given id, and continues with the lowest id when it
--- has reached the highest.
---
--- Locks:  none.
--- Raises: nothing.
--- Notes:  Every existing queue has a lane. A dropped queue costs nothing once its rows are gone.
-create or replace function _next_queues(after bigint, n bigint)
-returns bigint[]
-language plpgsql
-stable
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-declare
-  ids bigint[] := '{}'::bigint[];
-  previous bigint := after;
-  wrapped boolean := false;
-begin
-  while cardinality(ids) < n loop
-    previous := least(
-      (select _queue_of(l.id) from lane l where l.id > _last_lane(previous) order by l.id limit 1),
-      (select _queue_of(j.lane_id) from job j
-       where j.lane_id > _last_lane(previous) and j.lane_id > 0 order by j.lane_id limit 1),
-      (select d.queue_id from dead_job d where d.queue_id > previous order by d.queue_id limit 1),
-      (select s.queue_id from dead_scan s where s.queue_id > previous order by s.queue_id limit 1),
-      (select k.queue_id from dedup k where k.queue_id > previous order by k.queue_id limit 1));
-    exit when wrapped and (previous <= after) is not true;
-    if previous is null then
-      wrapped := true;
-      previous := 0;
-    else
-      ids := ids || previous;
-    end if;
-  end loop;
-  return ids;
-end
-$$;
-
-comment on function _next_queues is 'Private: returns the ids of up to n queues that have lanes, jobs, dead jobs, rows of dead_scan or dedup keys. It starts after the given id, and continues with the lowest id when it has reached the highest.';
-
--- _nothing_to_sweep: returns true only if a queue has no maintenance due outside its lanes.
---
--- Locks:  none.
--- Raises: nothing.
--- Notes:  Returns false until the session has run _sweep_batch in this minute, and if a job of any
---         queue has expired since the session last checked.
-create or replace function _nothing_to_sweep(queue_id bigint, clock timestamptz)
-returns boolean
-language plpgsql
-stable
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-declare
-  since constant timestamptz := _expiry_checked_at(queue_id, clock) - interval '3 seconds';
-begin
-  return exists (
-    select
-    from queue q
-    where q.id = _nothing_to_sweep.queue_id
-      and q.current
-      and current_setting(_setting_name('errors_swept'), true)
-        = floor(date_part('epoch', clock) / 60)::bigint::text
-      and not exists (
-        select from job j where j.expires_at between since and clock
-        union all
-        select from schedule s where s.queue = q.name and s.due_at <= clock + interval '100 ms'
-        union all
-        select from dead_job d
-        where d.queue_id = q.id
-          and d.dead_at > (select s.dead_after from _dead_scan_start(q.id, clock) s)
-          and d.dead_at < clock - least(q.keep_dead, '2000 years')
-        union all
-        select from dead_purge p where p.queue_id = q.id and p.purge_at < clock
-        union all
-        select from dedup k
-        where k.queue_id = q.id
-          and k.sweep_at <= clock
-          and k.sweep_at >= coalesce(
-            (select m.head from _watermark(_key_cursor_id(q.id)) m where m.head <= clock),
-            '-infinity')
-        union all
-        select from passed_over p where p.queue_id = q.id));
-end
-$$;
-
-comment on function _nothing_to_sweep is 'Private: returns true only if a queue has no maintenance due outside its lanes.';
-
--- _record_sweep: records that a sweep starts now, or that a sweep has left work undone.
---
--- Locks:  none.
--- Raises: nothing.
-create or replace function _record_sweep(unfinished boolean default false)
-returns bigint
-language sql
-volatile
-set search_path from current
-as $$
-  select setval('last_sweep',
-    floor(date_part('epoch', _now()) * 1000)::bigint * case when unfinished then -1 else 1 end)
-$$;
-
-comment on function _record_sweep is 'Private: records that a sweep starts now, or that a sweep has left work undone.';
-
--- _run_maintenance: runs the steps of _maintain_queue, and returns whether work is left.
---
--- Locks:  as _try_sweep_lock, _sweep_batch and _fire_due_schedules.
--- Raises: nothing. A step that fails, or waits 100 ms for a lock, is rolled back and the claim
---         continues. Leases are still recovered if possible. The session gets a warning and skips
---         maintenance for a second; sweep raises the error itself.
--- Notes:  Unless the lanes are idle and there is nothing else to sweep:
---         1. Advance the watermarks, because the sweep scans below them. Stop if a head is still
---            within a run of expired jobs.
---         2. Stop unless sweep_due is true or a lane is due.
---         3. Sweep the queue and fire its schedules, within the budget of _open_claim_budget.
---         This order lets the first claim after any pause recover an expired lease.
---         Above READ COMMITTED nothing is done, because a watermark could pass jobs that the
---         snapshot does not see. Such callers depend on other claims or on sweep.
-create or replace function _run_maintenance(queue_id bigint, sweep_due boolean, lanes_idle boolean)
-returns boolean
-language plpgsql
-volatile
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-set lock_timeout = '100 ms'
-as $$
-declare
-  clock constant timestamptz := _now();
-  until constant double precision := date_part('epoch', clock) + 0.05;
-  failed_at constant text := _setting_name(concat('failed_', queue_id));
-  unfinished boolean := false;
-  failure text;
-begin
-  if coalesce(current_setting(_setting_name('timeline'), true), '') = '' then
-    perform _handle_failover();
-  end if;
-  -- test point: maintenance isolation check
-  if current_setting('transaction_isolation') <> 'read committed'
-    or until - nullif(current_setting(failed_at, true), '')::double precision between 0 and 1
-  then
-    return false;
-  end if;
-  begin
-    if lanes_idle and _nothing_to_sweep(queue_id, clock) then
-      perform _record_expiry_check(queue_id, clock);
-      return false;
-    end if;
-  exception when others then
-    failure := sqlerrm;
-  end;
-  begin
-    perform _advance_watermarks(queue_id);
-    if _head_is_behind() then
-      return true;
-    end if;
-  exception when others then
-    failure := sqlerrm;
-  end;
-  if (sweep_due or exists (
-      select
-      from lane l
-      cross join _watermark(l.id) m
-      where l.id between _first_lane(queue_id) and _last_lane(queue_id)
-        and (m.tail, m.tail_id) < (m.head, m.head_id)
-        and not m.sweep_at between clock and clock + interval '1 hour'))
-    and _try_sweep_lock(queue_id, floor(until))
-  then
-    perform _open_claim_budget();
-    begin
-      unfinished := _sweep_batch(queue_id, 1000);
-    exception when others then
-      failure := sqlerrm;
-      begin
-        perform _sweep_lanes(queue_id, 1000);
-      exception when others then
-        null;
-      end;
-    end;
-    begin
-      if (_fire_due_schedules(100, queue_id)).unfinished then
-        unfinished := true;
-      end if;
-    exception when others then
-      failure := sqlerrm;
-    end;
-  end if;
-  if failure is not null then
-    perform set_config(failed_at, until::text, false);
-    raise warning 'queue maintenance failed: %', failure
-      using errcode = 'JQ004', hint = 'Call sweep() to see the whole error.';
-  end if;
-  return unfinished;
-end
-$$;
-
-comment on function _run_maintenance is 'Private: runs the steps of _maintain_queue, and returns whether work is left.';
-
--- _sweep_batch: sweeps a queue for a claim, and returns whether a task stopped at its limit.
---
--- Locks:  as _park_group_backlog, _remove_drained_lanes, _sweep_queue, _sweep_errors and
---         _sweep_external_ids.
--- Raises: nothing.
--- Notes:  First parks a group backlog that stalls the head, since it would hide expired leases.
---         The unpark of a locked job is deferred again, so that task continues only if it shrinks
---         or has too many rows to count.
---         Errors, run limits and external ids are not indexed by queue, so it checks at most
---         100 of each. A session does so once a minute, because the scan passes all deleted rows
---         that a held snapshot can see.
-create or replace function _sweep_batch(queue_id bigint, n integer)
-returns boolean
-language plpgsql
-volatile
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-declare
-  most_counted constant bigint := 10::bigint * n;
-  deferred constant bigint := _count_deferred_unparks(queue_id, most_counted);
-  errors_swept constant text := _setting_name('errors_swept');
-  this_minute constant text := floor(date_part('epoch', _now()) / 60)::bigint::text;
-  target queue;
-  batch constant integer := least(n, 100);
-begin
-  if _head_is_stalled(queue_id, _now()) then
-    select * into target from queue q where q.id = _sweep_batch.queue_id and q.current;
-    perform _park_group_backlog(target, 100);
-  end if;
-  perform _spend_budget('lanes', _remove_drained_lanes(queue_id, (_budget_left('lanes')).n));
-  -- test point: maintenance sweep
-  perform _sweep_queue(queue_id, n);
-  if current_setting(errors_swept, true) is distinct from this_minute then
-    if (_budget_left('shared')).n = 0 then
-      return true;
-    end if;
-    perform _spend_budget('shared', batch);
-    if _sweep_side_rows(batch) then
-      return true;
-    end if;
-    perform set_config(errors_swept, this_minute, false);
-  end if;
-  if deferred > n then
-    if deferred = most_counted or deferred > _count_deferred_unparks(queue_id, deferred) then
-      return true;
-    end if;
-  end if;
-  return _budget_is_spent();
-end
-$$;
-
-comment on function _sweep_batch is 'Private: sweeps a queue for a claim, and returns whether a task stopped at its limit.';
 
 -- _sweep_queue: sweeps a queue's lanes, dead jobs, dedup keys and deferred unparks. Returns a count
 -- for each task.

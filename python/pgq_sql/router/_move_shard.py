@@ -1,4 +1,4 @@
-"""The calls that a move makes on one shard. The queue rules are in sql/functions/move/."""
+"""The calls that a move makes on one shard. The queue rules are in sql/functions/transfer."""
 
 from __future__ import annotations
 

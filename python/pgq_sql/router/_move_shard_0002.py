@@ -1,4 +1,4 @@
-"""Stands in for the functions of sql/functions/move/ on a shard of release 0002, which lacks them.
+"""Stands in for the SQL functions of a move on a shard of release 0002, which lacks them.
 
 Package 0.2 moves queues between such shards, and this package must do the same: it may be installed
 before the shards are migrated, and it stays after a downgrade. The public functions of 0002 can
