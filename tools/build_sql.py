@@ -6,6 +6,7 @@ release, which is the newest folder of migrations/releases.
 The first release is generated whole. A later release has a hand-written up.sql and down.sql, and a
 generated changes.sql with the functions, views and comments that differ from the release before it.
 The file for psql installs the sources directly and gives the same schema as the releases.
+The package has no sources, so it gets the current tables as tables.sql, for its own scripts.
 """
 
 from __future__ import annotations
@@ -20,7 +21,7 @@ from functools import cached_property
 from graphlib import TopologicalSorter
 from pathlib import Path
 
-from pgq_sql._schema import _definitions, _install
+from pgq_sql._schema import _definitions, _install, _releases
 from pgq_sql._schema._definitions import CHANGES, Definitions
 from pgq_sql._schema._releases import BASE, FINISH, FIRST, locks_in
 from pgq_sql._schema._split import split
@@ -176,6 +177,7 @@ def build(root: Path) -> dict[str, str]:
         files[f"{folder}/down.sql"] = BANNER + "\n" + drops
     else:
         files[f"{folder}/{CHANGES}"] = _join([BANNER, *_changes(root, tables + defined)])
+        files[f"{RELEASES}/{_releases.TABLES}"] = _join([BANNER, *_without_comments(tables)])
     prelude = (root / RELEASES / "prelude.sql").read_text("utf-8")
     files[SINGLE] = _join([
         BANNER + HEADER.format(release=release),
@@ -188,6 +190,12 @@ def build(root: Path) -> dict[str, str]:
         "commit;",
     ])  # fmt: skip
     return files
+
+
+def _without_comments(text: str) -> Iterator[str]:
+    """Yield the statements other than COMMENT, which the definitions of a release include."""
+    bare = (COMMENTS.sub("", statement, count=1) for statement in split(text))
+    return (statement for statement in bare if not statement.startswith("comment on "))
 
 
 def _previous(root: Path) -> Definitions:

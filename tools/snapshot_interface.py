@@ -1,5 +1,7 @@
 """Record a release in tests/interface: its interface in VERSION.txt, and its samples in VERSION/.
 
+VERSION.txt has only the entries that differ from the previous release.
+
 Run `python tools/snapshot_interface.py` once for each release. It needs a PostgreSQL installation
 with PL/Proxy. It describes the package that Python imports; to describe another version, use the
 Python of that version's installation.
@@ -21,7 +23,7 @@ from interface.outputs import describe_outputs, describe_router_outputs
 from interface.package import describe_package
 from interface.routing import describe_router
 from interface.samples import write_samples
-from interface.text import FOLDER, render
+from interface.text import FOLDER, difference, render, snapshots
 from pgq_sql import Client
 from pgq_sql._schema import _install
 from pgq_sql.router._local import start_cluster
@@ -52,10 +54,11 @@ def record(path: Path) -> None:
         with Client(cluster.dsn) as client:
             release = client.check()
     header = (
-        f"# Public interface of pgq_sql {path.stem}, schema {release}.\n"
+        f"# Public interface of pgq_sql {path.stem}, schema {release}: the entries that have changed.\n"
         "# Written by tools/snapshot_interface.py. Do not edit.\n"
     )
-    path.write_text(header + render(interface), encoding="utf-8")
+    previous = next(reversed(snapshots().values()))
+    path.write_text(header + render(difference(previous, interface)), encoding="utf-8")
 
 
 def main() -> int:

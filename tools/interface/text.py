@@ -24,6 +24,27 @@ def parse(text: str) -> Interface:
     return {name: lines for name, *lines in paragraphs if not name.startswith("#")}
 
 
+REMOVED = ["(removed)"]
+"""In a difference, the lines of an entry that only the earlier interface has."""
+
+
+def difference(old: Interface, new: Interface) -> Interface:
+    """Return the entries that a snapshot stores, given the interface of the release before it."""
+    changed = {name: lines for name, lines in new.items() if lines != old.get(name)}
+    return changed | {name: REMOVED for name in old if name not in new}
+
+
+def snapshots(folder: Path = FOLDER) -> dict[str, Interface]:
+    """Return the whole interface of each recorded version, oldest first."""
+    found: dict[str, Interface] = {}
+    interface: Interface = {}
+    for path in sorted(folder.glob("*.txt"), key=lambda path: [*map(int, path.stem.split("."))]):
+        merged = interface | parse(path.read_text("utf-8"))
+        interface = {name: lines for name, lines in merged.items() if lines != REMOVED}
+        found[path.stem] = interface
+    return found
+
+
 TUNED_DEFAULTS = {("python pgq_sql.Worker", "keyword prefetch = 500"): "keyword prefetch = 100"}
 """The released form of each default that was changed on purpose and only tunes performance."""
 

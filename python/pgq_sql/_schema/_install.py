@@ -154,6 +154,13 @@ def changes(start: str, end: str) -> Iterator[str]:
         yield from remove()
 
 
+def script_changes(start: str, end: str) -> Iterable[str]:
+    """Like `changes`, but install the newest release directly, which halves a script's length."""
+    if start == BASE and end == resolve(HEAD):
+        return VERSION_TABLE, _releases.direct_installation(), stamp(start, end)
+    return changes(start, end)
+
+
 def configure(storage: Storage, release: str) -> Iterator[str]:
     """Return the statements that set the shard number and storage of a schema at `release`."""
     if storage != UNCHANGED and at_least(FIRST_RELEASE, release) != release:
@@ -178,7 +185,7 @@ def script(schema: str, start: str, end: str, storage: Storage = UNCHANGED) -> I
     """Yield a whole migration for offline use. It rejects a schema that is not at `start`."""
     yield from prelude(schema)
     yield expect(start)
-    yield from changes(start, end)
+    yield from script_changes(start, end)
     yield from configure(storage, end)
     yield from postlude()
 

@@ -74,7 +74,7 @@ _DOWNGRADE_HINT = "format('Generate a script with: pgq sql --from %s.', installe
 def script(schema: str, start: str, end: str, storage: Storage = UNCHANGED) -> str:
     """Return the statement. It accepts a schema at `start`, and one that has reached `end`."""
     is_upgrade = _install.at_least(start, end) == end != BASE
-    changes = "\n\n".join(_install.changes(start, end))
+    changes = "\n\n".join(_install.script_changes(start, end))
     if _install.at_least("0004", end) == end:  # which replaces the functions that this changes
         changes = _DELETE_ALL.sub(r"\1 where true;", changes)
     # The prelude has created the schema if it was missing.

@@ -24,6 +24,9 @@ BASE = "base"
 
 FIRST = "0001"
 
+TABLES = "tables.sql"
+"""The file with the tables and types of the newest release."""
+
 FINISH = "do $$ begin perform _finish_release(); end $$;"
 """Applies the recorded capabilities to the new functions, and records their hashes."""
 
@@ -64,6 +67,25 @@ def steps(start: str, end: str) -> Iterator[Step]:
         yield Step(old, new, upgrade(new, first_step=old == start))
     for new, old in pairwise(path()[there : here + 1][::-1]):
         yield Step(new, old, downgrade(new, removing=end == BASE, first_step=new == start))
+
+
+def direct_installation() -> str:
+    """Return one statement that installs the newest release without passing through the others."""
+    tables = read(TABLES)
+    created = _definitions.parse("\n".join(tables))
+    rest = {key: text for key, text in _with_retired(path()[-1]).items() if key not in created}
+    return "\n\n".join((
+        "do $release$",
+        "declare check_bodies constant text := current_setting('check_function_bodies');",
+        "begin",
+        "set local check_function_bodies = off;",
+        *tables,
+        *(rest[key] for key in in_creation_order(rest)),
+        *(text for key, text in rest.items() if key.kind == "comment"),
+        "perform set_config('check_function_bodies', check_bodies, true);",
+        FINISH,
+        "end $release$;",
+    ))  # fmt: skip
 
 
 def combine_locks(start: str, end: str) -> Iterator[str]:

@@ -13,9 +13,10 @@ import psycopg
 import pytest
 
 from pgq_sql._db._launcher import installations
-from pgq_sql._schema import _releases
+from pgq_sql._schema import _install, _releases
 from support.catalog import read
 from support.fixtures import CHOICE
+from support.install_methods import INSTALL_METHODS
 from support.restore import assert_queues_work, copy, login, move, populate, programs, same_rows
 from support.servers import Choice
 from support.sql import scalar
@@ -155,6 +156,15 @@ def test_an_upgraded_schema_dumps_like_a_new_one(
         found = re.match(r"(?:FUNCTION |COLUMN )?(?:(_\w+)\(|done_job_\d{8}[ _.;])", entry)
         assert found, entry
         assert found[1] is None or found[1] in skipped, entry
+
+
+@pytest.mark.parametrize("method", ["pgq sql", "plain SQL"])
+def test_a_script_installs_what_the_releases_do(method, server, empty_database, bindir, tmp_path):
+    """A script creates the current definitions directly, while `migrate` runs every release."""
+    INSTALL_METHODS[method].up(empty_database, "pgq_sql", tmp_path)
+    with server.database() as name:
+        _install.migrate(migrated := server.dsn(name, server.owner))
+        assert dump_entries(empty_database, bindir) == dump_entries(migrated, bindir)
 
 
 def sort_grants(entry: str) -> str:

@@ -11,12 +11,12 @@ from interface.catalog import describe_sql
 from interface.dashboard import describe_dashboard
 from interface.package import describe_command, describe_object, describe_package
 from interface.routing import describe_router
-from interface.text import FOLDER, incompatibilities, parse, render
+from interface.text import difference, incompatibilities, parse, render, snapshots
 from pgq_sql import cli, errors
 from pgq_sql._schema import _install
 from support.injection import inject, redefine, wrap
 
-SNAPSHOTS = {path.stem: parse(path.read_text("utf-8")) for path in sorted(FOLDER.glob("*.txt"))}
+SNAPSHOTS = snapshots()
 
 # The prefix of a heading determines the test that checks it. The first match counts.
 PARTS = {
@@ -48,6 +48,16 @@ def assert_kept(part, current):
     for version in SNAPSHOTS:
         assert list(incompatibilities(released(part, version), current)) == [], version
     assert parse(render(current)) == current
+
+
+def test_a_snapshot_is_restored_from_its_differences(tmp_path):
+    old = {"kept": ["a"], "changed": ["a", "b"], "removed": []}
+    new = {"kept": ["a"], "changed": ["a"], "added": []}
+    (tmp_path / "0.9.0.txt").write_text(render(old))
+    (tmp_path / "0.10.0.txt").write_text(render(difference(old, new)))
+
+    assert "kept" not in difference(old, new)
+    assert snapshots(tmp_path) == {"0.9.0": old, "0.10.0": new}
 
 
 def test_sql_is_kept(conn):

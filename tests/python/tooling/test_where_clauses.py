@@ -10,7 +10,7 @@ import pytest
 from pglast import parse_sql
 from pglast.parser import scan
 
-from support import plain_sql
+from pgq_sql._schema import _plain
 from support.servers import ROOT
 
 START = re.compile(r"(?i)\b(delete\s+from|update\s+(?!set\b)(\S+\s+){1,6}?set)\b")
@@ -94,7 +94,7 @@ def test_functions_migrations_and_the_router():
 
 
 def test_the_plain_installation_which_runs_every_release():
-    text = plain_sql.install().decode()
+    text = _plain.script("pgq_sql", "base", "0004")
 
     assert "delete from routine r where true" in text
     # Release 0004 replaces the function that has this statement, and no migration calls it.

@@ -140,7 +140,7 @@ def sql(
     unlogged: Unlogged = False,
     no_transaction: NoTransaction = False,
 ) -> Result:
-    """Print the SQL script that migrate would run."""
+    """Print an SQL script that has the effect of migrate."""
     first, last = _install.resolve(start), _install.resolve(to)
     storage = Storage(shard, unlogged)
     if no_transaction:
