@@ -1,4 +1,4 @@
-"""Generate python/pgq_sql/_interface/_catalog.py from the catalog of an installed schema."""
+"""Generate python/pgq_sql/_sql_interface/_catalog.py from the catalog of an installed schema."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ import psycopg
 from pgq_sql._db._launcher import Cluster
 from pgq_sql._schema._install import migrate
 
-MODULE = Path(__file__).resolve().parents[1] / "python" / "pgq_sql" / "_interface" / "_catalog.py"
+MODULE = Path(__file__).resolve().parents[1] / "python/pgq_sql/_sql_interface/_catalog.py"
 
 HEAD = '''\
 """The public functions and views of the schema. Generated from sql/ by `make sql`; do not edit."""

@@ -43,7 +43,11 @@ CHECKS = (
     Check("ruff format", tool("ruff", "format", "--check", "."), "make format"),
     Check("mypy", python("-m", "mypy", *TYPED), "correct the types"),
     # Separate, because the example has its own module named env.
-    Check("mypy examples", python("-m", "mypy", "examples/fastapi"), "correct the types"),
+    Check(
+        "mypy examples",
+        python("-m", "mypy", "examples/fastapi", "examples/python"),
+        "correct the types",
+    ),
     Check(
         "pyright",
         tool("pyright", "--pythonpath", sys.executable, "tests/typing"),

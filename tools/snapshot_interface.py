@@ -54,7 +54,7 @@ def record(path: Path) -> None:
         with Client(cluster.dsn) as client:
             release = client.check()
     header = (
-        f"# Public interface of pgq_sql {path.stem}, schema {release}: the entries that have changed.\n"
+        f"# Public interface of pgq_sql {path.stem}, schema {release}: changed entries.\n"
         "# Written by tools/snapshot_interface.py. Do not edit.\n"
     )
     previous = next(reversed(snapshots().values()))

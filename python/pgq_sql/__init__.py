@@ -5,7 +5,7 @@ from typing import TYPE_CHECKING
 
 from . import _old_pickles
 from ._db._caller_transaction import AsyncJoinable, Joinable
-from ._interface._options import UNLIMITED
+from ._sql_interface._options import UNLIMITED
 from .batches import BatchItem
 from .client import AsyncClient, Client
 from .errors import (
@@ -82,8 +82,6 @@ from .models import (
 )
 from .trees import Tree
 
-_old_pickles.register(__name__)
-
 # The worker is imported on first use, so that producers and most commands start faster.
 if TYPE_CHECKING:
     from .worker import (
@@ -118,6 +116,8 @@ else:
 
     def __dir__() -> list[str]:
         return sorted({*globals(), *__all__})
+
+    _old_pickles.register(__name__, __getattr__)
 
 
 __all__ = [

@@ -1,9 +1,9 @@
 """Loads pickles from earlier packages, which name the private module that a public class was in."""
 
 import sys
+from collections.abc import Callable
 from dataclasses import fields
 from functools import cache, partial
-from importlib import import_module
 from types import ModuleType
 from typing import Any
 
@@ -16,8 +16,13 @@ _MOVED = {
     "pgq_sql.worker._consumers": ("BatchConsumer", "Consumer"),
     "pgq_sql.worker._schedules": ("Schedule",),
     "pgq_sql.worker._settlements": ("AbandonLease", "DeadLetter"),
-    # Package 0.3. Its _settlements module still has the names of the other exceptions.
+    # Packages 0.3 and 0.4
+    "pgq_sql.worker._handlers": (),
+    "pgq_sql.worker._handlers._consumers": ("BatchConsumer", "Consumer"),
     "pgq_sql.worker._handlers._held_job": ("JobWaiting", "Lost"),
+    "pgq_sql.worker._handlers._settlements": (
+        *("AbandonLease", "DeadLetter", "PauseGroup", "Retry", "Snooze"),
+    ),
 }
 """The former modules, and their public classes whose instances could be pickled and loaded."""
 
@@ -28,19 +33,19 @@ _LAST_SCHEDULE_FIELDS = {
 """A pickled Schedule is a list of values. The fields before these have kept their positions."""
 
 
-def register(package: str) -> None:
-    """Make the former modules of a package importable, without importing the worker yet."""
+def register(package: str, find: Callable[[str], Any]) -> None:
+    """Make the former modules of a package importable. `find` returns a public class by name."""
     for name in _MOVED:
-        if name.rpartition(".")[0] == package:
+        if name.partition("._")[0] == package:
             module = sys.modules[name] = ModuleType(name)
-            vars(module)["__getattr__"] = partial(_find_class, name)
+            vars(module)["__getattr__"] = partial(_find_class, find, name)
 
 
 @cache
-def _find_class(module: str, name: str) -> Any:
+def _find_class(find: Callable[[str], Any], module: str, name: str) -> Any:
     if name not in _MOVED[module]:
         raise AttributeError(f"module {module!r} has no attribute {name!r}")
-    current = getattr(import_module("pgq_sql.worker"), name)
+    current = find(name)
     if name != "Schedule":
         return current
     last = _LAST_SCHEDULE_FIELDS[module]

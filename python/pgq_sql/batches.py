@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from ._interface._options import ItemOptions
+from ._sql_interface._options import ItemOptions
 
 
 class BatchItem(ItemOptions, total=False):

@@ -8,8 +8,8 @@ from typing import Any
 
 import psycopg
 
-from ._interface._catalog import FUNCTIONS
-from ._interface._options import OPTIONS
+from ._sql_interface._catalog import FUNCTIONS
+from ._sql_interface._options import OPTIONS
 
 
 class PgqError(Exception):

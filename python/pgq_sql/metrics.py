@@ -17,7 +17,7 @@ from prometheus_client.registry import Collector
 import pgq_sql  # its attributes import the worker on first use
 
 from . import Client, LetterCount, PgqError, QueueFigures, QueueState, Shard
-from ._integration._decorators import HandlerT, Work, jobs_of, wrap_handler
+from ._addon_support._decorators import HandlerT, Work, jobs_of, wrap_handler
 from ._text._loggers import safe_logger
 from .client._views import all_stats
 from .errors import NotAllowed, VersionMismatch

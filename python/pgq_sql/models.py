@@ -6,7 +6,7 @@ from dataclasses import dataclass, field
 from datetime import datetime, timedelta
 from typing import Any
 
-from ._interface._action_outcomes import ACTION_OUTCOMES
+from ._sql_interface._action_outcomes import ACTION_OUTCOMES
 from .words import Ended, Extended, Made, Saved, Severity, Signalled, State, Waited, WaitedForAny
 
 

@@ -43,11 +43,11 @@ from . import (
     Retry,
     Snooze,
 )
+from ._addon_support._decorators import HandlerT, Work, jobs_of, wrap_handler
 from ._db._caller_transaction import AsyncJoinable, Joinable
-from ._integration._decorators import HandlerT, Work, jobs_of, wrap_handler
 from ._text._task_names import shown_task
 from .client._internal import Row
-from .worker._handlers._error_text import with_causes
+from .worker._job._error_text import with_causes
 from .worker._job._outcomes import consists_of, deciding_member, members
 
 # The traced SQL functions, and the argument (or key of a tree's root) with the destination.

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from ._interface._options import EnqueueOptions
+from ._sql_interface._options import EnqueueOptions
 
 
 class Tree(EnqueueOptions, total=False):

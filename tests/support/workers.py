@@ -14,7 +14,7 @@ from typing import Any
 import psycopg
 
 from pgq_sql import Client, Job, Report, RunningJob, Worker
-from pgq_sql.worker._dispatch._handler_calls import HandlerCalls
+from pgq_sql.worker._core._handler_calls import HandlerCalls
 from pgq_sql.worker._worker import _Worker
 from support.servers import Connection, wait_until
 

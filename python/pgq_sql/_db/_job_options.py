@@ -6,8 +6,8 @@ from collections.abc import Mapping
 from datetime import datetime, timedelta
 from typing import Any
 
-from .._interface._catalog import FUNCTIONS
-from .._interface._options import JOB_OPTIONS, OPTIONS
+from .._sql_interface._catalog import FUNCTIONS
+from .._sql_interface._options import JOB_OPTIONS, OPTIONS
 from ..batches import BatchItem
 from ..errors import InvalidArgument
 from ._statements import ADAPTERS, LONGEST_MS, aware, sent_as_null

@@ -11,7 +11,7 @@ from uuid import UUID
 
 from psycopg import sql
 
-from .._interface._catalog import FUNCTIONS
+from .._sql_interface._catalog import FUNCTIONS
 from ..errors import InvalidArgument
 from ._json import dumps_each
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from datetime import UTC, datetime, timedelta
 
-from .._interface._catalog import FUNCTIONS
+from .._sql_interface._catalog import FUNCTIONS
 from ..models import QueueState, RetryWindow
 from . import Client
 

@@ -13,7 +13,7 @@ from django.db import connections, transaction
 
 from .._text._task_names import task_name
 from ..errors import InvalidState
-from ..worker._handlers._consumers import is_coroutine_function
+from ..worker._job._consumers import is_coroutine_function
 from . import _settings
 from ._registry import tasks
 from ._test_isolation import is_test_block

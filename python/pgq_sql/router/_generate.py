@@ -12,7 +12,7 @@ from itertools import count
 
 from psycopg import sql
 
-from .._interface._options import UNLIMITED
+from .._sql_interface._options import UNLIMITED
 from ..errors import VersionMismatch
 from ._catalog import Catalog, Columns, Function, set_path
 from ._routes import FUNCTIONS, VIEWS, Body, Local, Merge, One, Rejected

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
-from .._interface import _catalog
+from .._sql_interface import _catalog
 
 
 @dataclass(frozen=True)

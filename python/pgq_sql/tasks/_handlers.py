@@ -17,8 +17,8 @@ from .._text._task_names import task_name
 from ..errors import InvalidArgument
 from ..models import Job
 from ..worker import AsyncRunningJob, Consumer, DeadLetter, Retry, RunningJob, Snooze
-from ..worker._handlers._consumers import ConsumerOptions, is_coroutine_function
 from ..worker._internal import Rebuildable, decoded, log, log_job, result_encoder
+from ..worker._job._consumers import ConsumerOptions, is_coroutine_function
 from ..worker._job._held_job import HeldJob
 from ..worker._job._outcomes import UnknownTask
 from . import _lifespan

@@ -16,8 +16,8 @@ from contextvars import ContextVar, copy_context
 from typing import Any, TypeAlias
 
 from ..errors import InvalidState
-from ..worker._handlers._error_text import with_causes
 from ..worker._internal import _django, log_failure, new_thread
+from ..worker._job._error_text import with_causes
 from ._bridge import shared_loop
 from ._definition import signature
 

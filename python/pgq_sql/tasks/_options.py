@@ -6,7 +6,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from datetime import timedelta
 from typing import Any, TypedDict
 
-from .._interface._options import EnqueueOptions
+from .._sql_interface._options import EnqueueOptions
 from ..batches import BatchItem
 from ..errors import InvalidArgument
 from ..worker import Schedule

@@ -14,8 +14,8 @@ from uuid import UUID
 
 import pgq_sql  # its attributes import the worker on first use
 
+from .._addon_support._task_registry import TaskRegistry
 from .._db._caller_transaction import AsyncJoinable, Current, Joinable
-from .._integration._task_registry import TaskRegistry
 from ..client import AsyncClient, Client
 from ..client._internal import database_of
 from ..client._new_queues import creation_order, may_not_create, with_create_hint

@@ -15,10 +15,8 @@ from contextvars import Context, copy_context
 from functools import partial
 
 from ..client._internal import running_loop, wait_hook
-from ..worker._handlers._execute import async_execute, execute
-from ..worker._host import _django
-from ..worker._job._held_job import HeldJob
-from ..worker._runners._context import StartContext, current_call
+from ..worker._inline import HeldJob, StartContext, async_execute, current_call, execute
+from ..worker._internal import _django
 from ._inline import InlineWorker, Stalled
 from ._transactions import Transaction, run_in
 

@@ -9,13 +9,13 @@ from dataclasses import dataclass
 from functools import partial
 from typing import Any
 
+from .._addon_support._task_registry import TaskRegistry
 from .._db._caller_transaction import AsyncJoinable, Current, Joinable
-from .._integration._task_registry import TaskRegistry
 from .._text._warnings import remembering_caller
 from ..client import AsyncClient, Client
 from ..client._internal import database_of, default_wait_hooks, running_on
 from ..worker import AsyncHandlers, AsyncWorker, Handlers, Worker
-from ..worker._runners._loops import containing_exits
+from ..worker._inline import containing_exits
 from ._calls import Calls, RunOnWait
 from ._inline import InlineWorker, Run
 from ._skipping import Skipping, WaitNames

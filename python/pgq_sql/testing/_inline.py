@@ -3,8 +3,7 @@
 from __future__ import annotations
 
 import threading
-import time
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterator
 from dataclasses import dataclass
 
 from .._text._loggers import safe_logger
@@ -12,25 +11,17 @@ from ..client import AsyncClient, Client
 from ..client._internal import joining
 from ..errors import QueueNotFound
 from ..models import Job
-from ..worker import AbandonLease, AsyncWorker, DeadLetter, JobWaiting, Retry, Snooze, Worker
-from ..worker._claim import SETTLE
-from ..worker._database._access import DatabaseAccess
-from ..worker._database._exchange import Exchange
-from ..worker._database._leases import Leases
-from ..worker._database._messages import ClaimRequest, Reply
-from ..worker._database._progress import ProgressWriter
-from ..worker._database._protocols import Claimer
-from ..worker._handlers._consumers import AnyConsumer, is_pattern
-from ..worker._handlers._outcome_log import log_outcome
-from ..worker._handlers._settlements import Settlement, conclude
-from ..worker._job._held_job import BegunWait, HeldJob, StepState, WorkerContext
-from ..worker._job._jobs import job_factory
-from ..worker._job._outcomes import consists_of
-from ..worker._runners._loops import TaskExit
-from ..worker._runtime._call_timeout import CallTimeout
-from ..worker._runtime._watchdog import Watchdog
-from ..worker._services._startup import check_schema
-from ._joined import LEASE, JoinedAccess, JoinedProgress, repeat_own_calls
+from ..worker import (
+    AbandonLease,
+    AsyncWorker,
+    DeadLetter,
+    JobWaiting,
+    Retry,
+    Snooze,
+    TaskExit,
+    Worker,
+)
+from ..worker._inline import BegunWait, HeldJob, InlineClaims, Settlement, consists_of, is_pattern
 from ._skipping import Skipping
 from ._transactions import Transaction, for_jobs
 
@@ -38,8 +29,6 @@ log = safe_logger("pgq_sql.testing")
 
 MAX_RUNS = 1000
 """The number of runs after which a drain without a limit raises Runaway."""
-
-CLOSE_TIMEOUT = 5.0
 
 OUTCOMES = (Retry, DeadLetter, Snooze, AbandonLease, JobWaiting)
 """The exceptions that do not mean that a handler has failed."""
@@ -79,7 +68,7 @@ class Run:
 
 
 class InlineWorker:
-    """Claims and settles one job at a time, using a worker's components. Any thread can call it."""
+    """Chooses the jobs of a drain, and records their runs. Any thread can call it."""
 
     def __init__(
         self,
@@ -105,27 +94,12 @@ class InlineWorker:
         self.transaction = transaction
         """The test's transaction, if the jobs run in it."""
         self.client = joining(worker._client, transaction.current if transaction else None)
-        self.consumers: Mapping[str, AnyConsumer] = worker._consumers
-        self._watchdog = Watchdog()
-        timings = worker._options.timings
-        call_timeout = CallTimeout(self._watchdog, timings.call_timeout)
-        progress: ProgressWriter | JoinedProgress
+        self.consumers = worker._consumers
         if transaction is None:
-            access = DatabaseAccess(self.client, call_timeout, timings, log)
-            progress, transactions = ProgressWriter(access), joining(transactions, None)
+            transactions = joining(transactions, None)
         else:
-            access = JoinedAccess(self.client, call_timeout, timings, log)
-            progress, transactions = JoinedProgress(), for_jobs(transaction, transactions)
-        make_job = job_factory(WorkerContext(transactions, call_timeout, progress, log))
-        claimer = Claimer(worker.worker, make_job, LEASE if transaction else None)
-        self._exchange = Exchange(access, claimer, progress.flush)
-        try:
-            check_schema(access, self.consumers)
-        except BaseException:
-            self._watchdog.close(CLOSE_TIMEOUT)
-            raise
-        # A handler may stop at a breakpoint for longer than its lease.
-        self._leases = Leases(access, self)
+            transactions = for_jobs(transaction, transactions)
+        self._claims = InlineClaims(worker, self.client, transactions, transaction, log)
 
     def claim(self) -> HeldJob | None:
         """Claim the next job to run, or return None if the drain is complete."""
@@ -147,12 +121,11 @@ class InlineWorker:
             if job is None:
                 return None
             if self._limit is None and started == MAX_RUNS:
-                self._settle(Settlement(job, "release"))
+                self._claims.settle(Settlement(job, "release"))
                 raise Runaway(
                     f"job {job.job_id} in queue {job.queue} is still ready after {MAX_RUNS} runs"
                 )
             self.running.add(job.job_id)
-            job._state.steps = StepState(savepoints=self.transaction)
             return job
         return None
 
@@ -162,7 +135,7 @@ class InlineWorker:
             raised = raised.__cause__
         with self._lock:
             self.running.discard(settlement.job.job_id)
-            outcome = self._settle(settlement)
+            outcome = self._claims.settle(settlement)
             error = None if outcome in {"acked", "lost"} else settlement.error
             job, name = settlement.job, None
             self.waits.pop(job.job_id, None)
@@ -181,15 +154,7 @@ class InlineWorker:
     def close(self) -> None:
         """Stop the lease and watchdog threads."""
         self.closed = True
-        self._leases.close(CLOSE_TIMEOUT)
-        self._watchdog.close(CLOSE_TIMEOUT)
-
-    def lost(self, jobs: Sequence[HeldJob]) -> None:
-        """Set `job.lost`. The outcome is recorded when the job is settled."""
-        for job in jobs:
-            job.lost.set()
-
-    expired = lost
+        self._claims.close()
 
     def _queues(self) -> Iterator[str]:
         """Yield each named queue and each queue that matches a pattern."""
@@ -203,42 +168,9 @@ class InlineWorker:
         """Claim one job from the first queue that has a ready job."""
         for queue in self._queues():
             try:
-                if job := self._claim_from(queue):
+                if job := self._claims.claim(queue):
                     return job
             except QueueNotFound:
                 if queue in self.consumers:
                     raise  # otherwise it matched a pattern, and was then dropped
         return None
-
-    def _claim_from(self, queue: str) -> HeldJob | None:
-        request = ClaimRequest(queue, self.consumers[queue], n=1, with_due_time=True)
-        while True:
-            reply = self._send([], [request])
-            (poll,) = reply.polls
-            for job in poll.jobs:
-                # No other thread can renew a lease in the test's transaction.
-                job._claim.is_final = self.transaction is not None
-                self._leases.add([job], reply.sent_at)
-                return job
-            if not poll.stopped_early:
-                return None
-
-    def _settle(self, settlement: Settlement) -> str:
-        job, response = settlement.job, "lost"
-        if job._claim.is_overdue(time.monotonic()):
-            settlement.verb = "abandon"
-        if self.transaction is not None:
-            repeat_own_calls(self.client, job)
-        job._claim.apply(SETTLE)
-        if not job._claim.has_ended:
-            response = self._send([settlement], []).responses[settlement]
-        outcome = conclude(settlement, response) or "lost"
-        self._leases.drop([job])
-        log_outcome(settlement, outcome, response)
-        return outcome
-
-    def _send(self, settlements: list[Settlement], requests: list[ClaimRequest]) -> Reply:
-        reply = self._exchange.send(settlements, requests)
-        if reply.failure:
-            raise reply.failure.error
-        return reply

@@ -10,7 +10,7 @@ from typing import TypeAlias
 from ..client import Client
 from ..client._internal import database_of
 from ..models import JobState
-from ..worker._job._held_job import BegunWait
+from ..worker._inline import BegunWait
 from ._asserts import every_job
 from ._transactions import Transaction
 

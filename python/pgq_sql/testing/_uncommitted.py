@@ -10,7 +10,7 @@ from .._text._warnings import warn
 from ..client import Client
 from ..client._internal import database_of
 from ..errors import UncommittedJobsWarning
-from ..worker._handlers._consumers import is_pattern
+from ..worker._inline import is_pattern
 
 GRACE = 1.0
 """Seconds for which a helper waits for such a transaction, which may be that of a worker."""

@@ -19,10 +19,11 @@ from .._db._conninfo import Pool
 from ..client import Client
 from ..client._views import missing_shards
 from ..errors import PgqError
-from . import _database, _security
-from ._render import error_page
+from ._access import _security
+from ._access._security import Auth
+from ._common import _database
+from ._common._render import error_page
 from ._routes import ACTIONS, ROUTES
-from ._security import Auth
 
 _MAX_THREADS = 8
 """The number of requests that can wait for the database. An enclosing application shares

@@ -4,19 +4,10 @@ from functools import partial
 
 from starlette.routing import Mount, Route
 
-from . import (
-    _changes,
-    _group_actions,
-    _groups,
-    _jobs,
-    _monitor,
-    _new_jobs,
-    _settings,
-    _signals,
-    _substates,
-    _tasks,
-)
-from ._endpoint import Action
+from ._forms._endpoint import Action
+from ._groups import _group_actions, _groups
+from ._jobs import _changes, _jobs, _new_jobs, _signals, _substates
+from ._queues import _monitor, _settings, _tasks
 from ._static import Static
 
 ACTIONS = [

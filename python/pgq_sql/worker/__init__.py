@@ -6,12 +6,10 @@ from typing import TYPE_CHECKING
 from .. import _old_pickles
 from ..client import AsyncClient, Client
 from ..errors import Closed, InvalidArgument
-from ._handlers._consumers import BatchConsumer, Consumer
+from ._job._consumers import BatchConsumer, Consumer
 from ._job._outcomes import AbandonLease, DeadLetter, JobWaiting, PauseGroup, Retry, Snooze
 from ._options import Schedule
 from ._status import Health, Report
-
-_old_pickles.register(__name__)
 
 # Producers need only the names above. The others are imported on first use.
 if TYPE_CHECKING:
@@ -48,6 +46,8 @@ else:
 
     def __dir__() -> list[str]:
         return sorted({*globals(), *__all__})
+
+    _old_pickles.register(__name__, lambda name: globals().get(name) or __getattr__(name))
 
 
 __all__ = [

@@ -6,7 +6,7 @@ from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 
 from ..client import AsyncClient, Client
-from ._handlers._consumers import AnyConsumer
+from ._job._consumers import AnyConsumer
 
 
 @dataclass(frozen=True)

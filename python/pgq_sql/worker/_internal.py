@@ -13,9 +13,7 @@ from dataclasses import replace
 from typing import Any
 
 from ._application import Rebuildable
-from ._database._listener import PROBE_CHANNEL
-from ._handlers._settlements import is_fatal
-from ._handlers._traceback import is_library
+from ._core._listener import PROBE_CHANNEL
 from ._host import _django
 from ._host._django_setup import (
     SETTINGS_VARIABLE,
@@ -26,6 +24,8 @@ from ._host._django_setup import (
 from ._host._exit import after_child_exit, event_loop, limit_exit
 from ._host._signals import handle_signals
 from ._job._framework_ack import FrameworkAck, result_encoder
+from ._job._settlements import is_fatal
+from ._job._traceback import is_library
 from ._options import Options, TaskDeclarations
 from ._runners._context import adopt
 from ._runners._coroutines import in_thread

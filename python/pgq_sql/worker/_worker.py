@@ -1,4 +1,4 @@
-"""The public worker classes: options, start-up and shutdown."""
+"""The public worker classes, which assemble the core and the layers on top of it."""
 
 from __future__ import annotations
 
@@ -22,16 +22,18 @@ from ..client import AsyncClient, Client
 from ..client._internal import blocking_client, database_of, for_handlers, for_worker, with_database
 from ..errors import Closed, InvalidArgument
 from ._application import Application, HasApplication
-from ._database._access import DatabaseAccess
-from ._dispatch._dispatcher import Dispatcher
-from ._handlers._consumers import BatchConsumer, Consumer, consumers, is_coroutine_function
-from ._host._django import pools_for
+from ._core._access import DatabaseAccess
+from ._core._dispatcher import Dispatcher
+from ._core._handler_calls import HandlerCalls
+from ._core._service_interface import Services
+from ._host import _django
 from ._host._exit import detach_executor
 from ._host._orphans import collect_orphans
 from ._host._signals import handle_signals
+from ._job._consumers import BatchConsumer, Consumer, consumers, is_coroutine_function
 from ._job._jobs import AsyncBatch, AsyncRunningJob, Batch, RunningJob
 from ._options import Options, Schedule
-from ._runners._call import Runner, RunnerEvents
+from ._runners._call import HostHooks, Runner, RunnerEvents
 from ._runners._coroutines import AsyncRunner, in_thread
 from ._runners._loops import containing_exits, report_exit
 from ._runners._threads import ThreadRunner
@@ -41,7 +43,10 @@ from ._runtime._failures import exit_as_error, log_error
 from ._runtime._log import log, protect_library_loggers
 from ._runtime._timings import TIMINGS
 from ._runtime._watchdog import SIGNAL_CHECK_INTERVAL, Watchdog
+from ._services._reporter import Reporter
 from ._services._shard import find_placement
+from ._services._startup import declare
+from ._services._sweeper import Sweeper
 from ._status import Health, Report
 
 Handler: TypeAlias = Callable[[RunningJob], object]
@@ -63,6 +68,7 @@ REPORT_INTERVAL = timedelta(seconds=10)
 SWEEP_INTERVAL = timedelta(minutes=1)
 CONNECTIONS = 3
 """The worker's own pool size: for claims, for renewals, and for reports and the LISTEN probe."""
+HOOKS = HostHooks(_django.call, _django.call_async, _django.close_connections)
 
 
 class _Worker(HasApplication):
@@ -166,10 +172,12 @@ class _Worker(HasApplication):
             )
             if options.processes:
                 self._own_client = passing_json_through(self._own_client)
+            access = DatabaseAccess(self._own_client, call_timeout, options.timings)
             self._dispatcher = Dispatcher(
-                DatabaseAccess(self._own_client, call_timeout, options.timings),
+                access,
                 self._consumers,
                 start_runner,
+                partial(self._services, access, options),
                 transactions,
                 self._counts,
                 worker=self.worker,
@@ -182,6 +190,19 @@ class _Worker(HasApplication):
             unit = "processes" if options.processes else "concurrency"
             log.info("worker %s: queues %s; %s %d", self.worker, queues, unit, options.slots)
             return self._dispatcher
+
+    def _services(
+        self,
+        access: DatabaseAccess,
+        options: Options,
+        calls: HandlerCalls,
+        wake: Callable[[], object],
+    ) -> Services:
+        return Services(
+            partial(declare, access, options),
+            Reporter(access, calls, self.worker, self._consumers, options),
+            Sweeper(access, options.sweep_interval, wake),
+        )
 
     def _lifespan(self) -> Any:
         """Enter this before handling signals, so that a signal can interrupt the lifespan."""
@@ -301,10 +322,10 @@ class Worker(_Worker):
             client, options = self._locate(self._client)
             # Every handler thread may have a job transaction open at the same time.
             transactions = for_handlers(client, self._options.concurrency, self.worker)
-            threads = partial(ThreadRunner, options.concurrency)
+            threads = partial(ThreadRunner, options.concurrency, HOOKS)
             dispatcher = self._start(client, options, threads, transactions)
             try:
-                with pools_for(0 if options.processes else options.concurrency):
+                with _django.pools_for(0 if options.processes else options.concurrency):
                     dispatcher.run(until_idle)
             finally:
                 self._finish()
@@ -366,7 +387,7 @@ class AsyncWorker(_Worker):
         return self._result()
 
     async def _run_handlers(self, signals: bool, until_idle: bool) -> None:
-        tasks = self._runner = AsyncRunner(self._options.concurrency)
+        tasks = self._runner = AsyncRunner(self._options.concurrency, HOOKS)
 
         def interrupt() -> None:
             if self._aborting:
@@ -389,7 +410,7 @@ class AsyncWorker(_Worker):
             transactions = for_handlers(client, self._options.concurrency, self.worker)
             dispatcher = self._start(client, options, tasks.start, transactions)
             try:
-                with pools_for(0 if options.processes else options.concurrency):
+                with _django.pools_for(0 if options.processes else options.concurrency):
                     running = in_thread(partial(dispatcher.run, until_idle), "pgq-dispatcher")
                     await self._wait_for_dispatcher(running)
             finally:

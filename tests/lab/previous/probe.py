@@ -6,9 +6,9 @@ import sys
 from pathlib import Path
 
 import pgq_sql
-from support.servers import SINGLE_FILE
 
-WORKING_TREE = (Path(__file__).parents[2] / "python").readlink().parent
+CHECKOUT = Path(__file__).parents[2]
+WORKING_TREE = (CHECKOUT / "python").readlink().parent
 
 
 def test_the_package_is_the_working_trees():
@@ -19,6 +19,8 @@ def test_the_package_is_the_working_trees():
 
 
 def test_the_schema_is_the_working_trees(conn):
-    assert filecmp.cmp(SINGLE_FILE, WORKING_TREE / "sql/pgq_sql.sql", shallow=False)
+    assert filecmp.cmp(
+        CHECKOUT / "sql/pgq_sql.sql", WORKING_TREE / "sql/pgq_sql.sql", shallow=False
+    )
     newest = max(WORKING_TREE.glob("migrations/releases/[0-9]*")).name
     assert conn.execute("select pgq_sql.schema_version()").fetchone() == (newest,)

@@ -5,8 +5,8 @@ import inspect
 from typing import get_args, get_type_hints
 
 from pgq_sql import Client, Job, Tree
-from pgq_sql._interface._catalog import FUNCTIONS
-from pgq_sql._interface._options import JOB_OPTIONS, EnqueueOptions, OutboxOptions
+from pgq_sql._sql_interface._catalog import FUNCTIONS
+from pgq_sql._sql_interface._options import JOB_OPTIONS, EnqueueOptions, OutboxOptions
 from pgq_sql.tasks import JobOptions
 
 # Methods without a SQL function.

@@ -20,7 +20,7 @@ from psycopg.types.json import Jsonb
 
 from support.injection import inject, redefine
 from support.programs import require
-from support.releases import tree, versions
+from support.releases import MAIN, tree, versions
 from support.servers import ROOT, wait_until
 
 CONSUMERS = {"fastapi": "examples/fastapi/worker.py", "node": "examples/node", "go": "examples/go"}
@@ -31,7 +31,10 @@ FOREVER = 600  # seconds; longer than any test
 
 @pytest.fixture(
     scope="module",
-    params=[(name, one) for name, path in CONSUMERS.items() for one in versions(path, since="0.2")],
+    params=[
+        *((name, one) for name, path in CONSUMERS.items() for one in versions(path, since="0.2")),
+        ("python", MAIN),
+    ],
     ids="-".join,
 )
 def command(request, tmp_path_factory):
@@ -39,6 +42,8 @@ def command(request, tmp_path_factory):
     source = tree(written_for) / "examples" / name
     if name == "fastapi":
         return [sys.executable, source / "worker.py"]
+    if name == "python":
+        return [sys.executable, source / "consumer.py"]
     if name == "node":
         found = shutil.which("node") and (NODE_MODULES / "pg").exists()
         require(found, "install Node.js and run `npm ci --prefix examples/node`")

@@ -13,7 +13,7 @@ from psycopg_pool import ConnectionPool
 from harness.load.failover import Cluster
 from pgq_sql import AsyncClient, BatchConsumer, Client, Worker
 from pgq_sql._db import _sessions
-from pgq_sql.web._database import open_client
+from pgq_sql.web._common._database import open_client
 from support.fixtures import dbname_of
 from support.pgbouncer import PROGRAM, Pgbouncer
 from support.private_server import PrivateServer

@@ -10,7 +10,7 @@ from datetime import timedelta
 import pytest
 
 from pgq_sql import AsyncClient, AsyncWorker, Client, Consumer, Worker
-from pgq_sql.worker._dispatch import _result_waits
+from pgq_sql.worker._core import _result_waits
 from support.modes import MODES, QUEUE
 from support.servers import wait_until
 from support.workers import WAIT_TIMEOUT, messages, running

@@ -9,8 +9,8 @@ import pytest
 
 from bench.harness.baseline import COMMITS, extract_old_package
 from pgq_sql import Client
-from pgq_sql._interface._catalog import FUNCTIONS
 from pgq_sql._schema import _install
+from pgq_sql._sql_interface._catalog import FUNCTIONS
 from pgq_sql.router import upgrade as upgrade_router
 from pgq_sql.tasks import Tasks
 from support import catalog, task_values

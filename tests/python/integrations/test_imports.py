@@ -3,6 +3,7 @@
 import subprocess
 import sys
 import typing
+from datetime import timedelta
 
 import pytest
 
@@ -14,9 +15,8 @@ atexit.register(lambda: print(*sys.modules))
 dsn = sys.argv[1]
 """
 DEFINITIONS = {
-    "_handlers",
-    "_handlers._consumers",
     "_job",
+    "_job._consumers",
     "_job._outcomes",
     "_options",
     "_runtime",
@@ -24,7 +24,7 @@ DEFINITIONS = {
     "_status",
 }
 """The modules that define consumers, outcomes and schedules."""
-LOOP = ("_worker", "_dispatch", "_database", "_runners", "_services", "_host", "_process")
+LOOP = ("_worker", "_core", "_runners", "_services", "_host", "_steps", "_process")
 
 TASKS = """
 from datetime import timedelta
@@ -70,16 +70,23 @@ from pgq_sql.metrics import timed
 @timed
 def handle(job: RunningJob): ...
 """
-WORKERS = """
+WITHOUT_LAYERS = """
+sys.modules["pgq_sql.worker._steps"] = sys.modules["pgq_sql.worker._process"] = None
+"""
+THREADS = """
+from pgq_sql import Client, Worker
+
+with Client(dsn) as client:
+    Worker(client, {"q": id}).run(until_idle=True)
+"""
+COROUTINES = """
 import asyncio
-from pgq_sql import AsyncClient, AsyncWorker, Client, Worker
+from pgq_sql import AsyncClient, AsyncWorker
 
 async def main():
     async with AsyncClient(dsn) as client:
         await AsyncWorker(client, {"q": lambda job: asyncio.sleep(0)}).run(until_idle=True)
 
-with Client(dsn) as client:
-    Worker(client, {"q": id}).run(until_idle=True)
 asyncio.run(main())
 """
 COMMAND = """
@@ -98,7 +105,8 @@ def worker_modules(program, database):
     prefix = "pgq_sql.worker."
     names = {name.removeprefix(prefix) for name in result.stdout.split() if name.startswith(prefix)}
     # These are empty modules, through which earlier pickles load.
-    return names - {"_consumers", "_schedules", "_settlements", "_handlers._held_job"}
+    former = ("_consumers", "_schedules", "_settlements", "_handlers")
+    return {name for name in names if not name.startswith(former)}
 
 
 @pytest.mark.parametrize("program", [TASKS, DJANGO], ids=["tasks", "django"])
@@ -110,13 +118,19 @@ def test_a_module_of_handlers_does_not_load_the_loop(database):
     assert [name for name in worker_modules(HANDLERS, database) if name.startswith(LOOP)] == []
 
 
-@pytest.mark.parametrize("program", [WORKERS, COMMAND], ids=["python", "command"])
-def test_a_worker_without_processes_does_not_load_their_support(database, client, program):
-    client.create_queue("q")
+@pytest.mark.parametrize(
+    "program", [THREADS, COROUTINES, COMMAND], ids=["threads", "coroutines", "command"]
+)
+def test_plain_jobs_run_without_the_layers_for_steps_and_processes(database, client, program):
+    job = client.enqueue("q", keep_done=timedelta(hours=1))
+    assert "_core" in worker_modules(WITHOUT_LAYERS + program, database)
+    assert client.get_job(job.job_id).state == "done"
+
+
+def test_the_first_step_loads_its_layer(database, client):
     client.enqueue("q")
-    modules = worker_modules(program, database)
-    assert "_dispatch" in modules
-    assert "_process" not in modules
+    program = THREADS.replace("id}", "lambda job: job.step('s', int)}")
+    assert "_steps" in worker_modules(program, database)
 
 
 def test_every_name_of_the_worker_can_be_listed_imported_and_patched(database):

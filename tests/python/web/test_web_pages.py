@@ -8,7 +8,9 @@ import pytest
 from psycopg.conninfo import conninfo_to_dict
 from starlette.testclient import TestClient
 
-from pgq_sql.web import _changes, _format, create_app
+from pgq_sql.web import create_app
+from pgq_sql.web._common import _format
+from pgq_sql.web._jobs import _changes
 from support.web import submit
 
 

@@ -9,7 +9,8 @@ from starlette.testclient import TestClient
 
 from pgq_sql import Client, InvalidArgument, UnknownOption
 from pgq_sql._schema import _install
-from pgq_sql.web import _counts, create_app
+from pgq_sql.web import create_app
+from pgq_sql.web._common import _counts
 from support.web import all_pages, submit
 
 HOUR = timedelta(hours=1)

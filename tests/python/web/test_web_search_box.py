@@ -7,7 +7,8 @@ import pytest
 from playwright.sync_api import expect
 from starlette.testclient import TestClient
 
-from pgq_sql.web import _filter, _search_box, create_app
+from pgq_sql.web import create_app
+from pgq_sql.web._jobs import _filter, _search_box
 from support.web import checked_page
 
 

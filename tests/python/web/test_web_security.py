@@ -18,8 +18,8 @@ from starlette.testclient import TestClient
 
 from pgq_sql._schema import _install
 from pgq_sql.web import create_app
+from pgq_sql.web._access._security import loopback_auth
 from pgq_sql.web._routes import ROUTES
-from pgq_sql.web._security import loopback_auth
 from support.cli import UNREACHABLE
 from support.servers import wait_until
 

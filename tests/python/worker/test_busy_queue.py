@@ -3,7 +3,7 @@
 import pytest
 
 from pgq_sql import Consumer
-from pgq_sql.worker._dispatch._polling import QueuePoller
+from pgq_sql.worker._core._polling import QueuePoller
 
 
 @pytest.mark.parametrize(

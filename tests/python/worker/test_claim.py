@@ -4,7 +4,7 @@ from datetime import UTC, datetime, timedelta
 
 import pytest
 
-from pgq_sql.worker._claim import Claim, Event, State
+from pgq_sql.worker._job._claim import Claim, Event, State
 
 # One row for each event, and one column for each state. A dot means that nothing changes.
 STATES = "held ack_sent release_sent settling acked released ended"

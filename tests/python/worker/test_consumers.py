@@ -20,8 +20,8 @@ from pgq_sql import (
     Snooze,
     Worker,
 )
-from pgq_sql.worker._dispatch import _polling
-from pgq_sql.worker._dispatch._polling import MAX_CLAIM_SIZE, QueuePoller, allocate
+from pgq_sql.worker._core import _polling
+from pgq_sql.worker._core._polling import MAX_CLAIM_SIZE, QueuePoller, allocate
 from support.consumers import EFFECTS, ERRORS, run_async
 from support.servers import wait_until
 from support.sql import scalar

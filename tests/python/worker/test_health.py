@@ -11,7 +11,7 @@ import pytest
 from django.db.utils import ConnectionHandler
 
 from pgq_sql import Consumer, Health, Report, Worker
-from pgq_sql.worker._database._exchange import Exchange
+from pgq_sql.worker._core._exchange import Exchange
 from pgq_sql.worker._host import _django
 from support.consumers import run_async
 from support.proxied_worker import Work, both, running_worker

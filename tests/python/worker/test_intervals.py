@@ -8,7 +8,7 @@ from datetime import timedelta
 import pytest
 
 from pgq_sql import InvalidArgument, Worker
-from pgq_sql.worker._database._leases import Leases
+from pgq_sql.worker._core._leases import Leases
 from support.proxied_worker import Work, both, running_worker
 from support.servers import wait_until
 from support.workers import WAIT_TIMEOUT, Gate, kill, running, set_timings, steal, unreachable

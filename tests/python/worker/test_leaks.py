@@ -14,7 +14,7 @@ from functools import partial
 import pytest
 
 from pgq_sql import AsyncClient, AsyncWorker, Client, Worker
-from pgq_sql.worker._dispatch._dispatcher import Dispatcher
+from pgq_sql.worker._core._dispatcher import Dispatcher
 from support.resources import WAIT_TIMEOUT, files, threads
 from support.servers import wait_until
 from support.workers import listening, messages, running, set_timings

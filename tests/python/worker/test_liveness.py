@@ -13,8 +13,8 @@ import pytest
 from psycopg_pool import AsyncConnectionPool
 
 from pgq_sql import AsyncClient, AsyncWorker, Client, Consumer, InvalidState, Worker
-from pgq_sql.worker._database._leases import Leases
-from pgq_sql.worker._database._listener import Listener
+from pgq_sql.worker._core._leases import Leases
+from pgq_sql.worker._core._listener import Listener
 from pgq_sql.worker._runners import _coroutines, _threads
 from pgq_sql.worker._services._reporter import Reporter
 from support.cli import pgq

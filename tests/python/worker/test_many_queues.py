@@ -17,8 +17,8 @@ from pgq_sql import (
     Worker,
 )
 from pgq_sql.testing import drain
-from pgq_sql.worker._database._exchange import Exchange
-from pgq_sql.worker._dispatch._prefetch import Prefetch
+from pgq_sql.worker._core._exchange import Exchange
+from pgq_sql.worker._core._prefetch import Prefetch
 from support.proxied_worker import Work, running_worker
 from support.servers import wait_until
 from support.workers import SECOND, WAIT_TIMEOUT, Record, messages, running

@@ -6,8 +6,8 @@ import time
 import pytest
 
 from pgq_sql import Worker
-from pgq_sql.worker._dispatch import _prefetch
-from pgq_sql.worker._dispatch._prefetch import Prefetch
+from pgq_sql.worker._core import _prefetch
+from pgq_sql.worker._core._prefetch import Prefetch
 from pgq_sql.worker._runners._threads import ThreadRunner
 from pgq_sql.worker._runtime._watchdog import Bell
 from support.proxied_worker import Work, both, running_worker

@@ -7,7 +7,7 @@ import sys
 import pytest
 
 from pgq_sql import Consumer, Report, Worker
-from pgq_sql.worker._process._application import loader_for
+from pgq_sql.worker._process._loading import loader_for
 from support import middleware_app as app
 from support import process_app
 from support.install_methods import pgq

@@ -10,7 +10,7 @@ import psycopg
 import pytest
 
 from pgq_sql import AsyncClient, AsyncWorker, Client, Worker
-from pgq_sql.worker._database._session import OwnSession
+from pgq_sql.worker._core._session import OwnSession
 from support.cli import pgq, pgq_json
 from support.servers import wait_until
 from support.workers import WAIT_TIMEOUT, Gate, running, set_timings

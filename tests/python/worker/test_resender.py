@@ -7,8 +7,8 @@ import psycopg
 import pytest
 
 from pgq_sql import Report, Worker
-from pgq_sql.worker._database._exchange import Exchange
-from pgq_sql.worker._dispatch import _dispatcher
+from pgq_sql.worker._core import _dispatcher
+from pgq_sql.worker._core._exchange import Exchange
 from support.servers import wait_until
 from support.workers import SECOND, WAIT_TIMEOUT, Gate, running
 

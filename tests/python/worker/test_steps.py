@@ -36,9 +36,9 @@ from pgq_sql.metrics import timed
 from pgq_sql.tasks import Tasks, async_current_job, current_job
 from pgq_sql.testing import drain
 from pgq_sql.tracing import traced
-from pgq_sql.worker._database._exchange import Exchange
-from pgq_sql.worker._database._leases import Leases
-from pgq_sql.worker._job._step_calls import StepCalls
+from pgq_sql.worker._core._exchange import Exchange
+from pgq_sql.worker._core._leases import Leases
+from pgq_sql.worker._steps._step_calls import StepCalls
 from support.consumers import run_async
 from support.servers import ROOT, wait_until
 from support.sql import scalar

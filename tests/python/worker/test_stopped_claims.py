@@ -8,8 +8,8 @@ import pytest
 
 from pgq_sql import Consumer, Worker
 from pgq_sql.testing import drain
-from pgq_sql.worker._database._messages import CLAIM_AGAIN, UNKNOWN_DELAY, Poll
-from pgq_sql.worker._dispatch._polling import Queues
+from pgq_sql.worker._core._messages import CLAIM_AGAIN, UNKNOWN_DELAY, Poll
+from pgq_sql.worker._core._polling import Queues
 from support.workers import Record
 
 HOUR = timedelta(hours=1)

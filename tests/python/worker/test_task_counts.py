@@ -9,7 +9,7 @@ from psycopg.conninfo import conninfo_to_dict
 from pgq_sql import BatchConsumer, Client, Worker
 from pgq_sql._schema import _install
 from pgq_sql.tasks import Tasks
-from pgq_sql.worker._database._session import OwnSession
+from pgq_sql.worker._core._session import OwnSession
 from support.cli import pgq, pgq_json
 from support.servers import wait_until
 from support.workers import WAIT_TIMEOUT, running, set_timings

@@ -10,7 +10,7 @@ import pytest
 
 from pgq_sql import Client, Report, Worker
 from pgq_sql.client._sync.connector import Connector
-from pgq_sql.worker._database._leases import Leases
+from pgq_sql.worker._core._leases import Leases
 from pgq_sql.worker._runners._call import UNSETTLED
 from pgq_sql.worker._runtime._call_timeout import CallTimeout
 from pgq_sql.worker._runtime._log import log

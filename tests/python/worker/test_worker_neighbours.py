@@ -8,7 +8,7 @@ import psycopg_pool
 import pytest
 
 from pgq_sql import AsyncClient, AsyncWorker, Client, Consumer, Report, Worker
-from pgq_sql.worker._database._exchange import Exchange
+from pgq_sql.worker._core._exchange import Exchange
 from support.servers import wait_until
 from support.sql import scalar
 from support.workers import SECOND, WAIT_TIMEOUT, Gate, Record, messages, running

@@ -7,8 +7,8 @@ from datetime import timedelta
 import psycopg
 
 from pgq_sql import Client, Report, Worker
-from pgq_sql.worker._database._exchange import Exchange
-from pgq_sql.worker._database._leases import Leases
+from pgq_sql.worker._core._exchange import Exchange
+from pgq_sql.worker._core._leases import Leases
 from support.servers import wait_until
 from support.workers import (
     SECOND,

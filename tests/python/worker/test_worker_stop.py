@@ -12,7 +12,7 @@ from datetime import timedelta
 import pytest
 
 from pgq_sql import AsyncClient, AsyncWorker, Report, Worker
-from pgq_sql.worker._dispatch._dispatcher import Dispatcher
+from pgq_sql.worker._core._dispatcher import Dispatcher
 from support.servers import wait_until
 from support.workers import WAIT_TIMEOUT, Gate, Record, force_prefetch, running, states
 

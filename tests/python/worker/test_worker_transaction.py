@@ -19,7 +19,7 @@ from pgq_sql import (
     RunningJob,
     Worker,
 )
-from pgq_sql.worker._claim import State
+from pgq_sql.worker._job._claim import State
 from support.consumers import EFFECTS
 from support.sql import scalar
 from support.workers import messages

@@ -5,7 +5,7 @@ from typing import Annotated, Any
 
 import typer
 
-from ..._interface._action_outcomes import ACTION_OUTCOMES
+from ..._sql_interface._action_outcomes import ACTION_OUTCOMES
 from ...filters import JobFilter
 from ...words import JobAction
 from .._command import Invocation, Result, command

@@ -6,7 +6,7 @@ from typing import Annotated, Any, Literal
 
 import typer
 
-from ..._integration._task_registry import TaskRegistry, default_worker
+from ..._addon_support._task_registry import TaskRegistry, default_worker
 from ..._schema._install import SCHEMA
 from ...client import AsyncClient, Client
 from ...errors import InvalidArgument

@@ -9,11 +9,11 @@ from typing import Any, NoReturn
 
 import typer
 
-from ..._integration._task_registry import TaskRegistry
+from ..._addon_support._task_registry import TaskRegistry
 from ...client import AsyncClient, Client
 from ...worker import AsyncWorker, BatchConsumer, Consumer, Schedule, Worker
-from ...worker._handlers._consumers import is_coroutine_function
 from ...worker._internal import import_application
+from ...worker._job._consumers import is_coroutine_function
 from .._output.messages import FAILED, fail
 from .._output.values import single_line
 

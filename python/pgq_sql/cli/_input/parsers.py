@@ -9,7 +9,7 @@ from typing import NoReturn, get_args
 import typer
 
 from ..._db import _json
-from ..._interface._options import UNLIMITED
+from ..._sql_interface._options import UNLIMITED
 
 _INTEGER = re.compile(r"[+-]?[0-9]{1,19}")
 

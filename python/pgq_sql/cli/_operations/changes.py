@@ -5,7 +5,7 @@ from collections import Counter
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from typing import Any, TypeVar
 
-from ..._interface._action_outcomes import ACTION_OUTCOMES
+from ..._sql_interface._action_outcomes import ACTION_OUTCOMES
 from ...client import Client
 from ...client._internal import database_of
 from ...filters import JobFilter

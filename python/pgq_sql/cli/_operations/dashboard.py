@@ -24,7 +24,7 @@ def listen(host: str, port: int) -> socket.socket:
     """Check that the dashboard can be served at this address, and return a listening socket."""
     try:
         import_module("uvicorn")
-        from ...web._security import is_loopback
+        from ...web._access._security import is_loopback
     except ModuleNotFoundError as error:
         fail(f"the dashboard needs {error.name}: pip install 'pgq_sql[web]'", FAILED)
     if os.environ.get(PASSWORD) == "":
@@ -48,7 +48,7 @@ def serve(listener: socket.socket, dsn: str, as_json: bool, **options: Any) -> N
     import uvicorn
 
     from ...web import create_app
-    from ...web._security import loopback_auth
+    from ...web._access._security import loopback_auth
 
     password = os.environ.get(PASSWORD)
     auth = None if password else loopback_auth

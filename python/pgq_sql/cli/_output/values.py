@@ -12,7 +12,7 @@ from decimal import Decimal
 from itertools import repeat
 from typing import Any
 
-from ..._interface._options import UNLIMITED
+from ..._sql_interface._options import UNLIMITED
 from ..._text._controls import CONTROLS
 from ...models import ErrorCount, LetterCount, RetryingCount, Unreadable
 

@@ -8,7 +8,7 @@ from typing import Unpack
 
 from ..._db._caller_transaction import Joinable
 from ..._db._job_options import with_options
-from ..._interface._options import OutboxOptions
+from ..._sql_interface._options import OutboxOptions
 from .base import BaseClient
 from .produce import _EMPTY
 

@@ -1,1 +1,1 @@
-"""What handlers receive and raise: jobs, transactions, steps, progress and outcomes."""
+"""What handlers receive and raise, and how a handler's result becomes a settlement."""

@@ -9,7 +9,7 @@ from typing import Any, TypeAlias
 from ..._db._statements import JsonText
 from ...client._internal import database_of
 from ...errors import InvalidState
-from .._claim import Event
+from ._claim import Event
 from ._held_job import HeldJob, context_of, ids_and_tokens, is_suspended, lease_lost
 from ._outcomes import JobWaiting
 from ._sync_and_async import resolved

@@ -11,8 +11,8 @@ from ..._db._caller_transaction import Joinable
 from ...client import Client
 from ...client._internal import blocking_client, database_of
 from ...errors import PayloadTooLarge
-from .._claim import Event
 from ._ack import ack_in
+from ._claim import Event
 from ._held_job import HeldJob, context_of
 from ._progress import progress_deferred
 from ._results import encode_result, log_dropped_result

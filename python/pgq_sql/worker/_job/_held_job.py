@@ -17,9 +17,9 @@ from ..._db._socket_abort import AbortableConnection
 from ..._db._statements import JsonText
 from ...errors import Closed, LeaseLost
 from ...models import Job
-from .._claim import Claim
 from .._runtime._call_timeout import CallTimeout
 from .._runtime._log import log
+from ._claim import Claim
 from ._outcomes import checked_delay
 
 current_work: ContextVar[object] = ContextVar("pgq_sql.work")
@@ -69,27 +69,6 @@ class BegunWait(NamedTuple):
     arguments: dict[str, object]
 
 
-class Stored(NamedTuple):
-    """A step or a wait of an earlier run."""
-
-    kind: str
-    outcome: str
-    text: str
-    signal: str
-
-
-@dataclass(slots=True, eq=False)
-class Failure:
-    """An exception that a step has raised in this run."""
-
-    step: str
-    number: int
-    error: Exception
-    is_needed: bool = True
-    """Whether the next saved step or wait must record it."""
-    is_stored: bool = False
-
-
 @dataclass(slots=True)
 class Shutdown:
     """The monotonic times at which a stopping worker has begun and will end its drain."""
@@ -113,35 +92,17 @@ class Savepoints(Protocol):
         """Like `keep_writes`, for a coroutine."""
 
 
-@dataclass(slots=True, eq=False)
-class StepState:
-    """What one run of a handler knows about its job's steps and waits."""
+class RunSteps(Protocol):
+    """What the rest of the worker needs of one run's steps and waits. `_steps` implements it."""
 
-    stored: dict[str, Stored] | None = None
-    """The steps and waits of earlier runs, once they have been read."""
-    reading: threading.Lock = field(default_factory=threading.Lock)
-    used: dict[str, str | None] = field(default_factory=dict)
-    """The names of this run. A step on the caller's connection has the id of its transaction."""
-    running: set[str] = field(default_factory=set)
-    """The steps that have begun and not ended."""
-    has_saved: bool = False
-    """Whether this run has sent the result of a step."""
-    longest: float = 0.0
-    """The seconds that the slowest step of this run has taken."""
-    failures: list[Failure] = field(default_factory=list)
-    open_waits: dict[str, BegunWait | None] = field(default_factory=dict)
-    """The waits in progress. None means that the database has not seen one in this run."""
-    looking_up: set[str] = field(default_factory=set)
-    """The waits that do not know yet whether an earlier run has ended them."""
-    waiting: bool = False
-    """Whether a wait is being sent."""
-    has_wait_for_any: bool | None = None
-    permanent: list[BaseException] = field(default_factory=list)
-    """The errors that a retry would repeat, and which therefore dead-letter the job."""
-    databases: dict[object, Any] = field(default_factory=dict)
-    """For each client, the copy of its database that returns JSON as text."""
-    savepoints: Savepoints | None = None
-    lock: threading.RLock = field(default_factory=threading.RLock)
+    running: set[str]
+    permanent: list[BaseException]
+
+    def connection(self, default: object) -> Any:
+        """Return the connection of the step whose function is the caller, or else `default`."""
+
+    async def finish(self, job: HeldJob, error: BaseException | None) -> None:
+        """Wait for the running steps of a handler that has ended, with `error` if it has failed."""
 
 
 @dataclass(slots=True, eq=False)
@@ -165,7 +126,7 @@ class HandlerState:
     restarted_attempts: bool = False
     ended: bool = False
     """Whether the handler has ended, although tasks or threads that it started may still run."""
-    steps: StepState | None = None
+    steps: RunSteps | None = None
     """Created by the first step or wait."""
     task: str = ""
     """The task name at the claim, under which the worker reports the job."""
@@ -192,6 +153,7 @@ class WorkerContext(NamedTuple):
     shutdown: Shutdown = Shutdown()
     setup: str = ""
     """A statement, with its semicolon, to run first in the transactions of a job or a step."""
+    savepoints: Savepoints | None = None
 
 
 @dataclass(frozen=True, slots=True)
@@ -222,6 +184,15 @@ def context_of(job: HeldJob) -> WorkerContext:
     if job._context is None:
         raise Closed("the job was not claimed by a worker", hint="Call this method from a handler.")
     return job._context
+
+
+def open_connection(job: HeldJob) -> Any:
+    """Return the connection that the calling code has borrowed through the job, if any.
+
+    A read must use it, because every other connection of the pool may be borrowed too.
+    """
+    state = job._state
+    return state.conn if state.steps is None else state.steps.connection(state.conn)
 
 
 def is_suspended(job: HeldJob) -> bool:

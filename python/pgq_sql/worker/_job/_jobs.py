@@ -9,7 +9,7 @@ from contextlib import AbstractContextManager, asynccontextmanager
 from dataclasses import dataclass
 from datetime import datetime, timedelta
 from functools import partial
-from typing import Any, TypeVar, overload
+from typing import TYPE_CHECKING, Any, TypeVar, overload
 
 from psycopg import AsyncConnection
 
@@ -19,13 +19,14 @@ from ...client import AsyncClient, Client
 from ...models import Child
 from ._ack import ack_in, calls_on, require_may_ack
 from ._frozen import constructor
-from ._held_job import HeldJob, WorkerContext, context_of
+from ._held_job import HeldJob, WorkerContext, context_of, open_connection
 from ._progress import read_progress, send_progress
-from ._step_calls import open_connection
-from ._steps import Steps
 from ._sync_and_async import run_blocking
 from ._transaction import async_transaction, transaction
-from ._waits import Waits
+
+if TYPE_CHECKING:
+    from .._steps._steps import Steps
+    from .._steps._waits import Waits
 
 T = TypeVar("T")
 
@@ -108,9 +109,7 @@ class RunningJob(HeldJob):
         With `restart_attempts`, saving the step makes this attempt count as the job's first. That
         requires schema release 0004.
         """
-        result: T = run_blocking(
-            Steps(self, restart_attempts=restart_attempts).step(name, fn, type, conn)
-        )
+        result: T = run_blocking(_steps(self, restart_attempts).step(name, fn, type, conn))
         return result
 
     def transactional_step(
@@ -126,9 +125,7 @@ class RunningJob(HeldJob):
         The writes happen exactly once, and the job is not acked. If the connection fails before
         the commit, `fn` is called again in a new transaction.
         """
-        result: T = run_blocking(
-            Steps(self, restart_attempts=restart_attempts).transactional_step(name, fn, type)
-        )
+        result: T = run_blocking(_steps(self, restart_attempts).transactional_step(name, fn, type))
         return result
 
     @overload
@@ -164,7 +161,7 @@ class RunningJob(HeldJob):
         deadline, when this raises SignalTimeout. `timeout` is the deadline or the time until then,
         and only the first call sets it. A batch handler cannot wait.
         """
-        return run_blocking(Waits(self).wait_for(name, timeout, signal, type))
+        return run_blocking(_waits(self).wait_for(name, timeout, signal, type))
 
     def wait_for_any(
         self,
@@ -178,11 +175,11 @@ class RunningJob(HeldJob):
 
         The other signals stay available to later waits. Requires schema release 0004.
         """
-        return run_blocking(Waits(self).wait_for_any(name, signals, timeout, type))
+        return run_blocking(_waits(self).wait_for_any(name, signals, timeout, type))
 
     def sleep(self, name: str, duration: timedelta | datetime) -> None:
         """Release the job for a duration or until a time. A signal `name` ends the sleep."""
-        run_blocking(Waits(self).sleep(name, duration))
+        run_blocking(_waits(self).sleep(name, duration))
 
 
 class Batch(tuple[RunningJob, ...]):
@@ -257,9 +254,7 @@ class AsyncRunningJob(HeldJob):
         restart_attempts: bool = False,
     ) -> Any:
         """Run a step, and await the result of `fn` if it is awaitable. See `RunningJob.step`."""
-        result: Any = await Steps(self, restart_attempts=restart_attempts).step(
-            name, fn, type, conn
-        )
+        result: Any = await _steps(self, restart_attempts).step(name, fn, type, conn)
         return result
 
     async def transactional_step(
@@ -271,9 +266,7 @@ class AsyncRunningJob(HeldJob):
         restart_attempts: bool = False,
     ) -> T:
         """Run a step in a transaction. See `RunningJob.transactional_step`."""
-        result: T = await Steps(self, restart_attempts=restart_attempts).transactional_step(
-            name, fn, type
-        )
+        result: T = await _steps(self, restart_attempts).transactional_step(name, fn, type)
         return result
 
     @overload
@@ -303,7 +296,7 @@ class AsyncRunningJob(HeldJob):
         type: object = None,
     ) -> Any:
         """Return the value of a signal, once other steps have ended. See `RunningJob.wait_for`."""
-        return await Waits(self).wait_for(name, timeout, signal, type)
+        return await _waits(self).wait_for(name, timeout, signal, type)
 
     async def wait_for_any(
         self,
@@ -314,11 +307,11 @@ class AsyncRunningJob(HeldJob):
         type: object = None,
     ) -> tuple[str, Any]:
         """Wait for the first of several signals. See `RunningJob.wait_for_any`."""
-        return await Waits(self).wait_for_any(name, signals, timeout, type)
+        return await _waits(self).wait_for_any(name, signals, timeout, type)
 
     async def sleep(self, name: str, duration: timedelta | datetime) -> None:
         """Release the job for `duration`. See `RunningJob.sleep`."""
-        await Waits(self).sleep(name, duration)
+        await _waits(self).sleep(name, duration)
 
 
 class AsyncBatch(tuple[AsyncRunningJob, ...]):
@@ -342,3 +335,15 @@ def job_factory(context: WorkerContext) -> Callable[..., HeldJob]:
 def batch_of(jobs: Sequence[Any]) -> Batch | AsyncBatch:
     """Return the kind of batch that matches the jobs' class."""
     return Batch(jobs) if isinstance(jobs[0], RunningJob) else AsyncBatch(jobs)
+
+
+def _steps(job: HeldJob, restart_attempts: bool) -> Steps:
+    from .._steps._steps import Steps
+
+    return Steps(job, restart_attempts=restart_attempts)
+
+
+def _waits(job: HeldJob) -> Waits:
+    from .._steps._waits import Waits
+
+    return Waits(job)

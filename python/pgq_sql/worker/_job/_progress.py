@@ -9,7 +9,7 @@ from typing import Any
 
 from ..._db import _json
 from ..._db._statements import JsonText
-from ..._interface._catalog import FUNCTIONS
+from ..._sql_interface._catalog import FUNCTIONS
 from ...client._internal import database_of
 from ...errors import PayloadTooLarge
 from ._held_job import HeldJob, context_of

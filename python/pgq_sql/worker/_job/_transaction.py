@@ -15,10 +15,10 @@ from ..._db._conninfo import AnyConnection, Connection
 from ..._db._socket_abort import AbortableConnection
 from ...client._internal import async_keeps_snapshot, database_of, keeps_snapshot
 from ...errors import InvalidState
-from .._claim import Event
 from .._runtime._call_timeout import TimedCall
 from .._runtime._outage import UNREACHABLE
 from ._ack import ack_in, require_may_ack
+from ._claim import Event
 from ._held_job import HeldJob, context_of, lease_lost
 from ._progress import progress_deferred
 from ._sync_and_async import run_blocking

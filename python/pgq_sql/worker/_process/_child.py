@@ -33,13 +33,13 @@ from ...client._internal import database_of, for_handlers
 from ...errors import InvalidState
 from ...models import Unreadable
 from .._application import Application
-from .._claim import Claim, Event
-from .._handlers._consumers import Consumers
-from .._handlers._error_text import describe
-from .._handlers._execute import execute
 from .._host import _django
 from .._host._exit import event_loop, limit_exit
 from .._host._signals import STOP_SIGNALS, handle_signals
+from .._job._claim import Claim, Event
+from .._job._consumers import Consumers
+from .._job._error_text import describe
+from .._job._execute import execute
 from .._job._held_job import HeldJob, Lost, Shutdown, WorkerContext
 from .._job._jobs import job_factory
 from .._job._sync_and_async import resolved

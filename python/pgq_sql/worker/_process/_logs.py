@@ -20,7 +20,7 @@ from functools import partial
 from typing import Any, NamedTuple, TypeAlias
 
 from ..._text._loggers import chain, reporting_errors
-from .._handlers._traceback import is_library
+from .._job._traceback import is_library
 from .._runtime._log import escape_controls, protect_library_loggers
 from ._channel import Channel
 from ._log_masks import (

@@ -15,16 +15,16 @@ from typing import Self
 
 from ...errors import InvalidArgument, InvalidState
 from .._application import Application
-from .._handlers._settlements import Settlement, from_exception, released
 from .._host._exit import after_child_exit
 from .._host._signals import STOP_SIGNALS
 from .._job._held_job import context_of
+from .._job._settlements import Settlement, from_exception, released
 from .._options import Options
 from .._runners._call import HandlerCall, RunnerEvents
 from .._runtime._failures import new_thread
 from .._runtime._log import log
-from ._application import HINT, loader_for
 from ._group import ProcessGroup
+from ._loading import HINT, loader_for
 from ._logs import log_settings
 from ._memory import MemoryLimit
 from ._rows import to_row

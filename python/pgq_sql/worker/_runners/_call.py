@@ -3,14 +3,14 @@
 from __future__ import annotations
 
 import math
-from collections.abc import Sequence
+from collections.abc import Awaitable, Callable, Sequence
 from dataclasses import dataclass
 from enum import Enum, auto
-from typing import Any, Protocol
+from typing import Any, NamedTuple, Protocol
 
-from .._handlers._consumers import AnyConsumer
-from .._handlers._settlements import Settlement
+from .._job._consumers import AnyConsumer
 from .._job._held_job import HeldJob
+from .._job._settlements import Settlement
 from .._runtime._watchdog import Watchdog
 
 
@@ -47,6 +47,14 @@ class HandlerCall:
     """Whether the runner has cancelled the task."""
     paused_groups: frozenset[str | None] = frozenset()
     """The groups whose jobs must not start, because a handler has paused them since the claim."""
+
+
+class HostHooks(NamedTuple):
+    """What the hosting process does around handlers. The first two are the `call` of `execute`."""
+
+    call: Callable[..., object]
+    call_async: Callable[..., Awaitable[object]]
+    thread_ended: Callable[[], None]
 
 
 class RunnerEvents(Protocol):

@@ -12,9 +12,9 @@ from functools import partial
 from typing import Any, Self
 
 from ...errors import InvalidState
-from .._handlers._execute import async_execute
+from .._job._execute import async_execute
 from .._runtime._failures import ended_by, log_error
-from ._call import HandlerCall, RunnerEvents
+from ._call import HandlerCall, HostHooks, RunnerEvents
 from ._context import current_call, reporting_waits
 
 LOOP_CHECK_INTERVAL = 1.0
@@ -31,8 +31,9 @@ class AsyncRunner:
 
     _events: RunnerEvents
 
-    def __init__(self, slots: int) -> None:
+    def __init__(self, slots: int, hooks: HostHooks) -> None:
         self.slots = self._concurrency = slots
+        self._hooks = hooks
         self._loop = asyncio.get_running_loop()
         self._stopped_at = math.inf
         self.loop_stopped = False
@@ -134,7 +135,11 @@ class AsyncRunner:
         try:
             try:
                 settlements = await async_execute(
-                    call.consumer, call.jobs, lambda: events.returned(call), lambda: call.cancelled
+                    call.consumer,
+                    call.jobs,
+                    lambda: events.returned(call),
+                    lambda: call.cancelled,
+                    self._hooks.call_async,
                 )
             finally:
                 call.executor = None

@@ -8,19 +8,18 @@ import threading
 import time
 from functools import partial
 
-from .._handlers._execute import execute
-from .._host import _django
+from .._job._execute import execute
 from .._runtime._failures import new_thread
-from ._call import ABANDONED, HandlerCall, RunnerEvents
+from ._call import ABANDONED, HandlerCall, HostHooks, RunnerEvents
 from ._context import current_call, reporting_waits
 
 
 class ThreadRunner:
     """A `Runner` with one thread per slot."""
 
-    def __init__(self, slots: int, events: RunnerEvents) -> None:
+    def __init__(self, slots: int, hooks: HostHooks, events: RunnerEvents) -> None:
         self.slots = slots
-        self._events = events
+        self._hooks, self._events = hooks, events
         self._context = reporting_waits(events.waiting)
         # True wakes a thread, and False ends one.
         self._wakeups: queue.SimpleQueue[bool] = queue.SimpleQueue()
@@ -63,7 +62,7 @@ class ThreadRunner:
 
     def _run(self) -> None:
         self._run_calls()
-        _django.close_connections()
+        self._hooks.thread_ended()
 
     def _run_calls(self) -> None:
         thread, events = threading.current_thread(), self._events
@@ -74,7 +73,11 @@ class ThreadRunner:
                 context.run(current_call.set, call)
                 try:
                     settlements = context.run(
-                        execute, call.consumer, call.jobs, partial(events.returned, call)
+                        execute,
+                        call.consumer,
+                        call.jobs,
+                        partial(events.returned, call),
+                        self._hooks.call,
                     )
                     events.finished(call, settlements)
                 except BaseException as error:

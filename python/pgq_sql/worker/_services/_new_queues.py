@@ -9,7 +9,7 @@ from ..._db._conninfo import Connection
 from ...client import Client
 from ...client._new_queues import creation_order, may_not_create
 from ...errors import NotAllowed, QueueNotFound
-from .._handlers._consumers import is_pattern
+from .._job._consumers import is_pattern
 from .._options import Options
 from .._runtime._log import log
 

@@ -15,14 +15,14 @@ from typing import Protocol
 
 from ..._db._statements import JsonText
 from ..._schema._versions import PACKAGE
-from .._database._access import DatabaseAccess
-from .._database._features import Feature
-from .._database._session import Session
+from .._core._access import DatabaseAccess
+from .._core._activity import Activity
+from .._core._features import Feature
+from .._core._session import Session
 from .._options import Options
 from .._runtime._failures import new_thread
 from .._runtime._log import log
 from .._runtime._outage import UNREACHABLE, one_line
-from ._activity import Activity
 
 MIN_EVERY = timedelta(seconds=1)
 """The shortest interval that `report_worker` accepts."""

@@ -10,8 +10,8 @@ from typing import Any
 
 from ..._db._conninfo import Connection
 from ...models import DeclaredSchedule
-from .._database._access import DatabaseAccess
-from .._database._features import Feature
+from .._core._access import DatabaseAccess
+from .._core._features import Feature
 from .._options import Options, Schedule
 from .._runtime._log import log
 

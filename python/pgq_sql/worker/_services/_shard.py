@@ -9,7 +9,7 @@ from typing import TypeAlias
 from ...client import Client
 from ...errors import InvalidArgument
 from ...models import ShardAddress
-from .._handlers._consumers import is_pattern
+from .._job._consumers import is_pattern
 from .._options import Options, Schedule
 from .._runtime._log import log
 from .._runtime._outage import UNREACHABLE, Outage

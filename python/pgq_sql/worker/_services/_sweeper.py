@@ -9,9 +9,9 @@ from collections.abc import Callable
 from datetime import timedelta
 from functools import partial
 
-from .._database._access import DatabaseAccess
-from .._database._features import Feature
-from .._database._session import Session
+from .._core._access import DatabaseAccess
+from .._core._features import Feature
+from .._core._session import Session
 from .._runtime._failures import new_thread
 from .._runtime._log import log
 from .._runtime._outage import UNREACHABLE, one_line

@@ -1,0 +1,116 @@
+"""A consumer of the queue "receipts" that uses only `Client`. A database error ends the process."""
+
+import os
+import signal
+import socket
+import threading
+import time
+from collections.abc import Callable
+from concurrent.futures import ThreadPoolExecutor, wait
+from contextlib import suppress
+from queue import Empty, SimpleQueue
+from typing import Any
+
+import psycopg
+from psycopg import sql
+
+from pgq_sql import Client, InvalidArgument, Job, PayloadTooLarge
+
+DSN, QUEUE = os.environ["PGQ_DSN"], "receipts"
+LABEL = f"{socket.gethostname()}:{os.getpid()}"
+CONCURRENCY = int(os.environ.get("CONCURRENCY", "4"))
+POLL_MS = int(os.environ.get("POLL_MS", "1000"))
+DRAIN_MS = int(os.environ.get("DRAIN_MS", "20000"))
+
+client = Client(DSN)
+events: SimpleQueue[str] = SimpleQueue()  # a signal handler may call its `put`
+running: dict[threading.Event, threading.Thread] = {}
+
+
+def send_receipt(payload: Any, cancelled: threading.Event) -> object:
+    """Replace this with your work. It must raise an exception soon after `cancelled` is set."""
+    print(f"sending receipt {payload['order_id']}\n", end="", flush=True)
+    if cancelled.wait(payload.get("seconds", 0)):
+        raise InterruptedError
+    return {"sent": payload["order_id"]}
+
+
+def run(job: Job, cancelled: threading.Event) -> None:
+    """Call the handler, renew the lease while it runs, and settle the job."""
+    lease = (job.lease_until - job.observed_at).total_seconds()
+    call = ThreadPoolExecutor(1).submit(send_receipt, job.payload, cancelled)
+    while wait([call], lease / 3).not_done:
+        if client.heartbeat(job.job_id, job.token).outcome != "extended":
+            cancelled.set()
+    if (error := call.exception()) is None:
+        try:
+            client.ack(job.job_id, job.token, call.result())
+        except (InvalidArgument, PayloadTooLarge):  # the work is done, so drop only the result
+            client.ack(job.job_id, job.token)
+    elif cancelled.is_set():
+        client.release(job.job_id, job.token)
+    else:
+        client.retry(job.job_id, job.token, repr(error))
+    del running[cancelled]
+    events.put("job ended")
+
+
+def listen(conn: psycopg.Connection[Any]) -> None:
+    """Wake the main loop at each notification."""
+    for _ in conn.notifies():
+        events.put("notified")
+
+
+def thread(function: Callable[..., None], *arguments: object) -> threading.Thread:
+    """Return a thread that does not keep the process alive."""
+    return threading.Thread(target=function, args=arguments, daemon=True)
+
+
+def consume(session: psycopg.Connection[Any]) -> None:
+    """Claim until a stop signal. Producers notify only between `wait_begin` and `wait_end`."""
+    listener = psycopg.connect(DSN, autocommit=True)
+    channel = client.wait_begin(QUEUE, conn=session)
+    listener.execute(sql.SQL("listen {}").format(sql.Identifier(channel)))
+    thread(listen, listener).start()
+    idle = True
+    while True:
+        free, delay_ms = CONCURRENCY - len(running), 0
+        if not free:
+            delay_ms = POLL_MS
+        elif jobs := client.claim(QUEUE, LABEL, free, conn=session):
+            for job in jobs:
+                cancelled = threading.Event()
+                running[cancelled] = thread(run, job, cancelled)
+                running[cancelled].start()
+            if idle:
+                client.wait_end(QUEUE, conn=session)
+            idle = False
+        elif not idle:
+            client.wait_begin(QUEUE, conn=session)
+            idle = True  # claim again: a job committed before wait_begin sent no notification
+        else:
+            delay_ms = client.claim_delay_ms(QUEUE, POLL_MS, conn=session)
+        with suppress(Empty):
+            event = events.get(timeout=delay_ms / 1000)
+            while event != "stop":
+                event = events.get_nowait()
+            return
+
+
+def fail(failure: threading.ExceptHookArgs) -> None:
+    """End the process after an error in a thread. The jobs return when their leases expire."""
+    threading.__excepthook__(failure)
+    os._exit(1)
+
+
+if __name__ == "__main__":
+    threading.excepthook = fail
+    for number in (signal.SIGINT, signal.SIGTERM):
+        signal.signal(number, lambda *_: events.put("stop"))
+    with client, psycopg.connect(DSN, autocommit=True) as session:
+        consume(session)
+        deadline = time.monotonic() + DRAIN_MS / 1000
+        for cancelled, job_thread in running.copy().items():
+            job_thread.join(deadline - time.monotonic())
+            cancelled.set()
+            job_thread.join()

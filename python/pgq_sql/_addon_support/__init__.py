@@ -1,0 +1,1 @@
+"""What `tasks`, `metrics`, `tracing` and their users share. It loads no optional dependency."""

@@ -1,0 +1,1 @@
+"""What all pages use: queries, formats, templates and the outcomes of actions."""

@@ -1,0 +1,120 @@
+"""The dashboard's client, and the HTTP status and message for each database error."""
+
+from __future__ import annotations
+
+import json
+import math
+import re
+from collections.abc import Iterable, Iterator
+from contextlib import contextmanager
+from dataclasses import dataclass
+from decimal import Decimal
+from functools import partial
+
+import psycopg
+
+from ... import errors
+from ..._db._conninfo import Connection, Pool
+from ..._text._loggers import safe_logger
+from ..._text._suggestions import suggest_queue
+from ...client import Client
+from ...client._internal import Source, database_of, queue_transaction
+
+OLDEST_RELEASE = "0002"
+MAX_TIMEOUT = 86_400
+
+_ADMIN_FUNCTION = "pause_queue"
+"""A role that may call this function has the admin capability."""
+
+_CALLABLE = """\
+select p.proname::text from pg_catalog.pg_proc p
+where p.pronamespace = pg_catalog.quote_ident(%(schema)s)::regnamespace
+  and p.proname = any (%(functions)s::name[])
+  and pg_catalog.has_function_privilege(p.oid, 'execute')"""
+
+_STATUS = {
+    errors.InvalidArgument: 400,
+    errors.UnknownOption: 400,
+    errors.NotAllowed: 403,
+    errors.JobNotFound: 404,
+    errors.QueueNotFound: 404,
+    errors.InvalidState: 409,
+    errors.VersionMismatch: 503,
+}
+
+log = safe_logger("pgq_sql.web")
+
+
+@dataclass(frozen=True)
+class _TimedConnections:
+    """Sets the timeout per transaction, so that other users of a pool or pooler keep theirs."""
+
+    source: Source
+    milliseconds: int
+
+    @contextmanager
+    def connection(self) -> Iterator[Connection]:
+        with self.source.connection() as conn, queue_transaction(conn):
+            conn.execute(b"set local statement_timeout = %d" % self.milliseconds, prepare=False)
+            yield conn
+
+    def close(self) -> None:
+        self.source.close()
+
+
+def open_client(conninfo: str | Pool | None, schema: str, timeout: float) -> Client:
+    """Return a client that has a statement timeout and reads JSON numbers exactly."""
+    if not 0 < timeout <= MAX_TIMEOUT:
+        raise ValueError(
+            f"statement_timeout must be above 0 and at most {MAX_TIMEOUT} seconds, not {timeout:g}"
+        )
+    client = Client(conninfo, schema=schema, loads=partial(json.loads, parse_float=Decimal))
+    database = database_of(client)
+    database.source = _TimedConnections(database.source, math.ceil(timeout * 1000))
+    return client
+
+
+@dataclass(frozen=True)
+class Access:
+    """What decides which actions are available."""
+
+    release: str
+    functions: frozenset[str]
+    can_change: bool
+
+
+def check_access(client: Client, functions: Iterable[str], read_only: bool) -> Access:
+    """Find which `functions` the role may call. Raise VersionMismatch for an unusable schema."""
+    if (release := client.check()) < OLDEST_RELEASE:
+        raise errors.VersionMismatch(
+            f"the dashboard requires schema release {OLDEST_RELEASE} or later,"
+            f' but schema "{client.schema}" is at {release}',
+            hint="Run `pgq migrate` to upgrade it.",
+        )
+    names = [_ADMIN_FUNCTION, *functions]
+    rows = database_of(client).query(_CALLABLE, schema=client.schema, functions=names)
+    found = frozenset(name for (name,) in rows)
+    return Access(release, found, _ADMIN_FUNCTION in found and not read_only)
+
+
+def describe(error: errors.PgqError | psycopg.Error, queues: Iterable[str] = ()) -> tuple[int, str]:
+    """Return the HTTP status and the message for an error, which may suggest one of `queues`."""
+    if isinstance(error, errors.PgqError):
+        status = next((code for kind, code in _STATUS.items() if isinstance(error, kind)), 500)
+        text = ": ".join(filter(None, (str(error), error.detail))).rstrip(".")
+        hint = error.hint or ""
+        if isinstance(error, errors.QueueNotFound):
+            hint = suggest_queue(error.detail, queues) or hint
+        if isinstance(error, errors.NotAllowed) and not hint:
+            hint = "The database role needs the observer or admin capability; see `pgq grant`."
+        return status, f"{text[:1].upper()}{text[1:]}. {hint}".rstrip()
+    # The driver's message can contain addresses, role names and row values.
+    log.warning("database error: %s", error)
+    code = error.sqlstate
+    if isinstance(error, psycopg.errors.QueryCanceled):
+        return 504, "The query exceeded the statement timeout. Narrow the filter or try again."
+    if code == "08006" and (shard := re.match(r"shard \d+", error.diag.message_primary or "")):
+        return 503, f"{shard[0].capitalize()} is unreachable."
+    if isinstance(error, psycopg.OperationalError) and (not code or code.startswith(("08", "57P"))):
+        return 503, "The database is unreachable."
+    return 500, f"The query failed ({type(error).__name__}). The dashboard's log has the message."

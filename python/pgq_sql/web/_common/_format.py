@@ -1,0 +1,126 @@
+"""The template filters that format values."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Callable
+from dataclasses import dataclass
+from datetime import UTC, datetime, timedelta
+
+from markupsafe import Markup
+
+from ..._sql_interface._options import UNLIMITED
+from ._queries import BOUND
+
+MISSING = "\N{EN DASH}"
+MAX_JSON = 100_000
+MAX_INDENT = 20
+_UNITS = {"d": 86_400, "h": 3600, "min": 60, "s": 1}
+_JSON_TOKEN = re.compile(r'"(?:[^"\\]|\\.)*"?|\[\]|\{\}|[\[\]{}]|, ')
+
+
+def show(value: object) -> str:
+    """Format a column's value. Numbers and intervals are not rounded."""
+    match value:
+        case None:
+            return MISSING
+        case bool():
+            return "yes" if value else "no"
+        case int():
+            return f"{value:,}"
+        case datetime():
+            return _moment(value)
+        case timedelta():
+            return _interval(value)
+    return str(value)
+
+
+def limit(value: object) -> object:
+    """Replace the number that stands for no limit with the word that the forms accept."""
+    return "unlimited" if value == UNLIMITED else value
+
+
+def editable(value: object) -> str:
+    """Format a setting for a field of a form, in a notation that the server accepts."""
+    if isinstance(value, timedelta):
+        return _interval(value)
+    return "" if value is None else str(value)
+
+
+def _interval(value: timedelta) -> str:
+    if value == timedelta.max:
+        return "forever"
+    seconds = value.total_seconds()
+    unit = next((unit for unit, size in _UNITS.items() if seconds and seconds % size == 0), "s")
+    return f"{seconds / _UNITS[unit]:.15g} {unit}"
+
+
+def _moment(value: datetime) -> str:
+    if value.year in (datetime.min.year, datetime.max.year):
+        return MISSING
+    seconds = round((value - datetime.now(UTC)).total_seconds())
+    distance = duration(timedelta(seconds=abs(seconds)))
+    text = f"in {distance}" if seconds > 0 else f"{distance} ago" if seconds else "now"
+    exact = value.astimezone(UTC).isoformat(" ", "seconds")
+    return Markup('<time datetime="{0}" title="{0}">{1}</time>').format(exact, text)
+
+
+def duration(value: timedelta | None) -> str:
+    """Format an interval approximately, in its largest unit."""
+    if value is None:
+        return MISSING
+    seconds = value.total_seconds()
+    for unit, size in _UNITS.items():
+        if seconds >= size:
+            return f"{round(seconds / size, 1 if seconds < 10 * size else 0):g} {unit}"
+    return f"{round(seconds * 1000, 1 if seconds < 0.01 else 0):g} ms"
+
+
+def jobs(count: int) -> str:
+    """Format a number of jobs."""
+    return "1 job" if count == 1 else f"{count:,} jobs"
+
+
+@dataclass(frozen=True)
+class Count:
+    """A number of jobs. If there may be `more`, its text ends with +.
+
+    The text stops at `BOUND`, so that a sum agrees with a search for the same jobs.
+    """
+
+    value: int
+    more: bool = False
+
+    def __str__(self) -> str:
+        return f"{min(self.value, BOUND):,}{'+' if self.more or self.value >= BOUND else ''}"
+
+
+def count_of(value: int, exact: bool) -> Count:
+    """Format a number of jobs that is a lower bound unless it is `exact`."""
+    return Count(value, not exact)
+
+
+def headline(error: str) -> str:
+    """Return the line of an error or a Python traceback that holds its message."""
+    return re.sub(r"\ATraceback \(.*(?:\n .*)*\n", "", error).strip().partition("\n")[0][:200]
+
+
+def json(text: str | None, length: int = MAX_JSON) -> str:
+    """Indent the text of a jsonb value. It is not parsed, so numbers keep every digit."""
+    depth = 0
+
+    def indent(found: re.Match[str]) -> str:
+        nonlocal depth
+        token = found[0]
+        depth += (token in ("[", "{")) - (token in ("]", "}"))
+        newline = "\n" + "  " * min(depth, MAX_INDENT)
+        if token in ("]", "}"):
+            return newline + token
+        return token[0] + newline if token in ("[", "{", ", ") else token
+
+    text = text or "null"
+    rest = "…\n\nTruncated. pgq job --json prints the whole value." if text[length:] else ""
+    return _JSON_TOKEN.sub(indent, text[:length]) + rest
+
+
+FILTERS: list[Callable[..., object]] = [show, limit, duration, jobs, count_of, headline, json]

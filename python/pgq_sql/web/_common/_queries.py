@@ -1,0 +1,98 @@
+"""Paging, and queries on public views and functions for which the client has no suitable method."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from datetime import timedelta
+from typing import Any, TypeVar
+
+from starlette.exceptions import HTTPException
+from starlette.requests import Request
+
+from ..._db._conninfo import Connection
+from ..._db._statements import LONGEST_MS
+from ...client import Client
+from ...client._internal import database_of
+
+PAGE = 50
+BOUND = 1000
+"""Counts stop here, so that their cost does not depend on the number of jobs."""
+
+_SETTINGS = (
+    "policy, max_attempts, visibility_timeout, retry_backoff, retry_factor, retry_delay, "
+    "retry_max_delay, retry_jitter::text as retry_jitter, expires_in, keep_done, keep_dead, "
+    "dead_letter_queue, max_running, rate_limit, rate_interval, group_limit, dead_group, notify, "
+    "max_payload"
+)
+_INTERVAL = """case when name = 'group_rate_interval' then (value ->> 0)::interval end as span"""
+
+Row = dict[str, Any]
+Item = TypeVar("Item")
+
+
+def client_of(request: Request) -> Client:
+    """Return the request's client."""
+    client: Client = request.state.client
+    return client
+
+
+def has_release(request: Request, release: str) -> bool:
+    """Return whether the schema is at this release or a later one."""
+    installed: str = request.state.access.release
+    return installed >= release
+
+
+def select(
+    request: Request,
+    columns: Sequence[str],
+    source: str,
+    conn: Connection | None = None,
+    **values: object,
+) -> list[Row]:
+    """Run `select columns from source`. The last word of each column is its key in a row."""
+    database = database_of(client_of(request))
+    query = f"select {', '.join(columns)} from {source}"  # noqa: S608
+    if conn is None:
+        rows = database.query(query, **values)
+    else:
+        rows = database.run(conn, database.statements.fill(query), values).fetchall()
+    names = [column.split()[-1] for column in columns]
+    return [dict(zip(names, row, strict=True)) for row in rows]
+
+
+def queue_names(request: Request) -> list[str]:
+    """Return the names that a field for a queue suggests."""
+    source = "{schema}.queues order by queue limit %(n)s::integer"
+    return [row["queue"] for row in select(request, ["queue"], source, n=BOUND)]
+
+
+def queue_settings(request: Request, name: str) -> Row:
+    """Return the settings and options of a queue. The result is empty if there is no such queue."""
+    where = " where queue = %(name)s::text"
+    settings: Row = {}
+    for row in select(request, _SETTINGS.split(", "), "{schema}.queues" + where, name=name):
+        settings |= row
+        if row["keep_dead"] == timedelta(milliseconds=LONGEST_MS):
+            settings["keep_dead"] = timedelta.max
+    columns = ["name", "value", _INTERVAL]
+    for row in select(request, columns, "{schema}.queue_options" + where, name=name):
+        settings[row["name"]] = row["span"] or row["value"]
+    return settings
+
+
+def integer(name: str, text: str) -> int:
+    """Parse a parameter that holds an id or a count."""
+    if not (text.isascii() and text.isdigit() and len(text) <= 18):
+        raise HTTPException(400, f"{name} must be a whole number of at most 18 digits.")
+    return int(text)
+
+
+def page_by_key(rows: list[Row], key: str, size: int = PAGE) -> tuple[list[Row], object]:
+    """Split up to `size + 1` rows into a page and the `after` parameter of the next page."""
+    return rows[:size], rows[size - 1][key] if len(rows) > size else None
+
+
+def page_by_position(request: Request, items: list[Item]) -> tuple[list[Item], int | None]:
+    """Return the requested page of a complete list, and the `after` parameter of the next page."""
+    end = integer("after", request.query_params.get("after", "0")) + PAGE
+    return items[end - PAGE : end], end if end < len(items) else None

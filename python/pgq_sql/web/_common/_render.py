@@ -1,0 +1,82 @@
+"""Renders templates, and builds links and redirects."""
+
+from __future__ import annotations
+
+import re
+from functools import partial
+from http import HTTPStatus
+from urllib.parse import quote, urlencode
+
+from jinja2 import Environment, PackageLoader, StrictUndefined
+from starlette.requests import Request
+from starlette.responses import HTMLResponse, RedirectResponse, Response
+
+from ..._text._controls import CONTROLS, escaped
+from . import _format
+from ._outcomes import messages
+
+_TEMPLATES = Environment(
+    loader=PackageLoader("pgq_sql.web"),
+    autoescape=True,
+    undefined=StrictUndefined,
+    trim_blocks=True,
+    auto_reload=False,
+)
+_TEMPLATES.filters.update({function.__name__: function for function in _format.FILTERS})
+_MARKUP_OR_CONTROLS = re.compile(
+    rf"(<textarea[^<]*|<[^>]*>)|(?![\t\n\r]){CONTROLS.pattern.removesuffix('+')}"
+)
+
+
+def url(request: Request, path: str, /, **parameters: object) -> str:
+    """Return a link to a page of the dashboard. A parameter that is None is omitted."""
+    root: str = request.scope.get("root_path", "")
+    return quote(root.rstrip("/")) + path + _query(parameters).rstrip("?")
+
+
+def _query(parameters: dict[str, object]) -> str:
+    given = {name: value for name, value in parameters.items() if value is not None}
+    return "?" + urlencode(given, doseq=True)
+
+
+def render(
+    request: Request, template: str, *, status: int = 200, live: bool = True, **values: object
+) -> Response:
+    """Return a page. The browser refreshes a `live` page periodically."""
+    page = _TEMPLATES.get_template(f"{template}.html").render(
+        values,
+        request=request,
+        live=live,
+        url=partial(url, request),
+        here=lambda **changes: _query({**request.query_params, "outcome": None, **changes}),
+        outcomes=list(messages(request.query_params.getlist("outcome"))),
+    )
+    return HTMLResponse(_show_controls(page), status)
+
+
+def _show_controls(page: str) -> str:
+    """Escape the control characters in a page's text, except for tabs and line breaks.
+
+    Attributes and text areas are unchanged, so that a form submits the original value. Only markup
+    contains angle brackets, because the templates escape all values.
+    """
+    return _MARKUP_OR_CONTROLS.sub(lambda found: found[1] or escaped(found[0]), page)
+
+
+def error_page(request: Request, status: int, message: str) -> Response:
+    """Return a page that shows `message`. After an outage, it loads the requested page."""
+    unreachable = status == HTTPStatus.SERVICE_UNAVAILABLE and request.method == "GET"
+    return render(
+        request,
+        "error",
+        status=status,
+        live=unreachable,
+        unreachable=unreachable,
+        heading=HTTPStatus(status).phrase.capitalize(),
+        message=message,
+    )
+
+
+def redirect(request: Request, path: str, /, **parameters: object) -> Response:
+    """Redirect to a page of the dashboard."""
+    return RedirectResponse(url(request, path, **parameters), 303)

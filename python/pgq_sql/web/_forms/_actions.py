@@ -1,0 +1,172 @@
+"""The actions of `change_jobs`, and which actions a page offers for its jobs."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Iterable, Sequence
+from dataclasses import dataclass
+from datetime import UTC, datetime
+
+from starlette.exceptions import HTTPException
+from starlette.requests import Request
+
+from ..._db._conninfo import Connection
+from ..._sql_interface._catalog import FUNCTIONS
+from .._common._database import OLDEST_RELEASE
+from .._common._outcomes import Outcome, unchanged_in
+from .._common._queries import Row, client_of, select
+
+
+@dataclass(frozen=True)
+class JobAction:
+    """An action of `change_jobs`, with the states that the function accepts for it."""
+
+    success: str
+    states: tuple[str, ...]
+    effect: str
+    warning: str = ""
+    """What the user loses. An action with a warning always asks for confirmation."""
+    needs_time: bool = False
+    """Whether it takes a run time, which the user enters on the confirmation page."""
+    release: str = OLDEST_RELEASE
+    """The first schema release that has it."""
+
+
+_PENDING = ("ready", "scheduled", "waiting")
+LIVE = (*_PENDING, "suspended", "running")
+
+JOB_ACTIONS = {
+    "promote": JobAction(
+        "promoted", ("scheduled",), "A promoted job is due immediately. A wait or sleep continues."
+    ),
+    "reschedule": JobAction(
+        "rescheduled",
+        (*_PENDING, "suspended"),
+        "A rescheduled job is due at the new time. A suspended job stays suspended.",
+        needs_time=True,
+        release="0003",
+    ),
+    "suspend": JobAction(
+        "suspended", _PENDING, "A suspended job does not run until it is resumed."
+    ),
+    "resume": JobAction("resumed", ("suspended",), "A resumed job can run again."),
+    "redrive": JobAction(
+        "redriven",
+        ("dead",),
+        "A redriven job restarts its attempts, as do the other dead jobs of its tree.",
+    ),
+    "replay": JobAction(
+        "replayed",
+        ("ready",),
+        "The job of a dead letter returns to its queue and restarts its attempts, as do the other"
+        " dead jobs of its tree. If it died before schema release 0004, it returns without its"
+        " own settings and its tree.",
+        release="0004",
+    ),
+    "cancel": JobAction(
+        "cancelled",
+        LIVE,
+        "A cancelled job leaves its queue. Jobs that wait for it may then run, be held or end.",
+        "If the job or its queue has keep_done, pgq restore can bring it back for that long."
+        " Otherwise it is deleted.",
+    ),
+    "discard": JobAction(
+        "discarded", ("dead",), "A discarded job is deleted.", "This cannot be undone."
+    ),
+}
+
+_CHANGE = """{schema}.change_jobs(%(action)s::text, %(filter)s::jsonb || %(time)s::jsonb,
+  cursor => %(cursor)s::text, n => %(n)s::integer, dry_run => %(dry_run)s::boolean,
+  cascade => %(cascade)s::boolean)"""
+
+
+def change_jobs(request: Request, conn: Connection | None, **values: object) -> list[Row]:
+    """Call `change_jobs`. A dry run before the user has entered a time uses any time."""
+    time = {}
+    if JOB_ACTIONS[str(values["action"])].needs_time:
+        time = entered_time(request) if request.method == "POST" else {"new_delay": "0"}
+    columns = FUNCTIONS["change_jobs"].columns
+    return select(request, columns, _CHANGE, conn, time=json.dumps(time), **values)
+
+
+def entered_time(request: Request) -> dict[str, str]:
+    """Return the form's run time as a key for `change_jobs`, or nothing if the action has none."""
+    if not JOB_ACTIONS[request.path_params["action"]].needs_time:
+        return {}
+    run_at, delay = (request.state.form.get(name, "").strip() for name in ("run_at", "delay"))
+    if bool(run_at) == bool(delay):
+        raise HTTPException(400, "Enter either a time or a delay.")
+    if delay:
+        return {"new_delay": delay}
+    try:
+        moment = datetime.fromisoformat(run_at)
+    except ValueError:
+        raise HTTPException(400, "The time must be written as 2030-01-31T12:00.") from None
+    return {"new_run_at": moment.replace(tzinfo=moment.tzinfo or UTC).isoformat()}
+
+
+def outcomes_of(rows: Iterable[Row]) -> list[Outcome]:
+    """Return the outcomes in rows that have the columns `outcome` and `job_id`."""
+    return [(row["outcome"], row["job_id"]) for row in rows]
+
+
+def only(name: str, job_id: int) -> dict[str, object]:
+    """Return arguments of `change_jobs` that start from one job. Release 0002 lacks `ids`."""
+    job_filter = json.dumps({"state": JOB_ACTIONS[name].states})
+    return {"action": name, "filter": job_filter, "cursor": f"{job_id - 1}:{job_id}", "n": 1}
+
+
+def preview(request: Request, name: str, job: Row) -> list[Outcome]:
+    """Return the outcomes that an action on one job would have."""
+    if job["state"] not in JOB_ACTIONS[name].states:
+        return [(unchanged_in(job["state"]), job["job_id"])]
+    if name == "cancel":  # change_jobs would include the descendants, because they match too.
+        counts = client_of(request).child_counts([job["job_id"]])
+        has_children = any(row.unfinished for row in counts)
+        return [("has children" if has_children else "cancelled", job["job_id"])]
+    values = only(name, job["job_id"]) | {"dry_run": True, "cascade": False}
+    return outcomes_of(change_jobs(request, None, **values))
+
+
+def offered(request: Request, states: Iterable[str], jobs: Sequence[Row]) -> dict[str, JobAction]:
+    """Return the actions for any of these states. A replay needs a dead letter in `jobs`."""
+    has_letter = any(job["is_letter"] for job in jobs)
+    present = set(states)
+    return {
+        name: action
+        for name, action in JOB_ACTIONS.items()
+        if "change matching jobs" in request.state.allowed
+        and request.state.access.release >= action.release
+        and present.intersection(action.states)
+        and (has_letter or name != "replay")
+    }
+
+
+def offered_for_rows(request: Request, jobs: Sequence[Row]) -> dict[str, JobAction]:
+    """Return the actions that the user can apply to a selection of these jobs."""
+    can_select = "change selected jobs" in request.state.allowed
+    return offered(request, (job["state"] for job in jobs), jobs) if can_select else {}
+
+
+def offered_for_job(request: Request, job: Row) -> dict[str, tuple[str, bool]]:
+    """Map the path segment of each possible action to its label and whether it asks first."""
+    found, allowed = {}, request.state.allowed
+    has_children = False
+    for name, action in offered(request, [job["state"]], [job]).items():
+        outcomes = [outcome for outcome, _ in preview(request, name, job)]
+        has_children |= "has children" in outcomes
+        if count := outcomes.count(action.success):
+            found[name] = (name, bool(action.warning) or action.needs_time or count > 1)
+    if has_children and job["parent_id"]:
+        found["cancel-subtree"] = ("cancel with descendants", True)
+    if "cancel tree" in allowed and job["state"] in LIVE and (has_children or job["parent_id"]):
+        found["cancel-tree"] = ("cancel tree", True)
+    if "copy job" in allowed and has_queue(request, job):
+        found["copy"] = ("enqueue a copy", True)
+    return found
+
+
+def has_queue(request: Request, job: Row) -> bool:
+    """Return whether the job's queue exists. Dead and done jobs can outlast it."""
+    source = "{schema}.queues where queue = %(queue)s::text"
+    return job["state"] in LIVE or bool(select(request, ["queue"], source, queue=job["queue"]))

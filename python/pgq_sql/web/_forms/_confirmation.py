@@ -1,0 +1,130 @@
+"""The page that asks the user to confirm an action, and the check of the answer."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping, Sequence
+
+from starlette.exceptions import HTTPException
+from starlette.requests import Request
+from starlette.responses import Response
+
+from ..._db._conninfo import Connection
+from ...client._internal import database_of
+from ...errors import translated
+from .._common._format import jobs
+from .._common._outcomes import Outcome, messages, summaries
+from .._common._queries import client_of, integer
+from .._common._render import render
+from ._actions import JOB_ACTIONS
+
+_LISTED = 2000
+"""A form lists the ids of up to this many confirmed jobs. More might exceed its size limit."""
+
+UNCHANGED = "No job was changed. Go back and confirm again."
+
+
+def ask(
+    request: Request,
+    question: str,
+    subject: Mapping[str, object],
+    back: str,
+    *,
+    button: str | None,
+    effect: str = "",
+    warning: str = "",
+    notes: Sequence[str] = (),
+    fields: Mapping[str, object] | None = None,
+    needs_time: bool = False,
+) -> Response:
+    """Return a confirmation page. Without a `button`, it explains why there is nothing to do."""
+    return render(
+        request,
+        "confirm",
+        live=False,
+        question=question,
+        subject=subject,
+        back=back,
+        button=button,
+        effect=effect,
+        warning=warning,
+        notes=notes,
+        fields=fields or {},
+        needs_time=needs_time,
+    )
+
+
+def ask_about_jobs(
+    request: Request,
+    name: str,
+    outcomes: Sequence[Outcome],
+    subject: Mapping[str, object],
+    back: str,
+    notes: Sequence[str] = (),
+    *,
+    effect: str = "",
+) -> Response:
+    """Return a confirmation page for the outcomes of a dry run."""
+    action = JOB_ACTIONS[name]
+    ids = [job_id for outcome, job_id in outcomes if outcome == action.success and job_id]
+    skipped = summaries(one for one in outcomes if one[0] != action.success)
+    fields = {"count": len(ids), "first_id": min(ids, default=0), "last_id": max(ids, default=0)}
+    button = f"{name.capitalize()} {jobs(len(ids))}"
+    return ask(
+        request,
+        f"{button}?" if ids else f"No jobs to {name}",
+        subject,
+        back,
+        button=button if ids else None,
+        effect=effect or action.effect,
+        warning=action.warning,
+        needs_time=action.needs_time,
+        notes=[*messages(skipped), *notes],
+        fields={**fields, "confirmed": " ".join(map(str, ids)) if len(ids) <= _LISTED else ""},
+    )
+
+
+def confirmed_number(request: Request, name: str) -> int:
+    """Return a number that the confirmation page put in its form."""
+    return integer(name, request.state.form.get(name, ""))
+
+
+def confirmed_ids(request: Request) -> set[int]:
+    """Return the ids of the confirmed jobs, or none if the form does not list them."""
+    return {integer("confirmed", one) for one in request.state.form.get("confirmed", "").split()}
+
+
+def check_confirmed(
+    request: Request, name: str, outcomes: Sequence[Outcome], named: int = 0
+) -> None:
+    """Raise status 409 if an action changes jobs that the user did not confirm.
+
+    `named` is the number of jobs that the path names, which need no count in the form.
+    """
+    changed = {job_id for outcome, job_id in outcomes if outcome == JOB_ACTIONS[name].success}
+    count, listed = max(confirmed_number(request, "count"), named), confirmed_ids(request)
+    if len(changed) > count:
+        problem = f"the action now applies to {len(changed):,}"
+    elif listed and not changed <= listed:
+        problem = f"the action now also applies to {jobs(len(changed - listed))} that you did not"
+    else:
+        return
+    raise HTTPException(409, f"You confirmed {jobs(count)}, but {problem}. {UNCHANGED}")
+
+
+def apply_checked(
+    request: Request,
+    change: Callable[[Connection, bool], list[Outcome]],
+    check: Callable[[list[Outcome]], None],
+) -> list[Outcome]:
+    """Call `change(conn, dry_run)`, and keep its effect only if `check` accepts the outcomes.
+
+    A router cannot roll a call back, so there a dry run is checked instead of the change.
+    """
+    client = client_of(request)
+    is_router = client.is_router()
+    for dry_run in (True, False) if is_router else (False,):
+        with translated(), database_of(client).borrow() as conn, conn.transaction():
+            outcomes = change(conn, dry_run)
+            if dry_run or not is_router:
+                check(outcomes)
+    return outcomes

@@ -1,0 +1,70 @@
+"""The steps that all actions share: the check of the permission, the log and the redirect."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from dataclasses import dataclass
+
+from starlette.exceptions import HTTPException
+from starlette.requests import Request
+from starlette.responses import Response
+from starlette.routing import Route
+
+from ..._sql_interface._catalog import FUNCTIONS
+from .._access import _audit
+from .._common._database import OLDEST_RELEASE, Access
+from .._common._outcomes import Result
+from .._common._render import redirect
+
+
+def requires_release(release: str) -> str:
+    """Return the message for an action that the installed schema lacks."""
+    return f"This action requires schema release {release}. Run `pgq migrate`."
+
+
+@dataclass(frozen=True)
+class Action:
+    """A change that a user can make. The application checks the CSRF token of every POST."""
+
+    name: str
+    """Its name in `request.state.allowed` and in the log."""
+    path: str
+    function: str
+    """The SQL function that the role must be able to call."""
+    apply: Callable[[Request], Result]
+    ask: Callable[[Request], Response] | None = None
+    """Returns the page that a GET request shows before the change."""
+    release: str = OLDEST_RELEASE
+    """The schema release that it needs, if that is newer than the function."""
+
+    def obstacle(self, access: Access) -> str | None:
+        """Return why this action is not available, or None if it is."""
+        if not access.can_change:
+            return "This dashboard is read-only."
+        if access.release < (release := max(self.release, FUNCTIONS[self.function].release)):
+            return requires_release(release)
+        if self.function not in access.functions:
+            return f"The dashboard's database role may not call {self.function}; see `pgq grant`."
+        return None
+
+    def route(self) -> Route:
+        """Return the route that serves this action."""
+        return Route(self.path, self._respond, methods=["GET", "POST"] if self.ask else ["POST"])
+
+    def _respond(self, request: Request) -> Response:
+        if self.ask and request.method != "POST":
+            self._check(request)
+            return self.ask(request)
+        name = self.name.replace("change", request.path_params.get("action", "change"))
+        try:
+            self._check(request)
+            result = self.apply(request)
+        except Exception as error:
+            _audit.failed(request, name, error)
+            raise
+        _audit.applied(request, name, result)
+        return redirect(request, result.path, **result.parameters, outcome=result.shown())
+
+    def _check(self, request: Request) -> None:
+        if obstacle := self.obstacle(request.state.access):
+            raise HTTPException(403, obstacle)

@@ -1,0 +1,102 @@
+"""Reads the pauses, limits and blocks of groups, and shows the page of a group."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from contextlib import suppress
+from dataclasses import asdict
+from datetime import timedelta
+
+from starlette.exceptions import HTTPException
+from starlette.requests import Request
+from starlette.responses import Response
+
+from ..._text._group_reasons import group_reason
+from ...client._group_limits import GROUP_LIMITS
+from ...errors import NotAllowed, VersionMismatch
+from .._common._queries import (
+    BOUND,
+    Row,
+    client_of,
+    has_release,
+    page_by_key,
+    queue_settings,
+    select,
+)
+from .._common._render import render
+
+LISTED = 20
+MAX_KEY_BYTES = 1000
+
+_PLAIN = {**dict.fromkeys(GROUP_LIMITS), "paused": False, "paused_until": None, "blocked_by": None}
+"""The state of a group that no list contains."""
+_BLOCKED = """(
+  select queue, group_key, min(job_id) as blocked_by from {schema}.blocked_groups() group by 1, 2
+) b"""
+_WHERE = """ where queue = %(queue)s::text and group_key collate "C" {} %(key)s::text
+  order by group_key collate "C" limit %(n)s::integer"""
+
+
+def _read(request: Request, queue: str, operator: str, key: str, n: int) -> list[Row]:
+    """Return the first `n` paused, limited or blocked groups whose keys compare so to `key`."""
+    groups: dict[str, Row] = {}
+
+    def add(columns: Sequence[str], source: str) -> None:
+        source += _WHERE.format(operator)
+        for row in select(request, ["group_key", *columns], source, queue=queue, key=key, n=n):
+            groups.setdefault(row["group_key"], {"queue": queue, **_PLAIN}).update(row)
+
+    add(["blocked_by"], _BLOCKED)
+    if has_release(request, "0003"):
+        with suppress(VersionMismatch, NotAllowed):  # a role can have the privileges of 0002
+            add([*GROUP_LIMITS, "paused", "paused_until"], "{schema}.group_settings")
+    return [groups[one] for one in sorted(groups)[:n]]
+
+
+def listed(request: Request, queue: str) -> Row:
+    """Return the groups for the page of a queue, and the parameter of the next page."""
+    rows = _read(request, queue, ">", request.query_params.get("after", ""), LISTED + 1)
+    rows, following = page_by_key(rows, "group_key", LISTED)
+    return {"groups": rows, "next": following, "largest": _largest(request, queue)}
+
+
+def _largest(request: Request, queue: str) -> list[Row]:
+    if has_release(request, "0004"):
+        with suppress(VersionMismatch, NotAllowed):  # a role can have the privileges of 0003
+            found = client_of(request).largest_groups(queue, bound=BOUND)
+            return [
+                asdict(one) | {"queue": queue, "reason": group_reason(one.reason)} for one in found
+            ]
+    return []
+
+
+def state_of(request: Request, queue: str, key: str) -> Row:
+    """Return the pause, the own limits and the blocking job of a group."""
+    rows = _read(request, queue, "=", key, 1)
+    return rows[0] if rows else {"queue": queue, "group_key": key, **_PLAIN}
+
+
+def named(request: Request) -> tuple[str, str]:
+    """Return the queue and the group key in the URL. A form would change a key's line breaks."""
+    queue, key = (request.query_params.get(name, "") for name in ("queue", "group_key"))
+    if not 0 < (size := len(key.encode())) <= MAX_KEY_BYTES:
+        raise HTTPException(400, f"A group key has 1 to {MAX_KEY_BYTES} bytes, not {size}.")
+    return queue, key
+
+
+def find_group(request: Request) -> Row:
+    """Return the group that the URL names, with its queue's limits as `defaults`."""
+    queue, key = named(request)
+    if not (settings := queue_settings(request, queue)):
+        raise HTTPException(404, f'There is no queue "{queue}".')
+    defaults = {
+        "group_limit": settings["group_limit"],
+        "rate_limit": settings.get("group_rate_limit"),
+        "rate_interval": settings.get("group_rate_interval", timedelta(seconds=1)),
+    }
+    return state_of(request, queue, key) | {"defaults": defaults}
+
+
+def group(request: Request) -> Response:
+    """Show the state and the limits of a group, which need not have jobs."""
+    return render(request, "group", group=find_group(request))

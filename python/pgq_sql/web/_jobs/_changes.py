@@ -1,0 +1,263 @@
+"""Changes one job, a tree, selected jobs, the matches of a filter, or dead letters.
+
+Each `ask_` function returns a confirmation page, and its counterpart applies the action.
+"""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Collection, Sequence
+from functools import partial
+from urllib.parse import parse_qsl
+
+from starlette.exceptions import HTTPException
+from starlette.requests import Request
+from starlette.responses import Response
+
+from ..._db._conninfo import Connection
+from ...client._views import waiting_jobs
+from .._common._outcomes import Outcome, Result, unchanged_in
+from .._common._queries import PAGE, Row, client_of, has_release, integer, select
+from .._common._render import url
+from .._forms._actions import (
+    JOB_ACTIONS,
+    LIVE,
+    change_jobs,
+    entered_time,
+    only,
+    outcomes_of,
+    preview,
+)
+from .._forms._confirmation import (
+    UNCHANGED,
+    apply_checked,
+    ask_about_jobs,
+    check_confirmed,
+    confirmed_ids,
+    confirmed_number,
+)
+from .._forms._endpoint import requires_release
+from . import _filter
+from ._jobs import find_job
+
+BATCH = 10_000
+"""The number of jobs that one confirmation selects. They change in one transaction."""
+
+_MORE = "More jobs may remain. Repeat the action, or use the command line to change them all."
+_REDRIVE = """{schema}.redrive_queue(
+  %(queue)s::text, n => %(n)s::integer, dry_run => %(dry_run)s::boolean)"""
+_STATES = """unnest(%(ids)s::bigint[]) u (id), {schema}.get_job(u.id) where job_id is not null"""
+
+
+def _name(request: Request) -> str:
+    name: str = request.path_params["action"]
+    if name not in JOB_ACTIONS:
+        raise HTTPException(404, f"The action must be one of {', '.join(JOB_ACTIONS)}.")
+    if request.state.access.release < (release := JOB_ACTIONS[name].release):
+        raise HTTPException(403, requires_release(release))
+    return name
+
+
+def _change(
+    request: Request, conn: Connection | None, dry_run: bool, **values: object
+) -> list[Row]:
+    values = {"cursor": None, "n": BATCH, "cascade": False, "dry_run": dry_run} | values
+    return change_jobs(request, conn, **values)
+
+
+def _change_confirmed(request: Request, named: int = 0, /, **values: object) -> list[Outcome]:
+    return apply_checked(
+        request,
+        lambda conn, dry_run: outcomes_of(_change(request, conn, dry_run, **values)),
+        partial(check_confirmed, request, str(values["action"]), named=named),
+    )
+
+
+def _about(job: Row) -> Row:
+    return {"job": f"#{job['job_id']}", "queue": job["queue"], "state": job["state"]}
+
+
+def _result_for(job: Row, outcomes: Sequence[Outcome], **logged: str) -> Result:
+    """Return to the job's page, unless the job may have been deleted."""
+    subject = {"job": job["job_id"], "queue": job["queue"], **logged}
+    if any(outcome in ("cancelled", "discarded", "replayed", "gone") for outcome, _ in outcomes):
+        return Result(subject, outcomes, "/jobs", {"queue": job["queue"]})
+    return Result(subject, outcomes, f"/jobs/{job['job_id']}")
+
+
+def ask_one(request: Request) -> Response:
+    """Ask whether to change one job."""
+    name, job = _name(request), find_job(request)
+    back = url(request, f"/jobs/{job['job_id']}")
+    return ask_about_jobs(request, name, preview(request, name, job), _about(job), back)
+
+
+def one(request: Request) -> Result:
+    """Change one job. A redrive includes the other dead jobs of its tree."""
+    name, job = _name(request), find_job(request)
+    if job["state"] not in JOB_ACTIONS[name].states:
+        return _result_for(job, preview(request, name, job))
+    values = only(name, job["job_id"])
+    outcomes: list[Outcome]
+    if name == "cancel":
+        outcomes = [(client_of(request).cancel(job["job_id"]), job["job_id"])]
+    elif "count" in request.state.form:
+        outcomes = _change_confirmed(request, 1, **values)
+    else:
+        outcomes = outcomes_of(_change(request, None, False, **values))
+    promoted = ("promoted", job["job_id"]) in outcomes and has_release(request, "0004")
+    if promoted and waiting_jobs(client_of(request), [job["job_id"]]):
+        outcomes.append(("still waiting", job["job_id"]))
+    return _result_for(job, outcomes or [("skipped", job["job_id"])], **entered_time(request))
+
+
+def _top(request: Request, job: Row, whole: bool) -> int:
+    """Return the id of the job, or for the `whole` tree that of its highest live ancestor."""
+    source = "{schema}.get_job(%(id)s::bigint) where state = any (%(live)s::text[])"
+    while whole and job["state"] in LIVE and job["parent_id"]:
+        rows = select(
+            request, ["job_id", "parent_id", "state"], source, id=job["parent_id"], live=list(LIVE)
+        )
+        if not rows:
+            break
+        (job,) = rows
+    return int(job["job_id"])
+
+
+def ask_tree(request: Request, whole: bool) -> Response:
+    """Ask whether to cancel a job with its descendants, or the `whole` tree that it belongs to."""
+    job = find_job(request)
+    top = _top(request, job, whole)
+    outcomes = outcomes_of(_change(request, None, True, **only("cancel", top), cascade=True))
+    subject = _about(job) | {"cancels": f"#{top} and its unfinished descendants"}
+    back = url(request, f"/jobs/{job['job_id']}")
+    outcomes = outcomes or [(unchanged_in(job["state"]), top)]
+    return ask_about_jobs(request, "cancel", outcomes, subject, back)
+
+
+def tree(request: Request, whole: bool) -> Result:
+    """Cancel the jobs that `ask_tree` counted."""
+    job = find_job(request)
+    top = _top(request, job, whole)
+    outcomes = _change_confirmed(request, **only("cancel", top), cascade=True)
+    return _result_for(job, outcomes or [("gone", top)])
+
+
+def _selection(request: Request) -> tuple[list[int], dict[str, str]]:
+    """Return the ids of the selected rows, and the parameters of the list that showed them."""
+    ids = sorted({integer("A job id", text) for text in request.query_params.getlist("selected")})
+    if len(ids) > PAGE:
+        raise HTTPException(400, f"Select at most {PAGE} jobs.")
+    listing = dict(parse_qsl(request.query_params.get("list", "").removeprefix("?")))
+    listing.pop("outcome", None)
+    return ids, listing
+
+
+def _change_ids(
+    request: Request, name: str, ids: Collection[int], conn: Connection | None, dry_run: bool
+) -> list[Outcome]:
+    """Change the given jobs. A router needs one call for each shard."""
+    outcomes: list[Outcome] = []
+    job_filter, cursor = json.dumps({"ids": sorted(ids)}), None
+    while ids:
+        rows = _change(request, conn, dry_run, action=name, filter=job_filter, cursor=cursor)
+        outcomes += outcomes_of(rows)
+        if not (cursor := rows and rows[0]["next_cursor"]):
+            break
+    return outcomes
+
+
+def _omitted(
+    request: Request, name: str, ids: Sequence[int], outcomes: Sequence[Outcome]
+) -> list[Outcome]:
+    """Return the reason for each selected job that has no outcome."""
+    reported = {job_id for _, job_id in outcomes}
+    omitted = [job_id for job_id in ids if job_id not in reported]
+    reasons = {}
+    for row in select(request, ["job_id", "state"], _STATES, ids=omitted):
+        is_possible = row["state"] in JOB_ACTIONS[name].states
+        reasons[row["job_id"]] = "unconfirmed" if is_possible else unchanged_in(row["state"])
+    return [(reasons.get(job_id, "gone"), job_id) for job_id in omitted]
+
+
+def ask_selected(request: Request) -> Response:
+    """Ask whether to change the jobs whose rows the user selected."""
+    name, (ids, listing) = _name(request), _selection(request)
+    outcomes = _change_ids(request, name, ids, None, True)
+    outcomes += _omitted(request, name, ids, outcomes)
+    subject = {"selected": ", ".join(f"#{job_id}" for job_id in ids) or "no rows"}
+    added = sum(
+        outcome in ("redriven", "replayed") and job_id not in ids for outcome, job_id in outcomes
+    )
+    notes = [f"The count includes {added:,} more of the same trees."] if added else []
+    return ask_about_jobs(request, name, outcomes, subject, url(request, "/jobs", **listing), notes)
+
+
+def selected(request: Request) -> Result:
+    """Change those of the selected jobs that the confirmation counted."""
+    name, (ids, listing) = _name(request), _selection(request)
+    confirmed = confirmed_ids(request).intersection(ids) if confirmed_ids(request) else set(ids)
+    change = partial(_change_ids, request, name, confirmed)
+    outcomes = apply_checked(request, change, partial(check_confirmed, request, name))
+    others = _change_ids(request, name, set(ids) - confirmed, None, True)
+    outcomes += [one for one in others if one[0] != JOB_ACTIONS[name].success and one[1] in ids]
+    outcomes += _omitted(request, name, ids, outcomes)
+    return Result({"jobs": ids, **entered_time(request)}, outcomes, "/jobs", listing)
+
+
+def ask_matching(request: Request) -> Response:
+    """Ask whether to change the jobs that match a filter."""
+    name, given = _name(request), _filter.conditions(request)
+    rows = _change(request, None, True, action=name, filter=_filter.as_json(request, given))
+    notes = [_MORE] if rows and rows[0]["next_cursor"] else []
+    back = url(request, "/jobs", **given)
+    return ask_about_jobs(request, name, outcomes_of(rows), given, back, notes)
+
+
+def matching(request: Request) -> Result:
+    """Change the jobs that match a filter, but only those that the user confirmed."""
+    name, given = _name(request), _filter.conditions(request)
+    count = confirmed_number(request, "count")
+    # The range of ids excludes newer jobs. On a router, those of earlier shards have lower ids.
+    # "AFTER:LAST" is the documented cursor for a range, and the only form that release 0002 has.
+    is_router = client_of(request).is_router()
+    first_id = integer("first_id", request.state.form.get("first_id", "0")) if is_router else 0
+    cursor = f"{max(first_id - 1, 0)}:{confirmed_number(request, 'last_id')}"
+    job_filter = _filter.as_json(request, given)
+    outcomes = _change_confirmed(request, action=name, filter=job_filter, cursor=cursor)
+    if listed := confirmed_ids(request):
+        outcomes += [("skipped", one) for one in sorted(listed - {one for _, one in outcomes})]
+    else:
+        outcomes += [("skipped", None)] * (min(count, BATCH) - len(outcomes))
+    return Result(given | entered_time(request), outcomes, "/jobs", given)
+
+
+def ask_letters(request: Request) -> Response:
+    """Ask whether to redrive the dead letters of a dead-letter queue."""
+    queue = request.query_params.get("queue", "")
+    rows = client_of(request).redrive_queue(queue, n=BATCH, dry_run=True)
+    outcomes = [("redriven", row.letter_id) for row in rows]
+    notes = [_MORE] if len(rows) == BATCH else []
+    subject = {"dead-letter queue": queue}
+    back, effect = url(request, "/dead"), JOB_ACTIONS["replay"].effect
+    return ask_about_jobs(request, "redrive", outcomes, subject, back, notes, effect=effect)
+
+
+def letters(request: Request) -> Result:
+    """Redrive the dead letters of a dead-letter queue, but none newer than the confirmed ones."""
+    queue = request.query_params.get("queue", "")
+    count, last_id = confirmed_number(request, "count"), confirmed_number(request, "last_id")
+
+    def change(conn: Connection, dry_run: bool) -> list[Outcome]:
+        values = {"queue": queue, "n": min(count, BATCH), "dry_run": dry_run}
+        rows = select(request, ["letter_id"], _REDRIVE, conn, **values)
+        return [("redriven", row["letter_id"]) for row in rows]
+
+    def check(outcomes: list[Outcome]) -> None:
+        if any(letter_id and letter_id > last_id for _, letter_id in outcomes):
+            raise HTTPException(409, f"Some of the confirmed dead letters are gone. {UNCHANGED}")
+        check_confirmed(request, "redrive", outcomes)
+
+    outcomes = apply_checked(request, change, check)
+    outcomes += [("gone", None)] * (min(count, BATCH) - len(outcomes))
+    return Result({"queue": queue}, outcomes, "/dead")

@@ -1,0 +1,90 @@
+"""Converts the parameters of a URL to a job filter."""
+
+from __future__ import annotations
+
+import json
+from typing import NamedTuple
+
+import psycopg
+from starlette.datastructures import QueryParams
+from starlette.exceptions import HTTPException
+from starlette.requests import Request
+
+from ...errors import InvalidArgument
+from .._common._queries import integer, select
+
+NO_ERROR = "(0 characters)"
+"""Stands for the empty error pattern, which a form would omit. No pattern contains a digit."""
+
+_NOT_CONDITIONS = ("after", "before", "outcome")
+JSON_KEYS = ("payload_has", "headers_has")
+
+
+class Key(NamedTuple):
+    """How the search box names and describes a key of the filter."""
+
+    word: str
+    description: str
+
+
+KEYS = {
+    "queue": Key("queue", "name of the queue"),
+    "task": Key("task", "name of the task"),
+    "state": Key("state", "such as ready or dead"),
+    "error_has": Key("error", 'text in the last error, such as "timed out"'),
+    "payload_has": Key("payload", 'contains JSON, such as {"user": 7}'),
+    "headers_has": Key("headers", 'contain JSON, such as {"tenant": 7}'),
+    "group_key": Key("group", "key of the group"),
+    "worker": Key("worker", "name of the worker"),
+    "older_than": Key("older_than", "time since the enqueue, such as 2h"),
+    "newer_than": Key("newer_than", "time since the enqueue, such as 15min"),
+    "external_id": Key("external_id", "id that the producer gave"),
+    "ids": Key("ids", "job ids, such as 12,15"),
+    "parent_id": Key("parent", "id of the parent job"),
+    "reason": Key("reason", "why the job died, such as expired"),
+    "error_pattern": Key("error_pattern", "pattern of an error group"),
+}
+
+
+def keys(request: Request) -> list[str]:
+    """Return the keys that this dashboard accepts."""
+    hidden = ("task", *JSON_KEYS) if request.state.hide_payloads else ()
+    return [key for key in KEYS if key not in hidden]
+
+
+def conditions(request: Request, query: QueryParams | None = None) -> dict[str, str]:
+    """Return the filter in `query` or in the URL. Ignoring a key would select too many jobs."""
+    allowed = keys(request)
+    given = {}
+    for key, value in (request.query_params if query is None else query).multi_items():
+        if key in _NOT_CONDITIONS or not value:
+            continue
+        if key not in allowed:
+            raise HTTPException(400, f"Cannot filter by {key}. Use {', '.join(allowed)}.")
+        if key in given:
+            raise HTTPException(400, f"The filter has {key} more than once.")
+        given[key] = value
+    return given
+
+
+def _parse(key: str, text: str) -> object:
+    if key == "ids":
+        return [integer("A job id", word.lstrip("#")) for word in text.replace(",", " ").split()]
+    if key == "parent_id":
+        return integer("The parent id", text.strip("# "))
+    return "" if (key, text) == ("error_pattern", NO_ERROR) else text
+
+
+def as_json(request: Request, given: dict[str, str]) -> str:
+    """Return the filter as JSON text. The server parses JSON values, so numbers remain exact."""
+    members = []
+    for key, value in given.items():
+        if key in JSON_KEYS:
+            try:
+                select(request, ["true"], "jsonb_typeof(%(value)s::jsonb)", value=value)
+            except (InvalidArgument, psycopg.errors.StatementTooComplex):
+                message = f'{key} must be valid JSON, such as {{"tenant": 7}}.'
+                raise HTTPException(400, message) from None
+        text = value if key in JSON_KEYS else json.dumps(_parse(key, value), ensure_ascii=False)
+        members.append(f'"{key}": {text}')
+    return "{" + ", ".join(members) + "}"

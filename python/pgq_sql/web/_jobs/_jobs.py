@@ -1,0 +1,260 @@
+"""The job search, the page of a job, and dead jobs by error."""
+
+from __future__ import annotations
+
+import json
+import re
+from contextlib import suppress
+from functools import partial
+from typing import get_args
+
+from starlette.datastructures import QueryParams
+from starlette.exceptions import HTTPException
+from starlette.requests import Request
+from starlette.responses import Response
+
+from ..._sql_interface._catalog import FUNCTIONS
+from ..._text._task_names import MAX_SHOWN
+from ...client._views import waits_without_deadline
+from ...errors import InvalidArgument, QueueNotFound, UnknownOption, VersionMismatch
+from ...words import State
+from .._common import _counts, _format
+from .._common._database import describe
+from .._common._queries import (
+    BOUND,
+    Row,
+    client_of,
+    has_release,
+    integer,
+    page_by_position,
+    queue_names,
+    select,
+)
+from .._common._render import redirect, render
+from .._forms._actions import LIVE, has_queue, offered, offered_for_job, offered_for_rows
+from .._groups import _groups
+from . import _filter, _search_box, _steps, _substates
+from ._graph import related_jobs
+from ._order import read_page
+from ._relatives import blocked_by, kept_children
+
+_JSON_COLUMNS = ("payload", "headers", "progress", "result", "details")
+_PREVIEW = 200
+_IS_LETTER = "payload ->> 'schema' = 'pgq_sql.dead-letter.v1'"
+_TASK = f"""left(case
+  when jsonb_typeof(headers -> 'task') = 'string' then headers ->> 'task'
+  when {_IS_LETTER}
+    and jsonb_typeof(payload -> 'headers' -> 'task') = 'string' then payload -> 'headers' ->> 'task'
+  end, {MAX_SHOWN + 1})"""
+_DEAD_PER_QUEUE = 100
+_JOBS_FOR_TASK_NAMES = 200
+_QUEUES_FOR_TASK_NAMES = 20
+_TIMES = {
+    "ready": ("due", "run_at"),
+    "scheduled": ("due", "run_at"),
+    "running": ("started", "started_at"),
+    "dead": ("died", "ended_at"),
+    "done": ("finished", "ended_at"),
+    "cancelled": ("cancelled", "ended_at"),
+}
+
+
+def _columns(request: Request, function: str, length: int = _format.MAX_JSON) -> list[str]:
+    """Select JSON as truncated text. Hidden values never leave the database."""
+    value = "null::text" if request.state.hide_payloads else f"left({{0}}::text, {length + 1})"
+    columns = [
+        f"{value.format(name)} as {name}" if name in _JSON_COLUMNS else name
+        for name in FUNCTIONS[function].columns
+    ]
+    if "headers" in FUNCTIONS[function].columns:
+        columns.append(f"{'null::text' if request.state.hide_payloads else _TASK} as task")
+        columns.append(f"{_IS_LETTER} as is_letter")
+    return columns
+
+
+def search(request: Request) -> Response:
+    """List the jobs that match the filter in the URL.
+
+    The search box submits its text as `q`, and the filter that the text adds to as `within`.
+    """
+    text = request.query_params.get("q", "").strip()
+    if wanted := request.query_params.get("id") or (re.fullmatch(r"#?\d+", text) and text):
+        return redirect(request, f"/jobs/{integer('The job id', wanted.strip('# '))}")
+    submitted = "q" in request.query_params or "within" in request.query_params
+    given = _given(request)
+    queues, keys = queue_names(request), _filter.keys(request)
+    values = {"queue": queues, "state": (*get_args(State), *_substates.names(request))}
+    page = partial(
+        render,
+        request,
+        "jobs",
+        given=given,
+        text=text,
+        states=values["state"],
+        term=_search_box.term,
+    )
+    try:
+        wanted_filter = given | _search_box.parse(text, keys)
+        job_filter = _filter.as_json(request, wanted_filter)
+        if submitted:
+            _counts.check(request, job_filter)
+            return redirect(request, "/jobs", **wanted_filter)
+        found = read_page(request, _columns(request, "find_jobs", _PREVIEW), job_filter)
+    except (HTTPException, InvalidArgument, QueueNotFound, UnknownOption) as error:
+        problem = error.detail if isinstance(error, HTTPException) else describe(error, queues)[1]
+        values["task"] = _task_names(request, None, queues, [])
+        completions = _search_box.completions(keys, values)
+        return page(status=400, live=False, problem=problem, tabs={}, completions=completions)
+    jobs = found.jobs
+    count, states = _format.Count(len(jobs)), {row["state"] for row in jobs}
+    if found.following or request.query_params.get(found.parameter, "0") != "0":
+        if "state" not in given:
+            states = set(get_args(State))  # other pages can have jobs in any state
+        elif given["state"] in _substates.names(request):
+            states = set(_substates.STATES)
+        count = _counts.matching(request, job_filter)
+    _substates.add_to(request, jobs)
+    _add_times(request, jobs)
+    values["task"] = _task_names(request, given.get("queue"), queues, jobs)
+    return page(
+        problem=None,
+        jobs=jobs,
+        preview=_PREVIEW,
+        task_length=MAX_SHOWN,
+        page=found,
+        can_reverse=has_release(request, "0003"),
+        tabs=_counts.by_state(request, given, job_filter, count),
+        completions=_search_box.completions(keys, values),
+        total=f"{count} jobs" if count.more else _format.jobs(count.value),
+        row_actions=offered_for_rows(request, jobs),
+        actions=offered(request, states, jobs) if given else {},
+    )
+
+
+def _given(request: Request) -> dict[str, str]:
+    """Return the filter of the URL. `within` is encoded, because forms alter line breaks."""
+    items = QueryParams(request.query_params.get("within", "")).multi_items()
+    items += [one for one in request.query_params.multi_items() if one[0] not in ("q", "within")]
+    return _filter.conditions(request, QueryParams([*items]))
+
+
+def _add_times(request: Request, jobs: list[Row]) -> None:
+    """Give each job the `event` and `time` that fit its state, or else those of its enqueue."""
+    running = {job["job_id"]: job for job in jobs if job["state"] == "running"}
+    if running and has_release(request, "0003"):
+        columns = ["id", "{schema}.get_started_at(id) as started_at"]
+        for row in select(request, columns, "unnest(%(ids)s::bigint[]) id", ids=list(running)):
+            running[row["id"]]["started_at"] = row["started_at"]
+    _hide_distant_run_times(request, jobs)
+    for job in jobs:
+        event, column = _TIMES.get(job["state"], ("", ""))
+        if job["substate"] == "sleeping":
+            event = "sleep ends"
+        if job.get(column) is None:
+            event, column = "enqueued", "enqueued_at"
+        job.update(event=event, time=job[column])
+
+
+def _hide_distant_run_times(request: Request, jobs: list[Row]) -> None:
+    """Remove the run time, 100 years ahead, of each job that waits without a deadline."""
+    if not has_release(request, "0003"):
+        return
+    by_id = {job["job_id"]: job for job in jobs}
+    run_times = {job_id: job["run_at"] for job_id, job in by_id.items()}
+    for job_id in waits_without_deadline(client_of(request), run_times):
+        by_id[job_id]["run_at"] = None
+
+
+def _task_names(
+    request: Request, queue: str | None, queues: list[str], listed: list[Row]
+) -> list[str]:
+    """Return the task names of the listed jobs and of the latest jobs, as suggestions.
+
+    One task can have all those jobs, so for a few queues this adds the names in `task_stats`.
+    """
+    if request.state.hide_payloads:
+        return []
+    job_filter = {"queue": queue} if queue else {}
+    if has_release(request, "0003"):
+        job_filter["order"] = "descending"
+    source = "{schema}.find_jobs(%(filter)s::jsonb, 0, %(n)s::integer)"
+    values = {"filter": json.dumps(job_filter), "n": _JOBS_FOR_TASK_NAMES}
+    jobs = listed + select(request, [f"{_TASK} as task"], source, None, **values)
+    few = queue in queues if queue else len(queues) <= _QUEUES_FOR_TASK_NAMES
+    if few and has_release(request, "0004"):
+        source = "{schema}.task_stats(%(queue)s::text, '15 min', %(n)s::integer)"
+        jobs += select(request, ["task"], source, queue=queue, n=_JOBS_FOR_TASK_NAMES)
+    return sorted({job["task"] for job in jobs if 0 < len(job["task"] or "") <= MAX_SHOWN})
+
+
+def find_job(request: Request) -> Row:
+    """Return the job that the path names, or raise status 404."""
+    job_id = integer("The job id", request.path_params["job_id"])
+    source = "{schema}.get_job(%(id)s::bigint) where job_id is not null"
+    if rows := select(request, _columns(request, "get_job"), source, id=job_id):
+        return rows[0]
+    if errors := client_of(request).get_job_errors(job_id):
+        raise HTTPException(
+            404, f"Job {job_id} went to a dead-letter queue, and is now job {errors[0].job_id}."
+        )
+    raise HTTPException(
+        404,
+        f"Job {job_id} has finished, was removed or never existed."
+        " A queue keeps finished jobs only for its keep_done period, which is 0 by default.",
+    )
+
+
+def job(request: Request) -> Response:
+    """Show a job, its steps, its failed attempts, its related jobs and why it is waiting."""
+    found = find_job(request)
+    job_id = found["job_id"]
+    started_at = keep_dead = None
+    with suppress(VersionMismatch):  # Release 0002 has neither.
+        started_at = client_of(request).get_started_at(job_id)
+        keep_dead = client_of(request).get_keep_dead(job_id)
+    _hide_distant_run_times(request, [found])
+    _substates.add_to(request, [found])
+    group = None
+    if found["group_key"] is not None and has_queue(request, found):
+        group = _groups.state_of(request, found["queue"], found["group_key"])
+    source = "{schema}.get_job_errors(%(id)s::bigint)"
+    return render(
+        request,
+        "job",
+        job={**found, "started_at": started_at, "keep_dead": keep_dead},
+        task_length=MAX_SHOWN,
+        errors=select(request, _columns(request, "get_job_errors"), source, id=job_id),
+        external_ids=client_of(request).get_external_ids(job_id),
+        reasons=client_of(request).explain_job(job_id),
+        steps=_steps.latest_steps(request, job_id),
+        value_length=_steps.VALUE_LENGTH,
+        can_signal="signal job" in request.state.allowed and found["state"] in (*LIVE, "dead"),
+        group=group,
+        blocked=blocked_by(request, found),
+        children=kept_children(request, found),
+        graph=related_jobs(request, job_id),
+        actions=offered_for_job(request, found),
+    )
+
+
+def dead(request: Request) -> Response:
+    """Count dead jobs and dead letters by error."""
+    queue = request.query_params.get("queue") or None
+    bound = BOUND if queue else _DEAD_PER_QUEUE
+    queues = queue_names(request)
+    try:
+        counts = client_of(request).count_dead_by_error(queue, bound=bound)
+    except QueueNotFound as error:
+        raise HTTPException(*describe(error, queues)) from error
+    groups, following = page_by_position(request, counts)
+    return render(
+        request,
+        "dead",
+        queue=queue,
+        queue_names=queues,
+        groups=groups,
+        next=following,
+        bound=bound,
+        can_select=has_release(request, "0003"),
+        no_error=_filter.NO_ERROR,
+    )

@@ -1,0 +1,96 @@
+"""The actions that enqueue a job: a copy of another job, and a run of a schedule."""
+
+from __future__ import annotations
+
+from starlette.exceptions import HTTPException
+from starlette.requests import Request
+from starlette.responses import Response
+
+from .._common._outcomes import Result
+from .._common._queries import has_release, select
+from .._common._render import url
+from .._forms._actions import LIVE, has_queue, outcomes_of
+from .._forms._confirmation import ask
+from ._jobs import find_job
+
+# The payload and the headers stay in the database, and the form supplies no argument.
+# The copy inherits the queue's retry_max_delay. As an argument, a default would count as given.
+# A Django task's result would report the removed header as the copy's enqueued_at.
+_COPY = """{schema}.get_job(%(id)s::bigint) j, {schema}.enqueue(
+  j.queue, j.payload, j.priority, group_key => j.group_key,
+  headers => j.headers - 'django_enqueued_at',
+  max_attempts => j.max_attempts, visibility_timeout => j.visibility_timeout,
+  retry_backoff => j.retry_backoff, retry_factor => j.retry_factor, retry_delay => j.retry_delay,
+  retry_jitter => j.retry_jitter, retry_max_delay => nullif(
+    j.retry_max_delay, (select q.retry_max_delay from {schema}.queues q where q.queue = j.queue))"""
+_KEEP_DEAD = ", options => jsonb_build_object('keep_dead', {schema}.get_keep_dead(j.job_id))"
+
+
+def ask_copy(request: Request) -> Response:
+    """Ask whether to enqueue a copy of a job."""
+    job = find_job(request)
+    subject = {"job": f"#{job['job_id']}", "queue": job["queue"], "state": job["state"]}
+    back = url(request, f"/jobs/{job['job_id']}")
+    if not has_queue(request, job):
+        notes = ["Its queue was dropped."]
+        return ask(request, "The job cannot be copied", subject, back, button=None, notes=notes)
+    notes = [
+        "The copy has no dedup key, external id, parent or dependencies."
+        " Its expiry, run-time limit and keep_done are those of the queue."
+    ]
+    if job["state"] != "done" and has_release(request, "0003"):
+        notes.append("If this job has its own keep_dead, the copy has it too.")
+    settings = "lease duration and retry settings"
+    if job["retry_backoff"] is None:
+        settings = "and max_attempts"
+        notes.append("History keeps no lease duration or retry delays, so the queue's apply.")
+    return ask(
+        request,
+        "Enqueue a copy?",
+        subject,
+        back,
+        button="Enqueue a copy",
+        effect="The copy is due now. It has this job's queue, payload, headers, priority, group,"
+        f" {settings}. This job does not change.",
+        notes=notes,
+    )
+
+
+def copy(request: Request) -> Result:
+    """Enqueue a copy of a job."""
+    job = find_job(request)
+    source = _COPY + (_KEEP_DEAD if has_release(request, "0003") else "") + ") e"
+    rows = select(request, ["e.job_id as job_id", "e.outcome as outcome"], source, id=job["job_id"])
+    outcomes = outcomes_of(rows) or [("gone", job["job_id"])]
+    # A worker may finish the copy at once, so its own page may not exist.
+    subject = {"job": job["job_id"], "queue": job["queue"]}
+    return Result(subject, outcomes, "/jobs", {"queue": job["queue"]})
+
+
+def ask_run(request: Request) -> Response:
+    """Ask whether to run a schedule now."""
+    name = request.query_params.get("name", "")
+    source = "{schema}.schedules where name = %(name)s::text"
+    rows = select(request, ["queue", "overlap", "last_job_id"], source, name=name)
+    if not rows:
+        raise HTTPException(404, f'There is no schedule "{name}".')
+    subject, last_id = {"schedule": name, "queue": rows[0]["queue"]}, rows[0]["last_job_id"]
+    back = url(request, "/schedules", after=request.query_params.get("after"))
+    if rows[0]["overlap"] == "skip" and last_id:
+        source = "{schema}.get_job(%(id)s::bigint)"
+        if any(row["state"] in LIVE for row in select(request, ["state"], source, id=last_id)):
+            notes = [f"It does not allow overlap, and its previous job #{last_id} is unfinished."]
+            return ask(
+                request, "The schedule cannot run now", subject, back, button=None, notes=notes
+            )
+    effect = "This enqueues one job, even if the schedule is paused. The next run does not move."
+    return ask(request, "Run the schedule now?", subject, back, button="Run now", effect=effect)
+
+
+def run(request: Request) -> Result:
+    """Enqueue the job of a schedule now."""
+    name = request.query_params.get("name", "")
+    source = "{schema}.run_schedule(%(name)s::text)"
+    rows = select(request, ["job_id", "outcome"], source, name=name)
+    after = request.query_params.get("after")
+    return Result({"schedule": name}, outcomes_of(rows), "/schedules", {"after": after})

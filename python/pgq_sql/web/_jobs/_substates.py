@@ -1,0 +1,92 @@
+"""Jobs that are retrying, sleeping or awaiting a signal. Schema release 0004 introduced these."""
+
+from __future__ import annotations
+
+import json
+from typing import get_args
+
+from starlette.exceptions import HTTPException
+from starlette.requests import Request
+from starlette.responses import Response
+
+from ...errors import QueueNotFound
+from ...words import Substate
+from .._common._database import describe
+from .._common._queries import (
+    BOUND,
+    Row,
+    client_of,
+    has_release,
+    page_by_position,
+    queue_names,
+    select,
+)
+from .._common._render import render
+from . import _filter
+
+STATES = ("ready", "scheduled")
+"""The states of the jobs that can have a substate."""
+
+_FIND = "{schema}.find_jobs(%(filter)s::jsonb, 0, %(n)s::integer)"
+_SIGNALS = """unnest(%(ids)s::bigint[]) id, {schema}.get_waits(id) w, unnest(w.signals) name
+where w.outcome = 'waiting'
+  and not exists (
+    select from {schema}.get_steps(id) s where s.kind = 'signal' and s.name = name.name)
+order by w.name, name.name"""
+
+
+def names(request: Request) -> tuple[str, ...]:
+    """Return the substates that the schema has."""
+    return get_args(Substate) if has_release(request, "0004") else ()
+
+
+def add_to(request: Request, jobs: list[Row]) -> None:
+    """Give each job its `substate` or None, and the `signals` that would let it continue."""
+    for job in jobs:
+        job.update(substate=None, signals=[])
+    rest = {job["job_id"]: job for job in jobs if job["state"] in STATES}
+
+    def having(*substates: str) -> list[Row]:
+        if not (rest and substates):
+            return []
+        job_filter = json.dumps({"ids": list(rest), "state": substates})
+        rows = select(request, ["job_id"], _FIND, filter=job_filter, n=len(rest))
+        return [rest[row["job_id"]] for row in rows]
+
+    rest = {job["job_id"]: job for job in having(*names(request))}
+    for name in names(request):
+        for job in having(name):
+            job["substate"] = name
+    waiting = [job_id for job_id, job in rest.items() if job["substate"] not in (None, "retrying")]
+    if waiting and "signal job" in request.state.allowed:
+        for row in select(request, ["id", "name.name as signal", "sleep"], _SIGNALS, ids=waiting):
+            job = rest[row["id"]]
+            if row["sleep"] == (job["substate"] == "sleeping"):
+                job["signals"].append(row["signal"])
+
+
+def retrying(request: Request) -> Response:
+    """Count retrying jobs by error."""
+    if not names(request):
+        raise HTTPException(404, "This page requires schema release 0004. Run `pgq migrate`.")
+    queue = request.query_params.get("queue") or None
+    queues = queue_names(request)
+    try:
+        counts = client_of(request).count_retrying_by_error(
+            {"queue": queue} if queue else {}, BOUND
+        )
+    except QueueNotFound as error:
+        raise HTTPException(*describe(error, queues)) from error
+    # A queue has no group if the bound hides all its retrying jobs.
+    exact = all(one.exact for one in client_of(request).count_substates(queue, BOUND))
+    groups, following = page_by_position(request, counts)
+    return render(
+        request,
+        "retrying",
+        queue=queue,
+        queue_names=queues,
+        groups=groups,
+        next=following,
+        exact=exact,
+        no_error=_filter.NO_ERROR,
+    )

@@ -1,0 +1,143 @@
+"""The overview, and the pages of queues, schedules and workers."""
+
+from __future__ import annotations
+
+from contextlib import suppress
+from dataclasses import replace
+from typing import get_args
+
+from starlette.requests import Request
+from starlette.responses import Response
+
+from ..._sql_interface._catalog import FUNCTIONS
+from ..._text._retry_window import format_window
+from ..._text._task_names import MAX_SHOWN
+from ...errors import NotAllowed, VersionMismatch
+from ...models import LetterCount, QueueState
+from ...words import Severity
+from .._common import _counts
+from .._common._format import limit
+from .._common._queries import (
+    BOUND,
+    PAGE,
+    Row,
+    client_of,
+    page_by_key,
+    page_by_position,
+    queue_names,
+    queue_settings,
+    select,
+)
+from .._common._render import render
+from .._groups import _groups
+from ._charts import activity
+
+OVERVIEW_QUEUES = 10
+
+_SEVERITIES = get_args(Severity)
+_QUEUES = """(
+  select queue as name from {schema}.queues
+  where queue > %(after)s::text and strpos(queue, %(search)s::text) > 0
+  order by queue limit %(n)s::integer
+) q, {schema}.queue_stats(q.name, %(bound)s::integer) order by q.name"""
+_SCHEDULE = (
+    "name, queue, cron, every, timezone, paused, next_run_at, last_run_at, last_job_id, last_error"
+)
+_LATER_RUNS = """case when next_run_at is not null and last_error is null then array(
+  select run_at from {schema}.next_runs(
+    cron => cron, every => every, timezone => timezone, n => 2, after => next_run_at)
+) end as later"""
+_SCHEDULE_TASK = f"""case jsonb_typeof(headers -> 'task')
+  when 'string' then left(headers ->> 'task', {MAX_SHOWN + 1})
+end as task"""
+
+
+def _queue_page(request: Request, size: int, after: str = "", search: str = "") -> Row:
+    columns = FUNCTIONS["queue_stats"].columns
+    rows = select(request, columns, _QUEUES, after=after, search=search, n=size + 1, bound=BOUND)
+    rows, following = page_by_key(rows, "queue", size)
+    stats = [QueueState(**row) for row in rows]
+    return {
+        "queues": stats,
+        "counts": _counts.of_queues(request, stats),
+        "letters": _dead_letters(request),
+        "next": following,
+        "search": search,
+    }
+
+
+def _dead_letters(request: Request, queue: str | None = None) -> dict[str, LetterCount]:
+    """Count the dead letters of each queue that has a dead-letter queue."""
+    return {one.origin: one for one in client_of(request).count_dead_letters(queue, bound=BOUND)}
+
+
+def _schedule_error(request: Request, error: str) -> str:
+    """Omit the DETAIL if payloads are hidden. For a constraint violation it quotes the row."""
+    return error.partition(": ")[0] if request.state.hide_payloads else error
+
+
+def overview(request: Request) -> Response:
+    """Show the charts of all queues, the findings of `doctor` and the first queues."""
+    findings = [
+        replace(found, detail=_schedule_error(request, found.detail))
+        if found.finding == "schedule fails"
+        else found
+        for found in client_of(request).doctor()
+    ]
+    findings.sort(key=lambda finding: _SEVERITIES.index(finding.severity))
+    values = activity(request) | _queue_page(request, OVERVIEW_QUEUES)
+    return render(request, "overview", findings=findings, **values)
+
+
+def queues(request: Request) -> Response:
+    """List queues by name."""
+    after, search = (request.query_params.get(name, "") for name in ("after", "search"))
+    values = _queue_page(request, PAGE, after, search)
+    return render(request, "queues", queue_names=queue_names(request), **values)
+
+
+def queue(request: Request) -> Response:
+    """Show the counts, charts, groups and settings of a queue."""
+    name = request.query_params.get("name", "")
+    stats = client_of(request).queue_stats(name, bound=BOUND)
+    settings: Row = {}
+    # Release 0002 has no retry_window, and a role may have only the privileges of that release.
+    with suppress(VersionMismatch, NotAllowed):
+        settings["retry_window"] = format_window(client_of(request).retry_window(name))
+    settings |= queue_settings(request, name)
+    settings["group_limit"] = limit(settings.get("group_limit"))
+    return render(
+        request,
+        "queue",
+        queue=stats,
+        counts=_counts.of_queues(request, [stats], name)[name],
+        settings=settings,
+        letters=_dead_letters(request, name).get(name),
+        **activity(request, name),
+        **_groups.listed(request, name),
+    )
+
+
+def schedules(request: Request) -> Response:
+    """List schedules with their tasks and next three runs."""
+    task = "null::text as task" if request.state.hide_payloads else _SCHEDULE_TASK
+    rows = select(
+        request,
+        [*_SCHEDULE.split(", "), _LATER_RUNS, task],
+        "{schema}.schedules where name > %(after)s::text order by name limit %(n)s::integer",
+        after=request.query_params.get("after", ""),
+        n=PAGE + 1,
+    )
+    rows, following = page_by_key(rows, "name")
+    for row in rows:
+        row["last_error"] = _schedule_error(request, row["last_error"] or "")
+    return render(request, "schedules", schedules=rows, next=following, task_length=MAX_SHOWN)
+
+
+def workers(request: Request) -> Response:
+    """List workers, with those that have stopped reporting last."""
+    name = request.query_params.get("queue") or None
+    found = client_of(request).list_workers(name)
+    found.sort(key=lambda worker: (worker.state == "stopped", worker.state == "silent"))
+    rows, following = page_by_position(request, found)
+    return render(request, "workers", queue=name, workers=rows, next=following)

@@ -1,0 +1,91 @@
+"""The actions that pause or resume a queue or a schedule, and that change a queue's limits."""
+
+from __future__ import annotations
+
+import json
+
+from starlette.exceptions import HTTPException
+from starlette.requests import Request
+from starlette.responses import Response
+
+from .._common._outcomes import Outcome, Result
+from .._common._queries import client_of, has_release, queue_settings, select
+from .._common._render import url
+from .._forms._limit_forms import Field, edits, saved, show_form
+
+_INTERVAL = "Such as 10 seconds or 1 hour. Empty means 1 second."
+_LIMITS = {
+    "max_running": Field(
+        "Max running", "Jobs that can run at once. Empty means no limit.", "number"
+    ),
+    "rate_limit": Field(
+        "Rate limit", "Jobs that can start per rate interval. Empty means no limit.", "number"
+    ),
+    "rate_interval": Field("Rate interval", _INTERVAL, "interval"),
+    "group_limit": Field(
+        "Group limit", "Jobs of one group that can run at once. Empty means 1.", "number"
+    ),
+}
+"""The settings in the form on schema release 0002."""
+_OPTIONS = {
+    "group_rate_limit": Field(
+        "Group rate limit",
+        "Jobs of one group that can start per group rate interval. Empty means no limit.",
+        "limit",
+    ),
+    "group_rate_interval": Field("Group rate interval", _INTERVAL, "interval"),
+}
+_GROUP_LIMIT = Field(
+    "Group limit", "Jobs of one group that can run at once, or unlimited. Empty means 1.", "limit"
+)
+
+_ALTER = """{schema}.alter_queue(%(queue)s::text, max_running => %(max_running)s::integer,
+  rate_limit => %(rate_limit)s::integer, rate_interval => %(rate_interval)s::interval,
+  group_limit => %(group_limit)s::integer, reset => %(reset)s::text[],
+  options => %(options)s::jsonb) changed"""
+
+
+def _switched(changed: bool) -> list[Outcome]:
+    """The page shows the new state, so only the log has these outcomes."""
+    return [("changed" if changed else "unchanged", None)]
+
+
+def set_queue_paused(request: Request, paused: bool) -> Result:
+    """Pause or resume a queue."""
+    client, name = client_of(request), request.query_params.get("name", "")
+    changed = (client.pause_queue if paused else client.resume_queue)(name)
+    return Result({"queue": name}, _switched(changed), "/queue", {"name": name})
+
+
+def set_schedule_paused(request: Request, paused: bool) -> Result:
+    """Pause or resume a schedule."""
+    client, name = client_of(request), request.query_params.get("name", "")
+    changed = (client.pause_schedule if paused else client.resume_schedule)(name)
+    after = request.query_params.get("after")
+    return Result({"schedule": name}, _switched(changed), "/schedules", {"after": after})
+
+
+def _fields(request: Request) -> dict[str, Field]:
+    if has_release(request, "0003"):
+        return _LIMITS | {"group_limit": _GROUP_LIMIT} | _OPTIONS
+    return _LIMITS
+
+
+def ask_limits(request: Request) -> Response:
+    """Show the form for the limits of a queue."""
+    name = request.query_params.get("name", "")
+    if not (settings := queue_settings(request, name)):
+        raise HTTPException(404, f'There is no queue "{name}".')
+    return show_form(request, name, _fields(request), settings, url(request, "/queue", name=name))
+
+
+def limits(request: Request) -> Result:
+    """Change the limits that the user edited."""
+    name, edited = request.query_params.get("name", ""), edits(request, _fields(request))
+    values = {key: edited.get(key) for key in _LIMITS}
+    values["reset"] = [key for key, value in edited.items() if value is None]
+    values["options"] = json.dumps(
+        {key: edited[key] for key in _OPTIONS if edited.get(key) is not None}
+    )
+    (row,) = select(request, ["changed"], _ALTER, None, queue=name, **values)
+    return Result({"queue": name, **edited}, saved(row["changed"]), "/queue", {"name": name})

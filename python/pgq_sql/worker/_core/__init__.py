@@ -1,0 +1,1 @@
+"""The main loop and its database calls: claims, settlements, renewals and notifications."""

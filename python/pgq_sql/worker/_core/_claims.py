@@ -1,0 +1,150 @@
+"""The two ways to settle and then claim. Each adds what the database commits to a `Reply`."""
+
+from __future__ import annotations
+
+import logging
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass
+from datetime import timedelta
+from itertools import starmap
+from typing import Any
+
+from ...client._internal import Row
+from .._job._held_job import HeldJob, ids_and_tokens
+from .._job._settlements import ACKED_WITHOUT_RESULT, Settlement
+from .._runtime._log import log_job
+from ._messages import PREFETCH_BYTES, Poll, Reply
+from ._session import Session
+
+SMALL_CLAIM = 8
+"""The number of jobs up to which a claim is not limited by size."""
+
+# The outcome of a resent call whose first attempt was committed, by verb and response.
+RESENT = {
+    ("ack", "gone"): "acked",
+    ("dead_letter", "gone"): "dead",
+    ("release", "gone"): "released",
+    ("release", "lost"): "released",
+    ("retry", "gone"): "retried",
+    ("retry", "lost"): "retried",
+}
+
+
+@dataclass(frozen=True, slots=True)
+class Claimer:
+    """The worker for which jobs are claimed."""
+
+    worker: str
+    make_job: Callable[..., HeldJob]
+    lease: timedelta | None = None
+    """Replaces the `visibility_timeout` of the jobs."""
+
+
+def combined_call(
+    session: Session,
+    claimer: Claimer,
+    settlements: Sequence[Settlement],
+    polls: Sequence[Poll],
+    lock_timeout: float,
+    reply: Reply,
+) -> None:
+    """Make one call of `settle_and_claim`."""
+    # A queue may have been empty because those before it used up the work of the call.
+    polls = sorted(polls, key=lambda poll: not poll.request.was_empty)
+    entries = [poll for poll in polls for _ in range(poll.request.batches)]
+    limits = [poll.request.limit for poll in entries]
+    by_group = [poll.request.consumer.by_group for poll in entries]
+    arguments = _settled_jobs(settlements)
+    if any(one.verb != "ack" or one.in_doubt for one in settlements):
+        arguments["actions"] = [one.verb for one in settlements]
+        arguments["errors"] = [one.error for one in settlements]
+        arguments["delays"] = [one.delay for one in settlements]
+        arguments["resent"] = [one.resent for one in settlements]
+        arguments["error_details"] = _unless_all_none([one.error_details for one in settlements])
+    rows = session.call(
+        "settle_and_claim",
+        lock_timeout,
+        queues=[poll.request.queue for poll in entries],
+        worker=claimer.worker,
+        n=sum(limits),
+        limits=limits if len(entries) > 1 else None,
+        by_group=by_group if any(by_group) else None,
+        max_bytes=PREFETCH_BYTES // len(entries) if sum(limits) > SMALL_CLAIM else None,
+        visibility_timeout=claimer.lease,
+        keep_dones=_unless_all_none([one.keep_done for one in settlements]),
+        **arguments,
+    )
+    reply.responses.update(zip(settlements, [row[0] for row in rows], strict=False))
+    claimed = rows[len(settlements) :]
+    batches: list[list[Row]] = [[] for _ in entries]
+    for row in claimed:
+        batches[row[1] - 1].append(row[2:])
+    job_bytes = session.payload_bytes(len(settlements)) / len(claimed) if claimed else 0
+    for poll, batch in zip(entries, batches, strict=True):
+        poll.batches.append(list(starmap(claimer.make_job, batch)))
+        poll.size += int(job_bytes * len(batch))
+
+
+def separate_calls(
+    session: Session,
+    claimer: Claimer,
+    settlements: Sequence[Settlement],
+    polls: Sequence[Poll],
+    lock_timeout: float,
+    reply: Reply,
+) -> None:
+    """Make one call per verb and per claim. Two settle calls in a transaction could deadlock.
+
+    This serves schema release 0001, and roles whose hand-made grants lack the newer functions.
+    """
+
+    def settle(verb: str, group: Sequence[Settlement], acked: str = "acked") -> None:
+        rows = session.call(
+            f"{verb}_many",
+            lock_timeout,
+            errors=[one.error for one in group] if verb in ("retry", "dead_letter") else None,
+            delays=[one.delay for one in group] if verb in ("retry", "release") else None,
+            **_settled_jobs(group),
+        )
+        oversized = []
+        for one, (_, _, response) in zip(group, rows, strict=True):
+            if response == "result too large":
+                one.result = None
+                oversized.append(one)
+            elif one.resent and (verb, response) in RESENT:
+                reply.responses[one] = RESENT[verb, response]
+            else:
+                reply.responses[one] = acked if response == "acked" else response
+        if oversized:
+            settle(verb, oversized, ACKED_WITHOUT_RESULT)
+
+    for one in settlements:
+        if one.keep_done is not None:
+            log_job(logging.ERROR, one.job, "keep_for() ignored: it requires schema release 0002")
+    for verb in ("retry", "dead_letter", "release", "ack"):
+        if group := [one for one in settlements if one.verb == verb]:
+            settle(verb, group)
+    for poll in polls:
+        request = poll.request
+        for _ in range(request.batches):
+            rows = session.call(
+                "claim_group" if request.consumer.by_group else "claim",
+                lock_timeout,
+                queue=request.queue,
+                worker=claimer.worker,
+                n=request.limit,
+                visibility_timeout=claimer.lease,
+            )
+            poll.batches.append(list(starmap(claimer.make_job, rows)))
+            poll.size += session.payload_bytes()
+
+
+def _settled_jobs(settlements: Sequence[Settlement]) -> dict[str, Any]:
+    if not settlements:
+        return {}
+    results = _unless_all_none([one.result for one in settlements])
+    return {**ids_and_tokens([one.job for one in settlements]), "results": results}
+
+
+def _unless_all_none(values: list[Any]) -> list[Any] | None:
+    return None if values.count(None) == len(values) else values

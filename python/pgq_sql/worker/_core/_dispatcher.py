@@ -1,0 +1,415 @@
+"""The worker's main loop. `Dispatcher._turn` shows the stages of a job."""
+
+from __future__ import annotations
+
+import math
+import time
+from collections import Counter
+from collections.abc import Callable, Collection, Mapping, Sequence
+
+from ..._db._conninfo import Connection
+from ...client import AsyncClient, Client
+from ...client._new_queues import CREATE_HINT
+from ...errors import QueueNotFound
+from .._job._claim import SETTLE
+from .._job._consumers import AnyConsumer, BatchConsumer
+from .._job._held_job import Shutdown, WorkerContext
+from .._job._jobs import job_factory
+from .._job._outcome_log import log_outcome
+from .._job._settlements import Settlement, conclude
+from .._options import Options
+from .._runners._call import ABANDONED, STUCK, UNSETTLED, HandlerCall, Runner, RunnerEvents
+from .._runtime._log import log
+from .._runtime._outage import one_line
+from .._runtime._watchdog import Bell
+from .._status import Health
+from ._access import DatabaseAccess
+from ._activity import note_tasks
+from ._claims import Claimer
+from ._exchange import UNAVAILABLE, Exchange
+from ._features import Feature
+from ._handler_calls import HandlerCalls
+from ._leases import Leases
+from ._listener import Listener
+from ._messages import Cause, ClaimRequest, ExchangeFailure, Poll, Reply
+from ._polling import Queues
+from ._progress_writer import ProgressWriter
+from ._resender import Resender
+from ._schema_check import check_schema
+from ._service_interface import Services
+
+CLOSE_TIMEOUT = 5.0
+"""Seconds to wait for each component's threads during a graceful shutdown."""
+UNSIZED_PREFETCH = 100
+"""The number of calls to claim ahead if the server cannot limit the bytes of a claim."""
+
+
+class Dispatcher:
+    """Drives the components for one call of a worker's `run`."""
+
+    def __init__(
+        self,
+        access: DatabaseAccess,
+        consumers: Mapping[str, AnyConsumer],
+        start_runner: Callable[[RunnerEvents], Runner],
+        make_services: Callable[[HandlerCalls, Callable[[], object]], Services],
+        handler_client: Client | AsyncClient,
+        counts: Counter[str],
+        *,
+        worker: str,
+        options: Options,
+        connect_listener: Callable[[], Connection] | None,
+    ) -> None:
+        self._access, self._counts, self._options = access, counts, options
+        self._bell = Bell()
+        self._prepared = self._stopping = self._aborting = self._draining = False
+        self._awaits_sweep = False
+        self._resume_at = 0.0
+        """The monotonic time at which the backoff after a connection error ends."""
+        self._pollers = Queues(consumers, options)
+        self._calls = HandlerCalls(
+            options, self._pollers, start_runner, counts, access.watchdog, self._bell
+        )
+        self._lock = self._calls.lock
+        progress = ProgressWriter(access)
+        self._shutdown = Shutdown()
+        context = WorkerContext(handler_client, access.call_timeout, progress, log, self._shutdown)
+        make_job = job_factory(context)
+        self._exchange = Exchange(access, Claimer(worker, make_job), progress.flush)
+        self._resender = Resender(access, self._exchange, self._bell)
+        self._leases = Leases(access, self._calls, options.renew_interval)
+        self._declare, self._reporter, self._sweeper = make_services(self._calls, self._bell.ring)
+        self._listener = connect_listener and Listener(access, connect_listener, self._wake)
+
+    def run(self, until_idle: bool) -> None:
+        """Process jobs until stopped or, with `until_idle`, until no job is ready."""
+        try:
+            self._prepare(until_idle)
+            while not self._stopping and self._turn(until_idle):
+                self._sleep()
+            self._drain()
+        except Exception as error:
+            # Log it now: the caller may not collect the exception until much later.
+            log.error("worker stopped by an error: %s", one_line(error))
+            raise
+        finally:
+            handlers_running = any(map(self._calls.in_state, (UNSETTLED, STUCK)))
+            try:
+                self._counts["left"] += self._release_rest()
+            finally:
+                self._close(handlers_running)
+
+    def _turn(self, until_idle: bool) -> bool:
+        """Move every job on by one stage, and return whether the worker should continue.
+
+        A job is claimed and submitted in one turn. A runner then passes it to `execute`, which
+        calls the handler and returns a settlement. A later turn sends that and counts the outcome.
+        """
+        self._collect_resent()
+        settlements = self._take_settlements()
+        # A poll proves that the queues are idle only if no handler is running.
+        may_finish = until_idle and not self._calls.active
+        requests = self._plan(settlements, until_idle, may_finish)
+
+        reply = self._send(settlements, requests)
+        for poll in reply.polls:
+            self._submit(poll, reply.sent_at)
+        self._conclude(reply.responses)
+        if reply.failure:
+            self._recover(reply.failure)
+
+        if self._listener:
+            self._listener.watch(self._pollers.watched())
+        if not all(poller.idle for poller in self._pollers.values()):
+            return True
+        # Resume prefetching: no job on its last attempt is waiting.
+        self._calls.prefetch.shorten_pause(1)
+        if not may_finish or self._calls.active or self._unsent():
+            return True
+        if self._awaits_sweep:
+            self._sweeper.request()
+        return self._awaits_sweep
+
+    # The stages of a turn
+
+    def _collect_resent(self) -> None:
+        """Conclude what the resender has settled, and take back what it could not send."""
+        if finished := self._resender.take_finished():
+            self._conclude({one: response for one, response in finished.items() if response})
+            self._calls.add_settlements([one for one in finished if finished[one] is None])
+            self._poll_all()
+
+    def _take_settlements(self) -> list[Settlement]:
+        """Return the settlements of the handlers that have finished, or that cannot start."""
+        if self._calls.prefetch.deadline <= time.monotonic():
+            self._calls.release_waiting()
+        settlements = []
+        for one in self._calls.take_settlements():
+            claim = one.job._claim
+            # A claim that a rejected renewal has ended is already counted as lost.
+            if claim.apply(SETTLE) or not claim.has_ended:
+                settlements.append(one)
+        return settlements
+
+    def _plan(
+        self, settlements: Sequence[Settlement], until_idle: bool, may_finish: bool
+    ) -> list[ClaimRequest]:
+        """Divide the free slots among the queues that are due."""
+        swept = self._awaits_sweep and self._sweeper.awaited_until <= time.monotonic()
+        if swept:
+            self._awaits_sweep = False
+        if swept or (until_idle and settlements):
+            self._poll_all()
+        free = self._calls.wanted
+        is_sending = any(one.job._claim.needs_settlement for one in settlements)
+        if free <= 0 or self._draining or not (is_sending or self._calls.needs_refill):
+            return []
+        is_combined = Feature.COMBINED_CALL in self._access.features
+        if not is_combined:
+            free = min(free, self._options.slots + UNSIZED_PREFETCH)
+        with self._lock:
+            return self._pollers.plan(
+                free, may_finish=may_finish, settling=bool(settlements), can_poll=is_combined
+            )
+
+    def _send(self, settlements: list[Settlement], requests: Sequence[ClaimRequest]) -> Reply:
+        try:
+            reply = self._exchange.send(settlements, requests, self._access.timings.lock_timeout)
+        except BaseException:
+            # Usually KeyboardInterrupt. Keep the settlements so that shutdown can send them.
+            for one in settlements:
+                one.in_doubt = True
+            self._calls.add_settlements(settlements)
+            raise
+        if (settlements or requests) and not reply.failure:
+            self._access.outage.recovered("worker")
+        return reply
+
+    def _submit(self, poll: Poll, sent_at: float) -> None:
+        """Schedule the queue's next poll, and pass the claimed jobs to the runner."""
+        poller, consumer, jobs = self._pollers[poll.request.queue], poll.request.consumer, poll.jobs
+        if poller.failure_logged:
+            log.info("queue %s: claiming resumed", poller.name)
+        with self._lock:
+            self._pollers.record(poll)
+            if not jobs:
+                return
+            self._counts["claimed"] += len(jobs)
+            self._calls.activity[poller.name].add_claim(jobs)
+        note_tasks(jobs)
+        if isinstance(consumer, BatchConsumer):
+            calls = [
+                HandlerCall(consumer, batch[start : start + consumer.size])
+                for batch in poll.batches
+                for start in range(0, len(batch), consumer.size)
+            ]
+        else:
+            calls = [HandlerCall(consumer, (job,)) for job in jobs]
+        self._leases.add(jobs, sent_at)
+        self._calls.submit(poller, calls, poll.size, self._resender.pending)
+
+    def _conclude(self, responses: Mapping[Settlement, str]) -> None:
+        """End the claims whose settlements have a response, and count and log their outcomes."""
+        outcomes: list[tuple[str, str, str]] = []
+        for settlement, response in responses.items():
+            outcome = conclude(settlement, response)
+            if outcome is not None:
+                job = settlement.job
+                outcomes.append((job.queue, job._state.task, outcome))
+                if settlement.error or outcome != "acked":
+                    log_outcome(settlement, outcome, response)
+        self._leases.drop([settlement.job for settlement in responses])
+        with self._lock:
+            for (queue, task, outcome), count in Counter(outcomes).items():
+                self._counts[outcome] += count
+                self._calls.activity[queue].tasks[task].add_outcome(outcome, count)
+
+    def _recover(self, failure: ExchangeFailure) -> None:
+        """Back off during an outage. Otherwise, find the part that has caused the failure."""
+        settlements, requests = failure.settlements, failure.requests
+        if self._aborting or failure.cause is Cause.UNAVAILABLE:
+            self._back_off(failure.error)
+            self._calls.add_settlements(settlements)
+            for request in requests:
+                self._pollers[request.queue].poll_now()
+            return
+        if settlements:
+            self._resender.add(settlements)
+        elif len(requests) == 1 and failure.cause is Cause.LOCKED:
+            self._claim_locked(requests[0])
+            return
+        elif len(requests) == 1:
+            self._claim_rejected(requests[0], failure.error)
+            return
+        for request in requests:
+            reply = self._send([], [request])
+            for poll in reply.polls:
+                self._submit(poll, reply.sent_at)
+            if reply.failure:
+                self._recover(reply.failure)
+
+    def _claim_locked(self, request: ClaimRequest) -> None:
+        with self._lock:
+            has_lasted = self._pollers[request.queue].locked()
+        if has_lasted:
+            log.warning(
+                "queue %s: cannot claim while another transaction has a lock", request.queue
+            )
+
+    def _claim_rejected(self, request: ClaimRequest, error: Exception) -> None:
+        """Postpone the queue's next poll, and log its first failure."""
+        poller = self._pollers[request.queue]
+        with self._lock:
+            poller.failed()
+            if isinstance(error, QueueNotFound) and self._pollers.remove_dropped(poller):
+                return
+        if not poller.failure_logged:
+            poller.failure_logged = True
+            hint = f". {CREATE_HINT}" if isinstance(error, QueueNotFound) else ""
+            log.error("queue %s: cannot claim: %s%s", poller.name, one_line(error), hint)
+            if isinstance(error, QueueNotFound) and self._options.find_shard:
+                log.error(
+                    "queue %s: if it has moved to another shard, restart the worker", poller.name
+                )
+
+    def _back_off(self, error: Exception) -> None:
+        self._resume_at = time.monotonic() + self._access.outage.failed("worker", error)
+
+    def _poll_all(self) -> None:
+        """Make every poll due: a sweep or a finished handler may have added jobs to any queue."""
+        with self._lock:
+            for poller in self._pollers.values():
+                poller.poll_now()
+
+    def _unsent(self) -> list[Settlement]:
+        """Return the settlements that have not been concluded."""
+        return [*self._resender.pending, *self._calls.settlements]
+
+    # Sleeping
+
+    def _sleep(self, until: float = math.inf) -> None:
+        """Sleep until there is work to do, or until the monotonic time `until`."""
+        while not self._aborting and (self._draining or not self._stopping):
+            with self._lock:
+                pause = min(self._next_action_at(), until) - time.monotonic()
+            if pause <= 0:
+                return
+            self._bell.wait(pause)
+
+    def _next_action_at(self) -> float:
+        if self._resume_at > time.monotonic():
+            return self._resume_at
+        if self._calls.settlements or self._resender.finished:
+            return -math.inf
+        times = [self._calls.prefetch.deadline]
+        if self._awaits_sweep:
+            times.append(self._sweeper.awaited_until)
+        if not self._draining and self._calls.needs_refill:
+            times += (poller.poll_at() for poller in self._pollers.values() if poller.capacity > 0)
+        return min(times)
+
+    # Start-up and shutdown
+
+    def _prepare(self, until_idle: bool) -> None:
+        """Check the schema and declare the schedules, waiting until the database is available.
+
+        A missing queue is an error only with `until_idle`. Otherwise it may still be created.
+        """
+        while not self._stopping:
+            try:
+                check_schema(self._access, self._pollers)
+                self._declare(list(self._pollers), until_idle)
+            except UNAVAILABLE as error:
+                self._back_off(error)
+                self._sleep()
+                continue
+            self._access.outage.recovered("worker")
+            self._prepared = True
+            self._reporter.start()
+            self._sweeper.start()
+            # Such a worker may not live until its first turn, so it asks before it returns.
+            self._awaits_sweep = until_idle and self._sweeper.running
+            return
+
+    def _drain(self) -> None:
+        """Release unstarted jobs, and settle running ones until the drain timeout."""
+        self._draining, self._awaits_sweep = True, False
+        self._calls.release_waiting()
+        seconds = self._options.drain_timeout.total_seconds()
+        deadline = time.monotonic() + seconds
+        self._shutdown.starts_at, self._shutdown.ends_at = deadline - seconds, deadline
+        running = len(self._calls.in_state(UNSETTLED))
+        if running and not self._aborting:
+            log.info("stopping: waiting up to %g s for running handlers (%d)", seconds, running)
+        while self._has_claims and not self._aborting and time.monotonic() < deadline:
+            self._sleep(deadline)
+            self._turn(until_idle=False)
+
+    @property
+    def _has_claims(self) -> bool:
+        """Whether a handler is running, or a job with a valid lease has yet to be settled."""
+        with self._lock:
+            valid = any(not one.job.lost for one in self._unsent())
+            return valid or bool(self._calls.in_state(UNSETTLED))
+
+    def _release_rest(self) -> int:
+        """Release unfinished jobs, and return the number of claims that could not be settled.
+
+        The jobs keep their attempt, and any later results of their handlers are ignored.
+        """
+        self._draining = True
+        self._calls.release_all()
+        if not self._aborting:
+            self._turn(until_idle=False)
+        deadline = time.monotonic() + self._access.timings.call_timeout
+        self._collect_resent()
+        while self._resender.pending and not self._aborting and time.monotonic() < deadline:
+            self._bell.wait(self._access.timings.lock_timeout)
+            self._collect_resent()
+        self._resender.close()
+        left = sum(not one.job._claim.has_ended for one in self._unsent())
+        if left and not self._aborting:
+            log.warning("unsettled claims left until their leases expire: %d", left)
+        return left
+
+    def _close(self, handlers_running: bool) -> None:
+        timeout = 0.0 if self._aborting else CLOSE_TIMEOUT
+        self._sweeper.close()
+        self._reporter.close(final=not self._aborting)
+        if self._listener:
+            self._listener.close(timeout)
+        self._calls.runner.close(0.0 if handlers_running else timeout)
+        self._leases.close(timeout)
+        self._access.watchdog.close(timeout)
+
+    # Called from other threads
+
+    def stop(self, now: bool) -> None:
+        """Make `run` return; with `now`, without waiting. This must be safe in signal handlers."""
+        self._stopping = True
+        if now:
+            self._aborting = True
+            self._access.watchdog.abort()
+        self._bell.ring()
+
+    def health(self) -> Health:
+        """Return the worker's health. This takes no lock, so that it cannot block."""
+        stuck, outage = len(self._calls.in_state(STUCK)), self._access.outage.cause
+        failing = [one.name for one in list(self._pollers.values()) if one.failure_logged]
+        conditions = {
+            f"handlers that timed out and still occupy a slot: {stuck}": stuck,
+            str(outage): outage,
+            f"cannot claim from these queues: {', '.join(failing)}": failing,
+            "the worker is starting": not (self._prepared and self._calls.had_slots),
+            "the worker is stopping": self._stopping,
+        }
+        problems = tuple(text for text, applies in conditions.items() if applies)
+        abandoned = len(self._calls.in_state(ABANDONED))
+        return Health(not stuck, not problems, problems, abandoned)
+
+    def _wake(self, queues: Collection[str]) -> None:
+        with self._lock:
+            for name in queues:
+                if poller := self._pollers.get(name):
+                    poller.wake()
+        self._bell.ring()

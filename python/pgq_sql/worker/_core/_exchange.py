@@ -1,0 +1,173 @@
+"""Sends settlements and claims to the database, and returns what has happened."""
+
+from __future__ import annotations
+
+import logging
+import time
+from collections.abc import Callable, Sequence
+from datetime import timedelta
+
+import psycopg
+
+from ..._db._charsets import UNMAPPED, can_store
+from ..._db._sessions import REFUSALS
+from .._job._held_job import HeldJob
+from .._job._outcomes import pause_as_delay
+from .._job._results import log_dropped_result
+from .._job._settlements import Settlement
+from .._runtime._call_timeout import NoResponse
+from .._runtime._log import log_job
+from .._runtime._outage import UNREACHABLE
+from ._access import DatabaseAccess
+from ._claims import Claimer, combined_call, separate_calls
+from ._features import Feature
+from ._messages import Cause, ClaimRequest, ExchangeFailure, Poll, Reply
+from ._session import OpenSession, Session
+
+# A new session may accept a refused call, and a standby may be promoted.
+UNAVAILABLE = (*UNREACHABLE, *REFUSALS)
+
+_DUE_IN = """\
+select extract(epoch from {schema}.next_run_at(queue) - clock_timestamp())::float8, {delay}
+from pg_catalog.string_to_table(%(queues)s::text, ' ') queue"""
+_DELAY = "{schema}.claim_delay_ms(queue, 2147483647)::float8 / 1000"
+
+
+class Exchange:
+    """Makes the calls of a worker or a drain, in as few round trips as possible, without retries.
+
+    `flush_progress` stores the progress of jobs that are about to be settled.
+    """
+
+    def __init__(
+        self,
+        access: DatabaseAccess,
+        claimer: Claimer,
+        flush_progress: Callable[[Sequence[HeldJob], OpenSession, float], None],
+    ) -> None:
+        self._access, self._features = access, access.features
+        self._claimer, self._flush_progress = claimer, flush_progress
+
+    def send(
+        self,
+        settlements: Sequence[Settlement],
+        requests: Sequence[ClaimRequest],
+        lock_timeout: float = 0,
+        open_session: OpenSession | None = None,
+    ) -> Reply:
+        """Settle and then claim. Wait up to `lock_timeout` for each lock, unless it is 0."""
+        reply = Reply(time.monotonic(), [Poll(request) for request in requests])
+        try:
+            self._send(settlements, lock_timeout, reply, open_session or self._access.session)
+        except Exception as error:
+            unsettled = [one for one in settlements if one not in reply.responses]
+            unanswered = [poll.request for poll in reply.polls if not poll.jobs]
+            reply.polls = [poll for poll in reply.polls if poll.jobs]
+            reply.failure = ExchangeFailure(
+                error, self._cause(error, unsettled), unsettled, unanswered
+            )
+        return reply
+
+    def _send(
+        self,
+        settlements: Sequence[Settlement],
+        lock_timeout: float,
+        reply: Reply,
+        open_session: OpenSession,
+    ) -> None:
+        if pausing := [one for one in settlements if one.pause is not None]:
+            with open_session() as session:
+                self._pause_groups(session, pausing, lock_timeout)
+        self._flush_progress([one.job for one in settlements], open_session, lock_timeout)
+        pending = []
+        for one in settlements:
+            if one.job._claim.needs_settlement and one.verb != "abandon":
+                pending.append(one)
+            else:
+                reply.responses[one] = one.job._claim.outcome or "lost"
+        if not pending and not reply.polls:
+            return
+        claims = [poll for poll in reply.polls if poll.request.n]
+        with open_session() as session:
+            if pending or claims:
+                _drop_unstorable_results(session, pending)
+                is_combined = Feature.COMBINED_CALL in self._features
+                protocol = combined_call if is_combined else separate_calls
+                protocol(session, self._claimer, pending, claims, lock_timeout, reply)
+            # Only the session that claimed knows whether the claim stopped early.
+            if empty := [p for p in claims if p.request.with_due_time and not any(p.batches)]:
+                self._read_due_times(session, empty)
+            if checks := [poll for poll in reply.polls if not poll.request.n]:
+                _poll_queues(session, checks)
+
+    def _cause(self, error: Exception, unsettled: Sequence[Settlement]) -> Cause:
+        """Classify an error, and mark the settlements that may have been committed despite it."""
+        # These two are OperationalErrors too, but concern one statement and not the connection.
+        if isinstance(error, psycopg.errors.LockNotAvailable):
+            return Cause.LOCKED
+        is_rejection = isinstance(error, psycopg.errors.QueryCanceled)
+        if isinstance(error, UNAVAILABLE) and not is_rejection:
+            for one in unsettled:
+                one.in_doubt = True
+            if not isinstance(error, NoResponse) or self._access.watchdog.aborting:
+                return Cause.UNAVAILABLE
+        try:
+            with self._access.session() as session:
+                self._features.refresh(session)  # a downgrade may be the cause
+        except Exception:
+            if isinstance(error, NoResponse):
+                return Cause.UNAVAILABLE
+        return Cause.REJECTED
+
+    def _pause_groups(
+        self, session: Session, pausing: Sequence[Settlement], lock_timeout: float
+    ) -> None:
+        """Send each pause, and remove it from its settlement, because a repeat would extend it.
+
+        Each call has its own transaction, so that it never holds a group's lock with others.
+        """
+        can_pause = Feature.PAUSES in self._features.refresh(session)
+        sent = set()
+        for one in pausing:
+            job, pause = one.job, one.pause
+            assert pause is not None
+            if not can_pause:
+                one.delay = pause_as_delay(pause) if one.verb == "release" else None
+                reason = "PauseGroup requires schema release 0003 and the worker capability"
+                log_job(logging.ERROR, job, f"group not paused: {reason}")
+            elif (job.queue, job.group_key, pause) not in sent:
+                is_duration = isinstance(pause, timedelta)
+                end = {"duration" if is_duration else "until": pause}
+                session.call(
+                    "pause_group", lock_timeout, queue=job.queue, group_key=job.group_key, **end
+                )
+                sent.add((job.queue, job.group_key, pause))
+                word = "for" if is_duration else "until"
+                log_job(logging.INFO, job, "group %r paused %s %s", job.group_key, word, pause)
+            one.pause = None
+
+    def _read_due_times(self, session: Session, polls: Sequence[Poll]) -> None:
+        delay = _DELAY if Feature.CLAIM_DELAY in self._features else "null::float8"
+        queues = " ".join(poll.request.queue for poll in polls)
+        rows = session.select(_DUE_IN.replace("{delay}", delay), queues=queues)
+        for poll, row in zip(polls, rows, strict=True):
+            poll.due_in, poll.delay = row
+
+
+def _poll_queues(session: Session, polls: Sequence[Poll]) -> None:
+    queues = [poll.request.queue for poll in polls]
+    for ordinal, queue, due_in in session.call("poll_queues", queues=queues):
+        poll = polls[ordinal - 1]
+        poll.found.append(queue)
+        poll.due_in = None if due_in is None else due_in.total_seconds()
+
+
+def _drop_unstorable_results(session: Session, settlements: Sequence[Settlement]) -> None:
+    """Drop each result that the database's encoding cannot store: it would fail all acks."""
+    encoding = session.encoding()
+    if encoding in ("UTF8", "SQL_ASCII", *UNMAPPED):
+        return
+    for one in settlements:
+        if one.result is not None and not can_store(one.result, encoding):
+            log_dropped_result(one.job, f"database encoding {encoding} cannot store it")
+            one.result = None

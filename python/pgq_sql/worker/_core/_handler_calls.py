@@ -1,0 +1,365 @@
+"""Tracks claimed jobs until their settlements are ready to send."""
+
+from __future__ import annotations
+
+import logging
+import math
+import threading
+import time
+from collections import Counter, defaultdict
+from collections.abc import Callable, Iterable, Mapping, Sequence
+from operator import attrgetter
+
+from .._job._held_job import HeldJob
+from .._job._settlements import Settlement, from_exception, from_timeout, released
+from .._options import Options
+from .._runners._call import (
+    ABANDONED,
+    SETTLED,
+    STUCK,
+    UNSETTLED,
+    CallState,
+    HandlerCall,
+    Runner,
+    RunnerEvents,
+)
+from .._runtime._log import log_job
+from .._runtime._watchdog import Bell, Watchdog
+from ._activity import Activity
+from ._polling import QueuePoller
+from ._prefetch import Prefetch
+from ._result_waits import ResultWaits, warn
+
+_lost = attrgetter("lost")
+
+
+def _mark_paused(calls: Iterable[HandlerCall], settlements: Iterable[Settlement]) -> None:
+    """Add the groups that the settlements pause to `paused_groups` of their queues' calls."""
+    paused = {(one.job.queue, one.job.group_key) for one in settlements if one.pause is not None}
+    for call in calls if paused else ():
+        groups = {job.group_key for job in call.jobs if (job.queue, job.group_key) in paused}
+        call.paused_groups |= groups
+
+
+class HandlerCalls:
+    """Passes calls to the runner, enforces handler timeouts and collects the settlements.
+
+    A call waits, runs and finishes. If it times out, its jobs are settled at once and its handler
+    is cancelled. A handler that does not stop then is abandoned or stuck; see `CallState`.
+    """
+
+    def __init__(
+        self,
+        options: Options,
+        pollers: Mapping[str, QueuePoller],
+        start_runner: Callable[[RunnerEvents], Runner],
+        counts: Counter[str],
+        watchdog: Watchdog,
+        bell: Bell,
+    ) -> None:
+        self._max_abandoned = options.max_abandoned
+        self._slots = options.slots
+        self._timings = options.timings
+        self._pollers = pollers
+        self._counts = counts
+        self.watchdog = watchdog
+        self._bell = bell
+        self.lock = threading.RLock()
+        """Guards this object, the pollers and the counts."""
+        self.prefetch = Prefetch(options.prefetch)
+        # The calls that have not finished, in the order in which they were submitted.
+        self._calls: dict[HandlerCall, None] = {}
+        self.settlements: list[Settlement] = []
+        self.active = 0
+        """The number of calls that occupy a slot or wait for one."""
+        self.activity: defaultdict[str, Activity] = defaultdict(Activity)
+        self.had_slots = options.processes is None
+        """False until the first child process is ready."""
+        self._waits = ResultWaits()
+        self.runner = start_runner(self)
+        watchdog.add(self._check_deadlines)
+
+    def in_state(self, state: CallState) -> list[HandlerCall]:
+        """Return the unfinished calls that have this state. This takes no lock."""
+        return [call for call in list(self._calls) if call.state is state]
+
+    # Called by the dispatcher
+
+    @property
+    def wanted(self) -> int:
+        """The number of handler calls to claim jobs for, including prefetch."""
+        slots = self.runner.slots
+        return self.prefetch.wanted(slots - self.active) if slots else 0
+
+    @property
+    def needs_refill(self) -> bool:
+        """Whether a claim is worth a call of its own, because half of the prefetch has started."""
+        return self.wanted >= max(len(self.prefetch), 1)
+
+    def submit(
+        self, poller: QueuePoller, calls: list[HandlerCall], size: int, unsent: set[Settlement]
+    ) -> None:
+        """Queue the calls of one claim, whose jobs have `size` bytes together."""
+        call_bytes = size / len(calls)
+        calls = self._protect_last_attempts(calls)
+        with self.lock:
+            self._calls.update(dict.fromkeys(calls))
+            # The pauses that have not been sent yet did not apply to this claim.
+            _mark_paused(calls, [*unsent, *self.settlements])
+            poller.running += len(calls)
+            self.active += len(calls)
+        self.prefetch.add(calls, call_bytes, self._timings.max_prefetch_wait)
+        self.runner.wake(len(calls))
+
+    def _protect_last_attempts(self, calls: list[HandlerCall]) -> list[HandlerCall]:
+        """Start or release each last attempt now: a crash would dead-letter it while it waits."""
+        last = {call for call in calls for job in call.jobs if job.attempt >= job.max_attempts}
+        if not last:
+            return calls
+        idle = max(self.runner.slots - self.active, 0)
+        urgent = [call for call in calls if call in last]
+        if len(last) == len(calls):
+            self.prefetch.pause(1)
+        for call in urgent[idle:]:
+            self.add_settlements(released(call.jobs))
+            # The released job returns to the end of the backlog. Pause prefetching for twice its
+            # last wait, so that its next claim finds an idle slot.
+            job = call.jobs[0]
+            self.prefetch.pause(1 + 2 * (job.observed_at - job.run_at).total_seconds())
+        if len(calls) <= idle:
+            return calls
+        return urgent[:idle] + [call for call in calls if call not in last]
+
+    def release_waiting(self) -> None:
+        """Release the jobs of the calls that have not started."""
+        for call in self.prefetch.take_all():
+            with self.lock:
+                self._free_slot(call)
+                self._settle(call, released(call.jobs))
+                del self._calls[call]
+
+    def release_all(self) -> None:
+        """Release all jobs and cancel their handlers, whose results are then ignored."""
+        self.release_waiting()
+        with self.lock:
+            for call in self.in_state(UNSETTLED):
+                self._settle(call, released(call.jobs))
+                self._cancel(call)
+
+    def add_settlements(self, settlements: Sequence[Settlement]) -> None:
+        """Queue settlements and wake the dispatcher."""
+        with self.lock:
+            self.settlements += settlements
+        self._bell.ring()
+
+    def take_settlements(self) -> list[Settlement]:
+        """Remove and return the queued settlements."""
+        with self.lock:
+            taken, self.settlements = self.settlements, []
+            self.prefetch.measure()
+        return taken
+
+    # Called by the reporter
+
+    def take_activity(self) -> dict[str, Activity]:
+        """Remove and return the figures of each queue."""
+        with self.lock:
+            taken, self.activity = self.activity, defaultdict(Activity)
+        return taken
+
+    def stuck_calls(self) -> int:
+        """Return the number of handlers that have timed out and still occupy a slot."""
+        return len(self.in_state(STUCK))
+
+    def running_jobs(self) -> int:
+        """Return the number of unsettled jobs whose handler has started."""
+        with self.lock:
+            return sum(len(call.jobs) for call in self._running())
+
+    # RunnerEvents
+
+    def slot_added(self) -> None:
+        self.had_slots = True
+        self._bell.ring()
+
+    def start_next(self) -> HandlerCall | None:
+        while (call := self.prefetch.take()) is not None:
+            # Wake the dispatcher, which sleeps while the prefetch has no room. Each `take` adds two
+            # to the room: it removes a call and widens the window. All slots may have taken a call
+            # at once, so a room of up to twice the slots may have been zero a moment ago.
+            if self.prefetch.room <= 2 * self.runner.slots:
+                self._bell.ring()
+            if any(map(_lost, call.jobs)):
+                # Another worker may have the job by now.
+                self.finished(call, released(call.jobs))
+                continue
+            if call.paused_groups and not self._release_paused(call):
+                continue
+            call.started_at = time.monotonic()
+            if timeout := call.consumer._for_job(call.jobs[0]).timeout:
+                self._set_deadline(call, timeout.total_seconds())
+            return call
+        return None
+
+    def _release_paused(self, call: HandlerCall) -> bool:
+        """Release the call's jobs of paused groups, and return whether it has other jobs."""
+        groups = call.paused_groups
+        releases = released(job for job in call.jobs if job.group_key in groups)
+        if len(releases) == len(call.jobs):
+            self.finished(call, releases)
+            return False
+        with self.lock:
+            call.jobs = [job for job in call.jobs if job.group_key not in groups]
+            self.add_settlements(releases)
+        return True
+
+    def waiting(self, call: HandlerCall, blocks_loop: bool) -> None:
+        with self.lock:
+            problem = self._waits.add_poll(call, self._slots, blocks_loop)
+        if problem:
+            warn(problem)
+
+    def fail_running(self, error: BaseException) -> None:
+        with self.lock:
+            for call in self._running():
+                self._interrupt(call, from_exception(call.consumer, call.jobs, error))
+
+    def crashed(self, call: HandlerCall, error: BaseException) -> None:
+        if call in self._calls:
+            # Only the type's name is safe to read: anything else may run application code again.
+            reason = f"the worker failed with {type(error).__name__}"
+            self.finished(call, [Settlement(job, "retry", reason) for job in call.jobs])
+
+    def returned(self, call: HandlerCall) -> None:
+        if call.deadline != math.inf:
+            with self.lock:
+                call.deadline = math.inf
+                if call.state is STUCK:
+                    call.state = SETTLED
+
+    def finished(self, call: HandlerCall, settlements: Sequence[Settlement]) -> None:
+        with self.lock:
+            for settlement in settlements:
+                if settlement.pause is not None:
+                    _mark_paused(self._calls, settlements)
+                    break
+            # This also ends a deadline that `_stop_overdue` has set since the handler returned.
+            del self._calls[call]
+            if call.state is not ABANDONED:
+                self.prefetch.finished += 1
+                self._free_slot(call)
+                self._settle(call, settlements)
+        if not call.jobs[0]._claim.is_acked or not self._can_wait(settlements):
+            self._bell.ring()
+
+    def _can_wait(self, settlements: Sequence[Settlement]) -> bool:
+        """Return whether nothing must be sent, and a waiting call limits the dispatcher's sleep."""
+        for one in settlements:
+            if not one.job._claim.is_acked or one.pause is not None:
+                return False
+        return len(self.prefetch) > max(self.wanted, 0)
+
+    # LeaseEvents
+
+    def lost(self, jobs: Sequence[HeldJob]) -> None:
+        with self.lock:
+            self._counts["lost"] += len(jobs)
+        for job in jobs:
+            log_job(logging.WARNING, job, "lease lost while the handler was running")
+        self.expired(jobs)
+
+    def expired(self, jobs: Sequence[HeldJob]) -> None:
+        """Set `job.lost`, and cancel the handlers whose jobs are all lost."""
+        if overdue := [job for job in jobs if job._claim.is_overdue(time.monotonic())]:
+            self._stop_overdue(overdue)
+        for job in jobs:
+            job.lost.set()
+        with self.lock:
+            for call in self.in_state(UNSETTLED):
+                if all(map(_lost, call.jobs)):
+                    self.runner.cancel(call)
+
+    def _stop_overdue(self, jobs: Sequence[HeldJob]) -> None:
+        """Stop each handler whose jobs are all overdue or lost, as after a timeout.
+
+        The worker leaves the leases to expire, so that the database records the failure. It must
+        not release the jobs: a release that arrived before the expiry would undo the attempt.
+        """
+        keys = {job.key for job in jobs}
+        with self.lock:
+            for call in self._running():
+                affected = any(job.key in keys for job in call.jobs)
+                if affected and all(job.lost or job.key in keys for job in call.jobs):
+                    self._set_deadline(call, self._timings.cancel_grace)
+                    reason = "max_run_time exceeded"
+                    self._interrupt(call, [Settlement(job, "abandon", reason) for job in call.jobs])
+
+    # Timeouts
+
+    def _set_deadline(self, call: HandlerCall, seconds: float) -> None:
+        deadline = time.monotonic() + seconds
+        with self.lock:
+            call.deadline = deadline
+        self.watchdog.wake_by(deadline)
+
+    def _check_deadlines(self, now: float) -> float:
+        with self.lock:
+            for call in [call for call in self._calls if call.deadline <= now]:
+                self._set_deadline(call, self._timings.cancel_grace)
+                if call.state is UNSETTLED:
+                    self._interrupt(call, [from_timeout(call.consumer, job) for job in call.jobs])
+                else:
+                    self._abandon(call)
+            return min((call.deadline for call in self._calls), default=math.inf)
+
+    # The callers of the remaining methods hold the lock.
+
+    def _interrupt(self, call: HandlerCall, settlements: Sequence[Settlement]) -> None:
+        self._settle(call, settlements)
+        self._cancel(call)
+        for job in call.jobs:
+            for connection in job._state.abortable:
+                connection.abort()
+
+    def _abandon(self, call: HandlerCall) -> None:
+        allowed = len(self.in_state(ABANDONED)) < self._max_abandoned
+        message = "the handler did not stop after its timeout"
+        if allowed and self.runner.replace(call):
+            call.state, call.deadline = ABANDONED, math.inf
+            self._free_slot(call)
+            self._bell.ring()
+            log_job(logging.WARNING, call.jobs[0], f"{message} and was abandoned")
+        elif call.state is not STUCK:
+            call.state = STUCK
+            log_job(
+                logging.ERROR,
+                call.jobs[0],
+                f"{message} and %s, so the worker is unhealthy; consider --processes",
+                "cannot be replaced" if allowed else f"{self._max_abandoned} are already abandoned",
+            )
+
+    def _running(self) -> list[HandlerCall]:
+        return [call for call in self.in_state(UNSETTLED) if call.started_at is not None]
+
+    def _free_slot(self, call: HandlerCall) -> None:
+        self._pollers[call.jobs[0].queue].running -= 1
+        self.active -= 1
+
+    def _settle(self, call: HandlerCall, settlements: Sequence[Settlement]) -> None:
+        """Record the run time and queue the settlements, unless the call already has some."""
+        if call.started_at is not None:
+            seconds, call.started_at = time.monotonic() - call.started_at, None
+            job = call.jobs[0]
+            if len(call.jobs) == 1:
+                self.activity[job.queue].tasks[job._state.task].add_run(seconds)
+            else:
+                self.activity[job.queue].add_batch_run(call.jobs, seconds)
+        if call.state is UNSETTLED:
+            call.state = SETTLED
+            self.settlements += settlements
+
+    def _cancel(self, call: HandlerCall) -> None:
+        for job in call.jobs:
+            job.lost.set()
+        self.runner.cancel(call)
+        self._bell.ring()

@@ -1,0 +1,192 @@
+"""Renews leases and detects expired leases and stalls."""
+
+from __future__ import annotations
+
+import math
+import threading
+import time
+from collections import defaultdict
+from collections.abc import Iterable, Sequence
+from contextlib import suppress
+from datetime import timedelta
+from typing import Protocol
+
+from psycopg.errors import LockNotAvailable
+
+from .._job._claim import Event
+from .._job._held_job import HeldJob, ids_and_tokens
+from .._runtime._failures import new_thread
+from .._runtime._log import log
+from ._access import DatabaseAccess, around_locks
+
+RENEW_AFTER = 1 / 3
+"""The fraction of a lease after which it is renewed. It leaves time for two failed attempts."""
+RENEW_BY = 2 / 3
+"""The fraction of a lease after which it is renewed even if `renew_interval` is longer."""
+RETRY_LOCKED_AFTER = 1 / 15
+"""The fraction of a lease after which the renewal of a locked job is tried again."""
+
+
+class LeaseEvents(Protocol):
+    """The callbacks of `Leases`. They run in the lease thread or the watchdog thread."""
+
+    def lost(self, jobs: Sequence[HeldJob]) -> None:
+        """Called when a rejected renewal has ended the jobs' claims."""
+
+    def expired(self, jobs: Sequence[HeldJob]) -> None:
+        """Called when leases have expired according to the local clock."""
+
+
+class Leases:
+    """Renews leases in batches in a dedicated thread, and reports those that are lost."""
+
+    def __init__(
+        self, access: DatabaseAccess, events: LeaseEvents, renew_interval: timedelta | None = None
+    ) -> None:
+        self._access = access
+        self._events = events
+        self._interval = None if renew_interval is None else renew_interval.total_seconds()
+        self._jobs: dict[int, HeldJob] = {}  # by id(job)
+        self._changed = threading.Condition()
+        self._wakes_at = self._check_at = self._stall_tolerance = math.inf
+        self._closed = False
+        access.watchdog.add(self._check_deadlines)
+        self._thread = new_thread(self._run, "pgq-leases", access.watchdog.fail)
+        self._thread.start()
+
+    def add(self, jobs: Sequence[HeldJob], sent_at: float) -> None:
+        """Start renewing and timing the leases of jobs whose claim was sent at `sent_at`."""
+        for job in jobs:
+            job._claim.set_lease(sent_at, job.observed_at, job.lease_until)
+        shortest = min([job._claim.length for job in jobs])
+        renew_at = sent_at + self._renew_after(shortest)
+        with self._changed:
+            self._jobs.update(zip(map(id, jobs), jobs, strict=True))
+            if renew_at < self._wakes_at:
+                self._wakes_at = renew_at
+                self._changed.notify()
+            self._schedule_check(shortest)
+        self._access.watchdog.wake_by(min(sent_at + shortest, self._check_at))
+
+    def drop(self, jobs: Iterable[HeldJob]) -> None:
+        """Forget jobs whose claims have ended."""
+        with self._changed:
+            for job in jobs:
+                self._jobs.pop(id(job), None)
+
+    def close(self, timeout: float) -> None:
+        """Stop the thread, waiting up to `timeout` seconds for it."""
+        with self._changed:
+            self._closed = True
+            self._changed.notify()
+        self._thread.join(timeout)
+
+    def _run(self) -> None:
+        pause = 0.0
+        while jobs := self._wait_for_due(pause):
+            try:
+                self._renew_around_locks(jobs)
+            except Exception as error:
+                pause = self._access.outage.failed("leases", error)
+            else:
+                pause = 0.0
+                self._access.outage.recovered("leases")
+
+    def _renew_around_locks(self, jobs: Sequence[HeldJob]) -> None:
+        shortest = min(job._claim.length for job in jobs)
+        lock_timeout = min(self._access.timings.lock_timeout, shortest * RETRY_LOCKED_AFTER / 2)
+        with suppress(LockNotAvailable):
+            self._renew(jobs, lock_timeout)
+            return
+        # Finding many locked jobs takes long, so first renew those that are least likely to be.
+        parts = defaultdict(list)
+        for job in jobs:
+            was_locked = job._claim.no_renewal_before > job._claim.starts_at
+            parts[was_locked, job.queue].append(job)
+        locked = []
+        for key in sorted(parts, key=lambda key: (key[0], len(parts[key]))):
+            locked += around_locks(self._renew, parts[key])
+        for job in locked:
+            job._claim.no_renewal_before = time.monotonic() + job._claim.length * RETRY_LOCKED_AFTER
+
+    def _wait_for_due(self, pause: float) -> list[HeldJob]:
+        """Wait for renewals to become due and return their jobs, or an empty list once closed."""
+        not_before = time.monotonic() + pause
+        with self._changed:
+            while not self._closed:
+                now = time.monotonic()
+                if pause and not self._jobs:
+                    # No renewal is left whose success could end this thread's part of the outage.
+                    self._access.outage.recovered("leases")
+                    pause = 0.0
+                first = min(map(self._renew_at, self._jobs.values()), default=math.inf)
+                self._wakes_at = max(first, not_before)
+                if self._wakes_at <= now:
+                    if due := [job for job in self._jobs.values() if self._is_due(job, now)]:
+                        return due
+                    continue
+                seconds = min(self._wakes_at - now, pause or math.inf)
+                self._changed.wait(None if seconds == math.inf else seconds)
+        return []
+
+    def _is_due(self, job: HeldJob, now: float) -> bool:
+        """Include the leases that are nearly due, to save round trips."""
+        return self._renew_at(job) <= now + self._renew_after(job._claim.length) / 2
+
+    def _renew_at(self, job: HeldJob) -> float:
+        claim = job._claim
+        if not claim.should_renew:
+            return math.inf
+        return max(claim.starts_at + self._renew_after(claim.length), claim.no_renewal_before)
+
+    def _renew_after(self, length: float) -> float:
+        if self._interval is None:
+            return length * RENEW_AFTER
+        return min(self._interval, length * RENEW_BY)
+
+    def _renew(self, jobs: Sequence[HeldJob], lock_timeout: float) -> None:
+        sent_at = time.monotonic()
+        timeout = min(job._claim.length for job in jobs) * RENEW_AFTER / 2
+        with self._access.session(timeout) as session:
+            rows = session.call("heartbeat_many", lock_timeout, **ids_and_tokens(jobs))
+        lost = []
+        for job, (_, _, outcome, until, observed_at) in zip(jobs, rows, strict=True):
+            claim = job._claim
+            if until is None:
+                claim.no_renewal_before = math.inf
+                event = Event.RENEWAL_GONE if outcome == "gone" else Event.RENEWAL_LOST
+                if claim.apply(event) and claim.has_ended:
+                    lost.append(job)
+            else:
+                old_until, old_length = claim.until, claim.length
+                claim.set_lease(sent_at, observed_at, until)
+                claim.is_final = until == old_until and claim.length < old_length
+        if lost:
+            self.drop(lost)
+            self._events.lost(lost)
+
+    def _check_deadlines(self, now: float) -> float:
+        """Report expired leases and a stalled process, and return the time of the next check."""
+        with self._changed:
+            late, tolerance = now - self._check_at, self._stall_tolerance
+            self._check_at = self._stall_tolerance = math.inf
+            # An expired job stays in the table, because the database may still accept its ack.
+            jobs = [j for j in self._jobs.values() if j._claim.needs_settlement and not j.lost]
+            self._schedule_check(min((job._claim.length for job in jobs), default=math.inf))
+        if late > tolerance:
+            log.warning(
+                "the worker stalled for at least %.1f s and could not renew leases; if a handler"
+                " holds the GIL that long, use --processes (processes= in Python)",
+                late,
+            )
+        if expired := [job for job in jobs if job._claim.should_cancel(now)]:
+            self._events.expired(expired)
+        expiries = [job._claim.expires_at for job in jobs if job._claim.expires_at > now]
+        return min([self._check_at, *expiries])
+
+    def _schedule_check(self, length: float) -> None:
+        """Check often enough to detect any stall that lets a lease of this length expire."""
+        self._check_at = min(self._check_at, time.monotonic() + length * RENEW_AFTER / 2)
+        self._stall_tolerance = min(
+            self._stall_tolerance, max(length / 2, self._access.timings.min_stall)
+        )

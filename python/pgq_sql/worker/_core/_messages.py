@@ -1,0 +1,106 @@
+"""What a worker asks of a queue in an exchange with the database, and the exchange's result."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, field
+from enum import Enum, auto
+
+from .._job._consumers import AnyConsumer
+from .._job._held_job import HeldJob
+from .._job._settlements import Settlement
+
+PREFETCH_BYTES = 4_000_000
+"""Bytes of payloads and headers to claim ahead of the handlers."""
+CLAIM_AGAIN = 0.001
+"""The `delay` after a claim that stopped at a limit on its work."""
+UNKNOWN_DELAY = 0.05
+"""The `delay` if a job is due but could not be claimed, for example because it is locked."""
+
+
+@dataclass(slots=True, eq=False)
+class ClaimRequest:
+    """A request for up to `n` jobs of one queue. With `n` = 0, it only asks if a job is due."""
+
+    queue: str
+    consumer: AnyConsumer
+    n: int
+    with_due_time: bool
+    was_empty: bool = False
+    """Whether the queue's previous poll returned no jobs."""
+
+    @property
+    def batches(self) -> int:
+        """The number of batches: one per group when claiming groups from a busy queue."""
+        if not self.consumer.by_group or self.was_empty:
+            return 1
+        return max(self.n // self.consumer.size, 1)
+
+    @property
+    def limit(self) -> int:
+        """The maximum number of jobs in each batch."""
+        return self.consumer.size if self.consumer.by_group else self.n
+
+
+@dataclass(slots=True, eq=False)
+class Poll:
+    """The answer to a `ClaimRequest`."""
+
+    request: ClaimRequest
+    batches: list[list[HeldJob]] = field(default_factory=list)
+    """The jobs returned by each call of `claim` or `claim_group`."""
+    size: int = 0
+    """The bytes of their payloads and headers."""
+    due_in: float | None = None
+    """Seconds until the next job is due, if `with_due_time` is set and there is such a job."""
+    delay: float | None = None
+    """The result of `claim_delay_ms` in seconds, if `with_due_time` is set and no job was found."""
+    found: list[str] = field(default_factory=list)
+    """The queues that `poll_queues` found for the name or pattern."""
+
+    @property
+    def jobs(self) -> list[HeldJob]:
+        """All claimed jobs."""
+        return [job for batch in self.batches for job in batch]
+
+    @property
+    def stopped_early(self) -> bool:
+        """Whether the claim was empty, but the next one may find a job."""
+        return self.delay is not None and self.delay <= CLAIM_AGAIN
+
+    @property
+    def more(self) -> bool:
+        """Whether the request was filled, in which case more jobs may be ready."""
+        if self.request.consumer.by_group:
+            return all(self.batches)
+        return sum(map(len, self.batches)) >= self.request.n or self.size > PREFETCH_BYTES / 2
+
+
+class Cause(Enum):
+    """Why an exchange has failed."""
+
+    UNAVAILABLE = auto()
+    """The database cannot be reached. The same call may succeed later."""
+    LOCKED = auto()
+    """Another transaction holds a lock that one of the settlements needs."""
+    REJECTED = auto()
+    """One of the settlements or requests has caused an error."""
+
+
+@dataclass(slots=True)
+class ExchangeFailure:
+    """The part of an exchange that has no answer."""
+
+    error: Exception
+    cause: Cause
+    settlements: list[Settlement]
+    requests: list[ClaimRequest]
+
+
+@dataclass(slots=True)
+class Reply:
+    """What has happened in an exchange. Its responses and polls are committed despite a failure."""
+
+    sent_at: float
+    polls: list[Poll]
+    responses: dict[Settlement, str] = field(default_factory=dict)
+    failure: ExchangeFailure | None = None

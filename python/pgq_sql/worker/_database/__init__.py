@@ -1,1 +1,0 @@
-"""The worker's database calls: claims, settlements, renewals and notifications."""

@@ -1,1 +1,0 @@
-"""Decides when to claim, start, time out and settle jobs."""

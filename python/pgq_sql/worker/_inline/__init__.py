@@ -1,0 +1,28 @@
+"""What `pgq_sql.testing` uses to run jobs in the test's own thread, without the main loop.
+
+A drain takes a job from `InlineClaims.claim`, passes it to `execute` in a copy of a `StartContext`,
+and gives the settlement to `InlineClaims.settle`.
+"""
+
+from .._job._consumers import is_pattern
+from .._job._execute import async_execute, execute
+from .._job._held_job import BegunWait, HeldJob
+from .._job._outcomes import consists_of
+from .._job._settlements import Settlement
+from .._runners._context import StartContext, current_call
+from .._runners._loops import containing_exits
+from ._claims import InlineClaims
+
+__all__ = [
+    "BegunWait",
+    "HeldJob",
+    "InlineClaims",
+    "Settlement",
+    "StartContext",
+    "async_execute",
+    "consists_of",
+    "containing_exits",
+    "current_call",
+    "execute",
+    "is_pattern",
+]

@@ -1,0 +1,72 @@
+"""Makes the calls of a drain in the test's transaction."""
+
+from __future__ import annotations
+
+from contextlib import nullcontext
+from datetime import timedelta
+from typing import Any
+
+from ...client import Client
+from ...client._internal import Database, Row, database_of
+from .._core._access import DatabaseAccess
+from .._job._held_job import HeldJob
+
+LEASE = timedelta(days=1)
+"""No other thread can renew a lease in the transaction while the handler is using it."""
+
+
+class JoinedAccess(DatabaseAccess):
+    """The access through a client whose default connection is the test's transaction."""
+
+    def session(self, timeout: float = 0) -> Any:  # noqa: ARG002
+        return nullcontext(_JoinedSession(self.database))
+
+
+class _JoinedSession:
+    """A `Session` that works with every driver."""
+
+    conn = None
+
+    def __init__(self, database: Database) -> None:
+        self._database = database
+
+    def call(self, function: str, _lock_timeout: float = 0, /, **arguments: object) -> list[Row]:
+        return self._database.call(None, function, arguments)
+
+    def select(self, query: str, /, **values: object) -> list[Row]:
+        return self._database.select(None, query, values)
+
+    def payload_bytes(self, first_row: int = 0) -> int:  # noqa: ARG002
+        return 0  # a drain claims one job at a time
+
+    def encoding(self) -> str:
+        return "UTF8"  # a result that another encoding cannot store raises an error in the test
+
+
+class JoinedProgress:
+    """Ignores progress, which no one could read. `repeat_own_calls` stores the last value."""
+
+    def report(self, job: HeldJob, text: str) -> None:
+        """Do nothing."""
+
+    def defer(self, job: HeldJob, deferred: bool) -> None:
+        """Do nothing."""
+
+    def flush(self, *_: object) -> None:
+        """Do nothing."""
+
+
+def repeat_own_calls(client: Client, job: HeldJob) -> None:
+    """Repeat a handler's progress, ack or wait, which a rollback in the test may have undone."""
+    state = job._state
+    if state.progress is not None:
+        client.heartbeat_many([job.job_id], [job.token], progresses=[state.progress])
+    if job._claim.is_acked and state.keep_done is not None:
+        client.ack_and_keep(*job.key, state.keep_done)
+    elif job._claim.is_acked:
+        client.ack(*job.key)
+    elif state.begun_waits:
+        for wait in state.begun_waits:
+            ((outcome, *_),) = database_of(client).call(None, wait.function, wait.arguments)
+        if outcome not in ("waiting", "lost", "gone"):
+            client.release(*job.key)  # the wait has ended since, so the handler must run again

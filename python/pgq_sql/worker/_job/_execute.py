@@ -1,0 +1,127 @@
+"""Runs the jobs of one handler call. Every runner and every drain uses these functions.
+
+The caller runs each of them in a new copy of its `StartContext`.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import inspect
+from collections.abc import Awaitable, Callable, Sequence
+from functools import partial
+from typing import Any
+
+from ...models import Unreadable
+from ._consumers import AnyConsumer, BatchConsumer
+from ._held_job import HeldJob, current_work
+from ._jobs import RunningJob, batch_of
+from ._outcome_log import log_failures
+from ._settlements import Settlement, from_exception, from_result, from_unreadable, released
+from ._sync_and_async import run_blocking
+
+
+def execute(
+    consumer: AnyConsumer,
+    jobs: Sequence[HeldJob],
+    returned: Callable[[], None],
+    call: Callable[..., object],
+) -> list[Settlement]:
+    """Call a synchronous handler, and return one settlement for each job.
+
+    `returned` stops the handler's timeout. `call` receives the handler and its argument, and
+    calls the handler. A worker uses it to manage Django's connections, and a drain for savepoints.
+    """
+    jobs, settlements = _without_unreadable(jobs)
+    if jobs:
+        try:
+            try:
+                result = call(*_handler_call(consumer, jobs))
+            finally:
+                returned()
+            if result is not None and inspect.iscoroutine(result):
+                result.close()
+                raise TypeError("the handler returned a coroutine, which requires an AsyncWorker")
+            settlements += from_result(consumer, jobs, result)
+        except BaseException as error:
+            settlements += from_exception(consumer, jobs, error)
+    log_failures(settlements)
+    return settlements
+
+
+async def async_execute(
+    consumer: AnyConsumer,
+    jobs: Sequence[HeldJob],
+    returned: Callable[[], None],
+    cancelled: Callable[[], bool],
+    call: Callable[..., Awaitable[object]],
+) -> list[Settlement]:
+    """Like `execute`. The jobs are released if the worker has `cancelled` the coroutine."""
+    jobs, settlements = _without_unreadable(jobs)
+    if jobs:
+        try:
+            result = await call(*_handler_call(consumer, jobs), returned=returned)
+            settlements += from_result(consumer, jobs, result)
+        except BaseException as error:
+            if cancelled() and issubclass(type(error), asyncio.CancelledError):
+                settlements += released(jobs)
+            else:
+                settlements += from_exception(consumer, jobs, error)
+    log_failures(settlements)
+    return settlements
+
+
+def _without_unreadable(jobs: Sequence[HeldJob]) -> tuple[Sequence[HeldJob], list[Settlement]]:
+    """Return the jobs that could be decoded, and the settlements of the others."""
+    failures = []
+    for job in jobs:
+        if Unreadable in (type(job.payload), type(job.headers)):
+            failures.append(from_unreadable(job))  # noqa: PERF401
+    if failures:
+        keys = {one.job.key for one in failures}
+        jobs = [job for job in jobs if job.key not in keys]
+    return jobs, failures
+
+
+def _handler_call(
+    consumer: AnyConsumer, jobs: Sequence[HeldJob]
+) -> tuple[Callable[[object], object], object]:
+    """Return the function to call, and its argument, which becomes the `current_work`.
+
+    The function ends only after the steps that the handler has left running. A retry would
+    otherwise run them again.
+    """
+    work = batch_of(jobs) if isinstance(consumer, BatchConsumer) else jobs[0]
+    current_work.set(work)
+    run = _run_blocking_handler if isinstance(jobs[0], RunningJob) else _run_async_handler
+    return partial(run, consumer.handler, jobs), work
+
+
+def _run_blocking_handler(handler: Any, jobs: Sequence[HeldJob], work: object) -> object:
+    error = None
+    try:
+        return handler(work)
+    except BaseException as raised:
+        error = raised
+        raise
+    finally:
+        for job in jobs:
+            job._state.ended = True
+            if job._state.steps is not None:
+                run_blocking(job._state.steps.finish(job, error))
+        del error  # its traceback refers to this frame
+
+
+async def _run_async_handler(handler: Any, jobs: Sequence[HeldJob], work: object) -> object:
+    error = None
+    try:
+        result = handler(work)
+        return await result if inspect.isawaitable(result) else result
+    except BaseException as raised:
+        error = raised
+        raise
+    finally:
+        for job in jobs:
+            job._state.ended = True
+            if job._state.steps is not None and not isinstance(error, GeneratorExit):
+                await job._state.steps.finish(job, error)
+        del error

@@ -1,0 +1,73 @@
+"""Logs the outcomes of jobs that did not simply succeed."""
+
+from __future__ import annotations
+
+import logging
+from collections.abc import Iterable
+from contextlib import suppress
+
+from .._runtime._log import log_job
+from ._held_job import is_last_attempt
+from ._settlements import NOT_COMMITTED, Settlement
+from ._traceback import from_handler
+
+
+def log_failures(settlements: Iterable[Settlement]) -> None:
+    """Log the expected outcome of each failure, in the handler's process and context."""
+    for one in settlements:
+        if one.failure is None:
+            continue
+        # The outcome of a lost job is not the handler's, and that of a sent ack is unknown.
+        if one.job.lost or (one.job._claim.may_be_acked and not one.job._claim.is_acked):
+            continue
+        expected = _expected_outcome(one)
+        # The job must be settled even if a log handler raises SystemExit.
+        with suppress(BaseException):
+            log_outcome(one, expected)
+            one.logged = expected
+        one.failure = None
+
+
+def log_outcome(settlement: Settlement, outcome: str, response: str | None = None) -> None:
+    """Log the outcome unless it is an ordinary ack or release, or has already been logged."""
+    if outcome == settlement.logged:
+        return
+    job, reason = settlement.job, (settlement.error or "").partition("\n")[0]
+    if outcome == "lost" and settlement.verb == "abandon":
+        log_job(logging.WARNING, job, "%s", reason)
+    elif outcome == "lost":
+        log_job(logging.WARNING, job, "%s returned %s", settlement.verb, response)
+    elif outcome == "dead":
+        _log_failure(logging.ERROR, "dead-lettered: %s", settlement, reason)
+    elif outcome == "retried":
+        _log_failure(logging.WARNING, "will be retried: %s", settlement, reason)
+    elif outcome == "released" and reason and job._claim.is_released:
+        _log_failure(
+            logging.WARNING,
+            "the job waits, but its handler did not stop cleanly: %s",
+            settlement,
+            reason,
+        )
+    elif outcome == "acked" and settlement.error not in (None, NOT_COMMITTED):
+        _log_failure(logging.ERROR, "handler failed after the ack: %s", settlement, reason)
+
+
+def _expected_outcome(settlement: Settlement) -> str:
+    if settlement.verb == "ack":
+        return "acked"
+    if settlement.verb == "release":
+        return "released"
+    is_last = is_last_attempt(settlement.job)
+    return "dead" if is_last or settlement.verb == "dead_letter" else "retried"
+
+
+def _log_failure(level: int, message: str, settlement: Settlement, reason: str) -> None:
+    """Log a message with the handler's exception. A plain `Retry` needs no traceback."""
+    job = settlement.job
+    if settlement.failure is not None:
+        error, (_, class_path, text) = settlement.failure
+        if class_path or level == logging.ERROR:
+            exc_info = (type(error), error, from_handler(error))
+            log_job(level, job, message, reason, exc_info=exc_info, exc_text=text)
+            return
+    log_job(level, job, message, reason)

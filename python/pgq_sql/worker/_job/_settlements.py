@@ -1,0 +1,253 @@
+"""Converts a handler's return value or exception into settlements, and those into outcomes."""
+
+from __future__ import annotations
+
+import inspect
+from collections.abc import Iterable, Sequence
+from dataclasses import dataclass, replace
+from datetime import timedelta
+from functools import partial
+from typing import Literal, TypeAlias
+
+from ..._db._json import dumps
+from ..._db._statements import JsonText
+from ...models import Unreadable
+from ._claim import END, HELD, Event
+from ._consumers import AnyConsumer, BatchConsumer
+from ._error_text import Description, describe, describe_reason, type_name
+from ._held_job import HeldJob, is_last_attempt, is_suspended
+from ._outcomes import (
+    AbandonLease,
+    DeadLetter,
+    JobWaiting,
+    Pause,
+    PauseGroup,
+    Retry,
+    Snooze,
+    UnknownTask,
+    checked_delay,
+    checked_pause,
+    consists_of,
+    deciding_member,
+    members,
+    pause_as_delay,
+)
+from ._results import encode_result, log_dropped_result
+
+Verb: TypeAlias = Literal["ack", "retry", "dead_letter", "release", "abandon"]
+
+ACKED_WITHOUT_RESULT = "acked without result"
+NOT_COMMITTED = "the handler's ack was not committed"
+
+_REJECTIONS = {"lost": Event.RESPONSE_LOST, "gone": Event.RESPONSE_GONE}
+
+
+@dataclass(slots=True, eq=False)
+class Settlement:
+    """The call that ends a claim."""
+
+    job: HeldJob
+    verb: Verb
+    error: str | None = None
+    delay: timedelta | None = None
+    result: JsonText | None = None
+    keep_done: timedelta | None = None
+    exception_class: str | None = None
+    """The import path of the exception's class."""
+    logged: str | None = None
+    """The outcome that was logged when the handler failed."""
+    pause: Pause | None = None
+    """The pause of the job's group, until it has been sent."""
+    failure: tuple[BaseException, Description] | None = None
+    """The handler's exception, until it has been logged."""
+    in_doubt: bool = False
+    """True if it was sent without a response, so that it may have been committed."""
+    rejections: int = 0
+
+    @property
+    def error_details(self) -> JsonText | None:
+        """The details to store with the error."""
+        path = self.exception_class
+        return None if path is None else JsonText(dumps({"exception": path}))
+
+    @property
+    def resent(self) -> bool:
+        """Whether an earlier call may have settled the job, and its handler cannot have."""
+        return self.in_doubt and not self.job._claim.may_be_acked
+
+
+def from_result(consumer: AnyConsumer, jobs: Sequence[HeldJob], result: object) -> list[Settlement]:
+    """Return the settlements for a handler that returned `result`."""
+    if not isinstance(consumer, BatchConsumer):
+        return [_from_value(consumer, jobs[0], result)]
+    if result is None:
+        return [_succeeded(job, None) for job in jobs]
+    if not isinstance(result, list | tuple) or len(result) != len(jobs):
+        found = len(result) if isinstance(result, list) else type(result).__name__
+        error = TypeError(f"a batch handler must return None or {len(jobs)} results, not {found}")
+        return from_exception(consumer, jobs, error)
+    return [_from_value(consumer, job, one) for job, one in zip(jobs, result, strict=True)]
+
+
+def from_exception(
+    consumer: AnyConsumer, jobs: Iterable[HeldJob], error: BaseException
+) -> list[Settlement]:
+    """Return the settlements for a handler that raised `error`."""
+    # Format the traceback once for a batch. Only these facts make a job's settlement differ.
+    known: dict[tuple[object, ...], Settlement] = {}
+    settlements = []
+    for job in jobs:
+        kind = job._claim.outcome, job.group_key is None, job._state.steps
+        if kind not in known:
+            known[kind] = _classify_safely(consumer, job, error)
+        settlements.append(replace(known[kind], job=job))
+    return settlements
+
+
+def from_unreadable(job: HeldJob) -> Settlement:
+    """Return the retry of a job whose payload or headers could not be decoded."""
+    name = "payload" if type(job.payload) is Unreadable else "headers"
+    error = getattr(job, name).error
+    settlement = _failed(job, "retry", error, describe(error))
+    settlement.error = f"cannot decode the {name}\n{settlement.error}"
+    return settlement
+
+
+def from_timeout(consumer: AnyConsumer, job: HeldJob) -> Settlement:
+    """Return the settlement for a handler that exceeded its timeout."""
+    timeout = consumer._for_job(job).timeout
+    assert timeout is not None
+    error = TimeoutError(f"the handler timed out after {timeout.total_seconds():g} s")
+    return _classify_safely(consumer, job, error)
+
+
+def released(jobs: Iterable[HeldJob]) -> list[Settlement]:
+    """Return settlements that release the jobs without using an attempt."""
+    return [Settlement(job, "release") for job in jobs]
+
+
+def conclude(settlement: Settlement, response: str) -> str | None:
+    """End the claim, and return its outcome: acked, retried, dead, released or lost.
+
+    Return None if a rejected renewal has already ended it.
+    """
+    job = settlement.job
+    if not job._claim.apply(_REJECTIONS.get(response, END)):
+        return job._claim.outcome
+    if response == "acked":
+        return response
+    if job._claim.outcome:
+        return job._claim.outcome  # whatever the worker has sent afterwards
+    if response == ACKED_WITHOUT_RESULT:
+        log_dropped_result(job, "too large")
+        return "acked"
+    if response == "retried" and settlement.in_doubt and is_last_attempt(job):
+        return "dead"  # the response to a resent retry
+    return "lost" if response == "gone" else response
+
+
+def is_fatal(job: HeldJob, error: BaseException) -> bool:
+    """Return whether an ordinary exception dead-letters the job, apart from `dead_letter_on`."""
+    steps = job._state.steps
+    repeats = steps is not None and any(error is one for one in steps.permanent)
+    return repeats or not job._state.retries
+
+
+def _from_value(consumer: AnyConsumer, job: HeldJob, result: object) -> Settlement:
+    if result is None:
+        return _succeeded(job, consumer._result_for_none(job))
+    if isinstance(result, BaseException):
+        return _classify_safely(consumer, job, result)
+    if isinstance(result, type) or inspect.isgenerator(result) or inspect.isawaitable(result):
+        # The work was not done: the handler lacks a `raise` or an `await`, or is a generator.
+        found = result.__name__ if isinstance(result, type) else type(result).__name__
+        error = TypeError(f"the handler returned {found}, which is not a valid result")
+        return _classify_safely(consumer, job, error)
+    return _succeeded(job, result)
+
+
+def _succeeded(job: HeldJob, result: object) -> Settlement:
+    claim = job._claim
+    if job._state.stopped_between_steps:
+        return Settlement(job, "release")
+    if claim.state is HELD or not (claim.is_released or claim.may_be_acked):
+        text = None if result is None else encode_result(job, result)
+        return Settlement(job, "ack", None, None, text, job._state.keep_done)
+    if claim.is_released:
+        return Settlement(job, "release", "the handler caught JobWaiting and returned")
+    if claim.is_acked:
+        return Settlement(job, "ack")
+    # If the handler did commit its ack, this retry returns `gone`, which counts as acked.
+    return Settlement(job, "retry", NOT_COMMITTED)
+
+
+def _classify_safely(consumer: AnyConsumer, job: HeldJob, error: BaseException) -> Settlement:
+    try:
+        return _classify(consumer, job, error)
+    except BaseException as secondary:
+        # Any attribute of a user-defined exception can itself raise.
+        reason = f"{type_name(error)} (inspecting it raised {type_name(secondary)})"
+        return Settlement(job, "retry", reason)
+
+
+def _classify(consumer: AnyConsumer, job: HeldJob, error: BaseException) -> Settlement:
+    options = consumer._for_job(job)
+    package = _package_of(getattr(options, "handler", None))
+    if is_suspended(job):
+        if consists_of(error, JobWaiting):
+            return Settlement(job, "release")
+        return _failed(job, "release", error, describe(error, package))
+
+    def dead_letters(one: BaseException) -> bool:
+        listed = options.dead_letter_on
+        return isinstance(one, listed) or isinstance(error, listed) or is_fatal(job, one)
+
+    def failed_with_reason(verb: Verb, delay: timedelta | None = None) -> Settlement:
+        if len(members(error)) > 1:
+            return _failed(job, verb, error, describe(error, package), delay)
+        return _failed(job, verb, chosen, describe_reason(chosen, package), delay)
+
+    chosen = deciding_member(error, dead_letters)
+    if isinstance(chosen, PauseGroup):
+        return _paused(job, checked_pause(chosen.duration, chosen.until))
+    if job._claim.is_acked:
+        return _failed(job, "ack", error, describe(error, package))
+    match chosen:
+        case Retry():
+            delay = None if chosen.delay is None else checked_delay(chosen.delay)
+            return failed_with_reason("retry", delay)
+        case DeadLetter():
+            return failed_with_reason("dead_letter")
+        case Snooze():
+            reason = "unknown task" if isinstance(chosen, UnknownTask) else None
+            return Settlement(job, "release", reason, checked_delay(chosen.delay))
+        case AbandonLease():
+            return Settlement(job, "abandon", "the handler abandoned its lease")
+    if isinstance(chosen, options.dead_letter_on) and len(members(error)) == 1:
+        return _failed(job, "dead_letter", chosen, describe(chosen, package))
+    verb: Verb = "dead_letter" if dead_letters(chosen) else "retry"
+    return _failed(job, verb, error, describe(error, package))
+
+
+def _paused(job: HeldJob, pause: Pause) -> Settlement:
+    verb: Verb = "ack" if job._claim.is_acked else "release"
+    if job.group_key is not None:
+        # The job gets no delay of its own, so that `resume_group` lets it start at once.
+        return Settlement(job, verb, pause=pause)
+    return Settlement(job, verb, delay=pause_as_delay(pause) if verb == "release" else None)
+
+
+def _failed(
+    job: HeldJob,
+    verb: Verb,
+    error: BaseException,
+    description: Description,
+    delay: timedelta | None = None,
+) -> Settlement:
+    text, path, _ = description
+    return Settlement(job, verb, text, delay, exception_class=path, failure=(error, description))
+
+
+def _package_of(handler: object) -> str:
+    function = handler.func if isinstance(handler, partial) else handler
+    return str(getattr(function, "__module__", None)).partition(".")[0]

@@ -1,0 +1,171 @@
+"""Describes a worker's client and handlers so that a child process can load them."""
+
+from __future__ import annotations
+
+import sys
+from collections import ChainMap, UserDict, defaultdict
+from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
+from contextlib import suppress
+from functools import cached_property, partial
+from importlib import import_module
+from operator import attrgetter
+from types import FunctionType, MappingProxyType, ModuleType
+from typing import Any
+
+from ...client import AsyncClient, Client
+from ...client._internal import database_of
+from ...errors import InvalidArgument
+from .._application import Application, HasApplication, Rebuildable
+from .._host._django_setup import django_is_ready, import_application, set_up_django
+from .._job._consumers import BatchConsumer, Consumer
+from ._pickling import Loader, copy_with_closures, plain_copy
+
+HINT = (
+    "Define the handlers and the client at module level, and run the worker under"
+    ' `if __name__ == "__main__"`.'
+)
+
+
+def loader_for(application: Application) -> Callable[[], Application]:
+    """Return a picklable function that returns an equivalent application in another process."""
+    loaders = _Loaders(application)
+    consumers = {
+        queue: loaders.require(one, f"the handler for queue {queue}")
+        for queue, one in application.consumers.items()
+    }
+    client = loaders.require(application.client, "the client")
+    return partial(_load, application.references, django_is_ready(), client, consumers)
+
+
+class _Loaders:
+    """Finds the ways in which a child may get each object of an application."""
+
+    def __init__(self, application: Application) -> None:
+        self._application = application
+        self._queues = list(application.consumers)
+        # Each entry holds its object, so that the id is not reused.
+        self._known: dict[int, tuple[object, Loader]] = {}
+
+    def require(self, value: object, name: str) -> Loader:
+        if id(value) not in self._known:
+            # Register the loader first, because the object may refer to itself.
+            loader = Loader()
+            self._known[id(value)] = value, loader
+            loader.alternatives += filter(None, self._alternatives(value))
+        _, loader = self._known[id(value)]
+        if not loader.alternatives:
+            raise InvalidArgument(
+                f"{name} cannot be pickled or imported by a child process", hint=HINT
+            )
+        return loader
+
+    def _alternatives(self, value: Any) -> Iterator[Callable[[], object] | None]:
+        if plain := plain_copy(value):
+            yield plain
+            return
+        if issubclass(type(value), Client | AsyncClient):
+            # The module's own client may have been created with other settings.
+            yield self._result_of(_client_recipe(value))
+            yield from self._imports(value)
+            return
+        if issubclass(type(value), Rebuildable):
+            is_async = isinstance(self._application.client, AsyncClient)
+            yield self._result_of(value._recipe(is_async))
+        yield from self._imports(value)
+        yield copy_with_closures(value, self._part)
+
+    def _result_of(self, recipe: Callable[[], object]) -> Callable[[], object] | None:
+        copy = copy_with_closures(recipe, self._part)
+        return None if copy is None else partial(_call_result, copy)
+
+    def _part(self, value: object) -> Loader | None:
+        """Return a loader for a part of a copied object, or None to copy the part as well."""
+        if issubclass(type(value), Client | AsyncClient) or (
+            id(value) in self._places and not plain_copy(value)
+        ):
+            return self.require(value, type(value).__name__)
+        return None
+
+    def _imports(self, value: object) -> Iterator[Callable[[], object]]:
+        for path, key, _ in self._places.get(id(value), ()):
+            origin = getattr(_handler_of(value), "__module__", None)
+            yield partial(_import, origin, path, self._queues, key, _kind(value))
+
+    @cached_property
+    def _places(self) -> Mapping[int, list[tuple[str, str, object]]]:
+        """The paths and keys of each module-level object, by its id, with the object itself."""
+        found = defaultdict(list)
+        for path, root in self._roots():
+            for key, member in _members(root, self._queues).items():
+                found[id(member)].append((path, key, member))
+        return found
+
+    def _roots(self) -> Iterator[tuple[str, object]]:
+        for path in self._application.references:
+            yield path, _resolve(path)
+        for path, module in sys.modules.copy().items():
+            if issubclass(type(module), ModuleType):
+                # vars() would load a lazily imported module.
+                for name, root in object.__getattribute__(module, "__dict__").copy().items():
+                    yield f"{path}:{name}", root
+
+
+def _client_recipe(client: Any) -> Callable[[], object]:
+    names = ("conninfo", "schema", "dumps", "loads")
+    kind: Callable[..., object] = type(client)
+    return partial(kind, **{name: getattr(database_of(client), name) for name in names})
+
+
+def _members(root: Any, queues: Collection[str]) -> dict[str, object]:
+    """Return a module-level object, and its contents if it is a mapping or a worker."""
+    found = {"": root}
+    # isinstance() would evaluate a lazy proxy, such as Django's settings.
+    if issubclass(type(root), HasApplication):
+        found["client"] = root._application.client
+        root = root._application.consumers
+    if issubclass(type(root), (dict, MappingProxyType, UserDict, ChainMap)):
+        with suppress(Exception):
+            found |= {f"queue {queue}": root[queue] for queue in queues if queue in root}
+    return found
+
+
+def _resolve(path: str) -> object:
+    module, _, names = path.partition(":")
+    return attrgetter(names)(import_module(module))
+
+
+def _handler_of(value: Any) -> Any:
+    return value.handler if issubclass(type(value), Consumer | BatchConsumer) else value
+
+
+def _kind(value: object) -> str:
+    """Name an object's code or type, which is the same in each process."""
+    one = _handler_of(value)
+    return one.__code__.co_qualname if type(one) is FunctionType else type(one).__qualname__
+
+
+# These run in the child.
+
+
+def _load(
+    references: Sequence[str], uses_django: bool, client: Loader, consumers: Mapping[str, Loader]
+) -> Application:
+    # These modules may set up logging and the like, even if they do not define the handlers.
+    for path in references:
+        import_application(path.partition(":")[0])
+    if uses_django:
+        set_up_django()
+    return Application(client(), {queue: load() for queue, load in consumers.items()})
+
+
+def _import(origin: str | None, path: str, queues: Collection[str], key: str, kind: str) -> object:
+    if origin:
+        import_module(origin)  # it may add the handler to another module's mapping
+    value = _members(_resolve(path), queues)[key]
+    if _kind(value) != kind:
+        raise LookupError(f"{path} has another value after an import")
+    return value
+
+
+def _call_result(load: Callable[[], Any]) -> object:
+    return load()()

@@ -1,0 +1,1 @@
+"""Steps and waits. A job imports this package when its handler first uses one."""

@@ -1,0 +1,60 @@
+"""What one run of a handler knows about its job's steps and waits."""
+
+from __future__ import annotations
+
+import threading
+from dataclasses import dataclass, field
+from typing import Any, NamedTuple
+
+from .._job._held_job import BegunWait
+
+
+class Stored(NamedTuple):
+    """A step or a wait of an earlier run."""
+
+    kind: str
+    outcome: str
+    text: str
+    signal: str
+
+
+@dataclass(slots=True, eq=False)
+class StepFailure:
+    """An exception that a step has raised in this run."""
+
+    step: str
+    number: int
+    error: Exception
+    is_needed: bool = True
+    """Whether the next saved step or wait must record it."""
+    is_stored: bool = False
+
+
+@dataclass(slots=True, eq=False)
+class StepState:
+    """The state that the steps and waits of one run share."""
+
+    stored: dict[str, Stored] | None = None
+    """The steps and waits of earlier runs, once they have been read."""
+    reading: threading.Lock = field(default_factory=threading.Lock)
+    used: dict[str, str | None] = field(default_factory=dict)
+    """The names of this run. A step on the caller's connection has the id of its transaction."""
+    running: set[str] = field(default_factory=set)
+    """The steps that have begun and not ended."""
+    has_saved: bool = False
+    """Whether this run has sent the result of a step."""
+    longest: float = 0.0
+    """The seconds that the slowest step of this run has taken."""
+    failures: list[StepFailure] = field(default_factory=list)
+    open_waits: dict[str, BegunWait | None] = field(default_factory=dict)
+    """The waits in progress. None means that the database has not seen one in this run."""
+    looking_up: set[str] = field(default_factory=set)
+    """The waits that do not know yet whether an earlier run has ended them."""
+    waiting: bool = False
+    """Whether a wait is being sent."""
+    has_wait_for_any: bool | None = None
+    permanent: list[BaseException] = field(default_factory=list)
+    """The errors that a retry would repeat, and which therefore dead-letter the job."""
+    databases: dict[object, Any] = field(default_factory=dict)
+    """For each client, the copy of its database that returns JSON as text."""
+    lock: threading.RLock = field(default_factory=threading.RLock)
