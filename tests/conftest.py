@@ -17,17 +17,18 @@ from psycopg.conninfo import conninfo_to_dict
 from harness.mutation.mutations import install_mutant, named
 from pgq_sql import Client
 from pgq_sql.worker._services._sweeper import Sweeper
-from support import pgtap, targets
-from support.cluster import routed_cluster, server_with_plproxy
+from support import targets
 from support.fixtures import CHOICE, LABEL, dbname_of, no_session_left
-from support.proxy import Proxy
-from support.servers import Choice, install, wait_until
+from support.postgres.cluster import routed_cluster, server_with_plproxy
+from support.postgres.proxy import Proxy
+from support.postgres.servers import Choice, install, wait_until
+from support.schema import pgtap
 
 pytest.register_assert_rewrite(
     "harness.lifecycle",
     "harness.races.interleaving",
     "harness.oracles.state_machine",
-    "support.handlers",
+    "support.worker.handlers",
 )
 
 MAX_PROCESSES = 16  # each runs its own server

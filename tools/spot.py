@@ -35,7 +35,7 @@ def rendered() -> str:
         flags=re.MULTILINE | re.DOTALL,
     )
     # SQL functions without settings are inlined, so they run with the path of their caller.
-    # tests/support/schema_lint.py lists them.
+    # tests/support/schema/schema_lint.py lists them.
     sql = re.sub(r"(\nlanguage sql\n\w+\n)as ", rf"\1set search_path = {PATH}\nas ", sql)
     rows = "|".join(re.findall(r"^create (?:table|type) (\w+)", sql, re.MULTILINE))
     sql = re.sub(

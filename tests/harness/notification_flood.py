@@ -4,11 +4,11 @@ import time
 from dataclasses import dataclass
 from datetime import timedelta
 
-from support.proxied_worker import WAIT_TIMEOUT, Work, running_worker
-from support.proxy import Proxy
-from support.servers import wait_until
-from support.sql import scalar
-from support.workers import listening
+from support.postgres.proxy import Proxy
+from support.postgres.servers import wait_until
+from support.postgres.sql import scalar
+from support.worker.proxied_worker import WAIT_TIMEOUT, Work, running_worker
+from support.worker.workers import listening
 
 POLL_INTERVAL = 1.0
 PER_SECOND = 10_000

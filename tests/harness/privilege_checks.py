@@ -9,9 +9,9 @@ import psycopg
 from psycopg import sql
 
 from harness.arguments import calls
-from support.catalog import read
-from support.schema_lint import SCHEMA
-from support.sql import scalar
+from support.postgres.sql import scalar
+from support.schema.catalog import read
+from support.schema.schema_lint import SCHEMA
 
 CAPABILITIES = ("producer", "worker", "observer", "admin")
 

@@ -17,7 +17,7 @@ from lab import page
 from lab.experiments import EXPERIMENTS
 from lab.previous import command as previous
 from lab.records import Record
-from support.servers import ROOT
+from support.postgres.servers import ROOT
 
 ALIASES = {"histories": ["stress"], "models": ["model"]}
 COMMON_OPTIONS = ("seed", "minutes", "pg", "save")

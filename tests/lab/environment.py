@@ -6,8 +6,8 @@ import subprocess
 import sys
 from contextlib import closing, contextmanager
 
-from support.private_server import PrivateServer, bindir_for
-from support.servers import ROOT, Choice, install
+from support.postgres.private_server import PrivateServer, bindir_for
+from support.postgres.servers import ROOT, Choice, install
 
 
 @contextmanager

@@ -2,7 +2,7 @@
 
 from lab.experiments import EXPERIMENTS
 from lab.records import Record
-from support.servers import ROOT
+from support.postgres.servers import ROOT
 
 PATH = ROOT / "docs" / "reliability.md"
 

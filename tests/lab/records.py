@@ -7,7 +7,7 @@ from dataclasses import asdict, dataclass, field
 from pathlib import Path
 from typing import Any
 
-from support.servers import ROOT
+from support.postgres.servers import ROOT
 
 RESULTS = Path(__file__).parent / "results"
 

@@ -7,7 +7,7 @@ from typing import Any, Protocol
 import pytest
 from psycopg.conninfo import conninfo_to_dict
 
-from support.servers import Choice, Connection, Server, wait_until
+from support.postgres.servers import Choice, Connection, Server, wait_until
 
 LABEL = pytest.StashKey[str]()
 """The version of the server under test, for the summary."""

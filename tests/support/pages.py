@@ -2,7 +2,7 @@
 
 import re
 
-from support.servers import ROOT
+from support.postgres.servers import ROOT
 
 STATEMENT = re.compile(r"(.*?);\n(?:-- ([^\n]*)\n)?", re.DOTALL)
 """A statement and, in an optional comment on the next line, the row that it returns."""

@@ -8,8 +8,8 @@ from contextlib import contextmanager
 import psycopg
 from psycopg.errors import QueryCanceled
 
-from support.servers import wait_until
-from support.sql import scalar
+from support.postgres.servers import wait_until
+from support.postgres.sql import scalar
 
 INTERRUPTED = (None, "57P01", "57P02", "57P03", "57014")
 """SQLSTATEs of a lost connection, a shutdown, a crash, a starting server and a cancellation."""

@@ -22,10 +22,10 @@ from harness.load.client_ledger import (
     read_state,
 )
 from pgq_sql import Client, Worker
-from support.private_server import STANDBY_NAME
-from support.servers import install, wait_until
-from support.sql import scalar
-from support.workers import running
+from support.postgres.private_server import STANDBY_NAME
+from support.postgres.servers import install, wait_until
+from support.postgres.sql import scalar
+from support.worker.workers import running
 
 DATABASE = "failover"
 

@@ -15,8 +15,8 @@ from harness.load.order_actors import administer, claim, consume, enqueue_any, p
 from harness.load.order_checks import Checker
 from harness.load.order_faults import PAUSES
 from harness.load.order_history import History, now
-from support.injection import inject
-from support.sql import scalar
+from support.postgres.sql import scalar
+from support.schema.injection import inject
 
 QUEUES = {
     "serial": {},

@@ -1,7 +1,7 @@
 """Faults that an ordering run must detect, and random pauses that make races more likely."""
 
 from harness.load.stress_faults import PAUSE
-from support.injection import Change, insert_at, redefine, trigger, wrap
+from support.schema.injection import Change, insert_at, redefine, trigger, wrap
 
 PAUSES: list[Change] = [
     # Between reading the slot holders or the clock and acting on them.

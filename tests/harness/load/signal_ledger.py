@@ -9,8 +9,8 @@ from psycopg.types.json import Jsonb
 
 from harness.load.actors import QUICK_RETRIES, create_queue
 from harness.load.signal_handlers import SIGNAL, STEP_AFTER_WAIT, STEPS
-from support.servers import Connection
-from support.sql import scalar
+from support.postgres.servers import Connection
+from support.postgres.sql import scalar
 
 TABLES = """
 create schema ledger;

@@ -10,8 +10,8 @@ from harness.load import signal_ledger
 from harness.load.actor_pool import ActorPool
 from harness.load.chaos import RECOVERY_TIMEOUT, WorkerProcess
 from harness.load.crashes import crash
-from support.private_server import Node
-from support.servers import Connection
+from support.postgres.private_server import Node
+from support.postgres.servers import Connection
 
 HANDLERS = "harness.load.signal_handlers"
 LEASE = 3.0

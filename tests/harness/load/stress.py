@@ -9,7 +9,7 @@ from harness.load.actor_pool import ActorPool
 from harness.load.actors import ISOLATION, Producer, SessionKiller, create_queue, job_ids, rows
 from harness.load.stress_faults import PAUSES
 from harness.load.stress_ledger import SkippedJob, StressLedger
-from support.injection import NO_SWEEP, inject
+from support.schema.injection import NO_SWEEP, inject
 
 
 @dataclass(frozen=True)

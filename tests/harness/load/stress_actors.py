@@ -7,7 +7,7 @@ from psycopg.errors import SerializationFailure
 
 from harness.load.actors import begin, columns, maybe_sleep, rows
 from harness.load.stress_ledger import Lease, SkippedJob
-from support.sql import scalar
+from support.postgres.sql import scalar
 
 QUEUE = "stress"
 SETTLED = ("acked", "retried", "released")

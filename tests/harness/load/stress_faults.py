@@ -1,6 +1,6 @@
 """Faults that a stress run must detect, and random pauses that make races more likely."""
 
-from support.injection import Change, insert_at, redefine, replace_at, trigger, wrap
+from support.schema.injection import Change, insert_at, redefine, replace_at, trigger, wrap
 
 PAUSE = "perform pg_sleep(random() * 0.3) where random() < 0.05;"
 """Simulates a backend that the operating system occasionally deschedules."""

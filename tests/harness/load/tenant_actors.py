@@ -9,8 +9,8 @@ from psycopg.types.json import Jsonb
 
 from harness.load.actors import maybe_sleep
 from harness.load.tenant_checks import UNLIMITED
-from support.servers import Connection
-from support.sql import scalar
+from support.postgres.servers import Connection
+from support.postgres.sql import scalar
 
 HOUR = 3600
 TENANTS = 4

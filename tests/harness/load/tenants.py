@@ -13,9 +13,9 @@ from harness.load import tenant_actors as actors
 from harness.load.actor_pool import ActorPool
 from harness.load.actors import SessionKiller, create_queue
 from harness.load.tenant_checks import Change, Start, check_group
-from support import injection
-from support.servers import Connection
-from support.sql import scalar
+from support.postgres.servers import Connection
+from support.postgres.sql import scalar
+from support.schema import injection
 
 DELAY = "perform pg_sleep(random() * 0.02) where random() < 0.1;"
 DELAYS = [

@@ -9,7 +9,7 @@ from contextlib import contextmanager
 from pathlib import Path
 from typing import TYPE_CHECKING, LiteralString
 
-from support import servers
+from support.postgres import servers
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

@@ -10,12 +10,12 @@ from dataclasses import dataclass, field
 from itertools import count
 from typing import TYPE_CHECKING
 
-from support.servers import ROOT
+from support.postgres.servers import ROOT
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
 
-    from support.servers import Connection
+    from support.postgres.servers import Connection
 
 FUNCTIONS = ROOT / "sql" / "functions"
 

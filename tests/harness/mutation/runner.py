@@ -24,9 +24,9 @@ import pytest
 
 from harness.mutation.coverage import CALLS
 from harness.mutation.mutations import DECLARED, install_mutant
-from support.pgtap import FILES, parse
-from support.schema_lint import RULES
-from support.servers import ROOT, psql
+from support.postgres.servers import ROOT, psql
+from support.schema.pgtap import FILES, parse
+from support.schema.schema_lint import RULES
 
 sys.path.insert(0, str(ROOT / "tools"))
 
@@ -36,7 +36,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterable, Sequence
 
     from harness.mutation.mutations import Mutant
-    from support.servers import Server
+    from support.postgres.servers import Server
 
 TESTS = ROOT / "tests" / "python"
 # test_injection.py checks the test tools, so its failure would say nothing about a mutant.

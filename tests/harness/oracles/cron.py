@@ -21,7 +21,7 @@ from croniter import CroniterBadDateError, croniter
 from cronsim import CronSim, CronSimError
 
 if TYPE_CHECKING:
-    from support.servers import Connection
+    from support.postgres.servers import Connection
 
 # Covers offset changes of 30 minutes to 3 hours, at night, at midnight and in Ramadan, and none.
 ZONES = (

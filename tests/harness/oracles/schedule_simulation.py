@@ -18,7 +18,7 @@ import psycopg
 from cronsim import CronSim
 
 from harness.races.interleaving import CLOCK
-from support.servers import Connection
+from support.postgres.servers import Connection
 
 EPOCH = datetime(1970, 1, 1, tzinfo=UTC)
 QUEUES = ("mails", "reports", "nightly")

@@ -10,7 +10,7 @@ from pathlib import Path
 from shutil import which
 from tempfile import TemporaryDirectory
 
-from support.servers import ROOT
+from support.postgres.servers import ROOT
 
 MODELS = sorted((ROOT / "tests/model").glob("*.pml"))
 PROGRAMS = ("spin", "cc")

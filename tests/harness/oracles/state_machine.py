@@ -22,11 +22,11 @@ from hypothesis.stateful import (
 from psycopg.errors import AdminShutdown
 
 from harness.races.interleaving import run_step
-from support.sql import scalar
+from support.postgres.sql import scalar
 
 if TYPE_CHECKING:
     from harness.races.interleaving import Stage
-    from support.servers import Connection
+    from support.postgres.servers import Connection
 
 MAX_ATTEMPTS = 2
 LEASE, DELAY = 1.5, 0.5

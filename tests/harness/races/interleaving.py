@@ -10,8 +10,8 @@ from dataclasses import dataclass, field
 
 import psycopg
 
-from support.servers import ROOT, wait_for_lock
-from support.sql import Call, scalar
+from support.postgres.servers import ROOT, wait_for_lock
+from support.postgres.sql import Call, scalar
 
 CLOCK = ROOT / "tests" / "sql" / "support" / "clock.sql"
 

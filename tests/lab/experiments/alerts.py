@@ -27,7 +27,7 @@ import psycopg
 from lab.environment import describe, installed_database, open_server
 from lab.records import Outcome
 from support.pages import code
-from support.servers import ROOT, wait_until
+from support.postgres.servers import ROOT, wait_until
 
 GUIDE = "docs/howto/production.md"
 SECONDS_PER_MINUTE = 2

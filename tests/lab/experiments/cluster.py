@@ -22,9 +22,9 @@ from lab.environment import describe, installed_database, open_server, private_s
 from lab.records import Outcome
 from pgq_sql import BatchConsumer, Client, Worker, router
 from pgq_sql.outbox import Forwarder
-from support.cluster import server_with_plproxy
-from support.servers import wait_until
-from support.workers import running
+from support.postgres.cluster import server_with_plproxy
+from support.postgres.servers import wait_until
+from support.worker.workers import running
 
 TRIALS = "jobs committed"
 BATCH = 50

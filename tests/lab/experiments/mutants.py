@@ -15,9 +15,9 @@ from harness.mutation.mutations import DECLARED, KINDS, about, mutants
 from harness.mutation.runner import PROCESSES, MutantRunner
 from lab.environment import describe, installed_database, open_server
 from lab.records import Outcome
-from support import pgtap
 from support.fixtures import dbname_of
-from support.servers import ROOT
+from support.postgres.servers import ROOT
+from support.schema import pgtap
 
 KILLERS = ROOT / "tests" / "lab" / "killers.json"
 """The test that last detected each mutant. Trying it first shortens a run by hours.

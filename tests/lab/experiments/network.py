@@ -8,7 +8,7 @@ Consumers hold 2-second leases and ack each batch in the same transaction as its
 from harness.load.retrying import Retrying
 from lab.environment import describe, installed_database, open_server
 from lab.records import Outcome
-from support.proxy import Proxy
+from support.postgres.proxy import Proxy
 
 MINUTES = 3
 PROMISES = (1, 9, 11)

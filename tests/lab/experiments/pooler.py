@@ -6,14 +6,14 @@ state are excluded.
 
 from lab.environment import PytestRun
 from lab.records import Outcome
-from support.pgbouncer import NEED_SESSION_STATE, PROGRAM
-from support.servers import ROOT
+from support.postgres.pgbouncer import NEED_SESSION_STATE, PROGRAM
+from support.postgres.servers import ROOT
 
 
 def run(options):
     if PROGRAM is None:
         raise SystemExit("pgbouncer is not installed")
-    arguments = ["-p", "support.pgbouncer", "tests/python/schema/test_pgtap.py"]
+    arguments = ["-p", "support.postgres.pgbouncer", "tests/python/schema/test_pgtap.py"]
     arguments += sorted(ROOT.glob("tests/python/client/test_*client*.py"))
     arguments += [f"--deselect=tests/python/{name}" for name in NEED_SESSION_STATE]
     arguments += [f"--pg={options.pg}"] if options.pg else []

@@ -23,7 +23,7 @@ from harness.load.tenant_checks import UNLIMITED
 from harness.load.tenants import DELAYS, Plan, Tenants
 from lab.environment import describe, installed_database, private_server
 from lab.records import Outcome
-from support.private_server import Node
+from support.postgres.private_server import Node
 
 MINUTES = 2
 PROMISES = (12, 15)

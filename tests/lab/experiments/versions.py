@@ -19,8 +19,8 @@ from pathlib import Path
 from lab.environment import PytestRun, open_server
 from lab.experiments import histories, steps
 from lab.records import Outcome
-from support.restore import move
-from support.servers import ROOT, Choice
+from support.install.restore import move
+from support.postgres.servers import ROOT, Choice
 
 MAJORS = [15, 16, 17, 18]
 DEBIAN = Path("/usr/lib/postgresql")

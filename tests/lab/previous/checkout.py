@@ -8,7 +8,7 @@ import tomllib
 
 from bench.harness.baseline import COMMITS
 from lab.previous.renames import rewrite
-from support.servers import ROOT
+from support.postgres.servers import ROOT
 
 LINKED = ("python", "migrations", "alembic.ini", "pyproject.toml", "MANIFEST.in")
 """These become links to the working tree. The manual and the examples stay those of the release."""

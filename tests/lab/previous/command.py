@@ -12,7 +12,7 @@ from pathlib import Path
 from bench.harness.baseline import COMMITS
 from lab.previous import checkout, differences
 from lab.previous.differences import covers, entry_for, node_id
-from support.servers import ROOT
+from support.postgres.servers import ROOT
 
 COPY = "tests/_previous"
 """The folder of this package in the release's checkout, where its fixtures are available."""

@@ -8,8 +8,8 @@ import pytest
 
 from lab.windows import wine
 from support.fixtures import CHOICE, LABEL
-from support.private_server import bindir_for
-from support.servers import Choice
+from support.postgres.private_server import bindir_for
+from support.postgres.servers import Choice
 
 
 @pytest.fixture(scope="session")

@@ -11,7 +11,7 @@ from httpx2 import Client
 
 from lab.windows.wine import python, until_ctrl_c
 from support.pages import code, run_sql
-from support.servers import wait_until
+from support.postgres.servers import wait_until
 
 PROGRAMS = Path(__file__).parent / "programs"
 PGQ = ("-P", "-m", "pgq_sql")

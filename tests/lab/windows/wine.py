@@ -10,7 +10,7 @@ import threading
 from contextlib import contextmanager
 from pathlib import Path
 
-from support.servers import ROOT, wait_until
+from support.postgres.servers import ROOT, wait_until
 
 PROGRAMS = ("wine", "micromamba", "ld")
 VERSION = "3.12"

@@ -11,9 +11,9 @@ from prometheus_client import REGISTRY
 from prometheus_client.parser import text_string_to_metric_families
 
 from pgq_sql.cli._operations.child_metrics import VARIABLE, registry_with_children
-from support.probes import probe
-from support.servers import wait_until
-from support.workers import WAIT_TIMEOUT
+from support.postgres.servers import wait_until
+from support.worker.probes import probe
+from support.worker.workers import WAIT_TIMEOUT
 
 APPLICATION = """\
 import os, sys

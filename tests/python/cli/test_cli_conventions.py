@@ -11,7 +11,7 @@ import typer
 
 from pgq_sql.cli import _app, _queue_names
 from pgq_sql.cli._host import Host
-from support.cli import COMMAND, UNREACHABLE, assert_usage_error, pgq, pgq_json
+from support.commands.cli import COMMAND, UNREACHABLE, assert_usage_error, pgq, pgq_json
 
 
 def walk(group, path=()):

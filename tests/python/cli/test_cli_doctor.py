@@ -8,9 +8,9 @@ import pytest
 from pgq_sql import Client, Finding
 from pgq_sql.cli._commands import doctor as _doctor
 from pgq_sql.client._internal import Database
-from support.cli import UNREACHABLE, pgq
+from support.commands.cli import UNREACHABLE, pgq
 from support.fixtures import dbname_of
-from support.pgbouncer import PROGRAM, Pgbouncer
+from support.postgres.pgbouncer import PROGRAM, Pgbouncer
 
 
 def doctor(database, code=0):

@@ -11,7 +11,7 @@ from pgq_sql import Client
 from pgq_sql.cli._commands import enqueue
 from pgq_sql.tasks import Tasks
 from pgq_sql.testing import drain
-from support.cli import assert_usage_error, pgq, pgq_json
+from support.commands.cli import assert_usage_error, pgq, pgq_json
 
 
 class TestEnqueue:

@@ -3,7 +3,7 @@
 from datetime import timedelta
 
 from pgq_sql import Client, JobLink
-from support.cli import pgq, pgq_json
+from support.commands.cli import pgq, pgq_json
 
 
 def test_job_shows_the_reasons(database):

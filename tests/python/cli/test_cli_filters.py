@@ -7,8 +7,8 @@ import pytest
 
 from pgq_sql.cli._commands import listing
 from pgq_sql.cli._operations import changes
-from support.cli import UNREACHABLE, assert_usage_error, pgq, pgq_json
-from support.terminal import on_a_terminal, read_until
+from support.commands.cli import UNREACHABLE, assert_usage_error, pgq, pgq_json
+from support.commands.terminal import on_a_terminal, read_until
 
 
 @pytest.fixture

@@ -8,8 +8,8 @@ import pytest
 
 from pgq_sql import UNLIMITED
 from pgq_sql._schema import _install
-from support.cli import assert_usage_error, pgq, pgq_json
-from support.servers import wait_until
+from support.commands.cli import assert_usage_error, pgq, pgq_json
+from support.postgres.servers import wait_until
 
 
 def limits(client):

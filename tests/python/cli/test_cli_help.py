@@ -2,7 +2,7 @@
 
 import pytest
 
-from support.cli import COMMAND, UNREACHABLE, pgq
+from support.commands.cli import COMMAND, UNREACHABLE, pgq
 
 
 def help_of(*words):

@@ -9,7 +9,7 @@ import pytest
 import typer
 
 from pgq_sql.cli._input import lines, payloads
-from support.cli import UNREACHABLE, pgq
+from support.commands.cli import UNREACHABLE, pgq
 
 
 def test_encodings_and_line_ends(monkeypatch, tmp_path):

@@ -15,12 +15,12 @@ from psycopg.conninfo import conninfo_to_dict
 from pgq_sql import Client
 from pgq_sql.cli._commands import stats
 from pgq_sql.cli._output import values
-from support import install_methods
-from support.cli import UNREACHABLE, pgq, pgq_json
-from support.install_methods import NEWEST
-from support.servers import wait_until
-from support.terminal import on_a_terminal, read_until
-from support.workers import WAIT_TIMEOUT
+from support.commands.cli import UNREACHABLE, pgq, pgq_json
+from support.commands.terminal import on_a_terminal, read_until
+from support.install import install_methods
+from support.install.install_methods import NEWEST
+from support.postgres.servers import wait_until
+from support.worker.workers import WAIT_TIMEOUT
 
 ESCAPE = "\x1b[31m"
 

@@ -8,9 +8,9 @@ import pytest
 
 from pgq_sql import Client, InvalidState
 from pgq_sql.cli._commands import dead as _dead
-from support.cli import assert_usage_error, pgq, pgq_json
-from support.terminal import on_a_terminal, read_until
-from support.workers import WAIT_TIMEOUT
+from support.commands.cli import assert_usage_error, pgq, pgq_json
+from support.commands.terminal import on_a_terminal, read_until
+from support.worker.workers import WAIT_TIMEOUT
 
 
 @pytest.fixture

@@ -2,7 +2,7 @@
 
 from datetime import timedelta
 
-from support.cli import pgq
+from support.commands.cli import pgq
 
 NARROW = {"TTY_COMPATIBLE": "1", "NO_COLOR": "1", "COLUMNS": "80"}
 

@@ -5,7 +5,7 @@ from itertools import product
 
 from pgq_sql.cli._commands import listing
 from pgq_sql.cli._output import values
-from support.cli import pgq
+from support.commands.cli import pgq
 
 
 def test_numbers_keep_their_digits(database, client):

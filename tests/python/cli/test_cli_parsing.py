@@ -11,7 +11,7 @@ from rich.console import Console
 
 from pgq_sql.cli._input import parsers
 from pgq_sql.cli._output import messages, tables
-from support.cli import UNREACHABLE, pgq
+from support.commands.cli import UNREACHABLE, pgq
 
 
 def test_a_narrow_terminal_keeps_the_numbers():

@@ -5,7 +5,7 @@ from datetime import timedelta
 import pytest
 from psycopg.conninfo import conninfo_to_dict
 
-from support.cli import assert_usage_error, pgq, pgq_json
+from support.commands.cli import assert_usage_error, pgq, pgq_json
 
 FLAGS = (
     "--retry-backoff linear --retry-factor 1.5 --retry-jitter 0.5,1 --keep-dead 1h --policy short"

@@ -10,10 +10,10 @@ from contextlib import contextmanager
 import pytest
 
 from pgq_sql import Client, Schedule, Worker
-from support import cli
-from support.probes import probe
-from support.servers import wait_until
-from support.workers import SECOND, WAIT_TIMEOUT
+from support.commands import cli
+from support.postgres.servers import wait_until
+from support.worker.probes import probe
+from support.worker.workers import SECOND, WAIT_TIMEOUT
 
 pytestmark = pytest.mark.full
 

@@ -7,7 +7,7 @@ import pytest
 from pgq_sql import Client
 from pgq_sql._schema import _install
 from pgq_sql.cli._commands import listing
-from support.cli import assert_usage_error, pgq, pgq_json
+from support.commands.cli import assert_usage_error, pgq, pgq_json
 
 HOUR = timedelta(hours=1)
 KEYS = ("retrying", "sleeping", "awaiting_signal")

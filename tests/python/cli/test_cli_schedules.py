@@ -3,8 +3,8 @@
 import pytest
 
 from pgq_sql._schema import _install
-from support import install_methods
-from support.cli import assert_usage_error, pgq, pgq_json
+from support.commands.cli import assert_usage_error, pgq, pgq_json
+from support.install import install_methods
 
 ADD = ("schedules", "add", "nightly", "q", '{"a": 1}', "--cron", "30 2 * * *")
 

@@ -5,7 +5,7 @@ from datetime import UTC, datetime, timedelta
 
 import pytest
 
-from support.cli import assert_usage_error, pgq, pgq_json
+from support.commands.cli import assert_usage_error, pgq, pgq_json
 
 
 @pytest.fixture

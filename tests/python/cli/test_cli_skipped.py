@@ -10,7 +10,7 @@ from pgq_sql import Client
 from pgq_sql._schema import _install
 from pgq_sql.cli._commands import dead
 from pgq_sql.cli._operations import changes
-from support.cli import UNREACHABLE, pgq, pgq_json
+from support.commands.cli import UNREACHABLE, pgq, pgq_json
 
 
 @pytest.fixture

@@ -9,7 +9,7 @@ import typer
 from pgq_sql.cli._input.durations import _SECONDS, duration
 from pgq_sql.cli._input.timestamps import timestamp
 from pgq_sql.cli._output.values import format_duration
-from support.cli import UNREACHABLE, pgq
+from support.commands.cli import UNREACHABLE, pgq
 
 
 def test_durations_match_postgresql(conn):

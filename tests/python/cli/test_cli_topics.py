@@ -8,7 +8,7 @@ import pytest
 
 from pgq_sql import Client
 from pgq_sql.cli._commands import topics
-from support.cli import pgq
+from support.commands.cli import pgq
 
 
 def test_subscribe_publish_unsubscribe(database, client):

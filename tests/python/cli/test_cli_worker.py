@@ -13,11 +13,11 @@ import pytest
 
 from pgq_sql import Client, Report, Worker
 from pgq_sql.cli._commands import worker as _worker
-from support import cli, forked
-from support.install_methods import pgq
-from support.probes import probe
-from support.servers import wait_until
-from support.workers import SECOND, WAIT_TIMEOUT
+from support.commands import cli, forked
+from support.install.install_methods import pgq
+from support.postgres.servers import wait_until
+from support.worker.probes import probe
+from support.worker.workers import SECOND, WAIT_TIMEOUT
 
 HANDLERS = """\
 import asyncio, functools, time

@@ -11,10 +11,10 @@ import pytest
 from sqlalchemy.ext.asyncio import AsyncSession, create_async_engine
 
 from pgq_sql import AsyncClient, Client, Closed, Enqueued, InvalidArgument, LeaseLost
-from support.clients import live_jobs, run
-from support.install_methods import NEWEST
-from support.servers import wait_until
-from support.sql import scalar
+from support.client.clients import live_jobs, run
+from support.install.install_methods import NEWEST
+from support.postgres.servers import wait_until
+from support.postgres.sql import scalar
 
 
 def methods(kind):

@@ -8,8 +8,8 @@ import pytest
 from psycopg.conninfo import conninfo_to_dict
 
 from pgq_sql import Client, JobState, QueueFigures, QueueState, SeriesPoint
-from support.clients import live_jobs
-from support.drivers import DRIVERS, KINDS, SPECIAL, open_psycopg
+from support.client.clients import live_jobs
+from support.client.drivers import DRIVERS, KINDS, SPECIAL, open_psycopg
 
 SECOND = timedelta(seconds=1)
 PAYLOAD = {SPECIAL: [SPECIAL, None, 1, 2.5, True, {"": []}], "big": 10**30}

@@ -12,8 +12,8 @@ import pgq_sql
 from pgq_sql import Client, Enqueued, Job, Outcome, Swept
 from pgq_sql._db._json import dumps
 from pgq_sql._db._loaders import EARLIEST, EPOCH, LATEST, TimestampLoader
-from support.clients import claim_one
-from support.install_methods import NEWEST
+from support.client.clients import claim_one
+from support.install.install_methods import NEWEST
 
 SECOND = timedelta(seconds=1)
 LONG_AGO = datetime(2000, 1, 1, tzinfo=UTC)

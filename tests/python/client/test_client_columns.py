@@ -3,7 +3,7 @@
 import re
 
 from pgq_sql import Client
-from support.servers import ROOT
+from support.postgres.servers import ROOT
 
 
 def test_no_module_selects_all_columns():

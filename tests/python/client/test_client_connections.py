@@ -14,10 +14,10 @@ from sqlalchemy.orm import Session
 
 import pgq_sql
 from pgq_sql import Client, Worker
-from support.clients import live_jobs
-from support.install_methods import NEWEST
-from support.servers import wait_until
-from support.workers import Record, running
+from support.client.clients import live_jobs
+from support.install.install_methods import NEWEST
+from support.postgres.servers import wait_until
+from support.worker.workers import Record, running
 
 SECOND = timedelta(seconds=1)
 

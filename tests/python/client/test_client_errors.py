@@ -8,7 +8,7 @@ import pytest
 import pgq_sql
 from pgq_sql import Client
 from pgq_sql.errors import MIGRATE
-from support.clients import claim_one
+from support.client.clients import claim_one
 
 SECOND = timedelta(seconds=1)
 

@@ -18,7 +18,7 @@ from pgq_sql import (
     Outcome,
     QueueState,
 )
-from support.clients import claim_one
+from support.client.clients import claim_one
 
 SECOND = timedelta(seconds=1)
 HOUR = timedelta(hours=1)

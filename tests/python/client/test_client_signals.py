@@ -4,7 +4,7 @@ import psycopg
 import pytest
 
 from pgq_sql import Client
-from support.proxy import Proxy
+from support.postgres.proxy import Proxy
 
 
 @pytest.mark.parametrize(("executed", "outcome"), [(False, "delivered"), (True, "duplicate")])

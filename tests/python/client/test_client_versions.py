@@ -11,9 +11,9 @@ import pytest
 from pgq_sql import AsyncClient, AsyncWorker, Client, UnknownOption, VersionMismatch, Worker
 from pgq_sql._schema import _install
 from pgq_sql._schema._versions import PACKAGE
-from support.cli import pgq
-from support.install_methods import NEWEST
-from support.upgrade import OLDER
+from support.commands.cli import pgq
+from support.install.install_methods import NEWEST
+from support.install.upgrade import OLDER
 
 NEXT = f"{int(NEWEST) + 1:04}"
 

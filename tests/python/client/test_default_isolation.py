@@ -12,10 +12,10 @@ from psycopg_pool import AsyncConnectionPool, ConnectionPool
 from pgq_sql import AsyncClient, AsyncWorker, Client, QueueNotFound, Schedule, Worker
 from pgq_sql.client._sync import isolation
 from pgq_sql.testing import drain
-from support.cli import pgq
-from support.pgbouncer import PROGRAM, Pgbouncer
-from support.servers import wait_until
-from support.workers import Record, running
+from support.commands.cli import pgq
+from support.postgres.pgbouncer import PROGRAM, Pgbouncer
+from support.postgres.servers import wait_until
+from support.worker.workers import Record, running
 
 SHOW = "show transaction_isolation"
 SECOND = timedelta(seconds=1)

@@ -27,8 +27,8 @@ from sqlalchemy.ext.asyncio import (
 from sqlalchemy.orm import DeclarativeBase, Mapped, Session, mapped_column
 
 from pgq_sql import AsyncClient, Client, QueueNotFound
-from support.clients import live_jobs
-from support.drivers import django_on, url
+from support.client.clients import live_jobs
+from support.client.drivers import django_on, url
 
 
 class Base(DeclarativeBase):
@@ -169,7 +169,7 @@ class TestDjango:
             "import django.db.backends.postgresql.base\n"
             "sys.modules['psycopg'] = saved\n"
             "from django.db import transaction\n"
-            "from support.drivers import KINDS, django_on\n"
+            "from support.client.drivers import KINDS, django_on\n"
             "import psycopg2, pgq_sql\n"
             "with KINDS['django'](sys.argv[1]) as app:\n"
             "    app.conn.ensure_connection()\n"

@@ -14,7 +14,7 @@ from pgq_sql._db._caller_transaction import async_joined, joined
 from pgq_sql._db._records import as_records
 from pgq_sql._schema._install import migrate
 from pgq_sql._sql_interface._catalog import FUNCTIONS
-from support.drivers import DRIVERS, SPECIAL, open_psycopg, url
+from support.client.drivers import DRIVERS, SPECIAL, open_psycopg, url
 
 SECOND = timedelta(seconds=1)
 

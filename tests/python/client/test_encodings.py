@@ -15,10 +15,10 @@ from psycopg_pool import ConnectionPool
 from pgq_sql import AsyncClient, Client, DeadLetter, InvalidArgument, Worker
 from pgq_sql._db._charsets import can_store, decode
 from pgq_sql.testing import drain
-from support.cli import pgq_json
-from support.pgbouncer import PROGRAM, Pgbouncer
-from support.servers import install
-from support.workers import Record
+from support.commands.cli import pgq_json
+from support.postgres.pgbouncer import PROGRAM, Pgbouncer
+from support.postgres.servers import install
+from support.worker.workers import Record
 
 # Text that each encoding can store.
 NATIVE = {"UTF8": "ä日", "SQL_ASCII": "ä日", "LATIN1": "äÿ", "WIN1252": "ä€", "EUC_JP": "日①髙"}

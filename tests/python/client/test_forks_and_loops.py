@@ -10,10 +10,10 @@ import pytest
 from psycopg_pool import ConnectionPool
 
 from pgq_sql import AsyncClient, Client, Worker
-from support.clients import live_jobs
-from support.forks import exit_code, fork, needs_fork
-from support.servers import wait_until
-from support.workers import listening
+from support.client.clients import live_jobs
+from support.client.forks import exit_code, fork, needs_fork
+from support.postgres.servers import wait_until
+from support.worker.workers import listening
 
 
 def backend(client):

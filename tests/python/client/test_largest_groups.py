@@ -9,8 +9,8 @@ from starlette.testclient import TestClient
 from pgq_sql import UNLIMITED, Client, InvalidArgument, QueueNotFound
 from pgq_sql._schema import _install
 from pgq_sql.web import create_app
-from support.cli import pgq, pgq_json
-from support.cost import buffers
+from support.commands.cli import pgq, pgq_json
+from support.schema.cost import buffers
 
 HOUR = timedelta(hours=1)
 

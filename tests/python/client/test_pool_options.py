@@ -13,10 +13,10 @@ from psycopg.rows import dict_row
 from psycopg_pool import ConnectionPool, NullConnectionPool
 
 from pgq_sql import AsyncClient, AsyncWorker, Client, Worker
+from support.client.forks import exit_code, needs_fork
 from support.fixtures import dbname_of
-from support.forks import exit_code, needs_fork
-from support.sql import scalar
-from support.workers import WAIT_TIMEOUT
+from support.postgres.sql import scalar
+from support.worker.workers import WAIT_TIMEOUT
 
 pytestmark = pytest.mark.skipif(psycopg_pool.__version__ < "3.3", reason="needs psycopg_pool 3.3")
 

@@ -12,7 +12,7 @@ from pgq_sql import AsyncClient, InvalidState, QueueNotFound
 from pgq_sql._db import _proactor
 from pgq_sql.tasks import Tasks, async_current_job
 from pgq_sql.testing import async_drain
-from support.servers import wait_until
+from support.postgres.servers import wait_until
 
 SLEEPING = """
 select count(*) from pg_stat_activity where datname = current_database() and wait_event = 'PgSleep'

@@ -8,7 +8,7 @@ import pytest
 from psycopg_pool import ConnectionPool
 
 from pgq_sql import AsyncClient, Client, InvalidArgument, JobCancelled, JobFailed, ResultNotKept
-from support.cli import pgq, pgq_json
+from support.commands.cli import pgq, pgq_json
 
 HOUR = timedelta(hours=1)
 

@@ -14,7 +14,7 @@ from pgq_sql import (
     Schedule,
     Worker,
 )
-from support.workers import WAIT_TIMEOUT, Record, running
+from support.worker.workers import WAIT_TIMEOUT, Record, running
 
 SECOND, HOUR = timedelta(seconds=1), timedelta(hours=1)
 OFTEN = Schedule("often", "q", every=SECOND, payload={"a": [1]}, headers={"trace": 7})

@@ -6,8 +6,8 @@ import pytest
 
 from pgq_sql import Worker
 from pgq_sql._db import _server_warnings
-from support.cli import pgq
-from support.drivers import DRIVERS, KINDS
+from support.client.drivers import DRIVERS, KINDS
+from support.commands.cli import pgq
 
 CONFLICT = {"retry_delay": timedelta(hours=1), "retry_max_delay": timedelta(minutes=1)}
 CAPPED = (

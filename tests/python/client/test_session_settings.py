@@ -7,9 +7,9 @@ import pytest
 from psycopg.conninfo import make_conninfo
 
 from pgq_sql import Client, InvalidArgument
-from support.drivers import DRIVERS, open_psycopg
-from support.servers import install
-from support.sql import scalar
+from support.client.drivers import DRIVERS, open_psycopg
+from support.postgres.servers import install
+from support.postgres.sql import scalar
 
 SETTINGS = {
     "array_nulls": "off",

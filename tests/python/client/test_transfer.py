@@ -8,7 +8,7 @@ import psycopg
 import pytest
 
 from pgq_sql import AsyncClient, Client, InvalidArgument, PgqError
-from support.cli import pgq
+from support.commands.cli import pgq
 
 JOBS = r"""
     set search_path = pgq_sql;

@@ -18,8 +18,8 @@ from pgq_sql import (
     TreeJob,
     Worker,
 )
-from support.clients import live_jobs, run
-from support.sql import scalar
+from support.client.clients import live_jobs, run
+from support.postgres.sql import scalar
 
 NOW = timedelta(0)
 

@@ -8,8 +8,8 @@ import pytest
 
 from pgq_sql import AsyncClient, Client, InvalidJson, Unreadable
 from pgq_sql.testing import assert_enqueued
-from support.cli import pgq, pgq_json
-from support.drivers import DRIVERS
+from support.client.drivers import DRIVERS
+from support.commands.cli import pgq, pgq_json
 
 HUGE = "1" + "0" * 5000
 

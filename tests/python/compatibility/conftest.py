@@ -2,8 +2,8 @@
 
 import pytest
 
-from support.programs import Runner
-from support.releases import MAIN, installation
+from support.install.programs import Runner
+from support.install.releases import MAIN, installation
 
 
 @pytest.fixture

@@ -10,10 +10,10 @@ import signal
 import psycopg
 import pytest
 
+from support.install.programs import TIMEOUT, on_main_and
+from support.install.releases import tree
 from support.pages import code, queue_is_empty, run_sql, set_clock
-from support.programs import TIMEOUT, on_main_and
-from support.releases import tree
-from support.servers import ROOT, wait_until
+from support.postgres.servers import ROOT, wait_until
 
 
 def page_of(release, path):

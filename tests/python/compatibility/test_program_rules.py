@@ -7,9 +7,9 @@ from pathlib import Path
 import pytest
 
 from public_names import MODULES
-from support.programs import FOLDER, programs
-from support.releases import MAIN, SCHEMAS, tree
-from support.servers import SINGLE_FILE
+from support.install.programs import FOLDER, programs
+from support.install.releases import MAIN, SCHEMAS, tree
+from support.postgres.servers import SINGLE_FILE
 
 PUBLIC_MODULES = {"pgq_sql", *MODULES} | {
     f"pgq_sql.{name}"

@@ -1,6 +1,6 @@
 """The programs written for 0.4. Each release has its own file, so that they run in parallel."""
 
-from support.programs import each_program
+from support.install.programs import each_program
 
 
 @each_program("0.4")

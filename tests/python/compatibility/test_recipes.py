@@ -13,8 +13,8 @@ import pytest
 from pgq_sql import Client, Consumer, Retry, Unreadable, Worker
 from pgq_sql._db._launcher import embedded_bindir, find_bindir
 from pgq_sql.testing import drain
-from support.servers import wait_until
-from support.upgrade import migrate, value
+from support.install.upgrade import migrate, value
+from support.postgres.servers import wait_until
 
 
 @pytest.mark.parametrize(("options", "overlaps"), [({}, True), ({"max_abandoned": 0}, False)])

@@ -2,7 +2,7 @@
 
 import pytest
 
-from support.django_project import Project
+from support.integrations.django_project import Project
 
 
 @pytest.fixture

@@ -2,7 +2,7 @@
 
 import json
 
-from support.django_project import Project
+from support.integrations.django_project import Project
 
 STRAY = {"PGQ_DSN": "not a connection string"}
 

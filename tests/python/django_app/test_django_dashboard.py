@@ -2,7 +2,7 @@
 
 from pathlib import Path
 
-from support.django_project import Project
+from support.integrations.django_project import Project
 
 SETTINGS = """
     INSTALLED_APPS += [f"django.contrib.{name}" for name in ("auth", "contenttypes", "sessions")]

@@ -9,9 +9,9 @@ from contextlib import contextmanager
 import pytest
 
 from pgq_sql import Client
-from support.releases import tree, versions
-from support.servers import wait_until
-from support.web import checked_page, chromium, running
+from support.install.releases import tree, versions
+from support.integrations.web import checked_page, chromium, running
+from support.postgres.servers import wait_until
 
 EXAMPLE = "examples/django"
 MANAGE = (sys.executable, "manage.py")

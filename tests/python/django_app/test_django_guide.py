@@ -3,8 +3,8 @@
 import re
 import shlex
 
-from support.django_project import Project
-from support.servers import ROOT
+from support.integrations.django_project import Project
+from support.postgres.servers import ROOT
 
 
 def test_start(tmp_path, empty_database):

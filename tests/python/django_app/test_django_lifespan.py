@@ -2,7 +2,7 @@
 
 from psycopg.conninfo import conninfo_to_dict
 
-from support.django_project import Project
+from support.integrations.django_project import Project
 
 TASKS = """
 import asyncio

@@ -5,9 +5,9 @@ from importlib import resources, util
 import pytest
 
 from pgq_sql._schema import _install, _releases
-from support import catalog
-from support.django_project import Project, database_settings
-from support.install_methods import NEWEST, ODD_SCHEMA, psql
+from support.install.install_methods import NEWEST, ODD_SCHEMA, psql
+from support.integrations.django_project import Project, database_settings
+from support.schema import catalog
 
 RELEASES = _releases.path()[1:]
 

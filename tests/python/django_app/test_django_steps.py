@@ -2,7 +2,7 @@
 
 from psycopg.conninfo import conninfo_to_dict
 
-from support.django_project import Project
+from support.integrations.django_project import Project
 
 SETTINGS = """
 TASKS = {"default": {"BACKEND": "pgq_sql.django.backend.PgqBackend", "OPTIONS": {"RETRY": True}}}

@@ -5,7 +5,7 @@ import re
 import psycopg
 import pytest
 
-from support.django_project import Project
+from support.integrations.django_project import Project
 from support.pages import text_of
 
 SETTINGS = """

@@ -6,7 +6,7 @@ from psycopg import sql
 from psycopg.conninfo import conninfo_to_dict
 
 from pgq_sql import Client
-from support.django_project import Project
+from support.integrations.django_project import Project
 
 SETTINGS = """
 from datetime import timedelta

@@ -6,9 +6,9 @@ import sys
 import pytest
 
 from pgq_sql.worker._internal import set_up_django
-from support.probes import probe
-from support.resources import WAIT_TIMEOUT
-from support.servers import wait_until
+from support.postgres.servers import wait_until
+from support.worker.probes import probe
+from support.worker.resources import WAIT_TIMEOUT
 
 SETTINGS = """
 INSTALLED_APPS += ["django.contrib.contenttypes"]

@@ -12,9 +12,9 @@ import urllib.request
 import pytest
 from psycopg.conninfo import conninfo_to_dict
 
-from support.cli import UNREACHABLE, pgq
+from support.commands.cli import UNREACHABLE, pgq
 from support.pages import STATEMENT, code, queue_is_empty, run_sql, set_clock
-from support.servers import wait_until
+from support.postgres.servers import wait_until
 
 PAGE = "docs/howto/production.md"
 

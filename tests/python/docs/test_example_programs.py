@@ -18,10 +18,10 @@ from fastapi.testclient import TestClient
 from psycopg.conninfo import conninfo_to_dict
 from psycopg.types.json import Jsonb
 
-from support.injection import inject, redefine
-from support.programs import require
-from support.releases import MAIN, tree, versions
-from support.servers import ROOT, wait_until
+from support.install.programs import require
+from support.install.releases import MAIN, tree, versions
+from support.postgres.servers import ROOT, wait_until
+from support.schema.injection import inject, redefine
 
 CONSUMERS = {"fastapi": "examples/fastapi/worker.py", "node": "examples/node", "go": "examples/go"}
 NODE_MODULES = ROOT / "examples/node/node_modules"

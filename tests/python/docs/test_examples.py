@@ -5,8 +5,8 @@ from importlib.metadata import distribution
 import psycopg
 import pytest
 
+from support.install.releases import tree, versions
 from support.pages import STATEMENT, code, queue_is_empty, run_sql, set_clock
-from support.releases import tree, versions
 
 PACES = pytest.mark.parametrize("pause", [0.001, 600], ids=["pasted", "read slowly"])
 

@@ -3,7 +3,7 @@
 import re
 import shlex
 
-from support.cli import pgq
+from support.commands.cli import pgq
 from support.pages import code, run_sql
 
 RETRIES = "docs/howto/retries.md"

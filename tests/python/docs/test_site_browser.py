@@ -10,7 +10,7 @@ from threading import Thread
 import pytest
 from playwright.sync_api import expect
 
-from support.web import checked_page, chromium
+from support.integrations.web import checked_page, chromium
 
 ROOT = Path(__file__).parents[3]
 SITE = os.environ.get("PGQ_TEST_SITE")

@@ -13,11 +13,11 @@ import psycopg
 import pytest
 from httpx2 import get
 
-from support import servers
-from support.install_methods import run
+from support.install.install_methods import run
+from support.install.releases import tree, versions
 from support.pages import code, queue_is_empty, run_sql, text_of
-from support.releases import tree, versions
-from support.servers import wait_until
+from support.postgres import servers
+from support.postgres.servers import wait_until
 
 PYTHON, SQL = "docs/start/python.md", "docs/start/sql.md"
 

@@ -8,9 +8,9 @@ from unittest.mock import Mock, call
 import pytest
 
 from pgq_sql.testing import drain
+from support.install.releases import tree, versions
 from support.pages import code
-from support.releases import tree, versions
-from support.resources import WAIT_TIMEOUT
+from support.worker.resources import WAIT_TIMEOUT
 
 
 @pytest.fixture

@@ -12,8 +12,8 @@ import pytest
 from pgq_sql import BatchConsumer, Worker
 from pgq_sql.tasks import Tasks
 from support.pages import code, queue_is_empty, run_sql
-from support.resources import WAIT_TIMEOUT
-from support.servers import wait_until
+from support.postgres.servers import wait_until
+from support.worker.resources import WAIT_TIMEOUT
 
 PAGE = "docs/howto/workers.md"
 HANDLERS = f"{PAGE}#Plain handlers"

@@ -4,8 +4,8 @@ import pytest
 
 from harness.load.actor_pool import ActorPool
 from support.fixtures import CHOICE
-from support.private_server import PrivateServer, bindir_for
-from support.servers import install
+from support.postgres.private_server import PrivateServer, bindir_for
+from support.postgres.servers import install
 
 
 @pytest.fixture(scope="session")

@@ -9,8 +9,8 @@ from harness.load import server_ledger
 from harness.load.actor_pool import is_drained
 from harness.load.actors import create_queue, rows
 from harness.load.chaos import FAULT_WEIGHTS, QUEUES, Chaos, WorkerProcess
-from support.servers import wait_until
-from support.sql import scalar
+from support.postgres.servers import wait_until
+from support.postgres.sql import scalar
 
 
 @pytest.mark.parametrize("kind", ["threads", "tasks"])

@@ -3,8 +3,8 @@
 import psycopg
 
 from support.fixtures import dbname_of
-from support.private_server import TIMEOUT
-from support.servers import ROOT, wait_until
+from support.postgres.private_server import TIMEOUT
+from support.postgres.servers import ROOT, wait_until
 
 CLOCK = (ROOT / "tests" / "sql" / "support" / "clock.sql").read_text()
 # Dates the current transaction id, so that every earlier snapshot counts as old.

@@ -9,8 +9,8 @@ import pytest
 
 from harness.load.failover import Cluster, Failovers
 from pgq_sql import Client, Worker
-from support.private_server import PrivateServer
-from support.workers import Record, running
+from support.postgres.private_server import PrivateServer
+from support.worker.workers import Record, running
 
 
 @pytest.fixture

@@ -6,9 +6,9 @@ import psycopg
 import pytest
 
 from harness.notification_flood import PER_SECOND, flood, flood_idle_worker
-from support.proxied_worker import WAIT_TIMEOUT, Work, both, running_worker
-from support.servers import wait_until
-from support.workers import listening
+from support.postgres.servers import wait_until
+from support.worker.proxied_worker import WAIT_TIMEOUT, Work, both, running_worker
+from support.worker.workers import listening
 
 pytestmark = pytest.mark.slow
 

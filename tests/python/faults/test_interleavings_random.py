@@ -12,7 +12,7 @@ import pytest
 
 from harness.load.random_calls import RandomCaller, run_callers
 from harness.races.interleaving import Stage
-from support.servers import wait_until
+from support.postgres.servers import wait_until
 
 pytestmark = pytest.mark.slow
 

@@ -9,7 +9,7 @@ from functools import partial
 import pytest
 
 from harness.load.actors import rows
-from support.sql import scalar
+from support.postgres.sql import scalar
 
 pytestmark = pytest.mark.slow
 

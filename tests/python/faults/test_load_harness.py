@@ -10,7 +10,7 @@ from harness.load.actor_pool import ActorPool
 from harness.load.actors import Producer
 from harness.load.client_ledger import ClientLedger, claimer, prepare, producer, read_state
 from pgq_sql import Client
-from support.injection import inject, redefine
+from support.schema.injection import inject, redefine
 
 
 def test_the_pool_raises_the_error_of_an_actor(database):

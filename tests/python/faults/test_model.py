@@ -5,7 +5,7 @@ import re
 import pytest
 
 from harness.oracles.spin import MODELS, cases, faults, missing, search
-from support.servers import ROOT
+from support.postgres.servers import ROOT
 
 PAGE = (ROOT / "docs/explanation/model.md").read_text()
 QUICK = {"lease-true", "lease-TOKEN_NOT_CHECKED"}

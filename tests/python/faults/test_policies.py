@@ -7,7 +7,7 @@ import pytest
 
 from harness.load.actor_pool import is_drained
 from harness.load.actors import rows
-from support.sql import scalar
+from support.postgres.sql import scalar
 
 pytestmark = pytest.mark.slow
 

@@ -14,8 +14,8 @@ from harness.privilege_checks import (
     protected_state,
     run_sqlsmith,
 )
-from support.restore import assert_queues_work, login, populate
-from support.sql import scalar
+from support.install.restore import assert_queues_work, login, populate
+from support.postgres.sql import scalar
 
 
 @pytest.mark.parametrize("capability", [None, *CAPABILITIES])

@@ -8,7 +8,7 @@ from harness.load import signal_ledger
 from harness.load.signal_handlers import THREADS
 from pgq_sql import Client
 from pgq_sql.testing import drain
-from support.injection import inject, redefine, trigger
+from support.schema.injection import inject, redefine, trigger
 
 DROP_EFFECT = "delete from ledger.step where step = 5;"
 DROP_RECORD = "delete from job_step where name = new.name;"

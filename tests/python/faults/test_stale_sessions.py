@@ -15,11 +15,11 @@ from pgq_sql import AsyncClient, BatchConsumer, Client, Worker
 from pgq_sql._db import _sessions
 from pgq_sql.web._common._database import open_client
 from support.fixtures import dbname_of
-from support.pgbouncer import PROGRAM, Pgbouncer
-from support.private_server import PrivateServer
-from support.servers import wait_until
-from support.sql import scalar
-from support.workers import (
+from support.postgres.pgbouncer import PROGRAM, Pgbouncer
+from support.postgres.private_server import PrivateServer
+from support.postgres.servers import wait_until
+from support.postgres.sql import scalar
+from support.worker.workers import (
     NEVER,
     WAIT_TIMEOUT,
     Record,

@@ -4,7 +4,7 @@ import pytest
 
 from harness.oracles.state_machine import play
 from harness.races.interleaving import staged
-from support.injection import inject, trigger, wrap
+from support.schema.injection import inject, trigger, wrap
 
 FAULTS = {
     "ack ignores the token": wrap(

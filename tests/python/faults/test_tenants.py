@@ -4,7 +4,7 @@ import pytest
 
 from harness.load.tenant_actors import HOUR, claim, control
 from harness.load.tenants import Plan, Tenants
-from support.injection import NO_SWEEP, redefine, trigger
+from support.schema.injection import NO_SWEEP, redefine, trigger
 
 FAULTS = {
     None: [],

@@ -7,9 +7,9 @@ import psycopg
 import pytest
 
 from pgq_sql._schema._install import migrate
-from support import restore
-from support.servers import wait_until
-from support.sql import scalar
+from support.install import restore
+from support.postgres.servers import wait_until
+from support.postgres.sql import scalar
 
 SHARD = 9
 KEPT = ("queues", "subscriptions", "access_grant", "(select name, cron, every from schedule)")

@@ -4,7 +4,7 @@ from datetime import timedelta
 
 import pytest
 
-from support.modes import MODES, QUEUE
+from support.worker.modes import MODES, QUEUE
 
 
 @pytest.fixture(params=MODES, ids=str)
@@ -17,7 +17,7 @@ def client(client, database, conn, monkeypatch, request):
     """A client whose queue makes one attempt and keeps results. `Client()` finds its database.
 
     The module's QUEUE_OPTIONS override those settings. The database has the table of
-    `support.handlers.note`.
+    `support.worker.handlers.note`.
     """
     options = {"max_attempts": 1, "keep_done": timedelta(hours=1), "retry_delay": timedelta(0)}
     client.alter_queue(QUEUE, **options | getattr(request.module, "QUEUE_OPTIONS", {}))

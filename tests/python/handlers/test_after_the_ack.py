@@ -7,7 +7,7 @@ import time
 import pytest
 
 from pgq_sql import BatchConsumer, Consumer, JobWaiting
-from support.handlers import (
+from support.worker.handlers import (
     SECOND,
     WAIT_TIMEOUT,
     assert_stopped,
@@ -22,7 +22,7 @@ from support.handlers import (
     transaction,
     write,
 )
-from support.modes import Mode
+from support.worker.modes import Mode
 
 LEASE = 2 * SECOND
 QUEUE_OPTIONS = {"max_attempts": 2, "visibility_timeout": LEASE}

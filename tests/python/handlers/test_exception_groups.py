@@ -11,9 +11,9 @@ import anyio
 import pytest
 
 from pgq_sql import AbandonLease, BatchConsumer, Consumer, DeadLetter, PauseGroup, Retry, Snooze
-from support.cli import pgq
-from support.handlers import HOUR, every_drain, every_runner, outcomes
-from support.modes import Mode
+from support.commands.cli import pgq
+from support.worker.handlers import HOUR, every_drain, every_runner, outcomes
+from support.worker.modes import Mode
 
 BACKOFF = 9
 QUEUE_OPTIONS = {

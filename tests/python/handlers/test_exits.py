@@ -8,8 +8,8 @@ import pytest
 from pgq_sql import InvalidState
 from pgq_sql.tasks import _bridge
 from pgq_sql.worker import Lost
-from support.modes import MODES
-from support.servers import wait_until
+from support.postgres.servers import wait_until
+from support.worker.modes import MODES
 
 
 @pytest.fixture(autouse=True)

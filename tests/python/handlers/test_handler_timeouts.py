@@ -6,7 +6,8 @@ from contextlib import suppress
 import psycopg
 
 from pgq_sql import BatchConsumer, Consumer, DeadLetter
-from support.handlers import (
+from support.postgres.servers import wait_until
+from support.worker.handlers import (
     SECOND,
     WAIT_TIMEOUT,
     assert_stopped,
@@ -24,7 +25,6 @@ from support.handlers import (
     until_noted,
     write,
 )
-from support.servers import wait_until
 
 QUEUE_OPTIONS = {"max_attempts": 3}
 LIMIT = SECOND

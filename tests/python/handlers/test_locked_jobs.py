@@ -9,7 +9,8 @@ import psycopg
 import pytest
 
 from pgq_sql import BatchConsumer, Client, Retry
-from support.handlers import (
+from support.postgres.servers import wait_until
+from support.worker.handlers import (
     HOUR,
     SECOND,
     WAIT_TIMEOUT,
@@ -21,7 +22,6 @@ from support.handlers import (
     until,
     wait_for_note,
 )
-from support.servers import wait_until
 
 QUEUE_OPTIONS = {"max_attempts": 3}
 PROMPTLY = 10.0

@@ -10,8 +10,8 @@ from datetime import timedelta
 import pytest
 
 from pgq_sql import AsyncClient, AsyncWorker, Consumer, Worker
-from support.modes import MODES
-from support.workers import WAIT_TIMEOUT
+from support.worker.modes import MODES
+from support.worker.workers import WAIT_TIMEOUT
 
 PLAIN_MODES = [one for one in MODES if not one.typed]
 REPORT = "ConnectionRefusedError: the mail server is down"

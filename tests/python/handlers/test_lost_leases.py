@@ -4,7 +4,8 @@ import asyncio
 import time
 
 from pgq_sql import AbandonLease
-from support.handlers import (
+from support.postgres.servers import wait_until
+from support.worker.handlers import (
     SECOND,
     WAIT_TIMEOUT,
     assert_stopped,
@@ -20,7 +21,6 @@ from support.handlers import (
     until_noted,
     wait_for_note,
 )
-from support.servers import wait_until
 
 RUN_LIMIT_ERROR = "max_run_time of 1 s exceeded"
 

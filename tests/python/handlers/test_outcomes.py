@@ -3,7 +3,7 @@
 import pytest
 
 from pgq_sql import AsyncRunningJob, DeadLetter, RunningJob
-from support.modes import MODES
+from support.worker.modes import MODES
 
 
 def double(job, value):

@@ -5,7 +5,7 @@ from datetime import timedelta
 import pytest
 
 from pgq_sql import Client, InvalidJson, PayloadTooLarge, Retry, RunningJob
-from support.servers import wait_until
+from support.postgres.servers import wait_until
 
 
 def report_and_fail(job, earlier):

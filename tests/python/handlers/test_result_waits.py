@@ -11,9 +11,9 @@ import pytest
 
 from pgq_sql import AsyncClient, AsyncWorker, Client, Consumer, Worker
 from pgq_sql.worker._core import _result_waits
-from support.modes import MODES, QUEUE
-from support.servers import wait_until
-from support.workers import WAIT_TIMEOUT, messages, running
+from support.postgres.servers import wait_until
+from support.worker.modes import MODES, QUEUE
+from support.worker.workers import WAIT_TIMEOUT, messages, running
 
 
 def wait_for(job, job_id):

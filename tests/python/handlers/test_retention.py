@@ -5,7 +5,7 @@ from contextlib import nullcontext
 import pytest
 
 from pgq_sql import BatchConsumer
-from support.handlers import SECOND, every_drain, every_runner, outcomes, transaction
+from support.worker.handlers import SECOND, every_drain, every_runner, outcomes, transaction
 
 QUEUE_OPTIONS = {"keep_done": 600 * SECOND}
 

@@ -5,7 +5,7 @@ from datetime import UTC, datetime
 import pytest
 
 from pgq_sql import DeadLetter, QueueNotFound, Retry, Snooze
-from support.handlers import HOUR, SECOND, every_runner, every_worker, outcomes
+from support.worker.handlers import HOUR, SECOND, every_runner, every_worker, outcomes
 
 QUEUE_OPTIONS = {"max_attempts": 3}
 ERROR_LIMIT = 4000

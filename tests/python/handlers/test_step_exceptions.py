@@ -2,7 +2,7 @@
 
 import pytest
 
-from support.modes import MODES
+from support.worker.modes import MODES
 
 
 def exhausted(*_):

@@ -17,9 +17,10 @@ import anyio
 import pytest
 from psycopg_pool import ConnectionPool
 
-import support.unusual_exceptions  # noqa: F401  # a replay must tolerate these loaded classes
+import support.worker.unusual_exceptions  # noqa: F401  # a replay must tolerate these loaded classes
 from pgq_sql import Client, Consumer, Retry, SignalTimeout, Worker
-from support.handlers import (
+from support.postgres.servers import wait_until
+from support.worker.handlers import (
     HOUR,
     SECOND,
     WAIT_TIMEOUT,
@@ -34,7 +35,6 @@ from support.handlers import (
     wait_for_note,
     without_children,
 )
-from support.servers import wait_until
 
 QUEUE_OPTIONS = {"max_attempts": 3}
 in_a_loop = in_runners("loop", "loop in processes", "async drain")

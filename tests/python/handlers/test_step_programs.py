@@ -4,10 +4,10 @@ from contextlib import nullcontext
 
 import pytest
 
-from support.handlers import notes
-from support.modes import MODES
-from support.servers import wait_until
-from support.step_programs import generate, model, run_program, signals_of
+from support.postgres.servers import wait_until
+from support.worker.handlers import notes
+from support.worker.modes import MODES
+from support.worker.step_programs import generate, model, run_program, signals_of
 
 QUEUE_OPTIONS = {"max_attempts": 30}
 pytestmark = pytest.mark.full

@@ -7,7 +7,7 @@ import psycopg
 import pytest
 
 from pgq_sql import BatchConsumer, Client, LeaseLost
-from support.handlers import (
+from support.worker.handlers import (
     SECOND,
     connect,
     every_runner,

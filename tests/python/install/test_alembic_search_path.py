@@ -14,7 +14,15 @@ from psycopg import sql
 
 from pgq_sql import Client
 from pgq_sql._schema import _install
-from support.install_methods import NEWEST, ODD_SCHEMA, alembic, application, psql, revision, run
+from support.install.install_methods import (
+    NEWEST,
+    ODD_SCHEMA,
+    alembic,
+    application,
+    psql,
+    revision,
+    run,
+)
 
 ENV = """\
 from alembic import context

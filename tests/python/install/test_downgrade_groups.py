@@ -1,6 +1,6 @@
 """A downgrade to 0002 removes the limits of groups and leaves none of their jobs postponed."""
 
-from support.upgrade import column, migrate, value
+from support.install.upgrade import column, migrate, value
 
 HELD = """
 select create_queue('q', group_limit => unlimited(),

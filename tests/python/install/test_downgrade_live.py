@@ -4,8 +4,8 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
-from support.servers import wait_for_lock
-from support.upgrade import column, migrate, script, value
+from support.install.upgrade import column, migrate, script, value
+from support.postgres.servers import wait_for_lock
 
 SETUP = """
     select create_queue('q'), create_queue('moved'), subscribe('t', 'q'), enqueue('moved');

@@ -7,8 +7,8 @@ import pytest
 
 from pgq_sql import Client
 from pgq_sql._schema import _install
-from support.servers import wait_for_lock
-from support.upgrade import migrate, script, value
+from support.install.upgrade import migrate, script, value
+from support.postgres.servers import wait_for_lock
 
 
 @pytest.fixture

@@ -14,21 +14,29 @@ import pytest
 
 from pgq_sql._db._launcher import installations
 from pgq_sql._schema import _install, _releases
-from support.catalog import read
 from support.fixtures import CHOICE
-from support.install_methods import INSTALL_METHODS
-from support.restore import assert_queues_work, copy, login, move, populate, programs, same_rows
-from support.servers import Choice
-from support.sql import scalar
-from support.upgrade import OLDER, PREVIOUS, installed, migrate
+from support.install.install_methods import INSTALL_METHODS
+from support.install.restore import (
+    assert_queues_work,
+    copy,
+    login,
+    move,
+    populate,
+    programs,
+    same_rows,
+)
+from support.install.upgrade import OLDER, PREVIOUS, installed, migrate
+from support.postgres.servers import Choice
+from support.postgres.sql import scalar
+from support.schema.catalog import read
 
 if TYPE_CHECKING:
     from collections.abc import Callable
     from pathlib import Path
 
-    from support.catalog import Catalog
-    from support.restore import Form
-    from support.servers import Connection, Server
+    from support.install.restore import Form
+    from support.postgres.servers import Connection, Server
+    from support.schema.catalog import Catalog
 
 
 @pytest.fixture

@@ -7,9 +7,9 @@ import psycopg
 import pytest
 
 from pgq_sql._schema import _indexes
-from support.cli import pgq
-from support.servers import wait_until
-from support.upgrade import column, value
+from support.commands.cli import pgq
+from support.install.upgrade import column, value
+from support.postgres.servers import wait_until
 
 DEFINITIONS = r"""
     select regexp_replace(pg_get_indexdef(indexrelid), 'INDEX \w+ ON', '') || indisprimary

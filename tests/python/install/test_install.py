@@ -9,8 +9,7 @@ from typing import Any, LiteralString
 import psycopg
 import pytest
 
-from support import catalog
-from support.install_methods import (
+from support.install.install_methods import (
     INSTALL_METHODS,
     NEWEST,
     ODD_SCHEMA,
@@ -21,7 +20,8 @@ from support.install_methods import (
     pgq,
     psql,
 )
-from support.servers import Server
+from support.postgres.servers import Server
+from support.schema import catalog
 
 Connection = psycopg.Connection[Any]
 

@@ -21,9 +21,17 @@ from sqlalchemy.exc import DBAPIError, SAWarning
 
 import pgq_sql.alembic
 from pgq_sql._schema._install import UnknownRelease
-from support import catalog
-from support.install_methods import NEWEST, ODD_SCHEMA, alembic, application, pgq, psql, revision
-from support.servers import ROOT
+from support.install.install_methods import (
+    NEWEST,
+    ODD_SCHEMA,
+    alembic,
+    application,
+    pgq,
+    psql,
+    revision,
+)
+from support.postgres.servers import ROOT
+from support.schema import catalog
 
 Connection = psycopg.Connection[Any]
 upgrade, downgrade = pgq_sql.alembic.upgrade, pgq_sql.alembic.downgrade

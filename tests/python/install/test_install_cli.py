@@ -14,8 +14,8 @@ from psycopg.conninfo import conninfo_to_dict
 
 from pgq_sql._schema import _install
 from support.fixtures import dbname_of
-from support.install_methods import NEWEST, ODD_SCHEMA, pgq, run
-from support.servers import Server
+from support.install.install_methods import NEWEST, ODD_SCHEMA, pgq, run
+from support.postgres.servers import Server
 
 
 @pytest.fixture

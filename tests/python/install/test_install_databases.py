@@ -9,8 +9,8 @@ import pytest
 from pgq_sql import VersionMismatch
 from pgq_sql._schema import _install, _versions
 from support.fixtures import dbname_of
-from support.install_methods import NEWEST, alembic, application, pgq
-from support.servers import ROOT, wait_until
+from support.install.install_methods import NEWEST, alembic, application, pgq
+from support.postgres.servers import ROOT, wait_until
 
 
 @pytest.mark.parametrize("encoding", ["SQL_ASCII", "LATIN1", "EUC_JP"])

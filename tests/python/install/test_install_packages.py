@@ -17,9 +17,10 @@ import psycopg
 import pytest
 
 from pgq_sql._schema._versions import PACKAGE
-from support import catalog, web
-from support.install_methods import NEWEST, Done, run
-from support.servers import ROOT, Server
+from support.install.install_methods import NEWEST, Done, run
+from support.integrations import web
+from support.postgres.servers import ROOT, Server
+from support.schema import catalog
 
 SOURCES = ROOT / "python" / "pgq_sql"
 NOT_SOURCES = shutil.ignore_patterns(

@@ -12,10 +12,10 @@ import pytest
 
 from pgq_sql import VersionMismatch
 from pgq_sql._schema import _install, _releases
-from support import catalog
 from support.fixtures import dbname_of
-from support.install_methods import NEWEST, Done, alembic, application, pgq, psql
-from support.servers import SINGLE_FILE, Server, wait_for_lock, wait_until
+from support.install.install_methods import NEWEST, Done, alembic, application, pgq, psql
+from support.postgres.servers import SINGLE_FILE, Server, wait_for_lock, wait_until
+from support.schema import catalog
 
 Connection = psycopg.Connection[Any]
 

@@ -9,7 +9,7 @@ import pglast
 import pytest
 
 from pgq_sql._schema._split import split
-from support.servers import ROOT
+from support.postgres.servers import ROOT
 
 CUTS = {
     "select 1; select 2;": ["select 1;", "select 2;"],

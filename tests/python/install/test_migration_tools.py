@@ -6,13 +6,14 @@ CI installs and upgrades with knex, which also rewrites `?` in the text. `make l
 import psycopg
 import pytest
 
-from support import catalog, plain_sql
-from support.install_methods import NEWEST, pgq
-from support.migration_tools import TOOLS, ActiveRecord, Dbmate, Knex
+from support.install import plain_sql
+from support.install.install_methods import NEWEST, pgq
+from support.install.migration_tools import TOOLS, ActiveRecord, Dbmate, Knex
+from support.install.programs import require
+from support.install.restore import assert_queues_work, populate
+from support.install.upgrade import PREVIOUS, column, migrate, value
 from support.pages import text_of
-from support.programs import require
-from support.restore import assert_queues_work, populate
-from support.upgrade import PREVIOUS, column, migrate, value
+from support.schema import catalog
 
 INSTALL = plain_sql.install().decode()
 UPGRADE = plain_sql.upgrade().decode()

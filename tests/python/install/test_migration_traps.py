@@ -27,8 +27,8 @@ from sqlalchemy.ext.asyncio import create_async_engine
 
 from pgq_sql._schema import _install, _releases
 from pgq_sql.alembic import execute
-from support.install_methods import NEWEST, alembic, application, psql, revision
-from support.servers import ROOT, Server
+from support.install.install_methods import NEWEST, alembic, application, psql, revision
+from support.postgres.servers import ROOT, Server
 
 Connection = psycopg.Connection[Any]
 

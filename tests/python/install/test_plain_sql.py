@@ -8,10 +8,11 @@ import psycopg
 import pytest
 
 from pgq_sql._schema._versions import PACKAGE
-from support import catalog, plain_sql
-from support.install_methods import NEWEST, pgq, psql, run
-from support.servers import ROOT, wait_for_lock
-from support.upgrade import OLDER, PREVIOUS, column, migrate, value
+from support.install import plain_sql
+from support.install.install_methods import NEWEST, pgq, psql, run
+from support.install.upgrade import OLDER, PREVIOUS, column, migrate, value
+from support.postgres.servers import ROOT, wait_for_lock
+from support.schema import catalog
 
 INSTALL = plain_sql.install()
 UPGRADE = plain_sql.upgrade()

@@ -8,10 +8,10 @@ from psycopg import sql
 
 from pgq_sql._schema import _install, _releases
 from support.fixtures import CHOICE
-from support.install_methods import NEWEST, ODD_SCHEMA, psql, run
-from support.restore import login, programs
-from support.servers import ROOT
-from support.upgrade import column, value
+from support.install.install_methods import NEWEST, ODD_SCHEMA, psql, run
+from support.install.restore import login, programs
+from support.install.upgrade import column, value
+from support.postgres.servers import ROOT
 
 SOURCES = ROOT / "sql/functions"
 INDEXES = r"""

@@ -11,10 +11,10 @@ from psycopg import sql
 
 from pgq_sql._schema import _install
 from support.fixtures import CHOICE
-from support.private_server import PrivateServer, bindir_for
-from support.restore import assert_queues_work, populate, same_rows
-from support.servers import wait_until
-from support.sql import scalar
+from support.install.restore import assert_queues_work, populate, same_rows
+from support.postgres.private_server import PrivateServer, bindir_for
+from support.postgres.servers import wait_until
+from support.postgres.sql import scalar
 
 if TYPE_CHECKING:
     from pathlib import Path

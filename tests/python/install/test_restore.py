@@ -5,9 +5,9 @@ import pytest
 
 from pgq_sql._schema import _install
 from support.fixtures import CHOICE, dbname_of
-from support.install_methods import NEWEST, alembic, pgq, psql, run
-from support.restore import assert_queues_work, login, populate, programs, same_rows
-from support.upgrade import OLDER
+from support.install.install_methods import NEWEST, alembic, pgq, psql, run
+from support.install.restore import assert_queues_work, login, populate, programs, same_rows
+from support.install.upgrade import OLDER
 
 CAPABILITIES = ("producer", "worker", "observer", "admin")
 TRUNCATE_ALL = """

@@ -8,8 +8,8 @@ from sqlalchemy import NullPool, create_engine
 
 import pgq_sql.alembic
 from pgq_sql._schema._install import migrate
-from support.cli import assert_usage_error, pgq
-from support.sql import scalar
+from support.commands.cli import assert_usage_error, pgq
+from support.postgres.sql import scalar
 
 RELATIONS = """select oid from pg_class
     where relnamespace = 'pgq_sql'::regnamespace and relkind in ('r', 'S')"""

@@ -11,10 +11,8 @@ import psycopg
 import pytest
 
 from pgq_sql._schema import _releases
-from support import catalog
-from support.install_methods import INSTALL_METHODS, NEWEST
-from support.servers import Server, install, wait_until
-from support.upgrade import (
+from support.install.install_methods import INSTALL_METHODS, NEWEST
+from support.install.upgrade import (
     OLDER,
     PREVIOUS,
     Connection,
@@ -24,6 +22,8 @@ from support.upgrade import (
     release_cases,
     value,
 )
+from support.postgres.servers import Server, install, wait_until
+from support.schema import catalog
 
 if TYPE_CHECKING:
     from support.fixtures import AsRole, Connect

@@ -4,8 +4,8 @@ import json
 
 import pytest
 
-from support.cli import pgq
-from support.upgrade import column, installed, migrate, value
+from support.commands.cli import pgq
+from support.install.upgrade import column, installed, migrate, value
 
 SETUP = "select create_queue('q', visibility_timeout => '1 hour'), enqueue('q'), enqueue('q')"
 FINDINGS = "select subject from doctor() where finding = 'index missing'"

@@ -16,10 +16,8 @@ from typing import TYPE_CHECKING
 import pytest
 
 from pgq_sql._schema import _releases
-from support import catalog
-from support.install_methods import INSTALL_METHODS, NEWEST, pgq
-from support.servers import Server, wait_for_lock, wait_until
-from support.upgrade import (
+from support.install.install_methods import INSTALL_METHODS, NEWEST, pgq
+from support.install.upgrade import (
     OLDER,
     PREVIOUS,
     Connection,
@@ -30,6 +28,8 @@ from support.upgrade import (
     script,
     value,
 )
+from support.postgres.servers import Server, wait_for_lock, wait_until
+from support.schema import catalog
 
 if TYPE_CHECKING:
     from support.fixtures import AsRole, Connect

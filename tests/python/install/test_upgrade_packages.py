@@ -13,10 +13,11 @@ from pgq_sql._schema import _install
 from pgq_sql._sql_interface._catalog import FUNCTIONS
 from pgq_sql.router import upgrade as upgrade_router
 from pgq_sql.tasks import Tasks
-from support import catalog, task_values
-from support.cluster import new_shard
-from support.install_methods import NEWEST, run
-from support.upgrade import OLDER
+from support.install.install_methods import NEWEST, run
+from support.install.upgrade import OLDER
+from support.integrations import task_values
+from support.postgres.cluster import new_shard
+from support.schema import catalog
 
 # Package 0.1 rejects a newer schema when a worker or a command starts.
 CHECKS_MIN_CLIENT = OLDER[1:]

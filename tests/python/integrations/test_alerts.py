@@ -12,7 +12,7 @@ import pytest
 from pgq_sql import Client, Worker
 from pgq_sql.metrics import QueueMetrics, WorkerMetrics
 from support.pages import code, set_clock, text_of
-from support.servers import ROOT
+from support.postgres.servers import ROOT
 
 RULES = ROOT / "examples" / "prometheus" / "alerts.yml"
 CASES = Path(__file__).with_name("alerts_test.yml")

@@ -8,7 +8,7 @@ import pkgutil
 import pytest
 
 import pgq_sql
-from support.cli import pgq
+from support.commands.cli import pgq
 
 TEXT = "ä%s\x1b[35m\x07\x7f\x9b\u061c\u200f\u2028\u202e\u2066\rY"
 ESCAPED = r"ä%s\x1b[35m\x07\x7f\x9b\u061c\u200f\u2028\u202e\u2066\rY"

@@ -13,10 +13,10 @@ from pgq_sql import AsyncClient, AsyncWorker, Worker
 from pgq_sql.tasks import Tasks
 from pgq_sql.testing import async_drain, drain
 from pgq_sql.worker._host import _django
-from support.drivers import django_on
-from support.proxied_worker import Work, both, running_worker
-from support.resources import WAIT_TIMEOUT
-from support.servers import wait_until
+from support.client.drivers import django_on
+from support.postgres.servers import wait_until
+from support.worker.proxied_worker import Work, both, running_worker
+from support.worker.resources import WAIT_TIMEOUT
 
 PROGRAM = """
 import asyncio

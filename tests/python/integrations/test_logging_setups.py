@@ -8,7 +8,7 @@ import sys
 
 import pytest
 
-from support.servers import ROOT
+from support.postgres.servers import ROOT
 
 REQUESTS = ("r1", "r2")
 
@@ -21,7 +21,7 @@ def sentry_recipe():
 @pytest.mark.parametrize("options", [{"concurrency": 1}, {"processes": 1}], ids=str)
 def test_each_destination_gets_each_record_once(client, database, tmp_path, options):
     finished = subprocess.run(
-        [sys.executable, "-m", "support.logging_app", json.dumps(options)],
+        [sys.executable, "-m", "support.apps.logging_app", json.dumps(options)],
         cwd=tmp_path,
         env=os.environ
         | {
@@ -69,11 +69,11 @@ def test_each_destination_gets_each_record_once(client, database, tmp_path, opti
 
 @pytest.fixture(scope="module")
 def masked_logs(server, template, tmp_path_factory):
-    """The lines of each destination, after `support.masking_app` has run in a child process."""
+    """The lines of each destination, after `masking_app` has run in a child process."""
     folder = tmp_path_factory.mktemp("masks")
     with server.database(template) as name:
         finished = subprocess.run(
-            [sys.executable, "-m", "support.masking_app"],
+            [sys.executable, "-m", "support.apps.masking_app"],
             cwd=folder,
             env=os.environ | {"PGQ_DSN": server.dsn(name), "PYTHONPATH": str(ROOT / "tests")},
             capture_output=True,

@@ -32,8 +32,8 @@ from pgq_sql import (
 from pgq_sql.client._sync.connector import Connector
 from pgq_sql.metrics import JOB_SECONDS, QueueMetrics, WorkerMetrics, timed
 from pgq_sql.testing import drain
-from support.servers import ROOT, wait_for_lock, wait_until
-from support.workers import WAIT_TIMEOUT, Record
+from support.postgres.servers import ROOT, wait_for_lock, wait_until
+from support.worker.workers import WAIT_TIMEOUT, Record
 
 GUIDE = ROOT / "docs" / "howto" / "metrics.md"
 REFERENCE = ROOT / "docs" / "reference" / "metrics.md"

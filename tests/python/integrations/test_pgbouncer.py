@@ -14,9 +14,9 @@ import pytest
 
 from pgq_sql import AsyncClient, AsyncWorker, Client, Report, Worker
 from support.fixtures import dbname_of
-from support.pgbouncer import NEED_SESSION_STATE, PROGRAM, Pgbouncer
-from support.servers import ROOT, wait_until
-from support.workers import WAIT_TIMEOUT, Record, listening, messages, running, set_timings
+from support.postgres.pgbouncer import NEED_SESSION_STATE, PROGRAM, Pgbouncer
+from support.postgres.servers import ROOT, wait_until
+from support.worker.workers import WAIT_TIMEOUT, Record, listening, messages, running, set_timings
 
 pytestmark = pytest.mark.skipif(PROGRAM is None, reason="pgbouncer is not installed")
 
@@ -61,7 +61,7 @@ def test_client_suite_through_pgbouncer(server):
         "pytest",
         "-q",
         "-p",
-        "support.pgbouncer",
+        "support.postgres.pgbouncer",
         "-p",
         "no:cacheprovider",
     ]

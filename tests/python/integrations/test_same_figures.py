@@ -11,8 +11,8 @@ from starlette.testclient import TestClient
 from pgq_sql import Client, router
 from pgq_sql.metrics import STATES, QueueMetrics
 from pgq_sql.web import create_app
-from support.cli import pgq, pgq_json
-from support.servers import wait_until
+from support.commands.cli import pgq, pgq_json
+from support.postgres.servers import wait_until
 
 HOUR = timedelta(hours=1)
 SHARDS = {"mails": 0, "sms": 0, "letters": 0, "groups": 1, "paused": 2, "again": 2}

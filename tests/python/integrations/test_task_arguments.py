@@ -32,7 +32,7 @@ from pydantic import (
 from pgq_sql import Client, InvalidArgument, ResultNotKept, ValueChangedWarning
 from pgq_sql.tasks import Tasks
 from pgq_sql.testing import drain, enqueued
-from support.task_values import (
+from support.integrations.task_values import (
     EXACT,
     Cat,
     Change,

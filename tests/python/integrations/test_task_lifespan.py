@@ -14,8 +14,8 @@ from pgq_sql import AsyncClient, AsyncWorker, Client, InvalidState, Worker
 from pgq_sql.tasks import Tasks
 from pgq_sql.tasks._options import WorkerOptions
 from pgq_sql.testing import async_drain, drain, drain_on_wait
-from support import lifespan_app as app
-from support.servers import wait_until
+from support.apps import lifespan_app as app
+from support.postgres.servers import wait_until
 
 WAYS = ["drain", "async_drain", "worker", "async_worker", "child", "async_child"]
 

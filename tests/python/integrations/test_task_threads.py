@@ -15,7 +15,7 @@ from asgiref.sync import sync_to_async
 
 from pgq_sql import InvalidState
 from pgq_sql.tasks import Tasks, current_job
-from support.resources import WAIT_TIMEOUT
+from support.worker.resources import WAIT_TIMEOUT
 
 INHERITS = getattr(sys.flags, "thread_inherit_context", False)
 

@@ -25,8 +25,8 @@ from pgq_sql import (
 from pgq_sql.tasks import Tasks, async_current_job, current_job
 from pgq_sql.testing import assert_enqueued, drain
 from pgq_sql.tracing import TracedClient
-from support.modes import MODES, QUEUE
-from support.spans import recording
+from support.integrations.spans import recording
+from support.worker.modes import MODES, QUEUE
 
 HOUR = timedelta(hours=1)
 each_mode = pytest.mark.parametrize("mode", [mode for mode in MODES if mode.typed], ids=str)
@@ -83,7 +83,7 @@ def fan_out(items: list[int]) -> None:
 @pytest.fixture(autouse=True)
 def bound(client, monkeypatch):
     client.alter_queue(QUEUE, keep_done=HOUR)
-    monkeypatch.setattr("support.modes.tasks", tasks)
+    monkeypatch.setattr("support.worker.modes.tasks", tasks)
     with tasks.bind(client):
         yield
 

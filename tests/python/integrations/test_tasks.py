@@ -22,7 +22,7 @@ from pgq_sql import AsyncClient, Client, InvalidArgument, InvalidState, PgqError
 from pgq_sql._schema import _install
 from pgq_sql.tasks import JobOptions, Tasks, async_current_job, current_job
 from pgq_sql.testing import assert_enqueued, assert_not_enqueued, async_drain, drain, enqueued
-from support.servers import wait_until
+from support.postgres.servers import wait_until
 
 pytestmark = pytest.mark.quick
 

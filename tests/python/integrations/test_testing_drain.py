@@ -18,8 +18,8 @@ from pgq_sql import (
     Worker,
 )
 from pgq_sql.testing import Drained, Runaway, _inline, async_drain, drain
-from support.servers import wait_until
-from support.workers import WAIT_TIMEOUT, Record, states, steal
+from support.postgres.servers import wait_until
+from support.worker.workers import WAIT_TIMEOUT, Record, states, steal
 
 pytestmark = pytest.mark.usefixtures("no_thread_left")
 

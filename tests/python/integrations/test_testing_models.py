@@ -8,7 +8,7 @@ from pydantic import BaseModel
 
 from pgq_sql.tasks import Tasks
 from pgq_sql.testing import async_enqueued, enqueued
-from support.task_values import OpenPatch, Patch, Point, StrictPatch, echo
+from support.integrations.task_values import OpenPatch, Patch, Point, StrictPatch, echo
 
 pytestmark = pytest.mark.quick
 

@@ -11,7 +11,7 @@ from psycopg.conninfo import conninfo_to_dict
 
 from pgq_sql._db import _launcher
 from pgq_sql.testing import _servers
-from support.servers import LIBPQ_VARIABLES, ROOT
+from support.postgres.servers import LIBPQ_VARIABLES, ROOT
 
 pytest_plugins = ["pytester"]
 

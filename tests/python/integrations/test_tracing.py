@@ -16,7 +16,7 @@ from opentelemetry.trace import SpanKind, StatusCode
 from pgq_sql import Client, InvalidArgument, QueueNotFound, tracing
 from pgq_sql.testing import drain
 from pgq_sql.tracing import TracedClient, traced
-from support.spans import attributes, carried, ids, links, recording
+from support.integrations.spans import attributes, carried, ids, links, recording
 
 VALID = f"00-{'1a' * 16}-{'2b' * 8}-01"
 

@@ -8,7 +8,7 @@ import pytest
 
 from pgq_sql import InvalidArgument, tracing
 from pgq_sql.tracing import TracedAsyncClient, TracedClient
-from support.spans import attributes, carried, ids, links, recording
+from support.integrations.spans import attributes, carried, ids, links, recording
 
 CALLS = {
     "enqueue": ("q",),

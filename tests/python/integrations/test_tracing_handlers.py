@@ -29,9 +29,9 @@ from pgq_sql import (
 )
 from pgq_sql.testing import drain
 from pgq_sql.tracing import TracedAsyncClient, TracedClient, traced
-from support.servers import ROOT
-from support.spans import attributes, ids, key, links, recording
-from support.workers import Record
+from support.integrations.spans import attributes, ids, key, links, recording
+from support.postgres.servers import ROOT
+from support.worker.workers import Record
 
 GUIDE = ROOT / "docs" / "howto" / "metrics.md"
 

@@ -14,10 +14,10 @@ from psycopg import sql
 from starlette.testclient import TestClient
 
 from pgq_sql import AsyncWorker, VersionMismatch
-from support.install_methods import NEWEST
-from support.resources import WAIT_TIMEOUT, files, threads
-from support.servers import ROOT, wait_until
-from support.workers import kill
+from support.install.install_methods import NEWEST
+from support.postgres.servers import ROOT, wait_until
+from support.worker.resources import WAIT_TIMEOUT, files, threads
+from support.worker.workers import kill
 
 GUIDE = ROOT / "docs" / "howto" / "fastapi-flask.md"
 BLOCK = re.compile(r"^```python\n# (\S+\.py)\n(.*?)^```", re.MULTILINE | re.DOTALL)

@@ -2,8 +2,8 @@
 
 import pytest
 
-from support.injection import BLOCK, blocked_call, inject, insert_at
-from support.sql import scalar
+from support.postgres.sql import scalar
+from support.schema.injection import BLOCK, blocked_call, inject, insert_at
 
 LOCKS = "select count(*) from pg_locks where pid = pg_backend_pid() and locktype = 'advisory'"
 GROUPED = """

@@ -3,8 +3,8 @@
 import pytest
 
 from harness.races.interleaving import Race, interleave, late, run_step
-from support.servers import wait_for_lock
-from support.sql import Call, scalar
+from support.postgres.servers import wait_for_lock
+from support.postgres.sql import Call, scalar
 
 ENQUEUE = "job_id from enqueue('q')"
 CLAIM = "job_id from claim('q', 'w')"

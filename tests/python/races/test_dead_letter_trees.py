@@ -4,8 +4,8 @@ import psycopg
 import pytest
 
 from harness.races.interleaving import Race
-from support.injection import BLOCK, blocked_call, inject, wrap
-from support.upgrade import column, value
+from support.install.upgrade import column, value
+from support.schema.injection import BLOCK, blocked_call, inject, wrap
 
 TREE = '{"queue": "parents", "children": [{"queue": "parts"}]}'
 LIVE = "select queue from jobs order by job_id"

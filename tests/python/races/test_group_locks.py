@@ -2,9 +2,9 @@
 
 import pytest
 
-from support.groups import CONSUME, GROUP_LOCKS, PARKED, fill, prepare, stop_groups
-from support.injection import BLOCK, blocked_call, inject, insert_at
-from support.sql import scalar
+from support.postgres.sql import scalar
+from support.schema.groups import CONSUME, GROUP_LOCKS, PARKED, fill, prepare, stop_groups
+from support.schema.injection import BLOCK, blocked_call, inject, insert_at
 
 LOCK_GROUP = """select pg_advisory_xact_lock(
     pgq_sql._group_lock_key((pgq_sql._find_queue('q')).id, 'g1'))"""

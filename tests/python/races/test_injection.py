@@ -5,9 +5,9 @@ import re
 import pytest
 
 from harness.load import order_faults, stress_faults
-from support.injection import inject, insert_at, redefine, wrap
-from support.servers import ROOT
-from support.sql import scalar
+from support.postgres.servers import ROOT
+from support.postgres.sql import scalar
+from support.schema.injection import inject, insert_at, redefine, wrap
 
 LOAD_CHANGES = {
     "stress pauses": stress_faults.PAUSES,

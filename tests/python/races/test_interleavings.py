@@ -5,8 +5,8 @@ from dataclasses import replace
 import pytest
 
 from harness.races.interleaving import Race, interleave, late, run_step
-from support.servers import wait_for_lock, wait_until
-from support.sql import Call
+from support.postgres.servers import wait_for_lock, wait_until
+from support.postgres.sql import Call
 
 ENQUEUE = "job_id from enqueue('q')"
 LATER = "job_id from enqueue('q', delay => '1 hour')"

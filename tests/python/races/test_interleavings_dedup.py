@@ -3,8 +3,8 @@
 import pytest
 
 from harness.races.interleaving import Race, interleave, run_step
-from support.servers import wait_for_lock
-from support.sql import Call
+from support.postgres.servers import wait_for_lock
+from support.postgres.sql import Call
 
 CLAIM = "job_id from claim('q', 'w')"
 ACK = "ack(1, 1)"

@@ -3,7 +3,7 @@
 import pytest
 
 from harness.races.interleaving import Race, late, run_step
-from support.injection import BLOCK, blocked_call
+from support.schema.injection import BLOCK, blocked_call
 
 PUT = """job_id from enqueue('q', options => '{"external_id": "e"}')"""
 CLAIM = "job_id from claim('q', 'w')"

@@ -5,7 +5,7 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 
 from harness.races.interleaving import Race
-from support.servers import wait_for_lock
+from support.postgres.servers import wait_for_lock
 
 
 def change(action, conditions='"payload_has": 1'):

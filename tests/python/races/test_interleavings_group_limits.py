@@ -6,9 +6,9 @@ Jobs belong to group "g". Claims run no maintenance, because it would repair a s
 import pytest
 
 from harness.races.interleaving import Stage, interleave, late, run_step
-from support.injection import BLOCK, blocked_call, inject, insert_at, redefine
-from support.servers import wait_for_lock
-from support.sql import Call
+from support.postgres.servers import wait_for_lock
+from support.postgres.sql import Call
+from support.schema.injection import BLOCK, blocked_call, inject, insert_at, redefine
 
 ENQUEUE = "job_id from enqueue('q', group_key => 'g')"
 CLAIMS = {

@@ -6,8 +6,8 @@ Jobs belong to group "g" unless a test says otherwise.
 import pytest
 
 from harness.races.interleaving import Race, interleave, late, run_step
-from support.servers import wait_for_lock, wait_until
-from support.sql import Call
+from support.postgres.servers import wait_for_lock, wait_until
+from support.postgres.sql import Call
 
 ENQUEUE = "job_id from enqueue('q', group_key => 'g')"
 CLAIM = "job_id from claim('q', 'w')"

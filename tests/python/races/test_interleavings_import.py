@@ -4,7 +4,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
-from support.servers import wait_for_lock
+from support.postgres.servers import wait_for_lock
 
 
 @pytest.fixture

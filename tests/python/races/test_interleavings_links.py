@@ -8,8 +8,8 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 
 from harness.races.interleaving import Race, run_step
-from support.servers import wait_for_lock
-from support.sql import Call
+from support.postgres.servers import wait_for_lock
+from support.postgres.sql import Call
 
 ENQUEUE = "job_id from enqueue('q')"
 ADD_CHILD = "job_id from enqueue('q', parent_id => 1)"

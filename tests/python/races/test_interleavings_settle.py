@@ -5,8 +5,8 @@ from contextlib import contextmanager
 import pytest
 
 from harness.races.interleaving import interleave, late
-from support.servers import wait_for_lock
-from support.sql import Call
+from support.postgres.servers import wait_for_lock
+from support.postgres.sql import Call
 
 LOCK = "id from job where id = 1 for update"
 

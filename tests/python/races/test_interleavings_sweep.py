@@ -6,8 +6,8 @@ The sweeping session's clock is two hours ahead, so it sees ordinary leases as e
 import pytest
 
 from harness.races.interleaving import Race, late, run_step
-from support.servers import wait_for_lock, wait_until
-from support.sql import Call
+from support.postgres.servers import wait_for_lock, wait_until
+from support.postgres.sql import Call
 
 CLAIM = "job_id from claim('q', 'w')"
 LATE_CLAIM = late(CLAIM)

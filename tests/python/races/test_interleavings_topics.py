@@ -3,8 +3,8 @@
 import pytest
 
 from harness.races.interleaving import Race
-from support.servers import wait_for_lock
-from support.sql import Call
+from support.postgres.servers import wait_for_lock
+from support.postgres.sql import Call
 
 PUBLISH = "publish('a.b', '1')"
 KEYED = "publish('a.b', '2', dedup_key => 'k')"

@@ -6,8 +6,8 @@ Job 1 is the parent. Jobs 2 and 3 are its children.
 import pytest
 
 from harness.races.interleaving import Race, interleave, late, run_step
-from support.servers import wait_for_lock
-from support.sql import Call
+from support.postgres.servers import wait_for_lock
+from support.postgres.sql import Call
 
 ENQUEUE = "job_id from enqueue('q')"
 CHILD = "job_id from enqueue('q', parent_id => 1)"

@@ -2,10 +2,10 @@
 
 import pytest
 
-from support.injection import BLOCK, blocked_call, inject, insert_at, wrap
-from support.servers import wait_until
-from support.sql import scalar
-from support.watermarks import claim
+from support.postgres.servers import wait_until
+from support.postgres.sql import scalar
+from support.schema.injection import BLOCK, blocked_call, inject, insert_at, wrap
+from support.schema.watermarks import claim
 
 ENQUEUE = "select job_id from pgq_sql.enqueue('q', priority => 5)"
 ENQUEUE_MANY = "select job_id from pgq_sql.enqueue_many('q', '{1}', priorities => '{5}')"

@@ -9,9 +9,9 @@ from itertools import product
 import pytest
 
 from harness.races.interleaving import Stage, interleave, run_step
-from support.injection import BLOCK, blocked_call, inject, insert_at, redefine
-from support.servers import wait_for_lock
-from support.sql import Call
+from support.postgres.servers import wait_for_lock
+from support.postgres.sql import Call
+from support.schema.injection import BLOCK, blocked_call, inject, insert_at, redefine
 
 CLAIM = "array(select job_id from claim('q', 'w', 20) order by 1)"
 RECHECK = "_retry_unparks(1, 1000)"

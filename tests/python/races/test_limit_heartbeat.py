@@ -2,9 +2,9 @@
 
 from concurrent.futures import ThreadPoolExecutor
 
-from support.injection import inject, redefine
-from support.servers import wait_for_lock
-from support.sql import scalar
+from support.postgres.servers import wait_for_lock
+from support.postgres.sql import scalar
+from support.schema.injection import inject, redefine
 
 # All sessions see a change of the sequence at once, even within a statement.
 SHARED_CLOCK = """

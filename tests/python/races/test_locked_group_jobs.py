@@ -3,7 +3,7 @@
 import pytest
 
 from harness.races.interleaving import Stage, run_step
-from support.injection import BLOCK, blocked_call, inject, insert_at, redefine
+from support.schema.injection import BLOCK, blocked_call, inject, insert_at, redefine
 
 ENQUEUE = "enqueue('q', group_key => 'g')"
 BACKLOG = """count(*) from enqueue_many(

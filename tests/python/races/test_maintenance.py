@@ -9,7 +9,7 @@ import sys
 import pytest
 
 from harness.races.interleaving import CLOCK, run_step
-from support.sql import scalar
+from support.postgres.sql import scalar
 
 
 @pytest.fixture

@@ -3,8 +3,8 @@
 import pytest
 
 from harness.races.interleaving import Race
-from support.injection import BLOCK, blocked_call, inject, redefine, wrap
-from support.sql import scalar
+from support.postgres.sql import scalar
+from support.schema.injection import BLOCK, blocked_call, inject, redefine, wrap
 
 LOCK = "count(*) from _lock_for_move('{1}')"
 SCHEDULE = "schedule('s', 'q', every => '10000 days')"

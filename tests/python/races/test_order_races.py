@@ -3,7 +3,9 @@
 import pytest
 
 from harness.races.interleaving import CLOCK
-from support.injection import (
+from support.postgres.servers import wait_until
+from support.postgres.sql import scalar
+from support.schema.injection import (
     BLOCK,
     NO_SWEEP,
     blocked_call,
@@ -13,9 +15,7 @@ from support.injection import (
     replace_at,
     wrap,
 )
-from support.servers import wait_until
-from support.sql import scalar
-from support.watermarks import advance_watermark
+from support.schema.watermarks import advance_watermark
 
 ENQUEUE = "select job_id from pgq_sql.enqueue('q', group_key => 'g')"
 ENQUEUE_UNGROUPED = "select job_id from pgq_sql.enqueue('q')"

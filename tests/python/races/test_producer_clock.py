@@ -1,7 +1,7 @@
 """Both paths of _producer_clock lock the lane and its time bucket."""
 
-from support.injection import inject, redefine
-from support.sql import scalar
+from support.postgres.sql import scalar
+from support.schema.injection import inject, redefine
 
 LOCKS_ARE_FREE = """
 select array[_lock_is_free(_lane_lock_key(id)), _lock_is_free(_bucket_lock_key(id, %s))] from lane

@@ -6,8 +6,8 @@ Otherwise a watermark could pass the uncommitted job, as test_watermarks.py show
 import pytest
 
 from harness.races.interleaving import late, run_step
-from support.servers import wait_for_lock, wait_until
-from support.sql import Call
+from support.postgres.servers import wait_for_lock, wait_until
+from support.postgres.sql import Call
 
 REGISTERED = """
 select j.id,

@@ -3,10 +3,18 @@
 import pytest
 
 from harness.races.interleaving import Race, late, run_step
-from support.injection import BLOCK, NO_SWEEP, blocked_call, inject, insert_at, replace_at, wrap
-from support.servers import wait_for_lock
-from support.sql import Call, scalar
-from support.watermarks import advance_watermark, claim
+from support.postgres.servers import wait_for_lock
+from support.postgres.sql import Call, scalar
+from support.schema.injection import (
+    BLOCK,
+    NO_SWEEP,
+    blocked_call,
+    inject,
+    insert_at,
+    replace_at,
+    wrap,
+)
+from support.schema.watermarks import advance_watermark, claim
 
 WAIT = "outcome from wait_for(1, 1, 'go')"
 SIGNAL = "signal(1, 'go')"

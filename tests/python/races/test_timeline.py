@@ -5,9 +5,9 @@ These tests simulate the timeline change. faults/test_failover.py promotes real 
 
 from concurrent.futures import ThreadPoolExecutor
 
-from support.injection import BLOCK, blocked_call, inject, redefine, wrap
-from support.servers import wait_until
-from support.sql import Call, scalar
+from support.postgres.servers import wait_until
+from support.postgres.sql import Call, scalar
+from support.schema.injection import BLOCK, blocked_call, inject, redefine, wrap
 
 ENQUEUE = "select job_id from pgq_sql.enqueue('q')"
 CLAIM = "select token from pgq_sql.claim('q', 'w')"

@@ -5,9 +5,9 @@ These tests simulate the loss. faults/test_unlogged.py crashes a real server.
 
 import pytest
 
-from support.injection import BLOCK, blocked_call, inject, wrap
-from support.servers import wait_until
-from support.sql import Call, scalar
+from support.postgres.servers import wait_until
+from support.postgres.sql import Call, scalar
+from support.schema.injection import BLOCK, blocked_call, inject, wrap
 
 ENQUEUE = "select job_id from pgq_sql.enqueue('q')"
 LOSE_JOBS = "delete from pgq_sql.job; select setval('pgq_sql.lost_ids', 0, false)"

@@ -6,9 +6,17 @@ again with an injected fault proves that it exercises the safeguard.
 
 import pytest
 
-from support.injection import BLOCK, NO_SWEEP, blocked_call, inject, insert_at, redefine, replace_at
-from support.sql import scalar
-from support.watermarks import ENQUEUE, advance_watermark, claim, wait_for_next_bucket
+from support.postgres.sql import scalar
+from support.schema.injection import (
+    BLOCK,
+    NO_SWEEP,
+    blocked_call,
+    inject,
+    insert_at,
+    redefine,
+    replace_at,
+)
+from support.schema.watermarks import ENQUEUE, advance_watermark, claim, wait_for_next_bucket
 
 
 def producer_still_open(conn, producer):

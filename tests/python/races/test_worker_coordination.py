@@ -1,8 +1,8 @@
 """Workers that reserve a sweep or declare their schedules at the same time."""
 
-from support.injection import BLOCK, blocked_call, inject, wrap
-from support.servers import wait_for_lock
-from support.sql import Call, scalar
+from support.postgres.servers import wait_for_lock
+from support.postgres.sql import Call, scalar
+from support.schema.injection import BLOCK, blocked_call, inject, wrap
 
 RESERVE = "select pgq_sql.reserve_sweep('1 hour') = '0'"
 DECLARE = """

@@ -10,7 +10,7 @@ import pytest
 import pgq_sql
 from pgq_sql import Client
 from pgq_sql.outbox import Forwarder
-from support.cluster import routed_cluster
+from support.postgres.cluster import routed_cluster
 
 PAGE = (Path(__file__).parents[3] / "docs/reference/errors.md").read_text().split("\n## ")[0]
 TABLE = {

@@ -10,8 +10,8 @@ import pytest
 from pgq_sql import Client, InvalidArgument, InvalidState, QueueNotFound, router
 from pgq_sql.outbox import Forwarder
 from pgq_sql.router._move_shard import MoveShard
-from support.cli import pgq_json
-from support.servers import wait_for_lock, wait_until
+from support.commands.cli import pgq_json
+from support.postgres.servers import wait_for_lock, wait_until
 
 DAY = timedelta(1)
 

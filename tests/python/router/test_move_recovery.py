@@ -14,7 +14,7 @@ from pgq_sql._schema._install import migrate
 from pgq_sql.router._move import _Move
 from pgq_sql.router._move_shard import MoveShard
 from pgq_sql.router._move_shard_0002 import MoveShard0002
-from support.cli import pgq, pgq_json
+from support.commands.cli import pgq, pgq_json
 from support.fixtures import dbname_of
 
 DAY = timedelta(1)

@@ -11,9 +11,9 @@ from typer.testing import CliRunner
 from pgq_sql import Client, InvalidArgument, InvalidState, NotAllowed, VersionMismatch, router
 from pgq_sql._schema._install import InstallError, migrate
 from pgq_sql.cli._app import app
-from support import cli
-from support.cluster import new_shard
+from support.commands import cli
 from support.fixtures import dbname_of
+from support.postgres.cluster import new_shard
 
 
 def pgq(*arguments, stdin=None):

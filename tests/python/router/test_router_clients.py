@@ -18,12 +18,12 @@ from pgq_sql.cli._commands.demo import _work
 from pgq_sql.metrics import QueueMetrics
 from pgq_sql.tasks import Tasks, async_current_job, current_job
 from pgq_sql.web import create_app
-from support import install_methods
-from support.cli import UNREACHABLE, assert_usage_error, pgq, pgq_json
-from support.cluster import routed_cluster
-from support.drivers import DRIVERS, KINDS
-from support.servers import wait_until
-from support.web import all_pages, submit
+from support.client.drivers import DRIVERS, KINDS
+from support.commands.cli import UNREACHABLE, assert_usage_error, pgq, pgq_json
+from support.install import install_methods
+from support.integrations.web import all_pages, submit
+from support.postgres.cluster import routed_cluster
+from support.postgres.servers import wait_until
 
 HOUR = timedelta(hours=1)
 QUEUES = ["q0", "q1", "q2"]

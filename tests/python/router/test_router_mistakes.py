@@ -10,9 +10,9 @@ import pytest
 
 from pgq_sql import Client, Worker, router
 from pgq_sql.router._move_shard import MoveShard
-from support.cli import UNREACHABLE, pgq
-from support.servers import wait_until
-from support.workers import running
+from support.commands.cli import UNREACHABLE, pgq
+from support.postgres.servers import wait_until
+from support.worker.workers import running
 
 
 def test_missing_role_names_the_shard(cluster):

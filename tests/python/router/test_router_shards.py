@@ -6,9 +6,9 @@ import psycopg
 import pytest
 
 from pgq_sql import router
-from support.cli import pgq
-from support.cluster import routed_cluster
-from support.servers import wait_for_lock
+from support.commands.cli import pgq
+from support.postgres.cluster import routed_cluster
+from support.postgres.servers import wait_for_lock
 
 
 def session(dsn):

@@ -6,7 +6,7 @@ from psycopg.conninfo import make_conninfo
 
 from pgq_sql import Client, InvalidState, QueueNotFound, router
 from pgq_sql._schema._install import migrate
-from support.cluster import new_shard
+from support.postgres.cluster import new_shard
 
 
 @pytest.fixture

@@ -6,8 +6,8 @@ test_growth.py lets the rest of the installation grow. Here the jobs that a call
 import psycopg
 import pytest
 
-from support.injection import inject, redefine
-from support.sql import scalar
+from support.postgres.sql import scalar
+from support.schema.injection import inject, redefine
 
 CLAIM = "select count(*) from claim('q', 'w', 1, '1 day')"
 PARKED = "select count(*) from job where waits_for is not null"

@@ -4,7 +4,7 @@ import psycopg
 import pytest
 from psycopg import sql
 
-from support.schema_lint import (
+from support.schema.schema_lint import (
     RULES,
     SCHEMA,
     capability_mismatches,

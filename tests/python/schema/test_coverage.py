@@ -6,10 +6,10 @@ import psycopg
 import pytest
 from psycopg.conninfo import make_conninfo
 
-from support import pgtap
 from support.fixtures import CHOICE
-from support.servers import Choice, install
-from support.upgrade import RETIRED
+from support.install.upgrade import RETIRED
+from support.postgres.servers import Choice, install
+from support.schema import pgtap
 
 STATEMENTS = 0.95
 BRANCHES = 0.90

@@ -3,8 +3,8 @@
 import pytest
 
 from harness.races.interleaving import CLOCK
-from support.injection import inject, replace_at
-from support.plans import PlanRecorder, Scan
+from support.schema.injection import inject, replace_at
+from support.schema.plans import PlanRecorder, Scan
 
 WINDOWS = 10_000
 PAGES = 200

@@ -1,9 +1,9 @@
-"""The findings of doctor() that need a second session. See also tests/sql/doctor.sql."""
+"""The findings of doctor() that need a second session. See also tests/sql/doctor/doctor.sql."""
 
 import pytest
 
-from support.cost import buffers
-from support.servers import ROOT
+from support.postgres.servers import ROOT
+from support.schema.cost import buffers
 
 CLOCK = (ROOT / "tests" / "sql" / "support" / "clock.sql").read_text()
 

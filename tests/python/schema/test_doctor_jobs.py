@@ -2,7 +2,7 @@
 
 from pgq_sql.tasks import Tasks
 from pgq_sql.testing import drain
-from support.servers import ROOT
+from support.postgres.servers import ROOT
 
 CLOCK = (ROOT / "tests" / "sql" / "support" / "clock.sql").read_text()
 

@@ -2,8 +2,8 @@
 
 import pytest
 
-from support.injection import inject, redefine
-from support.plans import PlanRecorder
+from support.schema.injection import inject, redefine
+from support.schema.plans import PlanRecorder
 
 RUN_OPTIONS = """
     max_attempts => 3, visibility_timeout => '1 day', expires_in => '1 year',

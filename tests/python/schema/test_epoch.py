@@ -4,7 +4,7 @@ import psycopg
 import pytest
 
 from pgq_sql._schema import _install
-from support.servers import ROOT
+from support.postgres.servers import ROOT
 
 CLAIM = "select token >> 32 from {0}.enqueue('q'), lateral {0}.claim('q', outcome)"
 

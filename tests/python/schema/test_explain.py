@@ -4,7 +4,7 @@ import random
 
 import pytest
 
-from support.injection import redefine
+from support.schema.injection import redefine
 
 CLAIMABLE = "select job_id from jobs, explain_job(job_id) e where e.reason in ('ready', 'backlog')"
 ENQUEUE = "select enqueue('q', group_key => %(group)s, priority => %(n)s::int"

@@ -3,8 +3,8 @@
 import pytest
 
 from harness.races.interleaving import CLOCK
-from support.groups import GROUP_LOCKS, PARKED, advance_tail, fill, prepare, stop_groups
-from support.sql import scalar
+from support.postgres.sql import scalar
+from support.schema.groups import GROUP_LOCKS, PARKED, advance_tail, fill, prepare, stop_groups
 
 LOAD = """select from enqueue_many(
     'q', array_fill('1'::jsonb, '{2100}'), group_keys => array_fill('g'::text, '{2100}'))"""

@@ -6,8 +6,8 @@ from collections import Counter
 import pytest
 
 from harness.races.interleaving import CLOCK
-from support.groups import PARKED, prepare
-from support.sql import scalar
+from support.postgres.sql import scalar
+from support.schema.groups import PARKED, prepare
 
 UNLIMITED = 1_000_000_000
 LIMITS = [1, 3, UNLIMITED]

@@ -3,8 +3,8 @@
 import pytest
 
 from harness.races.interleaving import CLOCK
-from support.groups import PARKED, advance_tail, prepare
-from support.sql import scalar
+from support.postgres.sql import scalar
+from support.schema.groups import PARKED, advance_tail, prepare
 
 JOBS = 70
 FINISHED = 50

@@ -11,9 +11,9 @@ import psycopg
 import pytest
 from psycopg import sql
 
-from support.cost import buffers
-from support.injection import inject, redefine
-from support.sql import scalar
+from support.postgres.sql import scalar
+from support.schema.cost import buffers
+from support.schema.injection import inject, redefine
 
 # The smaller size is the least number of queues that one sweep visits.
 SIZES = (100, 1000)

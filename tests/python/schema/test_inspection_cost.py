@@ -2,8 +2,8 @@
 
 import pytest
 
-from support.cost import buffers
-from support.injection import redefine
+from support.schema.cost import buffers
+from support.schema.injection import redefine
 
 
 @pytest.fixture

@@ -8,9 +8,9 @@ import pytest
 
 from harness.races.interleaving import CLOCK
 from pgq_sql.tasks import Tasks
-from support.cli import pgq
-from support.servers import wait_until
-from support.sql import scalar
+from support.commands.cli import pgq
+from support.postgres.servers import wait_until
+from support.postgres.sql import scalar
 
 FOREVER = "9007199254740 ms"
 READ = """select sum(pg_stat_get_xact_tuples_returned(oid)) from pg_class

@@ -6,7 +6,7 @@ import psycopg
 import pytest
 
 from pgq_sql import Client, InvalidArgument
-from support.sql import scalar
+from support.postgres.sql import scalar
 
 
 def test_pop_finishes_every_job_it_returns(conn):

@@ -8,7 +8,7 @@ from harness.lifecycle.cell import DAY, QUEUE, Cell, shards_with_clock
 from harness.lifecycle.features import FEATURES
 from harness.lifecycle.operations import OPERATIONS
 from pgq_sql import router
-from support.cluster import new_shard
+from support.postgres.cluster import new_shard
 
 # The other volatile public functions, except those that an observer may call.
 OTHER_FUNCTIONS = {

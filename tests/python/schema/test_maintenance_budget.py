@@ -2,8 +2,8 @@
 
 import pytest
 
-from support.injection import inject, redefine
-from support.sql import scalar
+from support.postgres.sql import scalar
+from support.schema.injection import inject, redefine
 
 CLAIM = "select count(*) from claim('q', 'w', 1, '1 day')"
 # 200 kB that do not compress, so that 11 jobs exceed the 2 MiB of a claim or of sweep(32).

@@ -3,9 +3,9 @@
 import pytest
 
 from pgq_sql._schema import _install
-from support.cost import buffers
-from support.injection import inject, redefine, wrap
-from support.sql import scalar
+from support.postgres.sql import scalar
+from support.schema.cost import buffers
+from support.schema.injection import inject, redefine, wrap
 
 CLAIM = "select count(*) from claim('q', 'w')"
 LOCKS = "select count(*) from pg_locks where locktype = 'advisory' and pid = pg_backend_pid()"

@@ -5,7 +5,7 @@ import pytest
 
 from harness.races.interleaving import CLOCK
 from pgq_sql._schema import _install
-from support.install_methods import pgq
+from support.install.install_methods import pgq
 
 CLAIM = "select payload from pgq_sql.claim('q', 'w')"
 HISTORY = "select count from pgq_sql.sweep() where task = 'history'"

@@ -1,6 +1,6 @@
 """Maintenance reads a bounded number of a queue's pending unparks."""
 
-from support.sql import scalar
+from support.postgres.sql import scalar
 
 READ = """select pg_stat_get_xact_tuples_returned('passed_over'::regclass)
     + pg_stat_get_xact_tuples_returned('passed_over_queue'::regclass)"""

@@ -4,8 +4,8 @@ import re
 
 import pytest
 
-from support import pgtap
 from support.fixtures import dbname_of
+from support.schema import pgtap
 
 PASSING = [
     "ok(true)",

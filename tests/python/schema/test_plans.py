@@ -8,8 +8,8 @@ Autovacuum is off, because new statistics would hide a bad plan.
 import pytest
 from psycopg.types.json import Jsonb
 
-from support.injection import inject, redefine
-from support.plans import PlanRecorder
+from support.schema.injection import inject, redefine
+from support.schema.plans import PlanRecorder
 
 LOAD = 100_000
 QUICK_LOAD = 20_000

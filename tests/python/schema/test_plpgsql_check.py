@@ -2,7 +2,7 @@
 
 import pytest
 
-from support.schema_lint import SCHEMA
+from support.schema.schema_lint import SCHEMA
 
 # False positives.
 ACCEPTED = {

@@ -3,7 +3,7 @@
 import psycopg
 import pytest
 
-from support.sql import scalar
+from support.postgres.sql import scalar
 
 
 @pytest.fixture

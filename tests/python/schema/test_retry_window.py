@@ -8,7 +8,7 @@ from starlette.testclient import TestClient
 
 from pgq_sql import QueueNotFound, RetryWindow
 from pgq_sql.web import create_app
-from support.cli import pgq, pgq_json
+from support.commands.cli import pgq, pgq_json
 
 SECOND = timedelta(seconds=1)
 MOST_ATTEMPTS = 2**31 - 1

@@ -2,9 +2,9 @@
 
 import pytest
 
-from support.cost import buffers
-from support.injection import inject, redefine
-from support.sql import scalar
+from support.postgres.sql import scalar
+from support.schema.cost import buffers
+from support.schema.injection import inject, redefine
 
 RUN = "select ack(job_id, token) from {}('q', 'w', 1)"
 FILL = """select count(*) from enqueue_many(

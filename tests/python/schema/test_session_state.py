@@ -3,9 +3,9 @@
 import psycopg
 import pytest
 
-from support.record_lint import problems
-from support.schema_lint import SCHEMA
-from support.upgrade import RETIRED
+from support.install.upgrade import RETIRED
+from support.schema.record_lint import problems
+from support.schema.schema_lint import SCHEMA
 
 # The fields that these functions read have the same types in every source.
 ACCEPTED = {

@@ -6,8 +6,8 @@ from concurrent.futures import ThreadPoolExecutor
 import psycopg
 import pytest
 
-from support.servers import wait_for_lock
-from support.upgrade import column, value
+from support.install.upgrade import column, value
+from support.postgres.servers import wait_for_lock
 
 ROWS = "select count(*) from job_step"
 

@@ -7,7 +7,7 @@ sessions read pg_subtrans until the transaction ends.
 import psycopg
 import pytest
 
-from support.sql import scalar
+from support.postgres.sql import scalar
 
 CALLS = 40
 SETUP = """

@@ -4,7 +4,7 @@ import pytest
 from hypothesis import HealthCheck, example, given, settings
 from hypothesis import strategies as st
 
-from support.plans import PlanRecorder
+from support.schema.plans import PlanRecorder
 
 SUBSCRIPTIONS = 3000
 

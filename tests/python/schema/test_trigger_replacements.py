@@ -2,7 +2,7 @@
 
 import pytest
 
-from support.plans import PlanRecorder
+from support.schema.plans import PlanRecorder
 
 REPLACE = "dedup_mode => 'replace'"
 DEBOUNCE = "dedup_mode => 'debounce', dedup_for => '1 hour'"

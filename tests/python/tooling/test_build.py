@@ -18,9 +18,9 @@ from alembic.config import Config
 
 import build_sql
 from pgq_sql._schema import _definitions, _install, _releases
-from support import catalog
-from support.install_methods import psql
-from support.servers import ROOT, wait_until
+from support.install.install_methods import psql
+from support.postgres.servers import ROOT, wait_until
+from support.schema import catalog
 
 TABLE = """\
 create table thing (

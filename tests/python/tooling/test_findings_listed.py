@@ -2,7 +2,7 @@
 
 import re
 
-from support.servers import ROOT
+from support.postgres.servers import ROOT
 
 PROVOKED_BY = {
     "sql/doctor.sql": (

@@ -14,7 +14,7 @@ from interface.routing import describe_router
 from interface.text import difference, incompatibilities, parse, render, snapshots
 from pgq_sql import cli, errors
 from pgq_sql._schema import _install
-from support.injection import inject, redefine, wrap
+from support.schema.injection import inject, redefine, wrap
 
 SNAPSHOTS = snapshots()
 

@@ -13,7 +13,7 @@ from interface.samples import run_tasks
 from interface.text import FOLDER
 from pgq_sql import Client
 from pgq_sql.testing import drain
-from support.cli import pgq_json
+from support.commands.cli import pgq_json
 
 pytestmark = pytest.mark.parametrize(
     "folder", sorted(path for path in FOLDER.iterdir() if path.is_dir()), ids=lambda one: one.name

@@ -7,8 +7,8 @@ import pytest
 from bench.harness.baseline import COMMITS
 from lab.previous import checkout, command, differences
 from lab.previous.renames import rewrite
-from support import releases
-from support.servers import ROOT
+from support.install import releases
+from support.postgres.servers import ROOT
 
 PREVIOUS = list(COMMITS)[-1]
 

@@ -6,7 +6,7 @@ import psycopg
 import pytest
 
 from support.fixtures import dbname_of, no_session_left
-from support.servers import Choice, embedded_bindir, wait_for_lock, wait_until
+from support.postgres.servers import Choice, embedded_bindir, wait_for_lock, wait_until
 
 
 @pytest.mark.parametrize(

@@ -14,8 +14,8 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from support.schema_lint import INLINED, SCHEMA, statements, tokens
-from support.servers import ROOT
+from support.postgres.servers import ROOT
+from support.schema.schema_lint import INLINED, SCHEMA, statements, tokens
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

@@ -11,7 +11,7 @@ from pglast import parse_sql
 from pglast.parser import scan
 
 from pgq_sql._schema import _plain
-from support.servers import ROOT
+from support.postgres.servers import ROOT
 
 START = re.compile(r"(?i)\b(delete\s+from|update\s+(?!set\b)(\S+\s+){1,6}?set)\b")
 PLACEHOLDER = re.compile(r"%(\d\$)?[ILs]\b|%\(\w+\)s|\{\w*\}")

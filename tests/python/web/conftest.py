@@ -8,8 +8,8 @@ import pytest
 import uvicorn
 
 from pgq_sql.web import create_app
-from support.servers import wait_until
-from support.web import checked_page, chromium
+from support.integrations.web import checked_page, chromium
+from support.postgres.servers import wait_until
 
 
 @pytest.fixture

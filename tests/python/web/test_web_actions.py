@@ -14,7 +14,7 @@ from pgq_sql import Client
 from pgq_sql._schema import _install
 from pgq_sql.web import create_app
 from pgq_sql.web._routes import ACTIONS, ROUTES
-from support.web import submit
+from support.integrations.web import submit
 
 LOG = "pgq_sql.web.actions"
 TREE = {"queue": "q", "children": [{"children": [{}]}, {}]}

@@ -7,7 +7,7 @@ import pytest
 from playwright.sync_api import expect
 from psycopg.conninfo import conninfo_to_dict
 
-from support.web import checked_page
+from support.integrations.web import checked_page
 
 MARKUP = "\"'></pre></title><i id=injected>{{ 7 * 7 }}&amp;"
 NUMBERS = "[9007199254740993, 0.10000000000000000000010, 0.00000001]"

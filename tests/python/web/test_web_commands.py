@@ -8,9 +8,9 @@ from functools import partial
 import httpx2
 import pytest
 
-from support.cli import UNREACHABLE, assert_usage_error, pgq
-from support.servers import wait_until
-from support.web import running
+from support.commands.cli import UNREACHABLE, assert_usage_error, pgq
+from support.integrations.web import running
+from support.postgres.servers import wait_until
 
 PGQ = (sys.executable, "-m", "pgq_sql")
 

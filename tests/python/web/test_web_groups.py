@@ -13,7 +13,7 @@ from pgq_sql import UNLIMITED, Client
 from pgq_sql._schema import _install
 from pgq_sql.web import create_app
 from pgq_sql.web._groups._groups import LISTED
-from support.web import submit
+from support.integrations.web import submit
 
 KEY = "-<i>/..\r\n\x1b&=% ".ljust(1000, "x")
 GROUP = urlencode({"queue": "q", "group_key": KEY})

@@ -11,8 +11,8 @@ from starlette.applications import Starlette
 from starlette.testclient import TestClient
 
 from pgq_sql.web import create_app
-from support.servers import ROOT
-from support.web import browse_and_pause, checked_page, running
+from support.integrations.web import browse_and_pause, checked_page, running
+from support.postgres.servers import ROOT
 
 (FASTAPI,) = re.findall(
     r"```python\n(.*?)```", (ROOT / "docs/howto/dashboard.md").read_text(), re.DOTALL

@@ -11,7 +11,7 @@ from starlette.testclient import TestClient
 from pgq_sql.web import create_app
 from pgq_sql.web._common import _format
 from pgq_sql.web._jobs import _changes
-from support.web import submit
+from support.integrations.web import submit
 
 
 @pytest.fixture

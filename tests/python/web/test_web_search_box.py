@@ -9,7 +9,7 @@ from starlette.testclient import TestClient
 
 from pgq_sql.web import create_app
 from pgq_sql.web._jobs import _filter, _search_box
-from support.web import checked_page
+from support.integrations.web import checked_page
 
 
 @pytest.fixture

@@ -20,8 +20,8 @@ from pgq_sql._schema import _install
 from pgq_sql.web import create_app
 from pgq_sql.web._access._security import loopback_auth
 from pgq_sql.web._routes import ROUTES
-from support.cli import UNREACHABLE
-from support.servers import wait_until
+from support.commands.cli import UNREACHABLE
+from support.postgres.servers import wait_until
 
 STYLE = "/static/app.css"
 PATHS = [route.path.format(job_id=1, action="cancel") for route in ROUTES]

@@ -8,7 +8,7 @@ from starlette.testclient import TestClient
 from pgq_sql import Client
 from pgq_sql._schema import _install
 from pgq_sql.web import create_app
-from support.cli import pgq
+from support.commands.cli import pgq
 
 
 def test_only_a_claim_after_the_upgrade_has_a_start(empty_database):

@@ -8,7 +8,7 @@ from starlette.testclient import TestClient
 from pgq_sql import Client
 from pgq_sql._schema import _install
 from pgq_sql.web import create_app
-from support.cli import pgq, pgq_json
+from support.commands.cli import pgq, pgq_json
 
 SIGNAL = "/jobs/1/signal?name=approved"
 

@@ -12,7 +12,7 @@ from pgq_sql import Client
 from pgq_sql._schema import _install
 from pgq_sql.web import create_app
 from pgq_sql.web._common import _counts
-from support.web import all_pages, submit
+from support.integrations.web import all_pages, submit
 
 HOUR = timedelta(hours=1)
 

@@ -4,7 +4,7 @@ from datetime import timedelta
 
 import pytest
 
-from support.workers import NEVER, set_timings
+from support.worker.workers import NEVER, set_timings
 
 
 @pytest.fixture(autouse=True)

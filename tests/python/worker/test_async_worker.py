@@ -14,7 +14,7 @@ from pgq_sql import (
     AsyncWorker,
     Report,
 )
-from support.workers import WAIT_TIMEOUT
+from support.worker.workers import WAIT_TIMEOUT
 
 
 def work(database, handler, payloads, **options):

@@ -22,10 +22,10 @@ from pgq_sql import (
 )
 from pgq_sql.worker._core import _polling
 from pgq_sql.worker._core._polling import MAX_CLAIM_SIZE, QueuePoller, allocate
-from support.consumers import EFFECTS, ERRORS, run_async
-from support.servers import wait_until
-from support.sql import scalar
-from support.workers import WAIT_TIMEOUT, Gate, Record, running, steal
+from support.postgres.servers import wait_until
+from support.postgres.sql import scalar
+from support.schema.consumers import EFFECTS, ERRORS, run_async
+from support.worker.workers import WAIT_TIMEOUT, Gate, Record, running, steal
 
 QUEUE_OPTIONS = {"max_attempts": 3, "keep_done": timedelta(days=1)}
 STATES = "select job_id, state from pgq_sql.all_jobs order by job_id"

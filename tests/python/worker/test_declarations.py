@@ -11,7 +11,7 @@ from pgq_sql import Client, InvalidArgument, NotAllowed, QueueNotFound, Schedule
 from pgq_sql._schema._install import migrate
 from pgq_sql.cli._connection import grant_hint
 from pgq_sql.tasks import Tasks
-from support import upgrade
+from support.install import upgrade
 
 OLD, NEW = "0 0 29 2 *", "0 1 29 2 *"
 

@@ -13,10 +13,10 @@ from django.db.utils import ConnectionHandler
 from pgq_sql import Consumer, Health, Report, Worker
 from pgq_sql.worker._core._exchange import Exchange
 from pgq_sql.worker._host import _django
-from support.consumers import run_async
-from support.proxied_worker import Work, both, running_worker
-from support.servers import wait_until
-from support.workers import (
+from support.postgres.servers import wait_until
+from support.schema.consumers import run_async
+from support.worker.proxied_worker import Work, both, running_worker
+from support.worker.workers import (
     NEVER,
     WAIT_TIMEOUT,
     Gate,

@@ -8,9 +8,9 @@ import pytest
 
 from pgq_sql import Client, InvalidArgument, Worker
 from pgq_sql.health import _Request, _Server, serve_health
-from support.probes import probe
-from support.servers import wait_until
-from support.workers import NEVER, WAIT_TIMEOUT, running
+from support.postgres.servers import wait_until
+from support.worker.probes import probe
+from support.worker.workers import NEVER, WAIT_TIMEOUT, running
 
 
 @pytest.fixture

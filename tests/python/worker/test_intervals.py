@@ -9,9 +9,17 @@ import pytest
 
 from pgq_sql import InvalidArgument, Worker
 from pgq_sql.worker._core._leases import Leases
-from support.proxied_worker import Work, both, running_worker
-from support.servers import wait_until
-from support.workers import WAIT_TIMEOUT, Gate, kill, running, set_timings, steal, unreachable
+from support.postgres.servers import wait_until
+from support.worker.proxied_worker import Work, both, running_worker
+from support.worker.workers import (
+    WAIT_TIMEOUT,
+    Gate,
+    kill,
+    running,
+    set_timings,
+    steal,
+    unreachable,
+)
 
 HOUR = timedelta(hours=1)
 OFTEN = timedelta(milliseconds=20)

@@ -15,9 +15,9 @@ import pytest
 
 from pgq_sql import AsyncClient, AsyncWorker, Client, Worker
 from pgq_sql.worker._core._dispatcher import Dispatcher
-from support.resources import WAIT_TIMEOUT, files, threads
-from support.servers import wait_until
-from support.workers import listening, messages, running, set_timings
+from support.postgres.servers import wait_until
+from support.worker.resources import WAIT_TIMEOUT, files, threads
+from support.worker.workers import listening, messages, running, set_timings
 
 pytestmark = pytest.mark.skipif(not os.path.isdir("/dev/fd"), reason="requires /dev/fd")
 

@@ -10,9 +10,17 @@ import pytest
 
 from pgq_sql import Client, Worker
 from support.fixtures import CHOICE
-from support.private_server import PrivateServer, bindir_for
-from support.servers import install, wait_until
-from support.workers import NEVER, WAIT_TIMEOUT, Record, listening, messages, running, set_timings
+from support.postgres.private_server import PrivateServer, bindir_for
+from support.postgres.servers import install, wait_until
+from support.worker.workers import (
+    NEVER,
+    WAIT_TIMEOUT,
+    Record,
+    listening,
+    messages,
+    running,
+    set_timings,
+)
 
 
 @pytest.fixture

@@ -17,9 +17,9 @@ from pgq_sql.worker._core._leases import Leases
 from pgq_sql.worker._core._listener import Listener
 from pgq_sql.worker._runners import _coroutines, _threads
 from pgq_sql.worker._services._reporter import Reporter
-from support.cli import pgq
-from support.servers import wait_until
-from support.workers import WAIT_TIMEOUT, messages, running
+from support.commands.cli import pgq
+from support.postgres.servers import wait_until
+from support.worker.workers import WAIT_TIMEOUT, messages, running
 
 QUEUE_OPTIONS = {"max_attempts": 1, "keep_done": timedelta(hours=1)}
 

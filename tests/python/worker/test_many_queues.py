@@ -19,9 +19,9 @@ from pgq_sql import (
 from pgq_sql.testing import drain
 from pgq_sql.worker._core._exchange import Exchange
 from pgq_sql.worker._core._prefetch import Prefetch
-from support.proxied_worker import Work, running_worker
-from support.servers import wait_until
-from support.workers import SECOND, WAIT_TIMEOUT, Record, messages, running
+from support.postgres.servers import wait_until
+from support.worker.proxied_worker import Work, running_worker
+from support.worker.workers import SECOND, WAIT_TIMEOUT, Record, messages, running
 
 QUEUE_OPTIONS = {"keep_done": timedelta(days=1), "max_payload": 100, "max_attempts": 2}
 QUICKLY = SECOND / 50

@@ -9,7 +9,8 @@ from datetime import timedelta
 import pytest
 
 from harness.load.retrying import Retrying
-from support.proxied_worker import (
+from support.postgres.servers import wait_until
+from support.worker.proxied_worker import (
     SETTLE,
     WAIT_TIMEOUT,
     Work,
@@ -19,8 +20,7 @@ from support.proxied_worker import (
     effects,
     running_worker,
 )
-from support.servers import wait_until
-from support.workers import NEVER, SECOND, listening, messages
+from support.worker.workers import NEVER, SECOND, listening, messages
 
 QUEUE_OPTIONS = {"visibility_timeout": 60 * SECOND}
 

@@ -15,7 +15,8 @@ from pgq_sql import (
     Retry,
     Snooze,
 )
-from support.proxied_worker import (
+from support.postgres.servers import wait_until
+from support.worker.proxied_worker import (
     WAIT_TIMEOUT,
     Work,
     all_done,
@@ -24,8 +25,7 @@ from support.proxied_worker import (
     effects,
     running_worker,
 )
-from support.servers import wait_until
-from support.workers import SECOND, states
+from support.worker.workers import SECOND, states
 
 QUEUE_OPTIONS = {"visibility_timeout": 60 * SECOND, "max_attempts": 3}
 

@@ -14,7 +14,8 @@ import pytest
 from pgq_sql._db import _socket_abort
 from pgq_sql.worker._runtime._call_timeout import CallTimeout, NoResponse
 from pgq_sql.worker._runtime._watchdog import Watchdog
-from support.proxied_worker import (
+from support.postgres.servers import wait_until
+from support.worker.proxied_worker import (
     SETTLE,
     WAIT_TIMEOUT,
     Work,
@@ -25,8 +26,7 @@ from support.proxied_worker import (
     restoring,
     running_worker,
 )
-from support.servers import wait_until
-from support.workers import NEVER, SECOND, listening, messages, set_timings
+from support.worker.workers import NEVER, SECOND, listening, messages, set_timings
 
 QUEUE_OPTIONS = {"visibility_timeout": 60 * SECOND}
 TCP_TIMEOUTS = {"connect_timeout": 2, "tcp_user_timeout": 2000, "keepalives_idle": 1}

@@ -9,10 +9,10 @@ from psycopg_pool import ConnectionPool
 
 from pgq_sql import Client, InvalidArgument
 from pgq_sql.outbox import Forwarder
-from support.cli import UNREACHABLE
-from support.install_methods import pgq
-from support.servers import wait_for_lock
-from support.sql import scalar
+from support.commands.cli import UNREACHABLE
+from support.install.install_methods import pgq
+from support.postgres.servers import wait_for_lock
+from support.postgres.sql import scalar
 
 
 @pytest.fixture(autouse=True)

@@ -21,9 +21,9 @@ from pgq_sql import (
 from pgq_sql._schema._install import migrate
 from pgq_sql.tasks import Tasks
 from pgq_sql.worker._core._exchange import Exchange
-from support.proxied_worker import Work, both, running_worker
-from support.servers import ROOT, wait_until
-from support.workers import (
+from support.postgres.servers import ROOT, wait_until
+from support.worker.proxied_worker import Work, both, running_worker
+from support.worker.workers import (
     SECOND,
     WAIT_TIMEOUT,
     Record,

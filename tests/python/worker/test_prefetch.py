@@ -10,9 +10,9 @@ from pgq_sql.worker._core import _prefetch
 from pgq_sql.worker._core._prefetch import Prefetch
 from pgq_sql.worker._runners._threads import ThreadRunner
 from pgq_sql.worker._runtime._watchdog import Bell
-from support.proxied_worker import Work, both, running_worker
-from support.servers import wait_until
-from support.workers import NEVER, WAIT_TIMEOUT, Record, running, set_timings, states
+from support.postgres.servers import wait_until
+from support.worker.proxied_worker import Work, both, running_worker
+from support.worker.workers import NEVER, WAIT_TIMEOUT, Record, running, set_timings, states
 
 
 @pytest.fixture

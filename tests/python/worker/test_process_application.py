@@ -8,10 +8,10 @@ import pytest
 
 from pgq_sql import Consumer, Report, Worker
 from pgq_sql.worker._process._loading import loader_for
-from support import middleware_app as app
-from support import process_app
-from support.install_methods import pgq
-from support.workers import SECOND
+from support.apps import middleware_app as app
+from support.apps import process_app
+from support.install.install_methods import pgq
+from support.worker.workers import SECOND
 
 QUEUE_OPTIONS = {"max_attempts": 1, "keep_done": 600 * SECOND}
 pytestmark = pytest.mark.full

@@ -8,8 +8,8 @@ from contextlib import contextmanager
 
 import pytest
 
-from support.servers import wait_until
-from support.workers import WAIT_TIMEOUT, states
+from support.postgres.servers import wait_until
+from support.worker.workers import WAIT_TIMEOUT, states
 
 QUEUE_OPTIONS = {"max_attempts": 1}
 pytestmark = pytest.mark.full

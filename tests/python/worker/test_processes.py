@@ -26,9 +26,9 @@ from pgq_sql import (
 )
 from pgq_sql.metrics import timed
 from pgq_sql.tracing import traced
-from support import process_app as app
-from support.servers import ROOT, wait_until
-from support.workers import SECOND, WAIT_TIMEOUT, force_prefetch, messages, running, states
+from support.apps import process_app as app
+from support.postgres.servers import ROOT, wait_until
+from support.worker.workers import SECOND, WAIT_TIMEOUT, force_prefetch, messages, running, states
 
 QUEUE_OPTIONS = {"max_attempts": 1, "keep_done": 600 * SECOND}
 slow = pytest.mark.slow
@@ -79,7 +79,9 @@ def python(*arguments):
             process.kill()
 
 
-cli = partial(python, "-m", "pgq_sql", "worker", "support.process_app:HANDLERS", "--processes=1")
+cli = partial(
+    python, "-m", "pgq_sql", "worker", "support.apps.process_app:HANDLERS", "--processes=1"
+)
 
 
 def test_outcomes_and_logs_reach_the_parent(client, conn, caplog):
@@ -225,7 +227,7 @@ import asyncio, os, time
 from datetime import timedelta
 from pgq_sql import *
 from psycopg_pool import *
-from support.process_app import coroutine, transaction
+from support.apps.process_app import coroutine, transaction
 DSN = os.environ["PGQ_DSN"]
 """
 SCRIPTS = {

@@ -8,8 +8,8 @@ from psycopg_pool import ConnectionPool
 
 from pgq_sql import BatchConsumer, Client, InvalidJson, Worker, testing
 from pgq_sql.tasks import Tasks, current_job
-from support.cli import pgq
-from support.servers import wait_until
+from support.commands.cli import pgq
+from support.postgres.servers import wait_until
 
 
 def test_each_job_of_a_batch_has_its_own_progress(client, database):

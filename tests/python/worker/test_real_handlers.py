@@ -7,8 +7,8 @@ from datetime import timedelta
 
 import pytest
 
-from support.servers import wait_until
-from support.workers import WAIT_TIMEOUT
+from support.postgres.servers import wait_until
+from support.worker.workers import WAIT_TIMEOUT
 
 HANDLERS = """
 import asyncio, multiprocessing, os, signal, time

@@ -11,9 +11,9 @@ import pytest
 
 from pgq_sql import AsyncClient, AsyncWorker, Client, Worker
 from pgq_sql.worker._core._session import OwnSession
-from support.cli import pgq, pgq_json
-from support.servers import wait_until
-from support.workers import WAIT_TIMEOUT, Gate, running, set_timings
+from support.commands.cli import pgq, pgq_json
+from support.postgres.servers import wait_until
+from support.worker.workers import WAIT_TIMEOUT, Gate, running, set_timings
 
 QUEUE_OPTIONS = {"max_attempts": 2}
 

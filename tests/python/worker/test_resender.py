@@ -9,8 +9,8 @@ import pytest
 from pgq_sql import Report, Worker
 from pgq_sql.worker._core import _dispatcher
 from pgq_sql.worker._core._exchange import Exchange
-from support.servers import wait_until
-from support.workers import SECOND, WAIT_TIMEOUT, Gate, running
+from support.postgres.servers import wait_until
+from support.worker.workers import SECOND, WAIT_TIMEOUT, Gate, running
 
 
 @pytest.fixture

@@ -8,8 +8,8 @@ import sys
 import threading
 
 from pgq_sql import AsyncClient, AsyncWorker, Report
-from support.servers import wait_until
-from support.workers import WAIT_TIMEOUT
+from support.postgres.servers import wait_until
+from support.worker.workers import WAIT_TIMEOUT
 
 FORKS = """
 import asyncio, os, signal, sys

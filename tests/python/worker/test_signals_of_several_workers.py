@@ -11,8 +11,8 @@ import pytest
 
 from pgq_sql import AsyncClient, AsyncWorker, Report, Worker
 from pgq_sql.worker._host import _signals
-from support.servers import wait_until
-from support.workers import SECOND, WAIT_TIMEOUT
+from support.postgres.servers import wait_until
+from support.worker.workers import SECOND, WAIT_TIMEOUT
 
 
 @pytest.fixture(autouse=True)

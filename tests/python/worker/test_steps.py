@@ -39,11 +39,11 @@ from pgq_sql.tracing import traced
 from pgq_sql.worker._core._exchange import Exchange
 from pgq_sql.worker._core._leases import Leases
 from pgq_sql.worker._steps._step_calls import StepCalls
-from support.consumers import run_async
-from support.servers import ROOT, wait_until
-from support.sql import scalar
-from support.step_app import async_order, order, record
-from support.workers import SECOND, WAIT_TIMEOUT, messages, running, states, steal
+from support.apps.step_app import async_order, order, record
+from support.postgres.servers import ROOT, wait_until
+from support.postgres.sql import scalar
+from support.schema.consumers import run_async
+from support.worker.workers import SECOND, WAIT_TIMEOUT, messages, running, states, steal
 
 QUEUE_OPTIONS = {"max_attempts": 3, "keep_done": 600 * SECOND}
 

@@ -10,7 +10,7 @@ from pgq_sql import Consumer, Worker
 from pgq_sql.testing import drain
 from pgq_sql.worker._core._messages import CLAIM_AGAIN, UNKNOWN_DELAY, Poll
 from pgq_sql.worker._core._polling import Queues
-from support.workers import Record
+from support.worker.workers import Record
 
 HOUR = timedelta(hours=1)
 

@@ -9,11 +9,11 @@ import pytest
 from psycopg.conninfo import conninfo_to_dict
 
 from pgq_sql import AsyncClient, AsyncWorker, Client, Worker
-from support.cli import pgq
-from support.pgbouncer import PROGRAM, Pgbouncer
-from support.servers import wait_until
-from support.upgrade import migrate
-from support.workers import NEVER, WAIT_TIMEOUT, Record, messages, running, set_timings
+from support.commands.cli import pgq
+from support.install.upgrade import migrate
+from support.postgres.pgbouncer import PROGRAM, Pgbouncer
+from support.postgres.servers import wait_until
+from support.worker.workers import NEVER, WAIT_TIMEOUT, Record, messages, running, set_timings
 
 HOUR = timedelta(hours=1)
 OFTEN = timedelta(milliseconds=20)

@@ -10,9 +10,9 @@ from pgq_sql import BatchConsumer, Client, Worker
 from pgq_sql._schema import _install
 from pgq_sql.tasks import Tasks
 from pgq_sql.worker._core._session import OwnSession
-from support.cli import pgq, pgq_json
-from support.servers import wait_until
-from support.workers import WAIT_TIMEOUT, running, set_timings
+from support.commands.cli import pgq, pgq_json
+from support.postgres.servers import wait_until
+from support.worker.workers import WAIT_TIMEOUT, running, set_timings
 
 QUEUE_OPTIONS = {"max_attempts": 2}
 

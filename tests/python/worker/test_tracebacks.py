@@ -12,7 +12,7 @@ import pytest
 from pgq_sql import BatchConsumer, Client, Retry, Worker, testing
 from pgq_sql._text._controls import CONTROLS
 from pgq_sql.worker._job._error_text import ERROR_LIMIT, describe
-from support import unusual_raisers
+from support.worker import unusual_raisers
 
 
 def error_text(error):

@@ -3,10 +3,10 @@
 from contextlib import suppress
 from datetime import timedelta
 
-from support import unusual_raisers
-from support.proxied_worker import WAIT_TIMEOUT, Work, both, running_worker
-from support.servers import wait_until
-from support.unusual_exceptions import HOUR
+from support.postgres.servers import wait_until
+from support.worker import unusual_raisers
+from support.worker.proxied_worker import WAIT_TIMEOUT, Work, both, running_worker
+from support.worker.unusual_exceptions import HOUR
 
 CASES = unusual_raisers.ALL
 

@@ -11,9 +11,9 @@ import pytest
 from pgq_sql._db._socket_abort import AbortableConnection
 from pgq_sql.worker._runtime._call_timeout import CallTimeout, NoResponse
 from pgq_sql.worker._runtime._watchdog import Bell, Watchdog
-from support.servers import wait_until
-from support.sql import scalar
-from support.workers import WAIT_TIMEOUT
+from support.postgres.servers import wait_until
+from support.postgres.sql import scalar
+from support.worker.workers import WAIT_TIMEOUT
 
 LOCKS = "select count(*) from pg_locks where relation = 't'::regclass and pid <> pg_backend_pid()"
 

@@ -9,8 +9,8 @@ import pytest
 
 import pgq_sql
 from pgq_sql import Client, Report, Worker
-from support.servers import wait_until
-from support.workers import (
+from support.postgres.servers import wait_until
+from support.worker.workers import (
     NEVER,
     SECOND,
     WAIT_TIMEOUT,

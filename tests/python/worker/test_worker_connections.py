@@ -16,8 +16,8 @@ from pgq_sql import AsyncClient, AsyncWorker, Client, Worker
 from pgq_sql._db._conninfo import options_for_dsn
 from pgq_sql.testing import async_drain
 from pgq_sql.worker._runtime._outage import MAX_CAUSES, Outage
-from support.servers import wait_until
-from support.workers import WAIT_TIMEOUT, Record, kill, listening, messages, running
+from support.postgres.servers import wait_until
+from support.worker.workers import WAIT_TIMEOUT, Record, kill, listening, messages, running
 
 RENAME = "select set_config('application_name', current_setting('application_name') || '!', false)"
 

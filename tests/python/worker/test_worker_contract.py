@@ -18,8 +18,8 @@ from pgq_sql import (
     Retry,
     Worker,
 )
-from support.consumers import EFFECTS, run_async
-from support.sql import scalar
+from support.postgres.sql import scalar
+from support.schema.consumers import EFFECTS, run_async
 
 WRITE = "insert into effects select 1"
 QUEUE_OPTIONS = {"max_attempts": 2}

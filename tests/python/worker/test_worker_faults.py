@@ -17,8 +17,8 @@ from pgq_sql.worker._runtime._log import log
 from pgq_sql.worker._runtime._outage import Outage
 from pgq_sql.worker._runtime._timings import TIMINGS
 from pgq_sql.worker._runtime._watchdog import Watchdog
-from support.servers import wait_until
-from support.workers import (
+from support.postgres.servers import wait_until
+from support.worker.workers import (
     NEVER,
     SECOND,
     WAIT_TIMEOUT,

@@ -9,9 +9,9 @@ import pytest
 
 from pgq_sql import AsyncClient, AsyncWorker, Client, Consumer, Report, Worker
 from pgq_sql.worker._core._exchange import Exchange
-from support.servers import wait_until
-from support.sql import scalar
-from support.workers import SECOND, WAIT_TIMEOUT, Gate, Record, messages, running
+from support.postgres.servers import wait_until
+from support.postgres.sql import scalar
+from support.worker.workers import SECOND, WAIT_TIMEOUT, Gate, Record, messages, running
 
 
 class TestPayloads:

@@ -9,8 +9,8 @@ import psycopg
 from pgq_sql import Client, Report, Worker
 from pgq_sql.worker._core._exchange import Exchange
 from pgq_sql.worker._core._leases import Leases
-from support.servers import wait_until
-from support.workers import (
+from support.postgres.servers import wait_until
+from support.worker.workers import (
     SECOND,
     WAIT_TIMEOUT,
     Gate,

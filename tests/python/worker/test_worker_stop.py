@@ -13,8 +13,8 @@ import pytest
 
 from pgq_sql import AsyncClient, AsyncWorker, Report, Worker
 from pgq_sql.worker._core._dispatcher import Dispatcher
-from support.servers import wait_until
-from support.workers import WAIT_TIMEOUT, Gate, Record, force_prefetch, running, states
+from support.postgres.servers import wait_until
+from support.worker.workers import WAIT_TIMEOUT, Gate, Record, force_prefetch, running, states
 
 
 @pytest.fixture

@@ -20,9 +20,9 @@ from pgq_sql import (
     Worker,
 )
 from pgq_sql.worker._job._claim import State
-from support.consumers import EFFECTS
-from support.sql import scalar
-from support.workers import messages
+from support.postgres.sql import scalar
+from support.schema.consumers import EFFECTS
+from support.worker.workers import messages
 
 JOBS = "select count(*) from pgq_sql.jobs"
 WRITE = "insert into effects select 1"

@@ -1,0 +1,1 @@
+"""Applications that tests start, or that child processes import."""

@@ -1,0 +1,1 @@
+"""Installs, upgrades and restores the schema, also that of earlier releases."""

@@ -1,0 +1,68 @@
+"""Support for the upgrade tests: databases at older releases, and migration scripts."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from contextlib import contextmanager
+from functools import cache
+from typing import Any
+
+import psycopg
+import pytest
+
+from pgq_sql._schema import _install, _releases
+from support.install.install_methods import NEWEST, pgq
+from support.postgres.servers import Server
+
+Connection = psycopg.Connection[Any]
+
+OLDER = _releases.path()[1:-1]
+"""The releases before the newest one."""
+
+PREVIOUS = OLDER[-1]
+
+RETIRED = [key.name for key in _releases.retired(NEWEST) if key.kind == "function"]
+"""The functions that the newest release has only for running calls of the previous one."""
+
+
+def release_cases(first, *others):
+    """Return test parameters for releases. CI repeats only the first on a second server.
+
+    An upgrade from the oldest release runs the statements of all later ones.
+    """
+    return [first, *(pytest.param(release, marks=pytest.mark.one_version) for release in others)]
+
+
+@cache
+def script(start: str, end: str) -> bytes:
+    """Return the output of `pgq sql` without its final COMMIT."""
+    text = pgq(None, "sql", "--from", start, "--to", end).out.rstrip()
+    assert text.endswith("commit;")
+    return text.removesuffix("commit;").encode()
+
+
+def migrate(conn: Connection, end: str = NEWEST) -> None:
+    """Run the migration script on an autocommit connection, and commit it."""
+    conn.execute(script(_install.installed(conn), end))
+    conn.commit()
+
+
+@contextmanager
+def installed(server: Server, release: str, setup: str = "") -> Iterator[str]:
+    """Create a database at `release`, run `setup` in it, and yield its name."""
+    with server.database(prefix="pgq_template") as name:
+        with psycopg.connect(server.dsn(name, server.owner), autocommit=True) as conn:
+            migrate(conn, release)
+            conn.execute(f"set search_path = pgq_sql; {setup}".encode())
+        yield name
+
+
+def column(conn: Connection, query: str, *values: object) -> list[Any]:
+    """Return the first column of every row."""
+    return [row[0] for row in conn.execute(query.encode(), values or None)]
+
+
+def value(conn: Connection, query: str, *values: object) -> Any:
+    """Return the first column of the only row."""
+    (only,) = column(conn, query, *values)
+    return only

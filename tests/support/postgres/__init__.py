@@ -1,0 +1,1 @@
+"""The server under test, and what stands between it and a client."""

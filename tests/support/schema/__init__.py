@@ -1,0 +1,1 @@
+"""Inspects, measures and changes an installed schema."""
