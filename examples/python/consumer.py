@@ -110,7 +110,11 @@ if __name__ == "__main__":
     with client, psycopg.connect(DSN, autocommit=True) as session:
         consume(session)
         deadline = time.monotonic() + DRAIN_MS / 1000
-        for cancelled, job_thread in running.copy().items():
+        signal.signal(signal.SIGINT, signal.SIG_DFL)  # a second Ctrl-C ends the process
+        unfinished = running.copy()
+        for job_thread in unfinished.values():
             job_thread.join(deadline - time.monotonic())
+        for cancelled in unfinished:
             cancelled.set()
+        for job_thread in unfinished.values():
             job_thread.join()

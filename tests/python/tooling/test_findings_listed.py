@@ -5,15 +5,15 @@ import re
 from support.postgres.servers import ROOT
 
 PROVOKED_BY = {
-    "sql/doctor.sql": (
+    "sql/doctor/doctor.sql": (
         *("backlog", "paused with jobs waiting", "nobody sweeps", "open producer"),
         "autovacuum is off",
     ),
-    "sql/held_groups.sql": ("paused group", "group backlog"),
-    "sql/monitor.sql": ("no live worker", "stalled worker", "backlog above threshold"),
-    "sql/schedule.sql": ("schedule fails", "nobody makes the jobs of schedules"),
-    "sql/substates.sql": ("jobs keep failing",),
-    "sql/storage.sql": ("mixed storage", "few job ids left"),
+    "sql/groups/held_groups.sql": ("paused group", "group backlog"),
+    "sql/inspect/monitor.sql": ("no live worker", "stalled worker", "backlog above threshold"),
+    "sql/schedule/schedule.sql": ("schedule fails", "nobody makes the jobs of schedules"),
+    "sql/inspect/substates.sql": ("jobs keep failing",),
+    "sql/install/storage.sql": ("mixed storage", "few job ids left"),
     "python/cli/test_cli_doctor.py": (
         *("function changed", "does not fit", "clocks differ", "no notifications"),
     ),
