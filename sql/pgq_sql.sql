@@ -33552,16 +33552,74 @@ $$;
 
 comment on function _limited_until is 'Private: returns when rate_limit and max_running next allow a start, if no lease is settled or renewed. The result is null or in the past if they allow one now.';
 
+-- _next_claim: tells a consumer that has just claimed from a queue when to claim again.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  outcome and run_at are as in settle_and_claim, and delay_ms as in claim_delay_ms.
+--         Limits delay jobs but not schedule ticks, which a claim enqueues even at a limit.
+--         A job can be due although the claim was empty, for example while another transaction
+--         locks it. The delay is then 50, so that the consumer does not claim in a tight loop.
+--         Dependents whose unpark is deferred have that delay too.
+--         The outcome is `again` only once after each claim that made progress, for the same
+--         reason. The session settings of _record_progress and _maintain_queue show that.
+create or replace function _next_claim(
+  target queue,
+  out outcome text,
+  out run_at timestamptz,
+  out delay_ms numeric
+)
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  progress constant text := _setting_name('progress') || '_' || target.id;
+  tended constant text := _setting_name('tended') || '_' || target.id;
+  stopped_early boolean := current_setting(tended, true) = '0';
+  deferred boolean;
+  due timestamptz;
+begin
+  if stopped_early then
+    perform set_config(tended, '', false);
+  else
+    run_at := next_run_at(target.name);
+    deferred := exists (
+      select from passed_over p
+      where p.queue_id = target.id and p.job_id is not null and not target.paused);
+    due := least(run_at, case when deferred then _now() end);
+    if due is not null and coalesce(target.max_running, target.rate_limit) is not null then
+      due := least(greatest(due, _limited_until(target)), _next_due(target));
+    end if;
+    delay_ms := ceil(1000 * (extract(epoch from due) - extract(epoch from _now())));
+    if current_setting(progress, true) = 'on' then
+      perform set_config(progress, '', false);
+      stopped_early := delay_ms <= 0;
+    end if;
+  end if;
+
+  if stopped_early then
+    outcome := 'again';
+    run_at := null;
+    delay_ms := 1;
+  elsif run_at <= _now() then
+    outcome := 'blocked';
+    run_at := case when delay_ms > 0 and due < 'infinity' then due end;
+  else
+    outcome := case when deferred or not target.notify then 'poll' else 'idle' end;
+  end if;
+  if delay_ms <= 0 then
+    delay_ms := 50;
+  end if;
+end
+$$;
+
+comment on function _next_claim is 'Private: tells a consumer that has just claimed from a queue when to claim again.';
+
 -- claim_delay_ms: returns how many milliseconds a consumer should sleep after an empty claim.
 --
 -- Locks:  none.
 -- Raises: JQ001 if the queue does not exist; 22023 if it is null, or max_ms is null or below 1.
--- Notes:  Limits delay jobs but not schedule ticks, which a claim enqueues even at a limit.
---         A job can be due although the claim was empty, for example while another transaction
---         locks it. The result is then 50, so that the consumer does not claim in a tight loop.
---         Dependents whose unpark is deferred also count as due.
---         It is 1 only once after each claim that made progress, for the same reason. The session
---         settings of _record_progress and _maintain_queue show that.
 create or replace function claim_delay_ms(queue text, max_ms integer default 1000)
 returns integer
 language plpgsql
@@ -33570,12 +33628,7 @@ security definer
 set search_path from current
 as $$
 declare
-  target queue;
   polled record;
-  due timestamptz;
-  remaining numeric;
-  progress text;
-  tended text;
 begin
   if max_ms is null or max_ms < 1 then
     raise exception 'max_ms must be at least 1'
@@ -33594,26 +33647,7 @@ begin
     return max_ms;
   end if;
 
-  target := _find_queue(queue);
-  progress := _setting_name('progress') || '_' || target.id;
-  tended := _setting_name('tended') || '_' || target.id;
-  if current_setting(tended, true) = '0' then
-    perform set_config(tended, '', false);
-    return 1;
-  end if;
-  due := least(next_run_at(queue), (
-    select _now() from passed_over p
-    where p.queue_id = target.id and p.job_id is not null and not target.paused
-    limit 1));
-  if due is not null and coalesce(target.max_running, target.rate_limit) is not null then
-    due := least(greatest(due, _limited_until(target)), _next_due(target));
-  end if;
-  remaining := ceil(1000 * (extract(epoch from due) - extract(epoch from _now())));
-  if current_setting(progress, true) = 'on' then
-    perform set_config(progress, '', false);
-    remaining := case when remaining <= 0 then 1 else remaining end;
-  end if;
-  return least(case when remaining <= 0 then 50 else remaining end, max_ms)::integer;
+  return least((_next_claim(_find_queue(queue))).delay_ms, max_ms)::integer;
 end
 $$;
 
@@ -34993,7 +35027,16 @@ declare
   size integer;
   taken integer;
   max_updates bigint;
+  with_next_claim boolean;
+  next_claim record;
 begin
+  if options -> 'next_claim' is not null then
+    if jsonb_typeof(options -> 'next_claim') <> 'boolean' then
+      raise exception 'next_claim must be true or false' using errcode = '22023';
+    end if;
+    with_next_claim := options -> 'next_claim' = 'true';
+    options := options - 'next_claim';
+  end if;
   if num_nonnulls(actions, results, errors, delays, resent, error_details, keep_dones) > 0 then
     if keep_dones is not null then
       perform _set_keep_done(job_ids, tokens, keep_dones, actions);
@@ -35017,7 +35060,6 @@ begin
   then
     return query
     select 'claimed', 1::bigint, c.* from claim(queues[1], worker, n, visibility_timeout) c;
-    return;
   elsif queues = array[queues[1]] and strpos(queues[1] collate "C", '*') = 0
     and num_nonnulls(limits, by_group) = 0 and options = '{}' and n > 0
   then
@@ -35026,66 +35068,80 @@ begin
     return query
     select 'claimed', 1::bigint, c.* from claim(queues[1], worker, n, visibility_timeout) c;
     perform set_config(_setting_name('max_bytes'), '', true);
-    return;
-  end if;
-
-  perform _check_queue_list(queues, limits, by_group), _check_options(options);
-  several := cardinality(queues) > 1 or strpos(queues[1] collate "C", '*') > 0;
-  if several then
-    perform set_config(_setting_name('locks_left'), '500', true);
-    max_updates := pg_stat_get_xact_tuples_updated('job'::regclass) + 5000;
-  end if;
-  for i in 1..cardinality(queues) loop
-    wanted := greatest(least(coalesce(n, 0), limits[i]), 0);
-    continue when wanted = 0;
-    if max_bytes is not null and (limits is not null or i = 1) then
-      perform set_config(_setting_name('max_bytes'), greatest(max_bytes, 0)::text, true);
+  else
+    perform _check_queue_list(queues, limits, by_group), _check_options(options);
+    several := cardinality(queues) > 1 or strpos(queues[1] collate "C", '*') > 0;
+    if several then
+      perform set_config(_setting_name('locks_left'), '500', true);
+      max_updates := pg_stat_get_xact_tuples_updated('job'::regclass) + 5000;
     end if;
-    is_pattern := strpos(queues[i] collate "C", '*') > 0;
-    names := array[queues[i]];
-    if is_pattern then
-      names := array(
-        select p.queue from poll_queues(names) p where p.due_in = '0' order by random());
-    end if;
-    foreach listed in array names loop
-      exit when wanted = 0 or _max_bytes() < 0;
-      size := wanted;
-      if several then
-        if _locks_left() <= 0 or pg_stat_get_xact_tuples_updated('job'::regclass) > max_updates then
-          perform _record_progress(q.id)
-          from queue q where q.name = listed collate "C" and q.current;
-          continue;
-        end if;
-        if limits is not null and by_group[i] is not true then
-          size := _within_lock_share(listed, wanted, cardinality(queues) - i + 1);
-        end if;
+    for i in 1..cardinality(queues) loop
+      wanted := greatest(least(coalesce(n, 0), limits[i]), 0);
+      continue when wanted = 0;
+      if max_bytes is not null and (limits is not null or i = 1) then
+        perform set_config(_setting_name('max_bytes'), greatest(max_bytes, 0)::text, true);
       end if;
-      taken := 0;
+      is_pattern := strpos(queues[i] collate "C", '*') > 0;
+      names := array[queues[i]];
       if is_pattern then
-        begin
-          -- test point: claim matched queue
+        names := array(
+          select p.queue from poll_queues(names) p where p.due_in = '0' order by random());
+      end if;
+      foreach listed in array names loop
+        exit when wanted = 0 or _max_bytes() < 0;
+        size := wanted;
+        if several then
+          if _locks_left() <= 0 or pg_stat_get_xact_tuples_updated('job'::regclass) > max_updates
+          then
+            perform _record_progress(q.id)
+            from queue q where q.name = listed collate "C" and q.current;
+            continue;
+          end if;
+          if limits is not null and by_group[i] is not true then
+            size := _within_lock_share(listed, wanted, cardinality(queues) - i + 1);
+          end if;
+        end if;
+        taken := 0;
+        if is_pattern then
+          begin
+            -- test point: claim matched queue
+            return query
+            select 'claimed', i::bigint, c.*
+            from _claim_within_bytes(
+              listed, worker, size, visibility_timeout, by_group[i], max_bytes is not null) c;
+            get diagnostics taken = row_count;
+          exception when sqlstate 'JQ001' then
+            null;
+          end;
+        else
           return query
           select 'claimed', i::bigint, c.*
-          from _claim_within_bytes(
-            listed, worker, size, visibility_timeout, by_group[i], max_bytes is not null) c;
+          from _claim_within_bytes(listed, worker, size, visibility_timeout, by_group[i],
+            max_bytes is not null and limits is null and i < cardinality(queues)) c;
           get diagnostics taken = row_count;
-        exception when sqlstate 'JQ001' then
-          null;
-        end;
-      else
-        return query
-        select 'claimed', i::bigint, c.*
-        from _claim_within_bytes(listed, worker, size, visibility_timeout, by_group[i],
-          max_bytes is not null and limits is null and i < cardinality(queues)) c;
-        get diagnostics taken = row_count;
-      end if;
-      n := n - taken;
-      max_updates := max_updates + taken;
-      wanted := case when by_group[i] and taken > 0 then 0 else wanted - taken end;
+        end if;
+        n := n - taken;
+        max_updates := max_updates + taken;
+        wanted := case when by_group[i] and taken > 0 then 0 else wanted - taken end;
+      end loop;
     end loop;
-  end loop;
-  perform set_config(_setting_name('max_bytes'), '', true),
-    set_config(_setting_name('locks_left'), '', true);
+    perform set_config(_setting_name('max_bytes'), '', true),
+      set_config(_setting_name('locks_left'), '', true);
+  end if;
+
+  if with_next_claim then
+    job_id := null;
+    for i in 1..cardinality(queues) loop
+      queue := queues[i];
+      continue when strpos(queue collate "C", '*') > 0 or array_position(queues, queue) < i;
+      next_claim := _next_claim(_find_queue(queue));
+      outcome := next_claim.outcome;
+      ordinal := i::bigint;
+      run_at := next_claim.run_at;
+      observed_at := _now();
+      return next;
+    end loop;
+  end if;
 end
 $$;
 
@@ -35100,6 +35156,16 @@ their element of `queues`, and the columns of `claim`.
 The arrays from `tokens` to `resent`, `error_details` and `keep_dones` have one element per job.
 `limits` and `by_group` have one per element of `queues`. All queues share one limit on locks and
 maintenance, so after an empty result, sleep only for the time that `claim_delay_ms` returns.
+
+With the option `next_claim`, the result instead ends with a row for each queue that `queues` names.
+It has the queue's first `ordinal`, `queue`, `observed_at`, and one of these outcomes:
+
+* `idle`: no job is due before `run_at`, which is null if none is pending. An idle consumer gets a
+  notification if that changes; see `wait_begin`.
+* `poll`: the same, but it may get none, for example because the queue has `notify` off.
+* `blocked`: a job is due. If a limit of the queue delays it, `run_at` is when it may start.
+  Otherwise claim again at once if you got all the jobs that you asked for, or else in 50 ms.
+* `again`: the claim stopped at a limit on its work. Claim again at once.
 
 Arguments:
   queues: Queue names, which are tried in order. A name with `*`, which stands for any characters,
@@ -35124,7 +35190,10 @@ Arguments:
   error_details: A JSON value of up to 8 kB for each failure, which appears in `job_errors`.
     A larger value becomes `{"omitted_bytes": N}`.
   keep_dones: How long each acked job is kept, as in `ack_and_keep`.
-  options: Reserved. Any key raises JQ005.
+  options: A JSON object.
+
+Options:
+  next_claim: If true, also returns when to claim again. Requires schema release 0005.
 
 Errors: JQ001, JQ005, 22023; 25001 as in `claim`.
 

@@ -17,6 +17,7 @@ from psycopg.conninfo import conninfo_to_dict
 from harness.mutation.mutations import install_mutant, named
 from pgq_sql import Client
 from pgq_sql.worker._services._sweeper import Sweeper
+from pgq_sql.worker._steps import _waits  # noqa: F401  # or it would load within a short timeout
 from support import targets
 from support.fixtures import CHOICE, LABEL, dbname_of, no_session_left
 from support.postgres.cluster import routed_cluster, server_with_plproxy

@@ -43,6 +43,8 @@ class TaskLibrary:
 
 
 OURS = TaskLibrary("pgq_sql", "pgq_sql", "pgq_app", 25_000)
+OURS_ASYNC = replace(OURS, name="AsyncWorker", app="pgq_async_app")
+LOOP = replace(OURS, name="a psycopg loop", app="loop_app")
 CELERY = TaskLibrary("Celery", "celery", "celery_app", 2500, on_redis=True)
 DRAMATIQ = TaskLibrary("Dramatiq", "dramatiq", "dramatiq_app", 6000, on_redis=True)
 PEERS = [
@@ -79,7 +81,13 @@ class TaskQueue:
     """A library's own database or Redis server, with a producer. `stack` ends all of them."""
 
     def __init__(
-        self, stack: ExitStack, server: Server, library: TaskLibrary, jobs: int, sleep: float = 0
+        self,
+        stack: ExitStack,
+        server: Server,
+        library: TaskLibrary,
+        jobs: int,
+        sleep: float = 0,
+        workers: int = 1,
     ) -> None:
         """Prepare for `jobs` numbered jobs, whose handler sleeps for `sleep` seconds."""
         self.library = library
@@ -90,7 +98,7 @@ class TaskQueue:
             redis = redis_server.temporary_redis(synced=library.synced_redis)
             url, self._server_pid = stack.enter_context(redis)
         else:
-            schema = our_schema() if library is OURS else ""
+            schema = our_schema() if library.distribution == OURS.distribution else ""
             self._database = stack.enter_context(server.database(schema))
             url = self._database.dsn
             with self._database.connect() as conn:
@@ -103,6 +111,7 @@ class TaskQueue:
             "BENCH_URL": url,
             "BENCH_STARTS": str(path),
             "BENCH_SLEEP": str(sleep),
+            "BENCH_PROCESSES": str(workers),
         }
         self.producer = self.start()
 
@@ -141,22 +150,28 @@ class TaskQueue:
 
     def cpu_seconds(self) -> float:
         """Return the CPU time of the server, the producer, the workers and their descendants."""
-        children, ticks = defaultdict[int, list[int]](list), {}
+        children, seconds = defaultdict[int, list[int]](list), {}
         for pid in (int(name) for name in os.listdir("/proc") if name.isdigit()):
-            with suppress(FileNotFoundError, ProcessLookupError):
+            with suppress(OSError):
                 fields = _stat(pid)
+                ended_children = sum(map(int, fields[13:15])) / os.sysconf("SC_CLK_TCK")
+                seconds[pid] = time.clock_gettime(_cpu_clock(pid)) + ended_children
                 children[int(fields[1])].append(pid)
-                ticks[pid] = sum(map(int, fields[11:15]))  # Includes the children that ended.
         pids = [self._server_pid, *(process.popen.pid for process in self._processes)]
         for pid in pids:
             pids.extend(children[pid])
-        return sum(ticks[pid] for pid in pids) / os.sysconf("SC_CLK_TCK")
+        return sum(seconds[pid] for pid in pids)
 
 
 def send(process: Process, *command: object) -> None:
     """Send one of the commands of task_apps/__main__.py."""
     assert process.popen.stdin
     process.popen.stdin.write(f"{' '.join(map(str, command))}\n".encode())
+
+
+def _cpu_clock(pid: int) -> int:
+    """Return what clock_getcpuclockid does on Linux. /proc counts only hundredths of a second."""
+    return ~pid << 3 | 2
 
 
 def _stat(pid: int) -> list[bytes]:

@@ -25,12 +25,13 @@ class Line:
 Measured = dict[Line, list[Comparison]]
 """The lines of a table that have stored values."""
 
-NO_OP_TASKS = Line("Run no-op tasks", "task-worker", "no-op tasks")
+STEADY = Line("CPU time per job at 5 jobs/s ↓", "steady", "Worker, 5 jobs/s: CPU time per job")
+NO_OP_TASKS = Line("Empty a backlog of no-op tasks", "task-worker", "no-op tasks")
 TASK_ENQUEUE = Line("Enqueue one task", "task-enqueue", "enqueue of a task")
 LIFE = Line("Enqueue, claim and ack 1 job", "life-1", "enqueue, claim and ack of 1")
 
 TASK_PEERS = ["procrastinate", "Celery", "synced Celery", "Dramatiq", "synced Dramatiq"]
-HEADLINES = {NO_OP_TASKS: TASK_PEERS, TASK_ENQUEUE: TASK_PEERS, LIFE: ["pgmq"]}
+HEADLINES = {STEADY: TASK_PEERS, NO_OP_TASKS: TASK_PEERS, TASK_ENQUEUE: TASK_PEERS, LIFE: ["pgmq"]}
 """The README's lines, and the libraries that it compares with."""
 
 TABLES = {
@@ -41,6 +42,16 @@ TABLES = {
             Line(f"Under load: {work}", "task-latency", f"1,000 tasks/s offered: {work}")
             for work in ("achieved rate", "latency p50", "latency p99", "CPU time per job")
         ),
+    ],
+    "steady": [
+        Line(f"{label}, {rate} jobs/s: {work}", scenario, f"{worker}, {rate} jobs/s: {work}")
+        for label, scenario, worker in (
+            ("`Worker`", "steady", "Worker"),
+            ("`AsyncWorker`", "steady", "AsyncWorker"),
+            ("8 workers", "steady-8", "Worker"),
+        )
+        for work in ("CPU time per job", "latency p50")
+        for rate in (5, 50, 200)
     ],
     "pgmq": [
         LIFE,

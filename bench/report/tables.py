@@ -76,7 +76,7 @@ def headlines(lines: Measured) -> str:
         _cells(line.label, ", ".join(f"{ratio(row.ratio)} {TIMES} {row.peer}" for row in rows))
         for line, rows in lines.items()
     )
-    return _table(["Work", "Throughput"], [], body)
+    return _table(["Work", "Ratio"], [], body)
 
 
 def _ratio(row: Comparison) -> str:

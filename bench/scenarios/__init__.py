@@ -15,6 +15,7 @@ from bench.scenarios import (
     resources,
     router,
     snapshot,
+    steady,
     steps,
     storage,
     task_cpu,
@@ -27,6 +28,7 @@ from bench.scenarios import (
 
 SCENARIOS = [
     *tasks.SCENARIOS,
+    *steady.SCENARIOS,
     *life.SCENARIOS,
     *calls.SCENARIOS,
     *claimers.SCENARIOS,

@@ -83,7 +83,7 @@ def latency(server: Server, scale: float) -> Round:
 def _latency(server: Server, library: TaskLibrary, scale: float) -> Round:
     offered = max(WARM_UP, round(RATE * SECONDS * scale))
     with ExitStack() as stack:
-        queue = TaskQueue(stack, server, library, WARM_UP + offered, SLEEP)
+        queue = TaskQueue(stack, server, library, WARM_UP + offered, SLEEP, workers=2)
         workers = queue.start()
         queue.ask("install")
         queue.ask("fork_producers")

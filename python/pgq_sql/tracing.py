@@ -47,7 +47,6 @@ from ._addon_support._decorators import HandlerT, Work, jobs_of, wrap_handler
 from ._db._caller_transaction import AsyncJoinable, Joinable
 from ._text._task_names import shown_task
 from .client._internal import Row
-from .worker._job._error_text import with_causes
 from .worker._job._outcomes import consists_of, deciding_member, members
 
 # The traced SQL functions, and the argument (or key of a tree's root) with the destination.
@@ -282,6 +281,8 @@ def _record_error(
     except BaseException:
         # str(error) can raise, and that must not replace the handler's exception.
         text = "(message unavailable)"
+    from .worker._job._error_text import with_causes  # only now, so that producers start faster
+
     span.set_status(Status(StatusCode.ERROR, with_causes(text, error)))
 
 

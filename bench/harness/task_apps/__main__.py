@@ -102,6 +102,13 @@ class Commands:
         self._pool.map(enqueue_share, [range(number, stop, PRODUCERS) for number in reached], 1)
         return stop
 
+    def offer_at(self, first: int, *times: float) -> float:
+        """Enqueue a job at each monotonic time, or later. The first has the number `first`."""
+        for number, due in enumerate(times, first):
+            time.sleep(max(0, due - time.monotonic()))
+            APP.enqueue(number)
+        return first + len(times)
+
     def work(self) -> float:
         """Run the worker processes, until one of them or the standard input ends."""
         workers = [FORK.Process(target=APP.work) for _ in range(APP.PROCESSES)]

@@ -15,7 +15,7 @@ SLEEP = float(os.environ["BENCH_SLEEP"])
 STARTS = open_starts(Path(os.environ["BENCH_STARTS"]))
 ADDRESS = "customer@example.com"
 """The second argument of every call."""
-PROCESSES = 2 if SLEEP else 1
+PROCESSES = int(os.environ["BENCH_PROCESSES"])
 SLOTS = 16
 """The concurrency of each worker process, if the handler sleeps."""
 

@@ -242,9 +242,8 @@ class Worker(_Worker):
     stored with the job. The worker renews the lease while the handler runs, and sets `job.lost` if
     the lease is lost.
 
-    The worker finds jobs through LISTEN and by polling. It polls an empty queue after a few
-    milliseconds at first, and backs off to `poll_interval`. It keeps running through database
-    failures.
+    The worker finds jobs through LISTEN and by polling. The pause between the polls of an empty
+    queue grows to `poll_interval`. The worker keeps running through database failures.
 
     `prefetch` limits the work claimed ahead of the threads; the worker prefetches only when
     handlers are fast. `worker` is the label stored with each claim. `drain_timeout` is the time

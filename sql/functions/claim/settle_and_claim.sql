@@ -63,7 +63,16 @@ declare
   size integer;
   taken integer;
   max_updates bigint;
+  with_next_claim boolean;
+  next_claim record;
 begin
+  if options -> 'next_claim' is not null then
+    if jsonb_typeof(options -> 'next_claim') <> 'boolean' then
+      raise exception 'next_claim must be true or false' using errcode = '22023';
+    end if;
+    with_next_claim := options -> 'next_claim' = 'true';
+    options := options - 'next_claim';
+  end if;
   if num_nonnulls(actions, results, errors, delays, resent, error_details, keep_dones) > 0 then
     if keep_dones is not null then
       perform _set_keep_done(job_ids, tokens, keep_dones, actions);
@@ -87,7 +96,6 @@ begin
   then
     return query
     select 'claimed', 1::bigint, c.* from claim(queues[1], worker, n, visibility_timeout) c;
-    return;
   elsif queues = array[queues[1]] and strpos(queues[1] collate "C", '*') = 0
     and num_nonnulls(limits, by_group) = 0 and options = '{}' and n > 0
   then
@@ -96,66 +104,80 @@ begin
     return query
     select 'claimed', 1::bigint, c.* from claim(queues[1], worker, n, visibility_timeout) c;
     perform set_config(_setting_name('max_bytes'), '', true);
-    return;
-  end if;
-
-  perform _check_queue_list(queues, limits, by_group), _check_options(options);
-  several := cardinality(queues) > 1 or strpos(queues[1] collate "C", '*') > 0;
-  if several then
-    perform set_config(_setting_name('locks_left'), '500', true);
-    max_updates := pg_stat_get_xact_tuples_updated('job'::regclass) + 5000;
-  end if;
-  for i in 1..cardinality(queues) loop
-    wanted := greatest(least(coalesce(n, 0), limits[i]), 0);
-    continue when wanted = 0;
-    if max_bytes is not null and (limits is not null or i = 1) then
-      perform set_config(_setting_name('max_bytes'), greatest(max_bytes, 0)::text, true);
+  else
+    perform _check_queue_list(queues, limits, by_group), _check_options(options);
+    several := cardinality(queues) > 1 or strpos(queues[1] collate "C", '*') > 0;
+    if several then
+      perform set_config(_setting_name('locks_left'), '500', true);
+      max_updates := pg_stat_get_xact_tuples_updated('job'::regclass) + 5000;
     end if;
-    is_pattern := strpos(queues[i] collate "C", '*') > 0;
-    names := array[queues[i]];
-    if is_pattern then
-      names := array(
-        select p.queue from poll_queues(names) p where p.due_in = '0' order by random());
-    end if;
-    foreach listed in array names loop
-      exit when wanted = 0 or _max_bytes() < 0;
-      size := wanted;
-      if several then
-        if _locks_left() <= 0 or pg_stat_get_xact_tuples_updated('job'::regclass) > max_updates then
-          perform _record_progress(q.id)
-          from queue q where q.name = listed collate "C" and q.current;
-          continue;
-        end if;
-        if limits is not null and by_group[i] is not true then
-          size := _within_lock_share(listed, wanted, cardinality(queues) - i + 1);
-        end if;
+    for i in 1..cardinality(queues) loop
+      wanted := greatest(least(coalesce(n, 0), limits[i]), 0);
+      continue when wanted = 0;
+      if max_bytes is not null and (limits is not null or i = 1) then
+        perform set_config(_setting_name('max_bytes'), greatest(max_bytes, 0)::text, true);
       end if;
-      taken := 0;
+      is_pattern := strpos(queues[i] collate "C", '*') > 0;
+      names := array[queues[i]];
       if is_pattern then
-        begin
-          -- test point: claim matched queue
+        names := array(
+          select p.queue from poll_queues(names) p where p.due_in = '0' order by random());
+      end if;
+      foreach listed in array names loop
+        exit when wanted = 0 or _max_bytes() < 0;
+        size := wanted;
+        if several then
+          if _locks_left() <= 0 or pg_stat_get_xact_tuples_updated('job'::regclass) > max_updates
+          then
+            perform _record_progress(q.id)
+            from queue q where q.name = listed collate "C" and q.current;
+            continue;
+          end if;
+          if limits is not null and by_group[i] is not true then
+            size := _within_lock_share(listed, wanted, cardinality(queues) - i + 1);
+          end if;
+        end if;
+        taken := 0;
+        if is_pattern then
+          begin
+            -- test point: claim matched queue
+            return query
+            select 'claimed', i::bigint, c.*
+            from _claim_within_bytes(
+              listed, worker, size, visibility_timeout, by_group[i], max_bytes is not null) c;
+            get diagnostics taken = row_count;
+          exception when sqlstate 'JQ001' then
+            null;
+          end;
+        else
           return query
           select 'claimed', i::bigint, c.*
-          from _claim_within_bytes(
-            listed, worker, size, visibility_timeout, by_group[i], max_bytes is not null) c;
+          from _claim_within_bytes(listed, worker, size, visibility_timeout, by_group[i],
+            max_bytes is not null and limits is null and i < cardinality(queues)) c;
           get diagnostics taken = row_count;
-        exception when sqlstate 'JQ001' then
-          null;
-        end;
-      else
-        return query
-        select 'claimed', i::bigint, c.*
-        from _claim_within_bytes(listed, worker, size, visibility_timeout, by_group[i],
-          max_bytes is not null and limits is null and i < cardinality(queues)) c;
-        get diagnostics taken = row_count;
-      end if;
-      n := n - taken;
-      max_updates := max_updates + taken;
-      wanted := case when by_group[i] and taken > 0 then 0 else wanted - taken end;
+        end if;
+        n := n - taken;
+        max_updates := max_updates + taken;
+        wanted := case when by_group[i] and taken > 0 then 0 else wanted - taken end;
+      end loop;
     end loop;
-  end loop;
-  perform set_config(_setting_name('max_bytes'), '', true),
-    set_config(_setting_name('locks_left'), '', true);
+    perform set_config(_setting_name('max_bytes'), '', true),
+      set_config(_setting_name('locks_left'), '', true);
+  end if;
+
+  if with_next_claim then
+    job_id := null;
+    for i in 1..cardinality(queues) loop
+      queue := queues[i];
+      continue when strpos(queue collate "C", '*') > 0 or array_position(queues, queue) < i;
+      next_claim := _next_claim(_find_queue(queue));
+      outcome := next_claim.outcome;
+      ordinal := i::bigint;
+      run_at := next_claim.run_at;
+      observed_at := _now();
+      return next;
+    end loop;
+  end if;
 end
 $$;
 
@@ -170,6 +192,16 @@ their element of `queues`, and the columns of `claim`.
 The arrays from `tokens` to `resent`, `error_details` and `keep_dones` have one element per job.
 `limits` and `by_group` have one per element of `queues`. All queues share one limit on locks and
 maintenance, so after an empty result, sleep only for the time that `claim_delay_ms` returns.
+
+With the option `next_claim`, the result instead ends with a row for each queue that `queues` names.
+It has the queue's first `ordinal`, `queue`, `observed_at`, and one of these outcomes:
+
+* `idle`: no job is due before `run_at`, which is null if none is pending. An idle consumer gets a
+  notification if that changes; see `wait_begin`.
+* `poll`: the same, but it may get none, for example because the queue has `notify` off.
+* `blocked`: a job is due. If a limit of the queue delays it, `run_at` is when it may start.
+  Otherwise claim again at once if you got all the jobs that you asked for, or else in 50 ms.
+* `again`: the claim stopped at a limit on its work. Claim again at once.
 
 Arguments:
   queues: Queue names, which are tried in order. A name with `*`, which stands for any characters,
@@ -194,7 +226,10 @@ Arguments:
   error_details: A JSON value of up to 8 kB for each failure, which appears in `job_errors`.
     A larger value becomes `{"omitted_bytes": N}`.
   keep_dones: How long each acked job is kept, as in `ack_and_keep`.
-  options: Reserved. Any key raises JQ005.
+  options: A JSON object.
+
+Options:
+  next_claim: If true, also returns when to claim again. Requires schema release 0005.
 
 Errors: JQ001, JQ005, 22023; 25001 as in `claim`.
 

@@ -2,12 +2,6 @@
 --
 -- Locks:  none.
 -- Raises: JQ001 if the queue does not exist; 22023 if it is null, or max_ms is null or below 1.
--- Notes:  Limits delay jobs but not schedule ticks, which a claim enqueues even at a limit.
---         A job can be due although the claim was empty, for example while another transaction
---         locks it. The result is then 50, so that the consumer does not claim in a tight loop.
---         Dependents whose unpark is deferred also count as due.
---         It is 1 only once after each claim that made progress, for the same reason. The session
---         settings of _record_progress and _maintain_queue show that.
 create or replace function claim_delay_ms(queue text, max_ms integer default 1000)
 returns integer
 language plpgsql
@@ -16,12 +10,7 @@ security definer
 set search_path from current
 as $$
 declare
-  target queue;
   polled record;
-  due timestamptz;
-  remaining numeric;
-  progress text;
-  tended text;
 begin
   if max_ms is null or max_ms < 1 then
     raise exception 'max_ms must be at least 1'
@@ -40,26 +29,7 @@ begin
     return max_ms;
   end if;
 
-  target := _find_queue(queue);
-  progress := _setting_name('progress') || '_' || target.id;
-  tended := _setting_name('tended') || '_' || target.id;
-  if current_setting(tended, true) = '0' then
-    perform set_config(tended, '', false);
-    return 1;
-  end if;
-  due := least(next_run_at(queue), (
-    select _now() from passed_over p
-    where p.queue_id = target.id and p.job_id is not null and not target.paused
-    limit 1));
-  if due is not null and coalesce(target.max_running, target.rate_limit) is not null then
-    due := least(greatest(due, _limited_until(target)), _next_due(target));
-  end if;
-  remaining := ceil(1000 * (extract(epoch from due) - extract(epoch from _now())));
-  if current_setting(progress, true) = 'on' then
-    perform set_config(progress, '', false);
-    remaining := case when remaining <= 0 then 1 else remaining end;
-  end if;
-  return least(case when remaining <= 0 then 50 else remaining end, max_ms)::integer;
+  return least((_next_claim(_find_queue(queue))).delay_ms, max_ms)::integer;
 end
 $$;
 

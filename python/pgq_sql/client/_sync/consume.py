@@ -7,6 +7,7 @@ from datetime import datetime, timedelta
 from typing import Any
 
 from ..._db._caller_transaction import Joinable
+from ...errors import UnknownOption
 from ...models import Extension, Heartbeat, Job, Outcome, QueuePoll
 from ...words import Acked, Dead, Released, Retried
 from .base import BaseClient
@@ -78,6 +79,8 @@ class Consuming(BaseClient):
         conn: Joinable | None = None,
     ) -> tuple[list[Outcome], list[Job]]:
         """Settle jobs, then claim up to `n` from `queues`. Return the outcomes and the new jobs."""
+        if options and "next_claim" in options:
+            raise UnknownOption("next_claim needs SQL", hint="Call claim_delay_ms instead.")
         rows = self._rows(
             conn,
             "settle_and_claim",

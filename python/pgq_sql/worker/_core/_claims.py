@@ -9,15 +9,17 @@ from datetime import timedelta
 from itertools import starmap
 from typing import Any
 
+from ..._db._statements import JsonText
+from ..._sql_interface._catalog import FUNCTIONS
 from ...client._internal import Row
 from .._job._held_job import HeldJob, ids_and_tokens
 from .._job._settlements import ACKED_WITHOUT_RESULT, Settlement
 from .._runtime._log import log_job
-from ._messages import PREFETCH_BYTES, Poll, Reply
+from ._messages import PREFETCH_BYTES, SMALL_CLAIM, Poll, Reply
 from ._session import Session
 
-SMALL_CLAIM = 8
-"""The number of jobs up to which a claim is not limited by size."""
+NEXT_CLAIM = JsonText('{"next_claim": true}')
+_RUN_AT, _OBSERVED_AT = map(FUNCTIONS["settle_and_claim"].columns.index, ("run_at", "observed_at"))
 
 # The outcome of a resent call whose first attempt was committed, by verb and response.
 RESENT = {
@@ -47,8 +49,10 @@ def combined_call(
     polls: Sequence[Poll],
     lock_timeout: float,
     reply: Reply,
+    *,
+    has_next_claim: bool,
 ) -> None:
-    """Make one call of `settle_and_claim`."""
+    """Make one call of `settle_and_claim`. `has_next_claim` says whether it has that option."""
     # A queue may have been empty because those before it used up the work of the call.
     polls = sorted(polls, key=lambda poll: not poll.request.was_empty)
     entries = [poll for poll in polls for _ in range(poll.request.batches)]
@@ -61,6 +65,8 @@ def combined_call(
         arguments["delays"] = [one.delay for one in settlements]
         arguments["resent"] = [one.resent for one in settlements]
         arguments["error_details"] = _unless_all_none([one.error_details for one in settlements])
+    # While a backlog lasts, the next claim is due at once.
+    asks = has_next_claim and not all(poll.request.was_full for poll in polls)
     rows = session.call(
         "settle_and_claim",
         lock_timeout,
@@ -72,8 +78,14 @@ def combined_call(
         max_bytes=PREFETCH_BYTES // len(entries) if sum(limits) > SMALL_CLAIM else None,
         visibility_timeout=claimer.lease,
         keep_dones=_unless_all_none([one.keep_done for one in settlements]),
+        options=NEXT_CLAIM if asks else None,
         **arguments,
     )
+    for _ in polls if asks else ():
+        row = rows.pop()
+        run_at, observed_at = row[_RUN_AT], row[_OBSERVED_AT]
+        seconds = None if run_at is None else (run_at - observed_at).total_seconds()
+        entries[row[1] - 1].set_next_claim(row[0], seconds)
     reply.responses.update(zip(settlements, [row[0] for row in rows], strict=False))
     claimed = rows[len(settlements) :]
     batches: list[list[Row]] = [[] for _ in entries]

@@ -79,7 +79,9 @@ class Dispatcher:
         self._resender = Resender(access, self._exchange, self._bell)
         self._leases = Leases(access, self._calls, options.renew_interval)
         self._declare, self._reporter, self._sweeper = make_services(self._calls, self._bell.ring)
-        self._listener = connect_listener and Listener(access, connect_listener, self._wake)
+        self._listener = connect_listener and Listener(
+            access, connect_listener, self._wake, self._watching
+        )
 
     def run(self, until_idle: bool) -> None:
         """Process jobs until stopped or, with `until_idle`, until no job is ready."""
@@ -169,7 +171,7 @@ class Dispatcher:
             free = min(free, self._options.slots + UNSIZED_PREFETCH)
         with self._lock:
             return self._pollers.plan(
-                free, may_finish=may_finish, settling=bool(settlements), can_poll=is_combined
+                free, settlements, may_finish=may_finish, can_poll=is_combined
             )
 
     def _send(self, settlements: list[Settlement], requests: Sequence[ClaimRequest]) -> Reply:
@@ -191,7 +193,7 @@ class Dispatcher:
         if poller.failure_logged:
             log.info("queue %s: claiming resumed", poller.name)
         with self._lock:
-            self._pollers.record(poll)
+            self._pollers.record(poll, time.monotonic() - sent_at)
             if not jobs:
                 return
             self._counts["claimed"] += len(jobs)
@@ -406,6 +408,12 @@ class Dispatcher:
         problems = tuple(text for text, applies in conditions.items() if applies)
         abandoned = len(self._calls.in_state(ABANDONED))
         return Health(not stuck, not problems, problems, abandoned)
+
+    def _watching(self, queues: Collection[str], is_watching: bool) -> None:
+        with self._lock:
+            for name in queues:
+                if poller := self._pollers.get(name):
+                    poller.listening_since = time.monotonic() if is_watching else math.inf
 
     def _wake(self, queues: Collection[str]) -> None:
         with self._lock:

@@ -91,11 +91,14 @@ class Exchange:
         with open_session() as session:
             if pending or claims:
                 _drop_unstorable_results(session, pending)
-                is_combined = Feature.COMBINED_CALL in self._features
-                protocol = combined_call if is_combined else separate_calls
-                protocol(session, self._claimer, pending, claims, lock_timeout, reply)
+                call = session, self._claimer, pending, claims, lock_timeout, reply
+                if Feature.COMBINED_CALL in self._features:
+                    combined_call(*call, has_next_claim=Feature.NEXT_CLAIM in self._features)
+                else:
+                    separate_calls(*call)
             # Only the session that claimed knows whether the claim stopped early.
-            if empty := [p for p in claims if p.request.with_due_time and not any(p.batches)]:
+            asking = [poll for poll in claims if poll.request.with_due_time and not poll.next_claim]
+            if empty := [poll for poll in asking if not any(poll.batches)]:
                 self._read_due_times(session, empty)
             if checks := [poll for poll in reply.polls if not poll.request.n]:
                 _poll_queues(session, checks)

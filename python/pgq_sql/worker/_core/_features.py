@@ -7,7 +7,7 @@ from enum import Enum
 from ._session import Session
 
 # Calling a function to find out would write an error to the server's log. A worker does not call
-# task_stats. That it exists shows that report_worker accepts task_counts.
+# task_stats. That it exists shows that report_worker accepts task_counts. next_claim is an option.
 _CALLABLE = """\
 select name from (
   select p.proname::text as name
@@ -15,6 +15,8 @@ select name from (
   where n.nspname = %(schema)s::text
     and p.proname = any (pg_catalog.string_to_array(%(functions)s::text, ' ')::name[])
     and (p.proname = 'task_stats' or pg_catalog.has_function_privilege(p.oid, 'execute'))
+  union all
+  select 'next_claim' where {schema}.schema_version() >= '0005'
 ) callable"""
 
 
@@ -22,6 +24,7 @@ class Feature(Enum):
     """Something that a worker can do without, and the functions that it requires."""
 
     COMBINED_CALL = ("settle_and_claim", "poll_queues")
+    NEXT_CLAIM = ("settle_and_claim", "poll_queues", "next_claim")
     CLAIM_DELAY = ("claim_delay_ms",)
     PAUSES = ("pause_group",)
     REPORTS = ("report_worker",)

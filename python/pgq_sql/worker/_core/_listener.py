@@ -31,6 +31,7 @@ class Listener:
     """Holds the idle locks of the watched queues, and calls `wake` with those that are notified.
 
     Each queue is also woken when watching starts, because a job may have arrived before LISTEN.
+    `watching` is told when the notifications of a queue begin and end.
     """
 
     def __init__(
@@ -38,10 +39,11 @@ class Listener:
         access: DatabaseAccess,
         connect: Callable[[], Connection],
         wake: Callable[[Collection[str]], None],
+        watching: Callable[[Collection[str], bool], None],
     ) -> None:
         self._access = access
         self._connect = connect
-        self._wake = wake
+        self._wake, self._watching = wake, watching
         self._wanted: frozenset[str] = frozenset()
         self._closed = False
         self._failure_logged = False
@@ -129,12 +131,17 @@ class _Listening:
             selector.register(listener._wakeup_reader, selectors.EVENT_READ)
             selector.register(self._conn.pgconn.socket, selectors.EVENT_READ)
             self._probe(selector)
-            while not listener._closed and not sessions.is_stale(self._conn):
-                self._update_idle_locks(listener._wanted)
-                self._deliver_notifications()
-                if not selector.select(self._access.timings.ping_interval):
-                    self._ping()
-                listener._clear_wakeups()
+            try:
+                while not listener._closed and not sessions.is_stale(self._conn):
+                    self._update_idle_locks(listener._wanted)
+                    self._deliver_notifications()
+                    if not (ready := selector.select(self._access.timings.ping_interval)):
+                        self._ping()
+                    if any(key.fileobj is listener._wakeup_reader for key, _ in ready):
+                        listener._clear_wakeups()
+            finally:
+                listener._watching(self._held, False)
+                listener._wake(self._held)
 
     def _ping(self) -> None:
         with self._call_timeout():
@@ -173,6 +180,7 @@ class _Listening:
         """Acquire the idle locks of the `wanted` queues and release the others."""
         for name in self._held - wanted:
             self._held.discard(name)
+            self._listener._watching([name], False)
             with (
                 suppress(QueueNotFound, InvalidState),
                 self._call_timeout(),
@@ -188,6 +196,7 @@ class _Listening:
                 if channel not in self._queues:
                     self._conn.execute(sql.SQL("listen {}").format(sql.Identifier(channel)))
                     self._queues[channel] = name
+                self._listener._watching([name], True)
                 self._listener._wake([name])
 
     def _deliver_notifications(self) -> None:

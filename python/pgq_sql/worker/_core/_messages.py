@@ -11,6 +11,8 @@ from .._job._settlements import Settlement
 
 PREFETCH_BYTES = 4_000_000
 """Bytes of payloads and headers to claim ahead of the handlers."""
+SMALL_CLAIM = 8
+"""The number of jobs up to which a claim is not limited by size."""
 CLAIM_AGAIN = 0.001
 """The `delay` after a claim that stopped at a limit on its work."""
 UNKNOWN_DELAY = 0.05
@@ -27,6 +29,8 @@ class ClaimRequest:
     with_due_time: bool
     was_empty: bool = False
     """Whether the queue's previous poll returned no jobs."""
+    was_full: bool = False
+    """Whether it returned all the jobs that were requested."""
 
     @property
     def batches(self) -> int:
@@ -51,9 +55,11 @@ class Poll:
     size: int = 0
     """The bytes of their payloads and headers."""
     due_in: float | None = None
-    """Seconds until the next job is due, if `with_due_time` is set and there is such a job."""
+    """Seconds until the next job is due, if the server was asked and there is such a job."""
     delay: float | None = None
-    """The result of `claim_delay_ms` in seconds, if `with_due_time` is set and no job was found."""
+    """The result of `claim_delay_ms` in seconds, if the server was asked."""
+    next_claim: str | None = None
+    """The outcome that the option `next_claim` has returned for the queue."""
     found: list[str] = field(default_factory=list)
     """The queues that `poll_queues` found for the name or pattern."""
 
@@ -62,9 +68,17 @@ class Poll:
         """All claimed jobs."""
         return [job for batch in self.batches for job in batch]
 
+    def set_next_claim(self, outcome: str, seconds: float | None) -> None:
+        """Store that option's row. `seconds` is the time until its `run_at`."""
+        self.next_claim = outcome
+        if outcome in ("idle", "poll"):
+            self.due_in = seconds
+        else:
+            self.due_in, self.delay = 0, CLAIM_AGAIN if outcome == "again" else seconds
+
     @property
     def stopped_early(self) -> bool:
-        """Whether the claim was empty, but the next one may find a job."""
+        """Whether the claim was not filled, but the next one may find a job."""
         return self.delay is not None and self.delay <= CLAIM_AGAIN
 
     @property

@@ -10,10 +10,11 @@ from dataclasses import dataclass
 from itertools import islice
 
 from .._job._consumers import AnyConsumer, is_pattern
+from .._job._settlements import Settlement
 from .._options import Options
 from .._runtime._outage import jittered
 from .._runtime._timings import TIMINGS
-from ._messages import UNKNOWN_DELAY, ClaimRequest, Poll
+from ._messages import SMALL_CLAIM, UNKNOWN_DELAY, ClaimRequest, Poll
 
 MIN_PAUSE = 0.001
 MAX_CLAIM_SIZE = 1000
@@ -28,6 +29,16 @@ IDLE_AFTER = 2
 One is too few. A worker with idle slots polls with each settlement, often before the next job of a
 busy queue arrives. The producers would then notify, and so commit one at a time.
 """
+BUSY_LOAD = 0.8
+"""The product of a queue's rate and the duration of a commit from which the queue counts as busy.
+
+Transactions that notify commit one at a time, so they cannot exceed a load of 1. The worker takes
+the duration of its own claims for that of a commit, and thereby overestimates the load.
+"""
+LIGHT_LOAD = 0.25
+"""The load below which a claim that comes with an ack is unlikely to find a job."""
+RATE_SECONDS = 0.1
+"""The time constant of a queue's rate."""
 WARN_AFTER_LOCKED = 10
 """The number of consecutive claims that find a lock before the worker logs it."""
 MAX_WATCHED_MATCHES = 200
@@ -43,6 +54,7 @@ class QueuePoller:
     consumer: AnyConsumer
     first_pause: float = TIMINGS.first_poll_pause
     max_short_pause: float = TIMINGS.max_short_poll_pause
+    listening_pause: float = TIMINGS.first_listening_pause
     running: int = 0
     """The number of handler calls that are running or waiting to start."""
     next_poll: float = 0.0
@@ -55,11 +67,23 @@ class QueuePoller:
     """True if `poll_queues` has found work since the last claim, or that claim stopped early."""
     early_poll: float = math.inf
     """The time from which the worker may poll this queue early, together with a due queue."""
+    listening_since: float = math.inf
+    """The time since which the listener has watched the queue, and no job has come unannounced."""
+    is_light: bool = False
+    """True if no job is due, the next will cause a notification, and jobs arrive seldom."""
+    _full: bool = False
+    _due_at: float = -math.inf
+    """The time before which every job should cause a notification."""
+    _active_at: float = -math.inf
+    """The time of the last poll that has found a job or followed a notification."""
+    _rate: float = 0.0
+    _notifications: int = 0
     _empty_polls: int = 0
     _successful_polls: int = 0
     _locked_polls: int = 0
     _notified: bool = True
     _poll_was_notified: bool = False
+    _poll_was_timed: bool = False
     _false_wakeups: int = 0
     _muted_until: float = -math.inf
 
@@ -74,9 +98,18 @@ class QueuePoller:
         """Whether the listener should watch this queue."""
         return self._successful_polls < BUSY_AFTER
 
+    def is_announced(self, poll: Poll) -> bool:
+        """Return whether no job is due after the poll, and the next will cause a notification."""
+        if self.listening_since == math.inf:
+            return False
+        if poll.request.n:
+            return poll.next_claim == "idle"
+        return self._due_at > -math.inf  # `poll_queues` does not say whether the queue notifies
+
     def wake(self) -> None:
         """Record a notification. It triggers a poll as soon as notifications are not muted."""
         self._notified, self.idle = True, False
+        self._notifications += 1
         if self._muted_until < time.monotonic() - self.poll_interval:
             self._false_wakeups = 0
         if not self._false_wakeups:
@@ -109,14 +142,17 @@ class QueuePoller:
     def begin_poll(self, n: int, with_due_time: bool) -> ClaimRequest:
         """Return the request for a poll. Later notifications apply to the next one."""
         self._poll_was_notified, self._notified = self._notified, False
-        return ClaimRequest(self.name, self.consumer, n, with_due_time, self.empty)
+        self._poll_was_timed = not self._poll_was_notified and self.next_poll <= time.monotonic()
+        if self.is_light and self.consumer.size == 1:
+            n = min(n, SMALL_CLAIM)  # the server then need not measure the jobs first
+        return ClaimRequest(self.name, self.consumer, n, with_due_time, self.empty, self._full)
 
     def end_poll(self, jobs: int, more: bool, with_due_time: bool, due_in: float | None) -> None:
         """Schedule the next poll from the result of this one; see `Poll`."""
         now = time.monotonic()
         self.failure_logged = self.needs_claim = False
-        self._locked_polls = 0
-        self.empty = not jobs
+        self._locked_polls, self._due_at, self.is_light = 0, -math.inf, False
+        self.empty, self._full = not jobs, more
         self.idle = not jobs and with_due_time and (due_in is None or due_in > 0)
         if jobs:
             self._empty_polls = self._false_wakeups = 0
@@ -139,6 +175,33 @@ class QueuePoller:
             self._false_wakeups = min(self._false_wakeups + 1, 30)
         if due_in is not None and due_in > 0:
             self.next_poll = min(self.next_poll, now + max(due_in, MIN_PAUSE))
+
+    def end_listening_poll(self, jobs: int, due_in: float | None, commit_seconds: float) -> None:
+        """Like `end_poll`, if no job is due and the listener will be notified of the next one.
+
+        Polls then only find what no notification has announced. Their pause starts short when the
+        listener begins to watch, because producers that were already open do not notify. Otherwise
+        it starts at `listening_pause`, which lets a sweep find a job that was committed late.
+        """
+        now = time.monotonic()
+        if jobs and self._poll_was_timed and now < self._due_at:
+            self.listening_since = now
+        if jobs or self._poll_was_notified:
+            self._rate *= math.exp((self._active_at - now) / RATE_SECONDS)
+            self._rate += max(jobs, self._notifications) / RATE_SECONDS
+            self._active_at, self._notifications = now, 0
+        self.end_poll(jobs, more=False, with_due_time=True, due_in=due_in)
+        if (load := self._rate * commit_seconds) >= BUSY_LOAD:
+            return
+        self._successful_polls, self.is_light = 0, load < LIGHT_LOAD
+        if self._false_wakeups == 1:
+            self._muted_until = now  # the previous claim has probably taken the announced job
+        pause = max(self.listening_pause, now - self._active_at, self._muted_until - now)
+        pause = max(min(pause, now - self.listening_since), self.first_pause)
+        if pause > min(self.max_short_pause, self.poll_interval):
+            pause = self.poll_interval
+        self._due_at = math.inf if due_in is None else now + max(due_in, MIN_PAUSE)
+        self.next_poll, self.early_poll = min(now + jittered(pause), self._due_at), now + pause / 3
 
     def apply_delay(self, poll: Poll) -> None:
         """Poll earlier than `end_poll` planned, if the server knows when a claim can succeed."""
@@ -166,6 +229,11 @@ class QueuePoller:
         self.empty = self.idle = self.needs_claim = True
         self.next_poll = time.monotonic() + jittered(self.poll_interval)
         self._successful_polls = 0
+
+
+def _may_free_a_job(settlement: Settlement) -> bool:
+    job = settlement.job
+    return settlement.verb != "ack" or job.group_key is not None or job.parent_id is not None
 
 
 def allocate(pollers: Sequence[QueuePoller], free: int) -> dict[QueuePoller, int]:
@@ -197,6 +265,8 @@ class Queues(dict[str, QueuePoller]):
         self._consumers = consumers
         self._poll_interval = options.poll_interval.total_seconds()
         self._timings = options.timings
+        self._commit_seconds = 0.0
+        """The duration of a recent quick claim. A commit takes no longer."""
         for name in consumers:
             self._add(name)
         self._patterns = set(filter(is_pattern, consumers))
@@ -208,6 +278,7 @@ class Queues(dict[str, QueuePoller]):
             self._consumers[name],
             self._timings.first_poll_pause,
             self._timings.max_short_poll_pause,
+            self._timings.first_listening_pause,
         )
 
     def watched(self) -> frozenset[str]:
@@ -216,18 +287,25 @@ class Queues(dict[str, QueuePoller]):
         return frozenset([poller.name for poller in first if poller.watched]) - self._patterns
 
     def plan(
-        self, free: int, *, may_finish: bool, settling: bool, can_poll: bool
+        self, free: int, settlements: Sequence[Settlement], *, may_finish: bool, can_poll: bool
     ) -> list[ClaimRequest]:
         """Divide `free` slots among the queues that are due.
 
-        While the worker is `settling`, it makes a round trip anyway, so every non-empty queue is
-        due. If it `can_poll`, it checks patterns and empty queues with one call of `poll_queues`.
+        With `settlements`, the worker makes a round trip anyway, so every non-empty queue is due.
+        A light queue is not, unless a settlement is likely to let another job run. If the worker
+        `can_poll`, it checks patterns and empty queues with one call of `poll_queues`.
         """
         now = time.monotonic()
+
+        def joins_settlements(poller: QueuePoller) -> bool:
+            if poller.empty or not settlements:
+                return False
+            return not poller.is_light or any(map(_may_free_a_job, settlements))
+
         due = [
             poller
             for poller in self.values()
-            if (poller.poll_at() <= now or (settling and not poller.empty)) and poller.capacity > 0
+            if (poller.poll_at() <= now or joins_settlements(poller)) and poller.capacity > 0
         ]
         polled = {poller for poller in due if poller.name in self._patterns}
         if can_poll and len(self) > 1 and any(poller.quiet for poller in due):
@@ -238,8 +316,8 @@ class Queues(dict[str, QueuePoller]):
             for poller, jobs in allocate([one for one in due if one not in polled], free).items()
         ]
 
-    def record(self, poll: Poll) -> None:
-        """Schedule the queue's next poll from the result of this one."""
+    def record(self, poll: Poll, seconds: float = 0) -> None:
+        """Schedule the queue's next poll from the result of this one, which took `seconds`."""
         request = poll.request
         poller = self[request.queue]
         if poller.name in self._patterns:
@@ -249,8 +327,14 @@ class Queues(dict[str, QueuePoller]):
             poller.end_poll(0, more=False, with_due_time=True, due_in=None)
         elif request.n or (poll.found and poll.due_in != 0):
             jobs = sum(map(len, poll.batches))
-            poller.end_poll(jobs, poll.more, request.with_due_time, poll.due_in)
-            poller.apply_delay(poll)
+            if jobs:
+                self._commit_seconds = min(seconds, 1.1 * self._commit_seconds or math.inf)
+            if poller.is_announced(poll):
+                poller.end_listening_poll(jobs, poll.due_in, self._commit_seconds)
+            else:
+                with_due_time = request.with_due_time or poll.next_claim is not None
+                poller.end_poll(jobs, poll.more, with_due_time, poll.due_in)
+                poller.apply_delay(poll)
         else:
             poller.claim_now()  # if the queue is missing, the claim reports it
 

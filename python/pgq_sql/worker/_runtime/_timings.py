@@ -16,6 +16,8 @@ class Timings:
     max_backoff: float = 5.0
     first_poll_pause: float = 0.01
     """The pause after an empty poll. It doubles with each one, up to `poll_interval`."""
+    first_listening_pause: float = 0.5
+    """Replaces that pause if a notification will announce the next job."""
     max_short_poll_pause: float = 5.0
     """Instead of doubling beyond this, the pause becomes `poll_interval`, so a server can sleep."""
     max_prefetch_wait: float = 0.5

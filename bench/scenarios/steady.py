@@ -1,0 +1,115 @@
+"""Compares CPU time and latency at the rates of an ordinary application, without a backlog.
+
+One producer enqueues typed tasks at random times, the same for all contenders. Each worker has 16
+slots, and a handler sleeps for 5 ms. CPU time includes the producer, the workers and PostgreSQL or
+Redis, which syncs each write. Latency runs from the intended time of the enqueue to the start of
+the handler. `steady` has one worker, and `steady-8` has eight. The loop is that of loop_app.py.
+"""
+
+from __future__ import annotations
+
+import random
+import time
+from contextlib import ExitStack
+from functools import partial
+from statistics import median
+
+from bench.harness.scenario import Round, Row, Scenario, shuffled
+from bench.harness.server import Server
+from bench.harness.task_queues import (
+    LOOP,
+    OURS,
+    OURS_ASYNC,
+    TaskLibrary,
+    TaskQueue,
+    available,
+    send,
+)
+
+SECONDS = {5: 10, 50: 3, 200: 2}
+"""The duration of each rate, in jobs per second."""
+SLEEP = 0.005
+WARM_UP = 100
+WARM_UP_SECONDS = 6
+"""This includes a worker's first sweep. The next follows a minute later, after the measurement."""
+PEERS = ("procrastinate", "synced Dramatiq")
+
+
+def measure(workers: int, server: Server, scale: float) -> Round:
+    """Return each contender's CPU time per job and median latency at each rate."""
+    offsets = {
+        rate: _random_times(max(2, round(rate * seconds * scale)), seconds * scale)
+        for rate, seconds in SECONDS.items()
+    }
+    libraries = [OURS, OURS_ASYNC, LOOP, *(one for one in available() if one.name in PEERS)]
+    return {
+        f"{library.name}, {figure}": value
+        for library in shuffled(libraries)
+        for figure, value in figures(
+            server, library, workers, offsets, WARM_UP_SECONDS * scale
+        ).items()
+    }
+
+
+def _random_times(jobs: int, seconds: float) -> list[float]:
+    return sorted(random.uniform(0, seconds) for _ in range(jobs))
+
+
+def figures(
+    server: Server,
+    library: TaskLibrary,
+    workers: int,
+    offsets: dict[int, list[float]],
+    warm_up: float,
+) -> Round:
+    """Offer jobs at these times after the start of each rate, and return the figures."""
+    found = {}
+    with ExitStack() as stack:
+        jobs = 1 + WARM_UP + sum(map(len, offsets.values()))
+        queue = TaskQueue(stack, server, library, jobs, SLEEP, workers)
+        process = queue.start()
+        queue.ask("install")
+        send(process, "work")
+        _offer(queue, 0, [0])
+        _offer(queue, 1, _random_times(WARM_UP, warm_up))
+        first = 1 + WARM_UP
+        for rate, times in offsets.items():
+            cpu = queue.cpu_seconds()
+            delays = _offer(queue, first, times)
+            found[f"CPU at {rate}"] = 1000 * (queue.cpu_seconds() - cpu) / len(times)
+            found[f"p50 at {rate}"] = 1000 * median(delays)
+            first += len(times)
+    return found
+
+
+def _offer(queue: TaskQueue, first: int, offsets: list[float]) -> list[float]:
+    """Run jobs with numbers from `first`, and return their latencies."""
+    begin = time.monotonic() + 0.01
+    times = [begin + offset for offset in offsets]
+    queue.wait_until_finished(int(queue.ask("offer_at", first, *times)))
+    return [queue.starts[number] - due for number, due in enumerate(times, first)]
+
+
+def _target(figure: str, rate: int, other: str) -> float | None:
+    if other == LOOP.name:
+        return 1.5 if figure == "p50" or rate <= 50 else None
+    return 1.0 if (figure, other) == ("CPU", "procrastinate") else None
+
+
+ROWS = [
+    Row(
+        f"{worker}, {rate} jobs/s: {work}",
+        f"{ours.name}, {figure} at {rate}",
+        f"{other}, {figure} at {rate}",
+        _target(figure, rate, other),
+    )
+    for worker, ours in (("Worker", OURS), ("AsyncWorker", OURS_ASYNC))
+    for figure, work in (("CPU", "CPU time per job"), ("p50", "latency p50"))
+    for rate in SECONDS
+    for other in (LOOP.name, *PEERS)
+]
+
+SCENARIOS = [
+    Scenario("steady", partial(measure, 1), ROWS, unit="ms", lower_is_better=True, long=True),
+    Scenario("steady-8", partial(measure, 8), ROWS, unit="ms", lower_is_better=True, long=True),
+]

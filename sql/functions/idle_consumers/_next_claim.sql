@@ -1,0 +1,61 @@
+-- _next_claim: tells a consumer that has just claimed from a queue when to claim again.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  outcome and run_at are as in settle_and_claim, and delay_ms as in claim_delay_ms.
+--         Limits delay jobs but not schedule ticks, which a claim enqueues even at a limit.
+--         A job can be due although the claim was empty, for example while another transaction
+--         locks it. The delay is then 50, so that the consumer does not claim in a tight loop.
+--         Dependents whose unpark is deferred have that delay too.
+--         The outcome is `again` only once after each claim that made progress, for the same
+--         reason. The session settings of _record_progress and _maintain_queue show that.
+create or replace function _next_claim(
+  target queue,
+  out outcome text,
+  out run_at timestamptz,
+  out delay_ms numeric
+)
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  progress constant text := _setting_name('progress') || '_' || target.id;
+  tended constant text := _setting_name('tended') || '_' || target.id;
+  stopped_early boolean := current_setting(tended, true) = '0';
+  deferred boolean;
+  due timestamptz;
+begin
+  if stopped_early then
+    perform set_config(tended, '', false);
+  else
+    run_at := next_run_at(target.name);
+    deferred := exists (
+      select from passed_over p
+      where p.queue_id = target.id and p.job_id is not null and not target.paused);
+    due := least(run_at, case when deferred then _now() end);
+    if due is not null and coalesce(target.max_running, target.rate_limit) is not null then
+      due := least(greatest(due, _limited_until(target)), _next_due(target));
+    end if;
+    delay_ms := ceil(1000 * (extract(epoch from due) - extract(epoch from _now())));
+    if current_setting(progress, true) = 'on' then
+      perform set_config(progress, '', false);
+      stopped_early := delay_ms <= 0;
+    end if;
+  end if;
+
+  if stopped_early then
+    outcome := 'again';
+    run_at := null;
+    delay_ms := 1;
+  elsif run_at <= _now() then
+    outcome := 'blocked';
+    run_at := case when delay_ms > 0 and due < 'infinity' then due end;
+  else
+    outcome := case when deferred or not target.notify then 'poll' else 'idle' end;
+  end if;
+  if delay_ms <= 0 then
+    delay_ms := 50;
+  end if;
+end
+$$;
