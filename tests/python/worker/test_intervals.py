@@ -100,7 +100,7 @@ def test_idle_worker_lets_the_database_sleep(
         assert not names & {"pgq-listener", "pgq-reporter", "pgq-sweeper"}
         assert (proxy.count(""), proxy.connections) == (statements, 0)
         assert started.worker.health().ready
-        dispatcher._wake(["q"])  # in place of the end of the poll interval
+        dispatcher.wake(["q"])  # in place of the end of the poll interval
         started.wait(acked=1)
     assert [one.message for one in caplog.records if one.levelno >= logging.WARNING] == []
     assert client.list_workers() == []

@@ -1,5 +1,6 @@
 """At an ordinary rate, a worker relies on notifications, and polls only for what they can miss."""
 
+import logging
 import math
 import time
 from datetime import timedelta
@@ -10,10 +11,21 @@ import pytest
 from pgq_sql import Consumer, UnknownOption, Worker
 from pgq_sql.worker._core import _polling
 from pgq_sql.worker._core._messages import Poll
-from pgq_sql.worker._core._polling import Queues
+from pgq_sql.worker._core._polling import QueuePoller, Queues
 from pgq_sql.worker._core._session import OwnSession
+from support.install.upgrade import migrate
 from support.postgres.servers import wait_until
-from support.worker.workers import NEVER, WAIT_TIMEOUT, Record, kill, listening, running
+from support.worker.workers import (
+    NEVER,
+    WAIT_TIMEOUT,
+    Gate,
+    Record,
+    kill,
+    listening,
+    messages,
+    running,
+    set_timings,
+)
 
 FOREVER = timedelta(seconds=NEVER)
 
@@ -113,6 +125,59 @@ def test_a_worker_that_keeps_coming_second_claims_once_a_second(simulation):
         simulation.notified(1, jobs=0)
     simulation.poller.wake()
     assert simulation.poller.poll_at() == simulation.now + 1
+    simulation.poller.unmute()
+    assert simulation.poller.poll_at() <= simulation.now
+
+
+@pytest.mark.usefixtures("no_polling")
+def test_a_full_worker_ends_the_deferral_of_the_others(client, conn, monkeypatch):
+    monkeypatch.setattr(_polling, "BUSY_LOAD", math.inf)
+    gate, record = Gate(), Record()
+    first = Worker(client, {"q": gate}, concurrency=1, poll_interval=FOREVER)
+    second = Worker(client, {"q": record}, poll_interval=FOREVER)
+    with running(first), running(second):
+        wait_until(lambda: len(listening(conn)) == 2, WAIT_TIMEOUT)
+        pollers = [one._dispatcher._pollers["q"] for one in (first, second)]
+        wait_until(lambda: all(one.is_light for one in pollers), WAIT_TIMEOUT)
+        with second._dispatcher._lock:
+            pollers[1]._muted_until = pollers[1].next_poll = math.inf
+        client.enqueue("q")
+        gate.wait(1)
+        client.enqueue("q")
+        record.wait(1)
+        gate.open.set()
+
+
+@pytest.mark.usefixtures("no_polling")
+def test_a_burst_fills_every_slot_of_an_idle_worker(client, conn, monkeypatch):
+    set_timings(monkeypatch, max_prefetch_wait=NEVER)
+    gate = Gate()
+    with running(Worker(client, {"q": gate}, concurrency=12, poll_interval=FOREVER)):
+        wait_until(lambda: listening(conn), WAIT_TIMEOUT)
+        client.enqueue_many("q", list(range(12)))
+        gate.wait(12)
+        gate.open.set()
+
+
+def test_the_load_includes_every_queue(simulation):
+    simulation.queues["other"] = other = QueuePoller("other", 5.0, Consumer(print))
+    other.listening_since = 0
+    own = simulation.poller
+    for poller in [own, other] * 100:
+        simulation.poller = poller
+        simulation.notified(1 / 200, commit=0.005)
+    assert simulation.queues.watched() == set()
+
+
+@pytest.mark.full
+def test_a_downgrade_does_not_interrupt_the_claims(client, conn, caplog):
+    record = Record()
+    with running(Worker(client, {"q": record}, poll_interval=FOREVER, report_interval=None)):
+        wait_until(lambda: listening(conn), WAIT_TIMEOUT)
+        migrate(conn, "0004")
+        client.enqueue("q")
+        record.wait(1)
+    assert messages(caplog.records, logging.ERROR) == []
 
 
 @pytest.mark.usefixtures("no_polling")

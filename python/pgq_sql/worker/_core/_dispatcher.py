@@ -79,9 +79,7 @@ class Dispatcher:
         self._resender = Resender(access, self._exchange, self._bell)
         self._leases = Leases(access, self._calls, options.renew_interval)
         self._declare, self._reporter, self._sweeper = make_services(self._calls, self._bell.ring)
-        self._listener = connect_listener and Listener(
-            access, connect_listener, self._wake, self._watching
-        )
+        self._listener = connect_listener and Listener(access, connect_listener, self)
 
     def run(self, until_idle: bool) -> None:
         """Process jobs until stopped or, with `until_idle`, until no job is ready."""
@@ -122,6 +120,8 @@ class Dispatcher:
 
         if self._listener:
             self._listener.watch(self._pollers.watched())
+            has_slots = self._calls.active < self._calls.runner.slots and not self._draining
+            self._listener.hand_over(self._pollers.take_handovers(has_slots))
         if not all(poller.idle for poller in self._pollers.values()):
             return True
         # Resume prefetching: no job on its last attempt is waiting.
@@ -409,13 +409,22 @@ class Dispatcher:
         abandoned = len(self._calls.in_state(ABANDONED))
         return Health(not stuck, not problems, problems, abandoned)
 
-    def _watching(self, queues: Collection[str], is_watching: bool) -> None:
+    # ListenerEvents
+
+    def watching(self, queues: Collection[str], is_watching: bool) -> None:
         with self._lock:
             for name in queues:
                 if poller := self._pollers.get(name):
                     poller.listening_since = time.monotonic() if is_watching else math.inf
 
-    def _wake(self, queues: Collection[str]) -> None:
+    def handed_over(self, queues: Collection[str]) -> None:
+        with self._lock:
+            for name in queues:
+                if poller := self._pollers.get(name):
+                    poller.unmute()
+        self._bell.ring()
+
+    def wake(self, queues: Collection[str]) -> None:
         with self._lock:
             for name in queues:
                 if poller := self._pollers.get(name):

@@ -11,6 +11,7 @@ import psycopg
 
 from ..._db._charsets import UNMAPPED, can_store
 from ..._db._sessions import REFUSALS
+from ...errors import UnknownOption
 from .._job._held_job import HeldJob
 from .._job._outcomes import pause_as_delay
 from .._job._results import log_dropped_result
@@ -57,6 +58,7 @@ class Exchange:
     ) -> Reply:
         """Settle and then claim. Wait up to `lock_timeout` for each lock, unless it is 0."""
         reply = Reply(time.monotonic(), [Poll(request) for request in requests])
+        had_next_claim = Feature.NEXT_CLAIM in self._features
         try:
             self._send(settlements, lock_timeout, reply, open_session or self._access.session)
         except Exception as error:
@@ -66,6 +68,13 @@ class Exchange:
             reply.failure = ExchangeFailure(
                 error, self._cause(error, unsettled), unsettled, unanswered
             )
+            if (
+                isinstance(error, UnknownOption)
+                and had_next_claim
+                and Feature.NEXT_CLAIM not in self._features
+            ):
+                # The schema was downgraded, and has rolled the call back.
+                return self.send(settlements, requests, lock_timeout, open_session)
         return reply
 
     def _send(

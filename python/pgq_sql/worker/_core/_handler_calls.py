@@ -93,8 +93,9 @@ class HandlerCalls:
 
     @property
     def needs_refill(self) -> bool:
-        """Whether a claim is worth a call of its own, because half of the prefetch has started."""
-        return self.wanted >= max(len(self.prefetch), 1)
+        """Whether a claim is worth a call: a slot is free, or half of the prefetch has started."""
+        waiting = 0 if self.active < self.runner.slots else len(self.prefetch)
+        return self.wanted >= max(waiting, 1)
 
     def submit(
         self, poller: QueuePoller, calls: list[HandlerCall], size: int, unsent: set[Settlement]

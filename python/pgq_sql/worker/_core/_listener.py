@@ -6,9 +6,11 @@ import secrets
 import selectors
 import socket
 import time
+from collections import deque
 from collections.abc import Callable, Collection
 from contextlib import suppress
 from functools import partial
+from typing import Protocol
 
 import psycopg
 from psycopg import sql
@@ -25,25 +27,39 @@ from ._access import DatabaseAccess
 
 PROBE_CHANNEL = "pgq_sql.trial"
 """The probe channel. Its name is fixed because a pooled session may stay subscribed to it."""
+HANDOVER = "full"
+"""The payload with which a worker tells the others that it cannot start the queue's next job."""
+
+
+class ListenerEvents(Protocol):
+    """The callbacks of `Listener`, which run in its thread."""
+
+    def wake(self, queues: Collection[str]) -> None:
+        """Called for queues that may have new jobs."""
+
+    def watching(self, queues: Collection[str], is_watching: bool) -> None:
+        """Called when the notifications of these queues begin or end."""
+
+    def handed_over(self, queues: Collection[str]) -> None:
+        """Called when a worker has called `Listener.hand_over`."""
 
 
 class Listener:
     """Holds the idle locks of the watched queues, and calls `wake` with those that are notified.
 
     Each queue is also woken when watching starts, because a job may have arrived before LISTEN.
-    `watching` is told when the notifications of a queue begin and end.
     """
 
     def __init__(
         self,
         access: DatabaseAccess,
         connect: Callable[[], Connection],
-        wake: Callable[[Collection[str]], None],
-        watching: Callable[[Collection[str], bool], None],
+        events: ListenerEvents,
     ) -> None:
         self._access = access
         self._connect = connect
-        self._wake, self._watching = wake, watching
+        self._events = events
+        self._handovers: deque[str] = deque()
         self._wanted: frozenset[str] = frozenset()
         self._closed = False
         self._failure_logged = False
@@ -61,6 +77,12 @@ class Listener:
         """Replace the set of watched queues."""
         if queues != self._wanted:
             self._wanted = queues
+            self._interrupt()
+
+    def hand_over(self, queues: Collection[str]) -> None:
+        """Tell the other workers of these queues that this one cannot start their next job."""
+        if queues:
+            self._handovers.extend(queues)
             self._interrupt()
 
     def close(self, timeout: float) -> None:
@@ -134,14 +156,15 @@ class _Listening:
             try:
                 while not listener._closed and not sessions.is_stale(self._conn):
                     self._update_idle_locks(listener._wanted)
+                    self._send_handovers()
                     self._deliver_notifications()
                     if not (ready := selector.select(self._access.timings.ping_interval)):
                         self._ping()
                     if any(key.fileobj is listener._wakeup_reader for key, _ in ready):
                         listener._clear_wakeups()
             finally:
-                listener._watching(self._held, False)
-                listener._wake(self._held)
+                listener._events.watching(self._held, False)
+                listener._events.wake(self._held)
 
     def _ping(self) -> None:
         with self._call_timeout():
@@ -180,7 +203,7 @@ class _Listening:
         """Acquire the idle locks of the `wanted` queues and release the others."""
         for name in self._held - wanted:
             self._held.discard(name)
-            self._listener._watching([name], False)
+            self._listener._events.watching([name], False)
             with (
                 suppress(QueueNotFound, InvalidState),
                 self._call_timeout(),
@@ -196,16 +219,29 @@ class _Listening:
                 if channel not in self._queues:
                     self._conn.execute(sql.SQL("listen {}").format(sql.Identifier(channel)))
                     self._queues[channel] = name
-                self._listener._watching([name], True)
-                self._listener._wake([name])
+                self._listener._events.watching([name], True)
+                self._listener._events.wake([name])
+
+    def _send_handovers(self) -> None:
+        while self._listener._handovers:
+            channels = {name: channel for channel, name in self._queues.items()}
+            if channel := channels.get(self._listener._handovers.popleft()):
+                with self._call_timeout():
+                    self._conn.execute("select pg_notify(%s, %s)", [channel, HANDOVER])
 
     def _deliver_notifications(self) -> None:
         """Wake the queues for which notifications have arrived."""
         self._read_notifications()
-        woken = {self._queues[channel] for channel, _ in self._received if channel in self._queues}
+        woken: set[str] = set()
+        handed_over: set[str] = set()
+        for channel, payload in self._received:
+            if channel in self._queues:
+                (handed_over if payload == HANDOVER else woken).add(self._queues[channel])
         self._received.clear()
+        if handed_over:
+            self._listener._events.handed_over(handed_over)
         if woken:
-            self._listener._wake(woken)
+            self._listener._events.wake(woken)
 
     def _read_notifications(self) -> None:
         pgconn = self._conn.pgconn

@@ -30,7 +30,7 @@ One is too few. A worker with idle slots polls with each settlement, often befor
 busy queue arrives. The producers would then notify, and so commit one at a time.
 """
 BUSY_LOAD = 0.8
-"""The product of a queue's rate and the duration of a commit from which the queue counts as busy.
+"""The product of the rate of jobs and the duration of a commit from which a queue counts as busy.
 
 Transactions that notify commit one at a time, so they cannot exceed a load of 1. The worker takes
 the duration of its own claims for that of a commit, and thereby overestimates the load.
@@ -38,7 +38,7 @@ the duration of its own claims for that of a commit, and thereby overestimates t
 LIGHT_LOAD = 0.25
 """The load below which a claim that comes with an ack is unlikely to find a job."""
 RATE_SECONDS = 0.1
-"""The time constant of a queue's rate."""
+"""The time constant of that rate."""
 WARN_AFTER_LOCKED = 10
 """The number of consecutive claims that find a lock before the worker logs it."""
 MAX_WATCHED_MATCHES = 200
@@ -76,14 +76,17 @@ class QueuePoller:
     """The time before which every job should cause a notification."""
     _active_at: float = -math.inf
     """The time of the last poll that has found a job or followed a notification."""
-    _rate: float = 0.0
-    _notifications: int = 0
+    notifications: int = 0
+    """The number of notifications that the load does not include yet."""
+    is_ahead: bool = False
+    """True if this worker has taken an announced job, so that others may defer notifications."""
     _empty_polls: int = 0
     _successful_polls: int = 0
     _locked_polls: int = 0
     _notified: bool = True
     _poll_was_notified: bool = False
     _poll_was_timed: bool = False
+    _poll_was_settling: bool = False
     _false_wakeups: int = 0
     _muted_until: float = -math.inf
 
@@ -103,17 +106,22 @@ class QueuePoller:
         if self.listening_since == math.inf:
             return False
         if poll.request.n:
-            return poll.next_claim == "idle"
+            # Jobs that have waited for a free slot show that the queue is busy.
+            return poll.next_claim == "idle" and not (poll.more and self._poll_was_settling)
         return self._due_at > -math.inf  # `poll_queues` does not say whether the queue notifies
 
     def wake(self) -> None:
         """Record a notification. It triggers a poll as soon as notifications are not muted."""
         self._notified, self.idle = True, False
-        self._notifications += 1
+        self.notifications += 1
         if self._muted_until < time.monotonic() - self.poll_interval:
             self._false_wakeups = 0
         if not self._false_wakeups:
             self._empty_polls = 0
+
+    def unmute(self) -> None:
+        """Stop deferring notifications, because the worker that took their jobs is full."""
+        self._false_wakeups, self._muted_until = 0, -math.inf
 
     def poll_now(self) -> None:
         """Make the next poll due immediately."""
@@ -139,10 +147,11 @@ class QueuePoller:
         """Whether `poll_queues` can replace the next claim."""
         return self.empty and not self._notified and not self.needs_claim
 
-    def begin_poll(self, n: int, with_due_time: bool) -> ClaimRequest:
+    def begin_poll(self, n: int, with_due_time: bool, settling: bool = False) -> ClaimRequest:
         """Return the request for a poll. Later notifications apply to the next one."""
         self._poll_was_notified, self._notified = self._notified, False
         self._poll_was_timed = not self._poll_was_notified and self.next_poll <= time.monotonic()
+        self._poll_was_settling = settling
         if self.is_light and self.consumer.size == 1:
             n = min(n, SMALL_CLAIM)  # the server then need not measure the jobs first
         return ClaimRequest(self.name, self.consumer, n, with_due_time, self.empty, self._full)
@@ -176,7 +185,7 @@ class QueuePoller:
         if due_in is not None and due_in > 0:
             self.next_poll = min(self.next_poll, now + max(due_in, MIN_PAUSE))
 
-    def end_listening_poll(self, jobs: int, due_in: float | None, commit_seconds: float) -> None:
+    def end_listening_poll(self, jobs: int, due_in: float | None, load: float) -> None:
         """Like `end_poll`, if no job is due and the listener will be notified of the next one.
 
         Polls then only find what no notification has announced. Their pause starts short when the
@@ -187,11 +196,10 @@ class QueuePoller:
         if jobs and self._poll_was_timed and now < self._due_at:
             self.listening_since = now
         if jobs or self._poll_was_notified:
-            self._rate *= math.exp((self._active_at - now) / RATE_SECONDS)
-            self._rate += max(jobs, self._notifications) / RATE_SECONDS
-            self._active_at, self._notifications = now, 0
+            self._active_at = now
+        self.is_ahead |= jobs > 0
         self.end_poll(jobs, more=False, with_due_time=True, due_in=due_in)
-        if (load := self._rate * commit_seconds) >= BUSY_LOAD:
+        if load >= BUSY_LOAD:
             return
         self._successful_polls, self.is_light = 0, load < LIGHT_LOAD
         if self._false_wakeups == 1:
@@ -267,6 +275,8 @@ class Queues(dict[str, QueuePoller]):
         self._timings = options.timings
         self._commit_seconds = 0.0
         """The duration of a recent quick claim. A commit takes no longer."""
+        self._rate = self._rate_at = 0.0
+        """The announced jobs per second in all queues, because all notifications share a lock."""
         for name in consumers:
             self._add(name)
         self._patterns = set(filter(is_pattern, consumers))
@@ -312,7 +322,7 @@ class Queues(dict[str, QueuePoller]):
             early = [poller for poller in self.values() if poller.early_poll <= now]
             polled.update(poller for poller in due + early if poller.quiet)
         return [poller.begin_poll(0, with_due_time=True) for poller in polled] + [
-            poller.begin_poll(jobs, may_finish or poller.needs_due_time)
+            poller.begin_poll(jobs, may_finish or poller.needs_due_time, bool(settlements))
             for poller, jobs in allocate([one for one in due if one not in polled], free).items()
         ]
 
@@ -330,13 +340,31 @@ class Queues(dict[str, QueuePoller]):
             if jobs:
                 self._commit_seconds = min(seconds, 1.1 * self._commit_seconds or math.inf)
             if poller.is_announced(poll):
-                poller.end_listening_poll(jobs, poll.due_in, self._commit_seconds)
+                poller.end_listening_poll(jobs, poll.due_in, self._load_after(poller, jobs))
             else:
                 with_due_time = request.with_due_time or poll.next_claim is not None
                 poller.end_poll(jobs, poll.more, with_due_time, poll.due_in)
                 poller.apply_delay(poll)
+            poller.notifications = 0
         else:
             poller.claim_now()  # if the queue is missing, the claim reports it
+
+    def _load_after(self, poller: QueuePoller, jobs: int) -> float:
+        """Add a poll to the rate, and return the load; see `BUSY_LOAD`."""
+        now = time.monotonic()
+        self._rate *= math.exp((self._rate_at - now) / RATE_SECONDS)
+        self._rate += max(jobs, poller.notifications) / RATE_SECONDS
+        self._rate_at = now
+        return self._rate * self._commit_seconds
+
+    def take_handovers(self, has_slots: bool) -> list[str]:
+        """Return the queues in which this worker is ahead of others, but cannot start a job."""
+        full = [
+            one for one in self.values() if one.is_ahead and not (has_slots and one.capacity > 0)
+        ]
+        for poller in full:
+            poller.is_ahead = False
+        return [poller.name for poller in full]
 
     def remove_dropped(self, poller: QueuePoller) -> bool:
         """Return whether a pattern found this missing queue, and if so, stop polling it."""
