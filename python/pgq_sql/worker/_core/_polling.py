@@ -338,7 +338,7 @@ class Queues(dict[str, QueuePoller]):
         elif request.n or (poll.found and poll.due_in != 0):
             jobs = sum(map(len, poll.batches))
             if jobs:
-                self._commit_seconds = min(seconds, 1.1 * self._commit_seconds or math.inf)
+                self._commit_seconds = min(seconds, 1.01 * self._commit_seconds or math.inf)
             if poller.is_announced(poll):
                 poller.end_listening_poll(jobs, poll.due_in, self._load_after(poller, jobs))
             else:
