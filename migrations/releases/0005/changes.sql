@@ -987,8 +987,8 @@ maintenance, so after an empty result, sleep only for the time that `claim_delay
 With the option `next_claim`, the result instead ends with a row for each queue that `queues` names.
 It has the queue's first `ordinal`, `queue`, `observed_at`, and one of these outcomes:
 
-* `idle`: no job is due before `run_at`, which is null if none is pending. A new job notifies an idle
-  consumer; see `wait_begin`. Keep polling for delayed jobs, expired leases and late commits.
+* `idle`: no job is due before `run_at`, which is null if none is pending. A new job notifies an
+  idle consumer; see `wait_begin`. Keep polling for delayed jobs, expired leases and late commits.
 * `poll`: the same, but the next job may not notify, for example because `notify` is off.
 * `blocked`: a job is due. If a limit of the queue delays it, `run_at` is when it may start.
   Otherwise claim again at once if you got all the jobs that you asked for, or else in 50 ms.
