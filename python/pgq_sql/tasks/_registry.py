@@ -6,16 +6,18 @@ import inspect
 import sys
 from collections.abc import Callable, Coroutine, Iterable, Iterator, Mapping
 from contextlib import AbstractAsyncContextManager, AbstractContextManager, contextmanager
-from dataclasses import fields, replace
+from dataclasses import replace
 from datetime import timedelta
 from types import GenericAlias
 from typing import TYPE_CHECKING, Any, Generic, Protocol, TypeAlias, TypeVar, Unpack, cast, overload
 from uuid import UUID
+from weakref import WeakKeyDictionary
 
 import pgq_sql  # its attributes import the worker on first use
 
 from .._addon_support._task_registry import TaskRegistry
 from .._db._caller_transaction import AsyncJoinable, Current, Joinable
+from .._text._warnings import warn
 from ..client import AsyncClient, Client
 from ..client._internal import database_of
 from ..client._new_queues import creation_order, may_not_create, with_create_hint
@@ -121,6 +123,8 @@ class Tasks(_Registry[S]):
         self._middleware = tuple(middleware)
         self._tasks: dict[str, AnyTask] = {}
         self._schedules: dict[str, Schedule] = {}
+        self._workers: WeakKeyDictionary[pgq_sql.Worker | pgq_sql.AsyncWorker, None]
+        self._workers = WeakKeyDictionary()
 
     @property
     def queues(self) -> list[str]:
@@ -235,7 +239,8 @@ class Tasks(_Registry[S]):
     ) -> None:
         """Run a call periodically. Workers create or update the schedule when they start.
 
-        `name` defaults to the task's name. See `Schedule` for the other options.
+        `name` defaults to the task's name. See `Schedule` for the other options. This warns if the
+        process already has a worker of these tasks. Use `Client.schedule` at run time.
         """
         if not isinstance(call, Call) or call.task._registry is not self:
             raise TypeError(f"call must come from prepare() of one of these tasks; {self._prepare}")
@@ -244,29 +249,24 @@ class Tasks(_Registry[S]):
         name, origin = name or call.task.name, Origin.of_caller(call.task.name)
         if name in self._schedules and not origin.repeats(self._origins.get(("schedule", name))):
             raise InvalidArgument(f"schedule {name} is already registered", hint="Pass name=.")
-        if call.task._children:
-            raise InvalidArgument(
-                "a schedule does not support children",
-                hint="Schedule a task that enqueues the tree.",
-            )
-        options = {key: one for key, one in call.task._options().items() if one is not None}
-        if unsupported := options.keys() - {one.name for one in fields(Schedule)}:
-            raise InvalidArgument(
-                f"a schedule does not support {min(unsupported)}",
-                hint=f"Write task.using({min(unsupported)}=None).prepare(...).",
-            )
         self._schedules[name] = Schedule(
             name,
             cron=cron,
             every=every,
-            payload=call.payload,
             timezone=timezone,
             misfire=misfire,
             misfire_window=misfire_window,
             overlap=overlap,
-            **options,
+            **call._scheduled({}),
         )
         self._origins["schedule", name] = origin
+        workers = (reference() for reference in self._workers.keyrefs())
+        if any(worker is not None and not worker._ended for worker in workers):
+            message = (
+                f"schedule {name} has no effect on the worker that already exists. Declare it"
+                " before creating the worker, or call client.schedule(name, call, ...)"
+            )
+            warn(UserWarning(message))
 
     def signal(
         self, job_id: int, name: str, value: object = None, *, conn: Joinable | None = None
@@ -386,6 +386,7 @@ class Tasks(_Registry[S]):
         )
         schedules = (*self._schedules.values(), *worker._options.schedules)
         worker._options = replace(worker._options, schedules=schedules, tasks=tasks)
+        self._workers[worker] = None
         return worker
 
     def _handlers(self, is_async: bool, queues: Iterable[str] | None = None) -> dict[str, Any]:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Mapping
 from contextlib import AbstractContextManager, suppress
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, fields
 from datetime import timedelta
 from functools import cache, partial, update_wrapper
 from inspect import unwrap
@@ -25,14 +25,14 @@ from weakref import WeakKeyDictionary
 
 from .._db._caller_transaction import AsyncJoinable, Joinable
 from .._db._capabilities import requires
-from ..client import AsyncClient, Client
+from ..client import AsyncClient, Client, _calls
 from ..client._internal import autocommitting
 from ..client._waiting import cancellation
 from ..errors import InvalidArgument, InvalidState, JobFailed, ResultNotKept
 from ..models import Child, JobResult
 from ..trees import Tree
 from ..words import Signalled
-from ..worker import Consumer
+from ..worker import Consumer, Schedule
 from . import _definition
 from ._clients import C, Clients
 from ._codec import Codec
@@ -60,11 +60,27 @@ class Registry(Protocol):
 
 
 @dataclass(frozen=True, slots=True)
-class Call:
+class Call(_calls.Call):
     """A task with checked arguments, as returned by `Task.prepare`."""
 
     task: Task[..., Any, Any]
     payload: dict[str, object]
+
+    def _scheduled(self, overrides: Mapping[str, Any]) -> dict[str, Any]:
+        if self.task._children:
+            raise InvalidArgument(
+                "a schedule does not support children",
+                hint="Schedule a task that enqueues the tree.",
+            )
+        options = {key: one for key, one in self.task._options().items() if one is not None}
+        if unsupported := options.keys() - {one.name for one in fields(Schedule)}:
+            raise InvalidArgument(
+                f"a schedule does not support {min(unsupported)}",
+                hint=f"Write task.using({min(unsupported)}=None).prepare(...).",
+            )
+        given = {key: one for key, one in overrides.items() if one is not None}
+        checked({"headers": given.get("headers")})
+        return {"options": None, **merged(options, given), "payload": self.payload}
 
 
 @dataclass(frozen=True)

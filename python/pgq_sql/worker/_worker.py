@@ -92,7 +92,7 @@ class _Worker(HasApplication):
         # Reentrant, because signal handlers call stop().
         self._lock = threading.RLock()
         self._dispatcher: Dispatcher | None = None
-        self._stopping = self._aborting = self._closed = self._signalled = False
+        self._stopping = self._aborting = self._closed = self._signalled = self._ended = False
         self._drain_ends = math.inf
         self._runner: AsyncRunner | None = None
 
@@ -155,6 +155,7 @@ class _Worker(HasApplication):
                 raise Closed("the worker has been stopped", hint="Create a new worker.")
             if self._dispatcher is not None:
                 raise Closed("the worker is already running", hint="Create another worker.")
+            self._ended = False
             collect_orphans()
             protect_library_loggers()
             if options.processes:
@@ -222,7 +223,7 @@ class _Worker(HasApplication):
     def _finish(self) -> None:
         database_of(self._own_client).source.close()
         with self._lock:
-            self._dispatcher = None
+            self._dispatcher, self._ended = None, True
             self._closed = self._stopping
 
     def _connect_listener(self) -> Connection:
