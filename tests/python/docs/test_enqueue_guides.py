@@ -141,4 +141,24 @@ def test_schedules(conn, app):
     app["tasks"].worker(schedules=app["SCHEDULES"]).run(until_idle=True)
 
     names = conn.execute("select name from pgq_sql.schedules order by 1").fetchall()
-    assert names == [("delete_carts",), ("hourly",)]
+    assert names == [("carts of shop 7",), ("delete_carts",), ("hourly",)]
+
+
+@pytest.mark.parametrize("failing", ["reserve", "charge", None])
+def test_the_replacement_for_a_chain_stops_at_a_failure(conn, app, failing):
+    order, calls = ["reserve", "charge", "ship"], []
+
+    def define(name):
+        @app["tasks"].task(name, max_attempts=1)
+        def task(order: int) -> None:
+            calls.append(name)
+            if name == failing:
+                raise ConnectionError(name)
+
+        return task
+
+    run_python("from-other-queues.md#Celery", app | {name: define(name) for name in order})
+    app["tasks"].worker().run(until_idle=True)
+
+    assert calls == order[: order.index(failing or "ship") + 1]
+    assert conn.execute("select count(*) from pgq_sql.jobs").fetchone() == (0,)

@@ -201,6 +201,21 @@ class TestFlask:
         assert module.tasks.worker(processes=processes).run(until_idle=True).acked == 2
         assert mailed(shop) == [1, 2]
 
+    @pytest.mark.parametrize("fails", [False, True])
+    def test_a_follow_up_job_is_kept_if_its_task_succeeds(self, module, shop, fails):
+        @module.tasks.task(queue="emails", max_attempts=1)
+        def take_order() -> None:
+            module.db.session.add(new := module.Order(total=1))
+            module.db.session.flush()
+            module.send.enqueue(new.id)
+            if fails:
+                raise ConnectionError
+
+        take_order.using(autocommit=True).enqueue()
+
+        assert module.tasks.worker().run(until_idle=True).acked == (0 if fails else 2)
+        assert mailed(shop) == ([] if fails else [1])
+
     def test_a_request_that_does_not_commit_enqueues_nothing(self, module, shop):
         with module.app.test_request_context():
             job = module.send.enqueue(1)
