@@ -25,6 +25,7 @@ from .._schema import _install
 from .._schema._releases import BASE
 from ..client._new_queues import creation_order
 from ..errors import NotAllowed, PgqError, QueueNotFound, VersionMismatch
+from ..tasks._option_faults import option_faults
 from ..tasks._registry import QUEUE_KEYWORDS
 from . import _migrating, _queues, _settings
 from ._connections import client
@@ -74,6 +75,9 @@ def _environment_messages() -> Iterator[checks.CheckMessage]:
             hint='To import only your own task modules, list them in PGQ["TASK_MODULES"].',
             id="pgq_sql.W003",
         )
+    for name, task in list(tasks._tasks.items()):
+        for fault in option_faults(name, task._defaults):
+            yield checks.Info(fault, id="pgq_sql.I002")
     if not settings.is_overridden("TASKS") and _has_django_tasks():
         yield checks.Info(
             "TASKS is not set, so Django's tasks run at once in the process that enqueues them",

@@ -6,7 +6,10 @@ changed causes a warning if its dump stays the same, and an error otherwise.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
+from contextlib import suppress
+from functools import lru_cache
+from inspect import Parameter
 from types import NoneType
 from typing import Any
 
@@ -14,8 +17,15 @@ from .._db._json import Unstorable
 from .._text._warnings import Location, warn
 from .._values._field import Field
 from ..errors import InvalidArgument, InvalidJson, ValueChangedWarning
+from ._annotations import TaskField, of_variadic
 from ._clients import Clients
-from ._definition import annotations_of, bound_keywords, location_of, signature
+from ._definition import annotation_of, bound_keywords, location_of, signature
+
+ARGS = "*"
+"""The payload's key for the values of `*args`. Those of `**kwargs` have their own names."""
+_KWARGS = "**"
+_VARIADIC: dict[object, str] = {Parameter.VAR_POSITIONAL: ARGS, Parameter.VAR_KEYWORD: _KWARGS}
+_EMPTY = Parameter.empty
 
 
 class Codec:
@@ -27,35 +37,34 @@ class Codec:
         function: Callable[..., object],
         hint_for: Callable[[object], str | None] = lambda _: None,
     ) -> None:
-        self._hint_for = hint_for
+        self._name, self._function, self._hint_for = name, function, hint_for
         self._location = location_of(function)
         self._label = label = f"task {name}"
-        declared, hints = signature(function), annotations_of(name, function)
-        self._fields: dict[str, Field] = {}
-        for key in declared.parameters:
-            try:
-                self._fields[key] = Field(f"{label}: argument {key}", hints.get(key, Any))
-            except TypeError:
-                # A call may override a partial's keyword, unless that is a resource.
-                if key not in bound_keywords(function):
-                    raise
-        parameters = [declared.parameters[key] for key in self._fields]
-        self._signature = declared.replace(parameters=parameters)
-        self._positional = [one.name for one in parameters if one.kind is not one.KEYWORD_ONLY]
-        self._required = {one.name for one in parameters if one.default is one.empty}
-        self.result: Field | None = None
-        if "return" in hints:
+        self._signature = signature(function)
+        declared = self._signature.parameters.values()
+        self._parameters = {_VARIADIC.get(one.kind, one.name): one for one in declared}
+        named = [one for one in declared if one.kind not in _VARIADIC]
+        self._named = [one.name for one in named]
+        self._positional = [one.name for one in named if one.kind is not one.KEYWORD_ONLY]
+        self._required = {one.name for one in named if one.default is _EMPTY}
+        # An optional parameter needs a field only if a call passes it, so it may have any type.
+        self._field = lru_cache(1024)(self._new_field)
+        for key in sorted(self._required, key=self._named.index):
+            self._field(key)
+        self.result: TaskField | None = None
+        if (returned := annotation_of(name, function, "return", _EMPTY)) is not _EMPTY:
             # Rejecting a result loses it, whereas a list loses none of a tuple's items.
-            self.result = Field(f"{label}: result", hints["return"], tuples_as_lists=True)
-        self.returns_value = hints.get("return") is not NoneType
+            self.result = TaskField(f"{label}: result", returned, tuples_as_lists=True)
+        self.returns_value = returned is not NoneType
 
     def encode(
         self, args: Sequence[object], kwargs: Mapping[str, object], clients: Clients
     ) -> dict[str, object]:
         """Return the payload of a call that one of `clients` will enqueue."""
         payload = {}
-        for key, one in self._bind(args, kwargs).items():
-            field = self._fields[key]
+        for key, given in self._bind(args, kwargs).items():
+            field = self._field(key)
+            one = field.repeatable(given) if field.replaced else given
             try:
                 payload[key] = encoded = field.encode(one)
                 if clients.custom_round_trips:
@@ -66,6 +75,10 @@ class Codec:
                 except InvalidArgument as final:
                     if hint := self._hint_for(one):
                         raise type(final)(str(final), hint=hint) from final.__cause__
+                    parameter = self._parameter(key)
+                    if parameter.annotation is _EMPTY and not isinstance(final, InvalidJson):
+                        message = f"{final}; annotate parameter {parameter.name} with its type"
+                        raise type(final)(message, hint=final.hint) from final.__cause__
                     raise
         return payload
 
@@ -78,7 +91,13 @@ class Codec:
             return value
         if value is None and not self.returns_value:
             return None
-        valid = field.validate(value)
+        value = field.repeatable(value)
+        try:
+            valid = field.validate(value)
+        except InvalidArgument as error:
+            if Iterable in field.replaced:  # released programs rely on such a job being acked
+                return Unstorable(str(error))
+            raise
         try:
             encoded = field.encode_valid(value, valid)
             _check_clients(field, encoded, clients)
@@ -89,38 +108,76 @@ class Codec:
                 return Unstorable(str(final))
         return encoded
 
-    def decode(self, payload: object) -> dict[str, object]:
-        """Return the keyword arguments that a payload holds."""
+    def decode(self, payload: object) -> dict[str, Any]:
+        """Return the keyword arguments that a payload holds, and any positional ones in `ARGS`."""
         if not isinstance(payload, Mapping):
             raise InvalidArgument(f"{self._label}: the payload must be a JSON object")
-        return {key: self._fields[key].decode(one) for key, one in self._bind((), payload).items()}
+        keywords = dict(payload)
+        rest = keywords.pop(ARGS, [])
+        found = {key: self._field(key).decode(one) for key, one in self._bind((), keywords).items()}
+        if rest != []:
+            first = [found.pop(key, self._parameters[key].default) for key in self._positional]
+            found[ARGS] = [*first, *self._field(ARGS).decode(rest)]
+        return found
 
     def completed(self, payload: Mapping[str, object]) -> dict[str, object]:
         """Return a payload with all fields of its models, whether or not they were set."""
-        return {
-            key: self._fields[key].completed(one) if key in self._fields else one
-            for key, one in payload.items()
-        }
+        result = dict(payload)
+        for key, one in payload.items():
+            with suppress(InvalidArgument):
+                result[key] = self._field(key).completed(one)
+        return result
 
     def same_call(self, payload: Mapping[str, object], other: object) -> bool:
         """Return whether two payloads have equal arguments."""
-        return (
-            isinstance(other, Mapping)
-            and payload.keys() == other.keys() <= self._fields.keys()
-            and all(self._fields[key].same(one, other[key]) for key, one in payload.items())
-        )
+        with suppress(InvalidArgument):
+            return (
+                isinstance(other, Mapping)
+                and payload.keys() == other.keys()
+                and all(self._field(key).same(one, other[key]) for key, one in payload.items())
+            )
+        return False
 
     def _bind(self, args: Sequence[object], kwargs: Mapping[str, object]) -> Mapping[str, object]:
-        """Return the given arguments by name, in the order of the parameters."""
+        """Return the given arguments by their keys in a payload, in the order of the parameters."""
         given = {**dict(zip(self._positional, args, strict=False)), **kwargs}
-        bound = {key: given[key] for key in self._fields if key in given}
+        bound = {key: given[key] for key in self._named if key in given}
         if len(bound) == len(args) + len(kwargs) and bound.keys() >= self._required:
             return bound
         # Signature.bind is several times slower, but explains what is wrong.
         try:
-            return self._signature.bind(*args, **kwargs).arguments
+            self._signature.bind(*args, **kwargs)
         except TypeError as error:
             raise InvalidArgument(f"{self._label}: {error}") from None
+        if ARGS in kwargs:
+            raise self._unexpected(ARGS)
+        rest = tuple(args[len(self._positional) :])
+        return bound | ({ARGS: rest} if rest else {}) | given
+
+    def _parameter(self, key: str) -> Parameter:
+        found = self._parameters.get(key) or (key != ARGS and self._parameters.get(_KWARGS))
+        if not found:
+            raise self._unexpected(key)
+        return found
+
+    def _new_field(self, key: str) -> TaskField:
+        parameter = self._parameter(key)
+        label = f"{self._label}: argument {parameter.name if key == ARGS else key}"
+        try:
+            annotation = annotation_of(self._name, self._function, parameter.name, Any)
+            if parameter.kind in _VARIADIC:
+                annotation = of_variadic(annotation, None if key == ARGS else key)
+            return TaskField(label, annotation)
+        except TypeError as error:
+            if key in self._required:
+                raise
+            if key in bound_keywords(self._function):
+                raise self._unexpected(key) from error
+            hint = "Omit the argument, or give the parameter a type that converts to JSON."
+            raise InvalidArgument(str(error), hint=hint) from error
+
+    def _unexpected(self, key: str) -> InvalidArgument:
+        return InvalidArgument(f"{self._label}: got an unexpected keyword argument {key!r}")
 
 
 def _check_clients(field: Field, encoded: object, clients: Clients, key: str | None = None) -> None:

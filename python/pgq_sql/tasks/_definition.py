@@ -5,7 +5,7 @@ from __future__ import annotations
 import inspect
 import sys
 from collections.abc import Callable
-from contextlib import AbstractAsyncContextManager, AbstractContextManager
+from contextlib import AbstractAsyncContextManager, AbstractContextManager, suppress
 from functools import partial
 from types import SimpleNamespace
 from typing import Any, get_type_hints
@@ -14,10 +14,6 @@ from .._text._warnings import Location, warn
 from ..errors import MethodTaskWarning
 
 _RECEIVERS = ("self", "cls")
-
-
-class Unknown:
-    """Replaces an annotation that cannot be resolved. It does not convert to JSON."""
 
 
 def signature(function: Callable[..., object]) -> inspect.Signature:
@@ -29,16 +25,17 @@ def signature(function: Callable[..., object]) -> inspect.Signature:
     return inspect.signature(function)
 
 
-def annotations_of(name: str, function: Callable[..., object]) -> dict[str, Any]:
-    """Return the evaluated annotations. That of a value which a partial binds may be `Unknown`."""
+def annotation_of(name: str, function: Callable[..., object], key: str, missing: object) -> Any:
+    """Return the evaluated annotation of a parameter or of "return", or else `missing`."""
+    code, found = _underlying(function), signature(function)
+    with suppress(Exception):  # the fault may be in another annotation, which no job needs
+        return get_type_hints(code, include_extras=True).get(key, missing)
+    written = found.return_annotation if key == "return" else found.parameters[key].annotation
+    holder = SimpleNamespace(__annotations__={} if written is found.empty else {key: written})
+    variables = getattr(inspect.unwrap(code), "__globals__", {})
     try:
-        try:
-            return get_type_hints(_underlying(function), include_extras=True)
-        except NameError:
-            if not isinstance(function, partial):
-                raise
-            return _annotations_of_partial(function)
-    except NameError as error:
+        return get_type_hints(holder, variables, include_extras=True).get(key, missing)
+    except (NameError, AttributeError) as error:
         raise TypeError(
             f"task {name}: cannot resolve an annotation: {error}."
             " Define or import it at module level, not under TYPE_CHECKING"
@@ -72,17 +69,17 @@ def check_lifespan(lifespan: object) -> None:
 
 
 def check(name: str, function: Callable[..., object]) -> None:
-    """Raise TypeError unless a worker can call the function with keyword arguments."""
+    """Raise TypeError unless a worker can call the function with the arguments of a job."""
     if isinstance(function, classmethod):
         raise TypeError(_is_method(name))
     code = _underlying(function)
     if inspect.isgeneratorfunction(code) or inspect.isasyncgenfunction(code):
         raise TypeError(f"task {name} must not be a generator")
     for one in signature(function).parameters.values():
-        if one.kind not in (one.POSITIONAL_OR_KEYWORD, one.KEYWORD_ONLY):
+        if one.kind is one.POSITIONAL_ONLY:
             raise TypeError(
-                f"task {name}: parameter {one.name} is {one.kind.description}; a job stores each"
-                " argument by name, so use a named parameter, such as a list or a dict"
+                f"task {name}: parameter {one.name} is positional-only; a job stores each"
+                " argument by name, so remove the / from the signature"
             )
         if isinstance(one.default, getattr(sys.modules.get("fastapi.params"), "Depends", ())):
             warn(
@@ -117,24 +114,6 @@ def location_of(function: Callable[..., object]) -> Location | None:
     if (code := getattr(inner, "__code__", None)) is None:
         return None
     return Location(code.co_filename, code.co_firstlineno, getattr(inner, "__globals__", {}))
-
-
-def _annotations_of_partial(function: partial[object]) -> dict[str, Any]:
-    found = signature(function)
-    written = {key: one.annotation for key, one in found.parameters.items()}
-    written["return"] = found.return_annotation
-    variables = getattr(inspect.unwrap(_underlying(function)), "__globals__", {})
-    hints: dict[str, Any] = {}
-    for key, annotation in written.items():
-        if annotation is not found.empty:
-            holder = SimpleNamespace(__annotations__={key: annotation})
-            try:
-                hints |= get_type_hints(holder, variables, include_extras=True)
-            except NameError:
-                if key not in bound_keywords(function):
-                    raise
-                hints[key] = Unknown
-    return hints
 
 
 def _is_method(name: str) -> str:

@@ -23,6 +23,7 @@ from ..worker._job._held_job import HeldJob
 from ..worker._job._outcomes import UnknownTask
 from . import _lifespan
 from ._bridge import run_in_loop, run_in_thread
+from ._codec import ARGS
 from ._current import require_running, running_job
 from ._options import HEADER
 from ._rebuild import recipe
@@ -116,7 +117,7 @@ def _calling(
     result_encoder.set(partial(_result_of, task))
     token = running_job.set((job, task._registry._clients))
     try:
-        yield task, partial(task._consumer.handler, **arguments)
+        yield task, partial(task._consumer.handler, *arguments.pop(ARGS, ()), **arguments)
     finally:
         running_job.reset(token)
 

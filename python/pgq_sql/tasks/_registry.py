@@ -27,6 +27,7 @@ from ..words import Misfire, Overlap, Signalled
 from ..worker import Consumer, Schedule
 from ._clients import Clients
 from ._definition import check_lifespan, qualified_name
+from ._option_faults import option_faults
 from ._options import JobOptions, WorkerOptions
 from ._origins import Origin
 from ._task import AnyTask, Call, P, T, Task
@@ -202,6 +203,8 @@ class Tasks(_Registry[S]):
         """
         if not isinstance(name, str | None):
             raise TypeError(f"name must be str, not {type(name).__name__}; write @tasks.task()")
+        if defaults.get("queue") is None:
+            defaults["queue"] = "default"
 
         def register(function: Callable[..., Any]) -> Any:
             if not (key := name or getattr(function, "__name__", "")):
@@ -211,11 +214,14 @@ class Tasks(_Registry[S]):
                 self._origins.get(("task", key)),
             )
             if (known := self._tasks.get(key)) and not origin.repeats(earlier):
+                first, second = (qualified_name(f)[0] for f in (known._consumer.handler, function))
                 raise InvalidArgument(
-                    f"task {key} is already registered",
-                    detail=f"the first is in module {known.__module__}",
-                    hint="Pass name=.",
+                    f"task {key} is already registered: the first is in module {first}, and the"
+                    f" second in module {second}",
+                    hint="Pass name= to give one of them another name.",
                 )
+            for fault in option_faults(key, defaults):
+                warn(UserWarning(fault))
             consumer = Consumer(function, timeout=timeout, dead_letter_on=dead_letter_on)
             self._tasks[key] = Task(self, key, consumer, defaults)
             self._origins["task", key] = origin

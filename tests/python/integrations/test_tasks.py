@@ -127,7 +127,7 @@ def test_wrong_definitions_are_rejected():
     for message, mistake in {
         "already registered": lambda: echo(tasks),
         "write @tasks.task": lambda: tasks.task(print),
-        "variadic": lambda: tasks.task()(lambda *values: values),
+        "positional-only": lambda: tasks.task()(lambda value, /: value),
         "unknown task option": lambda: task.using(retries=1),
         "reserved": lambda: task.using(headers={"task": "other"}),
         "whole batch": lambda: task.enqueue_many([task.using(queue="r").prepare(1)]),
