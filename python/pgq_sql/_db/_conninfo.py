@@ -41,6 +41,25 @@ LABEL_LENGTH = 55
 """The characters of a worker label that fit into the 63 bytes of `application_name`."""
 
 
+class LateDsn:
+    """The connection string of a client that was created before PGQ_DSN was set.
+
+    The client's copies and workers share this object, so that they all use one database.
+    """
+
+    def __init__(self) -> None:
+        self._kept: str | None = None
+
+    def read(self) -> str:
+        """Return the string of the first connection, or until then the current PGQ_DSN."""
+        return os.environ.get("PGQ_DSN", "") if self._kept is None else self._kept
+
+    def keep(self, dsn: str) -> None:
+        """Record that a connection was opened with this string."""
+        if self._kept is None:
+            self._kept = dsn
+
+
 def with_defaults(conninfo: str | None, label: str | None = None) -> str:
     """Return the connection string of a client, with `DEFAULTS` and an application name."""
     # Default labels differ at their ends.

@@ -25,7 +25,7 @@ class Client(
 
     `conninfo` is a connection string or a `psycopg_pool.ConnectionPool`. If it is None, the client
     uses PGQ_DSN or libpq's environment variables. The client connects on the first call and is
-    thread-safe.
+    thread-safe. If PGQ_DSN is not set yet, the client reads it again at its first connection.
 
     Each call runs in its own transaction. To run it in yours, pass `conn=`: a psycopg Connection or
     Cursor, a SQLAlchemy Connection or Session with any driver, or a Django or psycopg2 connection.

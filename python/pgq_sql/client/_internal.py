@@ -107,8 +107,9 @@ def blocking_client(client: AsyncClient) -> Client:
     The callbacks of a pool run in the event loop that calls this function.
     """
     origin = client._database
-    dsn, pool = origin.connector.dsn, origin.connector.pool
-    blocking = Client(dsn or "", schema=client.schema, dumps=origin.dumps, loads=origin.loads)
+    pool = origin.connector.pool
+    target = origin.target if pool is None else ""
+    blocking = Client(target, schema=client.schema, dumps=origin.dumps, loads=origin.loads)
     if password := origin.connector.password:
         return blocking._with(blocking._database.with_password(password))
     if pool is None:

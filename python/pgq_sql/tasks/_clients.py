@@ -118,14 +118,13 @@ class Clients:
                 return client
         (given,) = self._given
         origin = database_of(given)
-        dsn = origin.conninfo
         # A pool serves only one kind of client, and a subclass's behaviour cannot be copied.
-        if not isinstance(dsn, str | None) or type(given) not in (Client, AsyncClient):
+        if not isinstance(origin.conninfo, str) or type(given) not in (Client, AsyncClient):
             raise InvalidState(
                 f"the tasks have no {kind.__name__}",
                 hint="With a pool or a client subclass, pass both: Tasks(client, async_client).",
             )
-        created = kind(dsn, schema=given.schema, dumps=origin.dumps, loads=origin.loads)
+        created = kind(origin.target, schema=given.schema, dumps=origin.dumps, loads=origin.loads)
         return self._own(given, joining(created, origin.current))
 
     def _own(self, origin: Client | AsyncClient, client: C) -> C:

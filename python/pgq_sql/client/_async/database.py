@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import copy
+import os
 import weakref
 from collections.abc import AsyncIterator, Callable, Mapping
 from contextlib import AbstractAsyncContextManager, asynccontextmanager, nullcontext, suppress
@@ -15,7 +16,7 @@ from psycopg.rows import tuple_row
 from ..._db import _json, _router_guard
 from ..._db._arrays import with_literals
 from ..._db._caller_transaction import AsyncJoinable, Current, async_default_of, async_joined
-from ..._db._conninfo import AsyncPool, with_address, with_defaults
+from ..._db._conninfo import AsyncPool, LateDsn, with_address, with_defaults
 from ..._db._diagnostics import escaped, may_need_escaping
 from ..._db._loaders import loaders
 from ..._db._records import Reader, as_records, is_utf8, server_encoding
@@ -46,18 +47,26 @@ class Database:
 
     def __init__(
         self,
-        conninfo: str | AsyncPool | None,
+        conninfo: str | AsyncPool | LateDsn | None,
         schema: str,
         dumps: _json.Dumps | None,
         loads: _json.Loads | None,
     ) -> None:
+        if conninfo is None:
+            conninfo = os.environ.get("PGQ_DSN") or LateDsn()
+        self.target: Any = conninfo
+        """The argument with which another client of this process reaches the same database."""
         # As the application passed them to the client.
-        self.conninfo, self.schema, self.dumps, self.loads = conninfo, schema, dumps, loads
+        self.schema, self.dumps, self.loads = schema, dumps, loads
         self._set_codec(_json.checked(dumps) if dumps else _json.dumps, loads or _json.loads)
         self.router_marker = _router_guard.marker(schema)
         self.source: Source
-        if conninfo is None or isinstance(conninfo, str):
-            self.connector = Connector(with_defaults(conninfo))
+        if isinstance(conninfo, str | LateDsn):
+            self.connector = (
+                Connector(with_defaults(conninfo))
+                if isinstance(conninfo, str)
+                else Connector(late_dsn=conninfo)
+            )
             self.sessions = Sessions(None)
             self.source = OwnConnections(self.connector.open, self.sessions, MAX_CONNECTIONS)
         else:
@@ -68,6 +77,11 @@ class Database:
         """Returns the connection of a call that has no `conn`."""
         self._closed = False
         self._on_close: list[Callable[[], object]] = []
+
+    @property
+    def conninfo(self) -> str | AsyncPool:
+        """The application's connection string or pool. The default is the value of PGQ_DSN."""
+        return self.target.read() if isinstance(self.target, LateDsn) else self.target
 
     def _set_codec(self, encode: Callable[[object], str], decode: _json.Loads) -> None:
         self.encode = encode
@@ -139,20 +153,20 @@ class Database:
         )
         return clone
 
-    def at(self, conninfo: str | None, schema: str) -> Self:
+    def at(self, conninfo: str, schema: str) -> Self:
         """Return a new object with the application's codec for another installation."""
         return type(self)(conninfo, schema, self.dumps, self.loads)
 
     def for_shard(self, shard: ShardAddress | None) -> Self:
         """Return a new object with this login for a shard, or for this server if that is None."""
-        if not isinstance(self.conninfo, str | None):
+        if not isinstance(self.conninfo, str):
             raise InvalidState(
                 "a client with a pool cannot connect to a shard",
                 hint="Create a pool for the address that queue_shard() returns.",
             )
         if shard is None:
             return self.at(self.conninfo, self.schema)
-        return self.at(with_address(self.connector.dsn or "", shard.conninfo), shard.schema)
+        return self.at(with_address(with_defaults(self.conninfo), shard.conninfo), shard.schema)
 
     # Closing
 
@@ -168,7 +182,7 @@ class Database:
         """
         origin._require_open()
         self._on_close = []
-        if isinstance(self.conninfo, str | None) and isinstance(self.source, OwnConnections):
+        if isinstance(self.conninfo, str) and isinstance(self.source, OwnConnections):
             origin._on_close.append(weakref.finalize(owner, self._close_now, self.source))
 
     def _close_now(self, source: OwnConnections) -> None:

@@ -16,7 +16,7 @@ from psycopg import Connection, Cursor, OperationalError, ProgrammingError
 from psycopg.pq import TransactionStatus
 
 from ..._db import _fork
-from ..._db._conninfo import AnyConnection, Pool, options_for_dsn, with_defaults
+from ..._db._conninfo import AnyConnection, LateDsn, Pool, options_for_dsn, with_defaults
 from ..._db._psycopg_private import pool_callback, share_prepared_statements
 from ..._db._server_warnings import log_warning
 from ...errors import VersionMismatch
@@ -86,6 +86,8 @@ class Connector:
     """Returns whether the worker has stopped waiting for connections."""
     password: Callable[[], str | None] | None = None
     """Returns the current password for `dsn`, which may be a short-lived token."""
+    late_dsn: LateDsn | None = None
+    """Supplies the connection string if there is neither `dsn` nor a pool."""
 
     @property
     def needs_loop(self) -> bool:
@@ -114,7 +116,12 @@ class Connector:
         if self.pool is None:
             with failing_as_outage("cannot get the password"):
                 login = {"password": self.password()} if self.password else {}
-            return self._connect(PortableConnection, self.dsn, {"autocommit": True, **login})
+            late = self.late_dsn if self.dsn is None else None
+            dsn = late.read() if late else self.dsn
+            conn = self._connect(PortableConnection, dsn, {"autocommit": True, **login})
+            if late:
+                late.keep(dsn or "")
+            return conn
         with failing_as_outage("cannot connect with the pool's settings"):
             return self._open_like(self.pool)
 

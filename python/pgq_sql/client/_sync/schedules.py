@@ -7,8 +7,10 @@ from datetime import datetime, timedelta
 
 from ..._db._caller_transaction import Joinable
 from ..._db._job_options import plain_schedule, sql_arguments
+from ...errors import InvalidArgument
 from ...models import DeclaredSchedule, ScheduleRun
 from ...words import Backoff, Misfire, Overlap
+from .._calls import Call
 from .base import BaseClient
 
 _EMPTY: Mapping[str, object] = {}
@@ -20,7 +22,7 @@ class Scheduling(BaseClient):
     def schedule(
         self,
         name: str,
-        queue: str,
+        queue: str | Call,
         *,
         cron: str | None = None,
         every: timedelta | None = None,
@@ -51,8 +53,17 @@ class Scheduling(BaseClient):
 
         The schedule enqueues a job at each tick of `cron` (in `timezone`) or of the interval
         `every`. The tick is added to the job's headers.
+
+        Instead of a queue and a payload, pass `task.prepare(...)`. The jobs then have the options
+        of the task, except those that are given here.
         """
-        changed: bool = self._value(conn, "schedule", **sql_arguments("schedule", locals()))
+        given = dict(locals())
+        if isinstance(queue, Call):
+            del given["queue"]
+            if given.pop("payload") is not _EMPTY:
+                raise InvalidArgument("a call and a payload cannot be combined")
+            given = queue._scheduled(given)
+        changed: bool = self._value(conn, "schedule", **sql_arguments("schedule", given))
         return changed
 
     def declare_schedules(

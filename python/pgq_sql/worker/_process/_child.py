@@ -213,7 +213,7 @@ class Executor:
         stack.callback(run, client.close)
         stack.callback(_django.close_connections)
         pool: Any = database_of(client).conninfo
-        if not isinstance(pool, str | None):
+        if not isinstance(pool, str):
             # The application's start-up code, which may open the pool, does not run here.
             run(pool.open)
             stack.callback(run, pool.close)
