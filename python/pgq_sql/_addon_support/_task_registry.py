@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from abc import ABC, abstractmethod
 from collections.abc import Iterable
-from contextlib import AbstractContextManager
-from typing import TYPE_CHECKING, Any
+from contextlib import AbstractAsyncContextManager, AbstractContextManager
+from typing import TYPE_CHECKING, Any, Protocol
 
 from ..client import AsyncClient, Client
 
@@ -18,6 +18,11 @@ class TaskRegistry(ABC):
 
     _clients: Any
 
+    @property
+    @abstractmethod
+    def queues(self) -> list[str]:
+        """The queues of the tasks."""
+
     @abstractmethod
     def bind(self, client: Client | AsyncClient) -> AbstractContextManager[None]:
         """Use another client until the block ends."""
@@ -27,12 +32,26 @@ class TaskRegistry(ABC):
         """Return whether the tasks enqueue through this client."""
 
     @abstractmethod
-    def _handlers(self, is_async: bool) -> dict[str, Any]:
-        """Return the handlers of the tasks' queues."""
+    def _handlers(self, is_async: bool, queues: Iterable[str] | None = None) -> dict[str, Any]:
+        """Return the handlers of `queues`, by default those of the tasks."""
 
     @abstractmethod
     def _default_worker(self, queues: Iterable[str] | None) -> Worker | AsyncWorker:
         """Return a worker of the kind that matches the client."""
+
+
+class EnqueueHook(Protocol):
+    """Provides the context in which a task adds jobs to `queues`, in the transaction of `conn`."""
+
+    def around(self, tasks: Any, queues: set[str], conn: Any) -> AbstractContextManager[None]: ...
+
+    def async_around(
+        self, tasks: Any, queues: set[str], conn: Any
+    ) -> AbstractAsyncContextManager[None]: ...
+
+
+enqueue_hooks: list[EnqueueHook] = []
+"""The last of these applies to all tasks, in every thread."""
 
 
 def default_worker(tasks: TaskRegistry, queues: Iterable[str] | None) -> Worker | AsyncWorker:

@@ -82,6 +82,10 @@ class _FromSettings:
         return _settings.current().schema
 
     @property
+    def _is_migrating(self) -> bool:
+        return this_thread.before_use is not None
+
+    @property
     def _database(self) -> Any:
         return database_of(self._resolved())
 

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Mapping
-from contextlib import AbstractContextManager, suppress
+from contextlib import AbstractContextManager, nullcontext, suppress
 from dataclasses import dataclass, field, fields
 from datetime import timedelta
 from functools import cache, partial, update_wrapper
@@ -23,6 +23,7 @@ from typing import (
 )
 from weakref import WeakKeyDictionary
 
+from .._addon_support._task_registry import enqueue_hooks
 from .._db._caller_transaction import AsyncJoinable, Joinable
 from .._db._capabilities import requires
 from ..client import AsyncClient, Client, _calls
@@ -31,7 +32,7 @@ from ..client._waiting import cancellation
 from ..errors import InvalidArgument, InvalidState, JobFailed, ResultNotKept
 from ..models import Child, JobResult
 from ..trees import Tree
-from ..words import Signalled
+from ..words import Cancelled, Signalled, State
 from ..worker import Consumer, Schedule
 from . import _definition
 from ._clients import C, Clients
@@ -44,6 +45,15 @@ T = TypeVar("T")
 
 MAX_DEPTH = 50
 """The levels below the root that `enqueue_tree` accepts by default."""
+
+_INSTEAD = {
+    **dict.fromkeys(("delay", "send", "defer"), ".enqueue(...)"),
+    **dict.fromkeys(("apply_async", "send_with_options"), ".using(...).enqueue(...)"),
+    **dict.fromkeys(("s", "si", "signature"), ".prepare(...)"),
+}
+"""The replacements for the methods that tasks have in other queues."""
+
+_NO_HOOK = nullcontext()
 
 _defined: WeakKeyDictionary[Task[..., Any, Any], None] = WeakKeyDictionary()
 """The tasks of all registries, for the test helpers."""
@@ -131,6 +141,40 @@ class TaskJob(Generic[T]):
             found = await (await self._async_reader()).get_job(self.job_id)
         return found and found.progress
 
+    def status(self) -> State | None:
+        """Return the job's state, or None if the job is not stored.
+
+        A done or cancelled job is stored only with `keep_done`. A job that has moved to a
+        dead-letter queue is dead. A change in an open transaction may show only after the commit.
+        """
+        with requires("observer"):
+            client = self._reader()
+            found = client.get_job(self.job_id)
+            return found.state if found else _moved_state(client.get_result(self.job_id))
+
+    async def async_status(self) -> State | None:
+        """The asyncio version of `status`."""
+        with requires("observer"):
+            client = await self._async_reader()
+            found = await client.get_job(self.job_id)
+            return found.state if found else _moved_state(await client.get_result(self.job_id))
+
+    def cancel(self, cascade: bool = False, *, conn: Joinable | None = None) -> Cancelled:
+        """Cancel the job, as `Client.cancel` does. This requires the admin capability.
+
+        The call runs in the transaction of `conn`, or else of the tasks' default connection.
+        """
+        with requires("admin"):
+            return self._clients.joined(self._clients.sync).cancel(self.job_id, cascade, conn=conn)
+
+    async def async_cancel(
+        self, cascade: bool = False, *, conn: AsyncJoinable | None = None
+    ) -> Cancelled:
+        """The asyncio version of `cancel`."""
+        client = self._clients.joined(self._clients.async_)
+        with requires("admin"):
+            return await client.cancel(self.job_id, cascade, conn=conn)
+
     def signal(self, name: str, value: object = None, *, conn: Joinable | None = None) -> Signalled:
         """Send a JSON value to the job, as `Client.signal` does.
 
@@ -210,6 +254,11 @@ class Task(Generic[P, R, T]):
                 _definition.warn_of_method(self.name)
             return self
 
+        def __getattr__(self, name):
+            if name not in _INSTEAD:
+                return object.__getattribute__(self, name)
+            raise AttributeError(f"task {self.name} has no {name}; write {_INSTEAD[name]} instead")
+
     def __repr__(self) -> str:
         return f"<Task {self.name}>"
 
@@ -246,6 +295,8 @@ class Task(Generic[P, R, T]):
         """
         if autocommit and conn is not None:
             raise InvalidArgument("conn and autocommit cannot be combined")
+        if "queue" in options and options.get("queue") is None:
+            options["queue"] = self._defaults["queue"]
         clone, joined = self.__copy__(), {}
         if autocommit or conn is not None:
             clone._commits_alone, joined = autocommit, {"conn": conn}
@@ -266,30 +317,36 @@ class Task(Generic[P, R, T]):
         will arrive changed.
         """
         payload = self._codec().encode(args, kwargs, self._registry._clients)
-        try:
-            client = self._producer(self._registry._clients.sync)
-            if self._children:
-                root = client.enqueue_tree(self._tree(payload), conn=self._merged.get("conn"))[0]
-                return TaskJob(self, root.job_id, root.outcome)
-            row = client.enqueue(payload=payload, **self._options())
-        except Exception:
-            with self._registry._enqueue_hints():  # too slow to enter for every job
-                raise
-        return TaskJob(self, row.job_id, row.outcome)
+        with self._hook(is_async=False):
+            try:
+                client = self._producer(self._registry._clients.sync)
+                if self._children:
+                    root = client.enqueue_tree(self._tree(payload), conn=self._merged.get("conn"))[
+                        0
+                    ]
+                    return TaskJob(self, root.job_id, root.outcome)
+                row = client.enqueue(payload=payload, **self._options())
+            except Exception:
+                with self._registry._enqueue_hints():  # too slow to enter for every job
+                    raise
+            return TaskJob(self, row.job_id, row.outcome)
 
     async def async_enqueue(self, /, *args: P.args, **kwargs: P.kwargs) -> TaskJob[T]:
         """The asyncio version of `enqueue`."""
         payload = self._codec().encode(args, kwargs, self._registry._clients)
-        try:
-            client = self._producer(self._registry._clients.async_)
-            if self._children:
-                rows = await client.enqueue_tree(self._tree(payload), conn=self._merged.get("conn"))
-                return TaskJob(self, rows[0].job_id, rows[0].outcome)
-            row = await client.enqueue(payload=payload, **self._options())
-        except Exception:
-            with self._registry._enqueue_hints():
-                raise
-        return TaskJob(self, row.job_id, row.outcome)
+        async with self._hook(is_async=True):
+            try:
+                client = self._producer(self._registry._clients.async_)
+                if self._children:
+                    rows = await client.enqueue_tree(
+                        self._tree(payload), conn=self._merged.get("conn")
+                    )
+                    return TaskJob(self, rows[0].job_id, rows[0].outcome)
+                row = await client.enqueue(payload=payload, **self._options())
+            except Exception:
+                with self._registry._enqueue_hints():
+                    raise
+            return TaskJob(self, row.job_id, row.outcome)
 
     def enqueue_many(self, calls: Iterable[Call]) -> list[TaskJob[T]]:
         """Add a job for each call of this task, in one statement.
@@ -297,16 +354,20 @@ class Task(Generic[P, R, T]):
         A call may have its own priority, delay, run_at, group_key, dedup_key and headers, and any
         option of `BatchItem`. It cannot have children.
         """
-        with self._registry._enqueue_hints():
-            rows = self._producer(self._registry._clients.sync).enqueue_many(**self._batch(calls))
-        return [TaskJob(self, row.job_id, row.outcome) for row in rows]
+        with self._hook(is_async=False):
+            with self._registry._enqueue_hints():
+                rows = self._producer(self._registry._clients.sync).enqueue_many(
+                    **self._batch(calls)
+                )
+            return [TaskJob(self, row.job_id, row.outcome) for row in rows]
 
     async def async_enqueue_many(self, calls: Iterable[Call]) -> list[TaskJob[T]]:
         """The asyncio version of `enqueue_many`."""
-        with self._registry._enqueue_hints():
-            client = self._producer(self._registry._clients.async_)
-            rows = await client.enqueue_many(**self._batch(calls))
-        return [TaskJob(self, row.job_id, row.outcome) for row in rows]
+        async with self._hook(is_async=True):
+            with self._registry._enqueue_hints():
+                client = self._producer(self._registry._clients.async_)
+                rows = await client.enqueue_many(**self._batch(calls))
+            return [TaskJob(self, row.job_id, row.outcome) for row in rows]
 
     def job(self, job_id: int) -> TaskJob[T]:
         """Return a handle for an existing job of this task. This makes no database call."""
@@ -339,6 +400,22 @@ class Task(Generic[P, R, T]):
     def _decode_result(self, value: object) -> T:
         result = self._codec().result
         return cast("T", value if result is None else result.decode(value))
+
+    def _hook(self, is_async: bool) -> Any:
+        """Return the context of an enqueue, in which `testing.eager` runs the jobs."""
+        if not enqueue_hooks:
+            return _NO_HOOK
+        around = enqueue_hooks[-1].async_around if is_async else enqueue_hooks[-1].around
+        return around(self._registry, self._queues(), self._merged.get("conn"))
+
+    def _queues(self) -> set[str]:
+        """Return the queues of the task and of its descendants."""
+        queues: set[str] = set()
+        tasks: list[AnyTask] = [self]
+        for task in tasks:
+            queues.add(task.queue)
+            tasks += [call.task for call in task._children]
+        return queues
 
     def _producer(self, client: C) -> C:
         return (
@@ -406,6 +483,11 @@ def codecs_of(name: str) -> list[Codec]:
             with suppress(TypeError):  # an annotation cannot be resolved
                 codecs.append(task._codec())
     return [one for one in codecs if isinstance(one, Codec)]
+
+
+def _moved_state(found: JobResult | None) -> State | None:
+    """Return the state of a job that `get_job` did not find. Its dead letter has another id."""
+    return "dead" if found and found.state == "dead" else None
 
 
 def _require_acked(child: Child) -> None:

@@ -16,6 +16,7 @@ nothing until a test requests one of its fixtures:
 from ._asserts import assert_enqueued, assert_not_enqueued, enqueued
 from ._async_asserts import async_assert_enqueued, async_assert_not_enqueued, async_enqueued
 from ._drain import Drained, async_drain, async_drain_on_wait, drain, drain_on_wait
+from ._eager import eager
 from ._inline import Run, Runaway, Stalled
 
 __all__ = [
@@ -32,5 +33,6 @@ __all__ = [
     "async_enqueued",
     "drain",
     "drain_on_wait",
+    "eager",
     "enqueued",
 ]

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import AsyncIterator, Iterator
+from collections.abc import AsyncIterator, Iterable, Iterator
 from contextlib import ExitStack, asynccontextmanager, closing, contextmanager, nullcontext
 from dataclasses import dataclass
 from functools import partial
@@ -201,13 +201,15 @@ def _on_every_wait(calls: Calls) -> Iterator[None]:
 
 
 @contextmanager
-def _bound(client: Client | AsyncClient, handlers: object, is_async: bool) -> Iterator[Any]:
+def _bound(
+    client: Client | AsyncClient, handlers: object, is_async: bool, queues: Iterable[str] | None
+) -> Iterator[Any]:
     """Yield the handlers. If they are tasks, these enqueue through `client` within the block."""
     if not isinstance(handlers, TaskRegistry):
         yield handlers
         return
     with nullcontext() if handlers._uses(client) else handlers.bind(client):
-        yield handlers._handlers(is_async)
+        yield handlers._handlers(is_async, queues)
 
 
 def _defaults(client: Client | AsyncClient, handlers: object) -> list[Current | None]:
@@ -241,8 +243,9 @@ def _calls(
     skipping: Skipping,
     reraise: bool,
     conn: object,
+    queues: Iterable[str] | None = None,
 ) -> Iterator[Calls]:
-    with _bound(client, handlers, is_async=False) as mapping:
+    with _bound(client, handlers, is_async=False, queues=queues) as mapping:
         # This worker never runs. It validates the arguments and provides the label for the claims.
         worker = Worker(client, mapping)
         transaction = find(conn, _defaults(client, handlers))
@@ -263,9 +266,10 @@ async def _async_calls(
     skipping: Skipping,
     reraise: bool,
     conn: object,
+    queues: Iterable[str] | None = None,
 ) -> AsyncIterator[Calls]:
     loop = asyncio.get_running_loop()
-    with _bound(client, handlers, is_async=True) as mapping, containing_exits(loop):
+    with _bound(client, handlers, is_async=True, queues=queues) as mapping, containing_exits(loop):
         worker = AsyncWorker(client, mapping)
         transaction = await async_find(conn, _defaults(client, handlers))
         with worker._client:
