@@ -2260,6 +2260,38 @@ return make_interval(secs => float8smaller(seconds, 1e12));
 
 comment on function _seconds is 'Private: converts reported seconds to an interval, limited to what an interval can hold.';
 
+-- _sum_of_delays: returns the sum in seconds of the first delays of _backoff, without jitter.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _sum_of_delays(
+  backoff text,
+  retries double precision,
+  factor double precision,
+  cap double precision,
+  delay double precision
+)
+returns double precision
+language plpgsql
+immutable
+set search_path from current
+as $$
+declare
+  growing double precision; -- The number of delays that the cap does not shorten.
+begin
+  if delay = 0 or delay >= cap or backoff = 'fixed' or backoff = 'exponential' and factor = 1 then
+    return retries * least(delay, cap);
+  elsif backoff = 'linear' then
+    growing := least(retries, floor(cap / delay));
+    return delay * growing * (growing + 1) / 2 + (retries - growing) * cap;
+  end if;
+  growing := least(retries, floor(ln(cap / delay) / ln(factor)) + 1);
+  return delay * (power(factor, growing) - 1) / (factor - 1) + (retries - growing) * cap;
+end
+$$;
+
+comment on function _sum_of_delays is 'Private: returns the sum in seconds of the first delays of _backoff, without jitter.';
+
 -- _tracked_task: returns the task name in a JSON value, or '' if it is no name or is too long.
 --
 -- Locks:  none.
@@ -4754,7 +4786,8 @@ comment on function _renew_budget is 'Private: gives tasks their rows again, but
 -- values that the options override.
 --
 -- Locks:  none.
--- Raises: as _check_options, _check_job_option and _duration_option; JQ007 result too large.
+-- Raises: as _check_options, _check_job_option, _duration_option and _retry_for_option; JQ007
+--         result too large.
 -- Notes:  Every function that accepts job options calls this one, unless they are empty.
 create or replace function _apply_job_options(target queue, options jsonb)
 returns queue
@@ -4784,6 +4817,9 @@ begin
     or not _is_valid_external_id(options -> 'external_id')
   then
     perform _check_job_option(o.key, o.value) from jsonb_each(options) o where o.value <> 'null';
+    if options ? 'retry_for' then
+      perform _retry_for_option(options);
+    end if;
     if options -> 'child_results' <> 'null' then
       perform from jsonb_array_elements(options -> 'child_results') c
       where octet_length((c -> 'result')::text) > target.max_payload;
@@ -4799,6 +4835,27 @@ end
 $$;
 
 comment on function _apply_job_options is 'Private: validates the `options` of a job, and returns the queue''s settings with the values that the options override.';
+
+-- _apply_retry_for: returns a request with the retry settings that its option retry_for chooses.
+--
+-- Locks:  none.
+-- Raises: as _retry_settings.
+create or replace function _apply_retry_for(target queue, r job_request)
+returns job_request
+language plpgsql
+stable
+set search_path from current
+as $$
+begin
+  select * into r.max_attempts, r.retry_backoff, r.retry_factor, r.retry_delay, r.retry_max_delay,
+    r.retry_jitter
+  from _retry_settings(r.options, coalesce(r.expires_in, target.expires_in), r.max_attempts,
+    r.retry_backoff, r.retry_factor, r.retry_delay, r.retry_max_delay, r.retry_jitter);
+  return r;
+end
+$$;
+
+comment on function _apply_retry_for is 'Private: returns a request with the retry settings that its option retry_for chooses.';
 
 -- _check_alignment: rejects the options dedup_aligned and dedup_offset where they cannot apply.
 --
@@ -5717,9 +5774,136 @@ returns text[]
 language sql
 immutable
 return '{attempt, child_results, dedup_aligned, dedup_offset, external_id, keep_dead, keep_done,
-  last_error, max_run_time, suspended}'::text[];
+  last_error, max_run_time, retry_for, suspended}'::text[];
 
 comment on function _job_option_names is 'Private: returns the keys that the `options` of a job may have.';
+
+-- _retry_for_option: returns the option retry_for, or null if there is none.
+--
+-- Locks:  none.
+-- Raises: 22023.
+create or replace function _retry_for_option(options jsonb)
+returns interval
+language plpgsql
+stable
+set search_path from current
+as $$
+declare
+  retry_for constant interval := _duration_option(options, 'retry_for');
+begin
+  if retry_for not between '1 s' and _fixed_interval('10 years') then
+    raise exception 'retry_for is out of range'
+      using errcode = '22023',
+        detail = format('retry_for = %s', retry_for),
+        hint = 'The range is 1 second to 10 years. To disable retries, set max_attempts to 1.';
+  end if;
+  return retry_for;
+end
+$$;
+
+comment on function _retry_for_option is 'Private: returns the option retry_for, or null if there is none.';
+
+-- _retry_settings: returns the retry settings of a call that has the option retry_for, with a value
+-- for each one that is null.
+--
+-- Locks:  none.
+-- Raises: 22023 for an invalid value, or if the given settings contradict retry_for; the warning
+--         01JQ1 if expires_in is shorter.
+-- Notes:  The result does not depend on the queue, so a call means the same in every queue.
+--         The delays must add up to retry_for at the lowest jitter. Their sum grows with each of
+--         `x`: the number of retries, the factor, the longest delay and the first delay. In that
+--         order, each one that was not given is bisected for its lowest sufficient value, until the
+--         sum is at most 10% too long. Usually the number of retries achieves that.
+create or replace function _retry_settings(
+  options jsonb,
+  expires_in interval,
+  inout max_attempts integer,
+  inout retry_backoff text,
+  inout retry_factor double precision,
+  inout retry_delay interval,
+  inout retry_max_delay interval,
+  inout retry_jitter numrange
+)
+language plpgsql
+stable
+set search_path from current
+as $$
+declare
+  retry_for constant interval := _retry_for_option(options);
+  steps constant double precision[] := '{1,100,1000,1000}'::double precision[]; -- Per unit of x.
+  given double precision[];
+  x double precision[];
+  needed double precision;
+  total double precision;
+  low double precision;
+  high double precision;
+  middle double precision;
+begin
+  perform _check_run_options(max_attempts, null, expires_in, retry_backoff, retry_factor,
+    retry_delay, retry_max_delay, retry_jitter);
+  retry_backoff := coalesce(retry_backoff, 'exponential');
+  retry_jitter := coalesce(retry_jitter, '[0.8,1.2]');
+  if lower(retry_jitter) < greatest(upper(retry_jitter) / 4, 0.1) then
+    raise exception 'retry_jitter starts too low for retry_for'
+      using errcode = '22023',
+        detail = format('retry_jitter = %s', retry_jitter),
+        hint = 'Its lower bound must be at least 0.1, and at least a quarter of its upper bound.';
+  end if;
+  needed := (extract(epoch from retry_for) / lower(retry_jitter))::double precision;
+  given := array[
+    (max_attempts - 1)::double precision, retry_factor,
+    date_part('epoch', _fixed_interval(retry_max_delay)),
+    date_part('epoch', _fixed_interval(retry_delay))];
+  x := given;
+  x[2] := coalesce(given[2], 2);
+  x[4] := coalesce(given[4], least(given[3], ceil(1000 * least(needed / 100,
+    case when retry_backoff = 'exponential' and x[2] > 1 then 1
+      else 36 / upper(retry_jitter)::double precision end)) / 1000));
+  x[3] := coalesce(given[3], greatest(x[4], ceil(1000 *
+    case when max_attempts is null then least(needed / 10, 3600) else needed end) / 1000));
+
+  for i in 1..4 loop
+    if given[i] is null and (i <> 2 or retry_backoff = 'exponential') then
+      low := ceil(steps[i] * case i
+        when 1 then 1 when 2 then 2 else greatest(given[4], 0.001) end);
+      high := ceil(steps[i] * case i
+        when 1 then least(needed / greatest(x[4], 1e-6), 2e9) when 2 then 1000 else x[3] end);
+      while low < high loop
+        middle := floor((low + high) / 2);
+        x[i] := middle / steps[i];
+        if _sum_of_delays(retry_backoff, x[1], x[2], x[3], x[4]) >= needed then
+          high := middle;
+        else
+          low := middle + 1;
+        end if;
+      end loop;
+      x[i] := high / steps[i];
+    end if;
+    total := _sum_of_delays(retry_backoff, x[1], x[2], x[3], x[4]);
+    exit when total between needed and needed * 1.1;
+  end loop;
+
+  if total < needed or max_attempts is not null and total > needed * 2
+    or given[4] > least(given[3], date_part('epoch', retry_for))
+  then
+    raise exception 'retry_for contradicts the other retry settings'
+      using errcode = '22023',
+        detail = concat_ws(', ', 'retry_for = ' || retry_for, 'max_attempts = ' || max_attempts,
+          'retry_delay = ' || retry_delay, 'retry_max_delay = ' || retry_max_delay),
+        hint = 'Omit the other settings, so that retry_for chooses them.';
+  end if;
+  if _fixed_interval(expires_in) < retry_for then
+    raise warning 'expires_in (%) shortens retry_for (%)', expires_in, retry_for
+      using errcode = '01JQ1', hint = 'Raise expires_in, or lower retry_for.';
+  end if;
+  max_attempts := x[1]::integer + 1;
+  retry_factor := x[2];
+  retry_max_delay := _seconds(x[3]);
+  retry_delay := _seconds(least(x[3], x[4]));
+end
+$$;
+
+comment on function _retry_settings is 'Private: returns the retry settings of a call that has the option retry_for, with a value for each one that is null.';
 
 -- _warn_of_capped_delay: warns if a call's retry_delay and retry_max_delay, or one of them and the
 -- queue's other setting, conflict.
@@ -13483,7 +13667,9 @@ begin
   perform _check_job(
     target, request.payload, request.headers, request.priority, request.delay, request.run_at);
   request := _checked_request(request);
-  if num_nonnulls(request.retry_delay, request.retry_max_delay) > 0 then
+  if request.options ->> 'retry_for' is not null then
+    request := _apply_retry_for(target, request);
+  elsif num_nonnulls(request.retry_delay, request.retry_max_delay) > 0 then
     perform _warn_of_capped_delay(target, request.retry_delay, request.retry_max_delay);
   end if;
   if target.policy <> 'standard' then
@@ -13816,8 +14002,12 @@ begin
         on_dead) > 0
     then
       request := _checked_request(request);
-      if num_nonnulls(retry_delay, retry_max_delay) > 0 then
-        perform _warn_of_capped_delay(target, retry_delay, retry_max_delay);
+      if num_nonnulls(retry_delay, retry_max_delay, options ->> 'retry_for') > 0 then
+        if options ->> 'retry_for' is null then
+          perform _warn_of_capped_delay(target, retry_delay, retry_max_delay);
+        else
+          request := _apply_retry_for(target, request);
+        end if;
       end if;
     end if;
     if target.policy <> 'standard' then
@@ -13932,6 +14122,8 @@ Options:
   keep_done: Overrides the queue's `keep_done`. A replacement does not shorten it.
   keep_dead: Overrides the queue's `keep_dead`.
   max_run_time: Overrides the queue's limit on the duration of an attempt. At least 1 ms.
+  retry_for: How long the job is retried, as in `create_queue`. The job then uses none of the
+    queue's retry settings.
   dedup_aligned: If true, the key is held until the next multiple of `dedup_for`, counted from the
     Unix epoch plus `dedup_offset`. It cannot be combined with `debounce`.
   dedup_offset: Shifts the windows of `dedup_aligned`. It must be shorter than `dedup_for`.
@@ -14107,8 +14299,12 @@ begin
     end if;
   end if;
   if cardinality(payloads) > 0 then
-    if num_nonnulls(retry_delay, retry_max_delay) > 0 then
-      perform _warn_of_capped_delay(target, retry_delay, retry_max_delay);
+    if num_nonnulls(retry_delay, retry_max_delay, options ->> 'retry_for') > 0 then
+      if options ->> 'retry_for' is null then
+        perform _warn_of_capped_delay(target, retry_delay, retry_max_delay);
+      else
+        shared := _apply_retry_for(target, shared);
+      end if;
     end if;
     ids := _insert_batch(target, shared, payloads, priorities, delays, run_ats, headers, groups);
     if num_nonnulls(parent_id, depends_on, on_dead) > 0 then
@@ -14213,6 +14409,9 @@ begin
   perform _check_job(source, payload, headers, coalesce(a.priority, 0), a.delay, a.run_at);
   if options <> '{}' then
     perform _apply_job_options(source, a.options), _checked_request(a);
+    if options ->> 'retry_for' is not null then
+      perform _apply_retry_for(null, a);
+    end if;
     options := options - 'delay'
       || jsonb_strip_nulls(jsonb_build_object('run_at', coalesce(_now() + a.delay, a.run_at)));
   end if;
@@ -17448,6 +17647,13 @@ begin
   perform _check_times(cron, every, timezone);
   perform _check_run_options(max_attempts, visibility_timeout, expires_in, retry_backoff,
     retry_factor, retry_delay, retry_max_delay, retry_jitter);
+  if options ->> 'retry_for' is not null then
+    select * into max_attempts, retry_backoff, retry_factor, retry_delay, retry_max_delay,
+      retry_jitter
+    from _retry_settings(options, coalesce(expires_in, target.expires_in),
+      max_attempts, retry_backoff, retry_factor, retry_delay, retry_max_delay, retry_jitter);
+    options := options - 'retry_for';
+  end if;
   perform _warn_of_capped_delay(target, retry_delay, retry_max_delay);
   perform _check_job(
     target, payload, _tick_headers(headers, name, clock), coalesce(priority, 0), null, null);
@@ -17948,8 +18154,8 @@ comment on function publish is $comment$
 Adds one job to every queue that subscribes to a topic, in the caller's transaction.
 
 Returns the number of matching queues, including those that already hold `dedup_key`. Each queue
-uses its own attempt and retry settings. The arguments that `enqueue` also has keep their ranges and
-meanings.
+uses its own attempt and retry settings, unless `options` has `retry_for`. The arguments that
+`enqueue` also has keep their ranges and meanings.
 
 On a shard, a call that does not come from a router raises JQ004 if the topic has subscribers on
 another shard.
@@ -20811,7 +21017,7 @@ declare
 begin
   select r into unknown
   from unnest(reset) r
-  where r is null or not (defaults ? r or r = any (_queue_option_names()))
+  where r is null or not (defaults ? r or r = 'retry_for' or r = any (_queue_option_names()))
   limit 1;
   if found then
     raise exception 'no such setting'
@@ -20919,6 +21125,19 @@ begin
       select from queue q
       where q.name = queue collate "C" and q.current and q.group_limit < group_limit),
     linking => dead_letter_queue is not null);
+  if options ->> 'retry_for' is not null then
+    select * into max_attempts, retry_backoff, retry_factor, retry_delay, retry_max_delay,
+      retry_jitter
+    from _retry_settings(options,
+      coalesce(expires_in, (_reset_queue_settings(before, reset)).expires_in),
+      max_attempts, retry_backoff, retry_factor, retry_delay, retry_max_delay, retry_jitter);
+  elsif options -> 'retry_for' = 'null' or 'retry_for' = any (reset) then
+    reset := reset || '{max_attempts, retry_backoff, retry_factor, retry_delay, retry_max_delay,
+      retry_jitter}'::text[];
+  end if;
+  if options -> 'retry_for' is not null then
+    options := options - 'retry_for';
+  end if;
   perform _check_queue_options(options);
   select given.version, given.id, given.current, given.name, max_attempts, visibility_timeout,
     retry_backoff, retry_factor, retry_delay, retry_max_delay, retry_jitter, expires_in, keep_done,
@@ -20992,6 +21211,7 @@ Arguments:
   notify: Whether idle consumers are notified of new jobs.
   max_payload: The maximum size of a payload in bytes of JSON text.
   reset: The names of settings to restore to their defaults, and of options to remove.
+    `retry_for` stands for `max_attempts` and the five retry settings.
   options: A JSON object with the options of `create_queue` to change. A JSON null removes an
     option.
 
@@ -21044,6 +21264,15 @@ declare
 begin
   perform _check_caller('create_queue');
   perform _check_queue_name(queue);
+  if options ->> 'retry_for' is not null then
+    select * into max_attempts, retry_backoff, retry_factor, retry_delay, retry_max_delay,
+      retry_jitter
+    from _retry_settings(options, expires_in,
+      max_attempts, retry_backoff, retry_factor, retry_delay, retry_max_delay, retry_jitter);
+  end if;
+  if options -> 'retry_for' is not null then
+    options := options - 'retry_for';
+  end if;
   perform _check_queue_options(options);
   select given.version, given.id, given.current, given.name, max_attempts, visibility_timeout,
     retry_backoff, retry_factor, retry_delay, retry_max_delay, retry_jitter, expires_in, keep_done,
@@ -21114,7 +21343,8 @@ Arguments:
     group. `block` is not allowed with a `dead_letter_queue`. Null means `skip`.
   notify: Whether idle consumers are notified of new jobs. Null means true.
   max_payload: The maximum size of a payload as JSON text, 1 to 268435455 bytes. Null means 1048576.
-  options: A JSON object with any of the keys below. The view `queue_options` shows them.
+  options: A JSON object with any of the keys below. The view `queue_options` shows them,
+    except `retry_for`.
 
 Options:
   group_order: `fifo` (the default) makes claims prefer the oldest job. `round_robin` makes them
@@ -21124,6 +21354,11 @@ Options:
   group_rate_interval: The window of `group_rate_limit`, at least 1 ms. The default is 1 s.
   max_backlog: The number of ready jobs above which `doctor` reports the queue, 0 to 1000000000.
   max_run_time: The longest duration of an attempt, at least 1 ms. The default is no limit.
+  retry_for: How long a failing job is retried, 1 s to 10 years. It chooses `max_attempts` and the
+    retry settings that the call does not give, and only those are stored. The delays add up to at
+    least this time at the lowest jitter. Unless the given settings prevent it, the first retry
+    comes within a minute. Settings that contradict it are an error, and a shorter `expires_in`
+    applies with a warning.
 
 Errors: JQ001, JQ005, 22023; 25001 if `dead_letter_queue` is given above READ COMMITTED.
 
@@ -31833,6 +32068,54 @@ $$;
 
 comment on function _retry_findings is 'Private: returns doctor''s findings about queues whose jobs keep failing.';
 
+-- _retry_window_findings: returns doctor's findings about jobs that died under the default retry
+-- settings.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  Reads the last 100 dead jobs of each queue that still has these settings.
+create or replace function _retry_window_findings()
+returns table (severity text, finding text, subject text, detail text, hint text)
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  since constant timestamptz := _now() - interval '24 hours';
+  usual constant queue := _reset_queue_settings(null, '{}');
+begin
+  return query
+  select 'info', 'short retry window', format('queue "%s"', q.name),
+    format('%s or more jobs have died in 24 hours after only seconds of retries, such as job %s',
+      d.jobs, d.example),
+    format('To outlast an outage, set retry_for on the task or the queue. For one day, run: '
+      'select %I.alter_queue(%L, options => ''{"retry_for": "1 day"}'');', current_schema(), q.name)
+  from queue q
+  cross join lateral (
+    select count(*) as jobs, max(j.id) as example
+    from (
+      select x.id, x.reason, x.attempt, x.max_attempts, x.retry_factor, x.retry_delay
+      from dead_job x
+      where x.queue_id = q.id and x.dead_at > since
+      order by x.dead_at desc
+      limit 100
+    ) j
+    where j.reason = 'max attempts exceeded' and j.attempt = usual.max_attempts
+      and num_nonnulls(j.max_attempts, j.retry_factor, j.retry_delay) = 0
+  ) d
+  where q.current and d.jobs > 0
+    and (q.max_attempts, q.retry_factor, q.retry_delay)
+      = (usual.max_attempts, usual.retry_factor, usual.retry_delay)
+  order by q.name;
+end
+$$;
+
+comment on function _retry_window_findings is 'Private: returns doctor''s findings about jobs that died under the default retry settings.';
+
 -- _snapshot_findings: returns doctor's findings about transactions, standbys and slots that delay
 -- vacuum.
 --
@@ -32081,6 +32364,7 @@ begin
   return query select * from _snapshot_findings();
   return query select * from _queue_findings();
   return query select * from _job_findings();
+  return query select * from _retry_window_findings();
   return query select * from _group_findings();
   return query select * from _worker_findings();
   return query select * from _schedule_findings();

@@ -21,6 +21,7 @@ class ItemOptions(TypedDict, total=False):
     """The options that an outbox forwards and that each job of a batch can set in `items`."""
 
     max_attempts: int | None
+    retry_for: timedelta | None
     keep_done: timedelta | None
     keep_dead: timedelta | None
     max_run_time: timedelta | None
@@ -89,6 +90,7 @@ OPTIONS = {
     "last_error": Option("text", "0002"),
     "max_backlog": Option("integer", "0002", "queues"),
     "max_run_time": Option("interval", "0002", "queues and jobs"),
+    "retry_for": Option("interval", "0005", "queues and jobs"),
     "suspended": Option("boolean", "0002"),
 }
 

@@ -71,6 +71,9 @@ def merged(*layers: Mapping[str, Any]) -> dict[str, Any]:
     for layer in layers:
         if layer.get("run_at") is not None:
             result["delay"] = None  # an earlier delay would override run_at
+        for one, other in (("max_attempts", "retry_for"), ("retry_for", "max_attempts")):
+            if layer.get(one) is not None and other in result:
+                result[other] = None  # both say when the retries end
         result |= layer
         if added := layer.get("headers"):
             headers = {**headers, **added}

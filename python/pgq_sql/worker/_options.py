@@ -50,6 +50,16 @@ class Schedule:
     max_run_time: timedelta | None = None
     options: Mapping[str, object] | None = None
     keep_dead: timedelta | None = None
+    retry_for: timedelta | None = None
+
+
+def _unpickle_schedule(self: Schedule, values: list[Any]) -> None:
+    """Give their defaults to the last fields, which a pickle of an earlier package lacks."""
+    Schedule.__init__(self, **{one.name: v for one, v in zip(fields(self), values, strict=False)})
+
+
+# Before Python 3.11.4, `dataclass` replaces a `__setstate__` that the class defines.
+Schedule.__setstate__ = _unpickle_schedule  # type: ignore[attr-defined]
 
 
 @dataclass(frozen=True, slots=True)

@@ -2,7 +2,8 @@
 -- values that the options override.
 --
 -- Locks:  none.
--- Raises: as _check_options, _check_job_option and _duration_option; JQ007 result too large.
+-- Raises: as _check_options, _check_job_option, _duration_option and _retry_for_option; JQ007
+--         result too large.
 -- Notes:  Every function that accepts job options calls this one, unless they are empty.
 create or replace function _apply_job_options(target queue, options jsonb)
 returns queue
@@ -32,6 +33,9 @@ begin
     or not _is_valid_external_id(options -> 'external_id')
   then
     perform _check_job_option(o.key, o.value) from jsonb_each(options) o where o.value <> 'null';
+    if options ? 'retry_for' then
+      perform _retry_for_option(options);
+    end if;
     if options -> 'child_results' <> 'null' then
       perform from jsonb_array_elements(options -> 'child_results') c
       where octet_length((c -> 'result')::text) > target.max_payload;

@@ -16,7 +16,9 @@ begin
   perform _check_job(
     target, request.payload, request.headers, request.priority, request.delay, request.run_at);
   request := _checked_request(request);
-  if num_nonnulls(request.retry_delay, request.retry_max_delay) > 0 then
+  if request.options ->> 'retry_for' is not null then
+    request := _apply_retry_for(target, request);
+  elsif num_nonnulls(request.retry_delay, request.retry_max_delay) > 0 then
     perform _warn_of_capped_delay(target, request.retry_delay, request.retry_max_delay);
   end if;
   if target.policy <> 'standard' then

@@ -89,8 +89,12 @@ begin
         on_dead) > 0
     then
       request := _checked_request(request);
-      if num_nonnulls(retry_delay, retry_max_delay) > 0 then
-        perform _warn_of_capped_delay(target, retry_delay, retry_max_delay);
+      if num_nonnulls(retry_delay, retry_max_delay, options ->> 'retry_for') > 0 then
+        if options ->> 'retry_for' is null then
+          perform _warn_of_capped_delay(target, retry_delay, retry_max_delay);
+        else
+          request := _apply_retry_for(target, request);
+        end if;
       end if;
     end if;
     if target.policy <> 'standard' then
@@ -205,6 +209,8 @@ Options:
   keep_done: Overrides the queue's `keep_done`. A replacement does not shorten it.
   keep_dead: Overrides the queue's `keep_dead`.
   max_run_time: Overrides the queue's limit on the duration of an attempt. At least 1 ms.
+  retry_for: How long the job is retried, as in `create_queue`. The job then uses none of the
+    queue's retry settings.
   dedup_aligned: If true, the key is held until the next multiple of `dedup_for`, counted from the
     Unix epoch plus `dedup_offset`. It cannot be combined with `debounce`.
   dedup_offset: Shifts the windows of `dedup_aligned`. It must be shorter than `dedup_for`.

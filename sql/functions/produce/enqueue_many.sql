@@ -152,8 +152,12 @@ begin
     end if;
   end if;
   if cardinality(payloads) > 0 then
-    if num_nonnulls(retry_delay, retry_max_delay) > 0 then
-      perform _warn_of_capped_delay(target, retry_delay, retry_max_delay);
+    if num_nonnulls(retry_delay, retry_max_delay, options ->> 'retry_for') > 0 then
+      if options ->> 'retry_for' is null then
+        perform _warn_of_capped_delay(target, retry_delay, retry_max_delay);
+      else
+        shared := _apply_retry_for(target, shared);
+      end if;
     end if;
     ids := _insert_batch(target, shared, payloads, priorities, delays, run_ats, headers, groups);
     if num_nonnulls(parent_id, depends_on, on_dead) > 0 then

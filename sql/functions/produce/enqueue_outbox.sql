@@ -34,6 +34,9 @@ begin
   perform _check_job(source, payload, headers, coalesce(a.priority, 0), a.delay, a.run_at);
   if options <> '{}' then
     perform _apply_job_options(source, a.options), _checked_request(a);
+    if options ->> 'retry_for' is not null then
+      perform _apply_retry_for(null, a);
+    end if;
     options := options - 'delay'
       || jsonb_strip_nulls(jsonb_build_object('run_at', coalesce(_now() + a.delay, a.run_at)));
   end if;

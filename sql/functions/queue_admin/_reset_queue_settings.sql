@@ -35,7 +35,7 @@ declare
 begin
   select r into unknown
   from unnest(reset) r
-  where r is null or not (defaults ? r or r = any (_queue_option_names()))
+  where r is null or not (defaults ? r or r = 'retry_for' or r = any (_queue_option_names()))
   limit 1;
   if found then
     raise exception 'no such setting'

@@ -49,6 +49,19 @@ begin
       select from queue q
       where q.name = queue collate "C" and q.current and q.group_limit < group_limit),
     linking => dead_letter_queue is not null);
+  if options ->> 'retry_for' is not null then
+    select * into max_attempts, retry_backoff, retry_factor, retry_delay, retry_max_delay,
+      retry_jitter
+    from _retry_settings(options,
+      coalesce(expires_in, (_reset_queue_settings(before, reset)).expires_in),
+      max_attempts, retry_backoff, retry_factor, retry_delay, retry_max_delay, retry_jitter);
+  elsif options -> 'retry_for' = 'null' or 'retry_for' = any (reset) then
+    reset := reset || '{max_attempts, retry_backoff, retry_factor, retry_delay, retry_max_delay,
+      retry_jitter}'::text[];
+  end if;
+  if options -> 'retry_for' is not null then
+    options := options - 'retry_for';
+  end if;
   perform _check_queue_options(options);
   select given.version, given.id, given.current, given.name, max_attempts, visibility_timeout,
     retry_backoff, retry_factor, retry_delay, retry_max_delay, retry_jitter, expires_in, keep_done,
@@ -122,6 +135,7 @@ Arguments:
   notify: Whether idle consumers are notified of new jobs.
   max_payload: The maximum size of a payload in bytes of JSON text.
   reset: The names of settings to restore to their defaults, and of options to remove.
+    `retry_for` stands for `max_attempts` and the five retry settings.
   options: A JSON object with the options of `create_queue` to change. A JSON null removes an
     option.
 

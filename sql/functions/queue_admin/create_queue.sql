@@ -40,6 +40,15 @@ declare
 begin
   perform _check_caller('create_queue');
   perform _check_queue_name(queue);
+  if options ->> 'retry_for' is not null then
+    select * into max_attempts, retry_backoff, retry_factor, retry_delay, retry_max_delay,
+      retry_jitter
+    from _retry_settings(options, expires_in,
+      max_attempts, retry_backoff, retry_factor, retry_delay, retry_max_delay, retry_jitter);
+  end if;
+  if options -> 'retry_for' is not null then
+    options := options - 'retry_for';
+  end if;
   perform _check_queue_options(options);
   select given.version, given.id, given.current, given.name, max_attempts, visibility_timeout,
     retry_backoff, retry_factor, retry_delay, retry_max_delay, retry_jitter, expires_in, keep_done,
@@ -110,7 +119,8 @@ Arguments:
     group. `block` is not allowed with a `dead_letter_queue`. Null means `skip`.
   notify: Whether idle consumers are notified of new jobs. Null means true.
   max_payload: The maximum size of a payload as JSON text, 1 to 268435455 bytes. Null means 1048576.
-  options: A JSON object with any of the keys below. The view `queue_options` shows them.
+  options: A JSON object with any of the keys below. The view `queue_options` shows them,
+    except `retry_for`.
 
 Options:
   group_order: `fifo` (the default) makes claims prefer the oldest job. `round_robin` makes them
@@ -120,6 +130,11 @@ Options:
   group_rate_interval: The window of `group_rate_limit`, at least 1 ms. The default is 1 s.
   max_backlog: The number of ready jobs above which `doctor` reports the queue, 0 to 1000000000.
   max_run_time: The longest duration of an attempt, at least 1 ms. The default is no limit.
+  retry_for: How long a failing job is retried, 1 s to 10 years. It chooses `max_attempts` and the
+    retry settings that the call does not give, and only those are stored. The delays add up to at
+    least this time at the lowest jitter. Unless the given settings prevent it, the first retry
+    comes within a minute. Settings that contradict it are an error, and a shorter `expires_in`
+    applies with a warning.
 
 Errors: JQ001, JQ005, 22023; 25001 if `dead_letter_queue` is given above READ COMMITTED.
 

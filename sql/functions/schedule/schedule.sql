@@ -49,6 +49,13 @@ begin
   perform _check_times(cron, every, timezone);
   perform _check_run_options(max_attempts, visibility_timeout, expires_in, retry_backoff,
     retry_factor, retry_delay, retry_max_delay, retry_jitter);
+  if options ->> 'retry_for' is not null then
+    select * into max_attempts, retry_backoff, retry_factor, retry_delay, retry_max_delay,
+      retry_jitter
+    from _retry_settings(options, coalesce(expires_in, target.expires_in),
+      max_attempts, retry_backoff, retry_factor, retry_delay, retry_max_delay, retry_jitter);
+    options := options - 'retry_for';
+  end if;
   perform _warn_of_capped_delay(target, retry_delay, retry_max_delay);
   perform _check_job(
     target, payload, _tick_headers(headers, name, clock), coalesce(priority, 0), null, null);

@@ -112,8 +112,8 @@ comment on function publish is $comment$
 Adds one job to every queue that subscribes to a topic, in the caller's transaction.
 
 Returns the number of matching queues, including those that already hold `dedup_key`. Each queue
-uses its own attempt and retry settings. The arguments that `enqueue` also has keep their ranges and
-meanings.
+uses its own attempt and retry settings, unless `options` has `retry_for`. The arguments that
+`enqueue` also has keep their ranges and meanings.
 
 On a shard, a call that does not come from a router raises JQ004 if the topic has subscribers on
 another shard.

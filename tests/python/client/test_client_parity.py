@@ -39,10 +39,11 @@ def test_arguments_have_the_same_names():
     functions["enqueue"] += JOB_OPTIONS
     functions["enqueue_many"] += {*JOB_OPTIONS, "items"} - {"external_id"}
     functions["publish"] += set(JOB_OPTIONS) - {"attempt", "last_error", "child_results"}
-    functions["schedule"] += ["keep_dead", "keep_done", "max_run_time"]
+    functions["schedule"] += ["keep_dead", "keep_done", "max_run_time", "retry_for"]
     functions["change_jobs"] += ["run_at", "delay"]
     for function in ("create_queue", "alter_queue"):
         functions[function] += ["max_run_time", "group_rate_limit", "group_rate_interval"]
+        functions[function] += ["retry_for"]
     assert {name: sorted(names) for name, names in functions.items()} == {
         name: sorted(set(names) - {"conn"}) for name, names in methods().items()
     }

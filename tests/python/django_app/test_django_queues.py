@@ -73,3 +73,17 @@ def test_a_role_without_privileges_can_migrate_an_installed_schema(project, conn
     project.write("settings.py", f'DATABASES["default"] |= {login!r}')
     project.write("shop/tasks.py", TASKS)
     assert "the role needs admin" in project.manage("migrate").stderr
+
+
+def test_retry_for_replaces_the_default_retry_settings(project, conn):
+    queues = '{"mail": {"retry_for": datetime.timedelta(days=1)}}'
+    project.write("settings.py", f'import datetime\nPGQ = {{"QUEUES": {queues}}}\n')
+    done = project.script("""
+        from django.core.management import call_command
+
+        call_command("migrate")
+        call_command("migrate")
+    """)
+    assert "Changed" not in done.stdout
+    query = "select max_attempts, retry_delay from pgq_sql.queues where queue = 'mail'"
+    assert conn.execute(query).fetchone() == (42, timedelta(seconds=1))

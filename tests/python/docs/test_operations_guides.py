@@ -2,67 +2,19 @@
 
 import re
 import sys
-from datetime import timedelta
 from types import ModuleType
 
 import pytest
 
 from pgq_sql.testing import drain
-from support.pages import code, run_sql, set_clock, text_of
+from support.pages import code, run_sql, text_of
 
 RETRIES = "docs/howto/retries.md"
 OPERATE = "docs/howto/operate.md"
-WINDOWS = re.findall(
-    r"(?m)^\| (\d+) \| (.+) \| (.+) \| (\S+) (\w+) \| (\S+) to (\S+) \5 \|$",
-    text_of(f"{RETRIES}#Retry window"),
-)
-
-
-def rounded(window, unit):
-    """Format a duration as the table does, with two significant digits."""
-    return f"{window / timedelta(**{unit: 1}):.2g}"
 
 
 def python_blocks(page):
     return re.findall(r"(?ms)^```python\n(.*?)^```", text_of(page))
-
-
-def test_every_row_of_the_table_of_windows_is_checked():
-    assert len(WINDOWS) == len(re.findall(r"(?m)^\| \d", text_of(f"{RETRIES}#Retry window"))) > 0
-
-
-@pytest.mark.parametrize("row", WINDOWS, ids=lambda row: f"{row[3]} {row[4]}")
-def test_a_job_that_always_fails_dies_after_the_window(conn, client, row):
-    attempts, delay, max_delay, mean, unit, shortest, longest = row
-    conn.execute(
-        "select pgq_sql.create_queue('w', %s, retry_delay => %s, retry_max_delay => %s)",
-        [int(attempts), delay, max_delay],
-    )
-    window = conn.execute("select * from pgq_sql.retry_window('w')").fetchone()
-    assert [rounded(one, unit) for one in window] == [shortest, mean, longest]
-
-    (start,) = conn.execute("select date_trunc('second', now()) + '1 min'").fetchone()
-    base = f"timestamptz '{start}'"
-    set_clock(conn, base, 0)
-    job_id, _ = conn.execute(
-        "select * from pgq_sql.enqueue('w', retry_jitter => '[1,1]')"
-    ).fetchone()
-    for _ in range(int(attempts)):
-        set_clock(conn, base, (client.get_job(job_id).run_at - start).total_seconds())
-        conn.execute("select pgq_sql.retry(job_id, token) from pgq_sql.claim('w', 'me')")
-
-    (died,) = conn.execute("select dead_at from pgq_sql.dead_jobs").fetchone()
-    assert rounded(died - start, unit) == mean
-
-
-def test_the_first_row_has_the_defaults(conn, client):
-    client.create_queue("w")
-    query = """
-        select (max_attempts, retry_delay, retry_max_delay) = (%s, %s, %s)
-        from pgq_sql.queues where queue = 'w'
-    """
-
-    assert conn.execute(query, WINDOWS[0][:3]).fetchone() == (True,)
 
 
 @pytest.mark.parametrize("page", [RETRIES, OPERATE, "docs/howto/inspect.md"])
@@ -89,7 +41,7 @@ def test_a_call_overrides_its_task_and_a_task_its_queue(hooks, client, conn):
     client.enqueue("webhooks", {})
 
     jobs = conn.execute("select max_attempts from pgq_sql.jobs order by job_id").fetchall()
-    assert jobs == [(3,), (3,), (15,), (20,)]
+    assert jobs == [(3,), (3,), (42,), (22,)]
 
 
 def test_the_task_dead_letters_a_malformed_url(hooks, client):

@@ -138,6 +138,7 @@ change_jobs('cancel', '{"state": "ready"}', '0:0')
 change_jobs('suspend', '{"queue": "b"}', '0:' || @4, dry_run => true)
 pause_queue('c')
 queue_stats('c')
+alter_queue('c', options => '{"retry_for": "1 day"}')
 retry_window('c')
 resume_queue('c')
 export_jobs('{b}') line where line like '%"end"%'

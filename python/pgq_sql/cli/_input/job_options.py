@@ -32,6 +32,9 @@ RUN_OPTIONS: dict[str, object] = {
     "max_attempts": Annotated[
         Any, integer_option("Maximum number of attempts, including the first.")
     ],
+    "retry_for": Annotated[
+        Any, duration_option("Keep retrying for this long. Chooses the attempts and delays.")
+    ],
     "visibility_timeout": Annotated[Any, duration_option("Duration of a lease.")],
     **RETRY_OPTIONS,
     "expires_in": Annotated[

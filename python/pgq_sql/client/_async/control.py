@@ -34,6 +34,7 @@ class Controlling(BaseClient):
         queue: str,
         *,
         max_attempts: int | None = None,
+        retry_for: timedelta | None = None,
         visibility_timeout: timedelta | None = None,
         retry_backoff: Backoff | None = None,
         retry_factor: float | None = None,
@@ -60,6 +61,9 @@ class Controlling(BaseClient):
     ) -> bool:
         """Create a queue. Return False, and change nothing, if it already exists.
 
+        `retry_for` keeps retrying a failing job for at least that long, by choosing the attempts
+        and delays that are not given. It requires schema release 0005.
+
         Set `keep_done` or `keep_dead` to `timedelta.max` to keep jobs indefinitely. For
         `keep_done`, this requires PostgreSQL 17 or later.
 
@@ -77,6 +81,7 @@ class Controlling(BaseClient):
         queue: str,
         *,
         max_attempts: int | None = None,
+        retry_for: timedelta | None = None,
         visibility_timeout: timedelta | None = None,
         retry_backoff: Backoff | None = None,
         retry_factor: float | None = None,

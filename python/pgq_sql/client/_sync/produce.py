@@ -29,6 +29,7 @@ class Producing(BaseClient):
         delay: timedelta | None = None,
         run_at: datetime | None = None,
         max_attempts: int | None = None,
+        retry_for: timedelta | None = None,
         visibility_timeout: timedelta | None = None,
         expires_in: timedelta | None = None,
         retry_backoff: Backoff | None = None,
@@ -71,6 +72,9 @@ class Producing(BaseClient):
         for that duration, even after the job finishes. 'debounce' runs the latest job once no
         duplicate has arrived for `dedup_for`, but no later than `dedup_max_wait` after the first.
 
+        `retry_for` keeps retrying the job for at least that long, by choosing the attempts and
+        delays that are not given. It requires schema release 0005.
+
         `max_run_time` limits each attempt, regardless of heartbeats.
 
         `external_id` names the job within its queue while the job is stored, and a call that
@@ -99,6 +103,7 @@ class Producing(BaseClient):
         run_ats: Sequence[datetime | None] | None = None,
         headers: Sequence[Mapping[str, object] | None] | None = None,
         max_attempts: int | None = None,
+        retry_for: timedelta | None = None,
         visibility_timeout: timedelta | None = None,
         expires_in: timedelta | None = None,
         retry_backoff: Backoff | None = None,
@@ -173,6 +178,7 @@ class Producing(BaseClient):
         dedup_max_wait: timedelta | None = None,
         expires_in: timedelta | None = None,
         strict: bool = False,
+        retry_for: timedelta | None = None,
         keep_done: timedelta | None = None,
         keep_dead: timedelta | None = None,
         max_run_time: timedelta | None = None,

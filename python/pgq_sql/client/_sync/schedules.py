@@ -33,6 +33,7 @@ class Scheduling(BaseClient):
         overlap: Overlap | None = None,
         priority: int | None = None,
         max_attempts: int | None = None,
+        retry_for: timedelta | None = None,
         visibility_timeout: timedelta | None = None,
         expires_in: timedelta | None = None,
         retry_backoff: Backoff | None = None,

@@ -1,0 +1,38 @@
+-- The option retry_for. See also tests/python/schema/test_retry_for.py.
+begin;
+set local search_path = pgq_sql, tap, public;
+\ir ../support/frozen_clock.sql
+select plan(11);
+
+select create_queue('day', options => '{"retry_for": "1 day", "max_backlog": 5}');
+select results_eq(
+  $$ select max_attempts, retry_delay, retry_max_delay from queues where queue = 'day' $$,
+  $$ values (42, interval '1 s', interval '1 hour') $$, 'the settings for one day');
+select is((select array_agg(name::text) from queue_options), '{max_backlog}',
+  'the option itself is not stored');
+select ok(not alter_queue('day', options => '{"retry_for": "24 hours"}'), 'it can be repeated');
+
+select alter_queue('day', options => '{"retry_for": null}');
+select is((select mean from retry_window('day')), '7.5 s', 'null restores the defaults');
+select alter_queue('day', options => '{"retry_for": "1 hour"}', reset => '{retry_for}');
+select cmp_ok((select shortest from retry_window('day')), '>=', '1 hour', 'a value overrides reset');
+select alter_queue('day', max_attempts => 2, reset => '{retry_for}');
+select is((select mean from retry_window('day')), '0.5 s', 'reset restores the other defaults');
+
+select create_queue('exact', max_attempts => 11, retry_backoff => 'fixed', retry_delay => '1 min',
+  retry_jitter => '[1,1]', options => '{"retry_for": "10 min"}');
+select is((select mean from retry_window('exact')), '10 min', 'settings that agree are accepted');
+
+select create_queue('plain', options => '{"retry_for": null}');
+select enqueue('plain', options => '{"retry_for": null}');
+select is((select max_attempts from jobs), 5, 'null is no value');
+
+select throws_ok($$ select publish('nobody', options => '{"retry_for": "soon"}') $$, '22023',
+  'retry_for is not a valid interval: "soon"', 'the value is checked even if no job is inserted');
+select throws_ok($$ select create_queue('x', options => '["retry_for"]') $$, '22023',
+  'options must be a JSON object', 'an array');
+select throws_ok($$ select enqueue('plain', max_attempts => 1, options => '{"retry_for": "1 h"}') $$,
+  '22023', 'retry_for contradicts the other retry settings', 'one attempt has no retry');
+
+select * from finish();
+rollback;
