@@ -104,6 +104,13 @@ def test_producers_stop_notifying_before_their_commits_queue_up(simulation, rate
     assert simulation.poller.watched is watched
 
 
+@pytest.mark.parametrize(("rate", "watched"), [(300, True), (500, False)])
+def test_a_high_rate_is_polled_even_if_commits_are_quick(simulation, rate, watched):
+    for _ in range(rate):
+        simulation.notified(1 / rate, commit=0.0001)
+    assert simulation.poller.watched is watched
+
+
 @pytest.mark.parametrize(
     ("verb", "fields", "claims"),
     [

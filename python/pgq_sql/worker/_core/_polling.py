@@ -35,6 +35,8 @@ BUSY_LOAD = 0.8
 Transactions that notify commit one at a time, so they cannot exceed a load of 1. The worker takes
 the duration of its own claims for that of a commit, and thereby overestimates the load.
 """
+BUSY_RATE = 400
+"""The jobs per second from which a queue counts as busy, because polls are then cheaper."""
 LIGHT_LOAD = 0.25
 """The load below which a claim that comes with an ack is unlikely to find a job."""
 RATE_SECONDS = 0.1
@@ -355,7 +357,7 @@ class Queues(dict[str, QueuePoller]):
         self._rate *= math.exp((self._rate_at - now) / RATE_SECONDS)
         self._rate += max(jobs, poller.notifications) / RATE_SECONDS
         self._rate_at = now
-        return self._rate * self._commit_seconds
+        return 1.0 if self._rate >= BUSY_RATE else self._rate * self._commit_seconds
 
     def take_handovers(self, has_slots: bool) -> list[str]:
         """Return the queues in which this worker is ahead of others, but cannot start a job."""
