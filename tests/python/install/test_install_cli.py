@@ -77,7 +77,7 @@ def test_a_downgrade_requires_the_flag(database: str) -> None:
     [
         (
             ("migrate", "--to", "0999"),
-            f"no release 0999. Choose one of base, 0001, 0002, 0003, {NEWEST}, head.",
+            f"no release 0999. Choose one of base, 0001, 0002, 0003, 0004, {NEWEST}, head.",
         ),
         (("migrate", "--check", "--to", "0999"), "no release 0999"),
         (("sql", "--from", "0999"), "no release 0999"),
