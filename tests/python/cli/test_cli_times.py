@@ -6,9 +6,9 @@ from itertools import product
 import pytest
 import typer
 
+from pgq_sql._text._durations import format_duration
 from pgq_sql.cli._input.durations import _SECONDS, duration
 from pgq_sql.cli._input.timestamps import timestamp
-from pgq_sql.cli._output.values import format_duration
 from support.commands.cli import UNREACHABLE, pgq
 
 

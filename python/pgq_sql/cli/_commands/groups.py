@@ -5,6 +5,7 @@ from typing import Annotated, Any
 
 import typer
 
+from ..._text._durations import format_duration
 from ..._text._group_reasons import group_reason
 from ...client import Client
 from ...client._group_limits import GROUP_LIMITS, edit_group_limits
@@ -22,7 +23,7 @@ from .._input.options import (
 )
 from .._output.messages import print_note
 from .._output.tables import Table
-from .._output.values import escape, format_cell, format_duration, format_limit
+from .._output.values import escape, format_cell, format_limit
 
 NO_GROUPS = (
     "no group is paused or has limits of its own. For job counts, use: pgq groups largest QUEUE"

@@ -6,6 +6,7 @@ from zoneinfo import ZoneInfo, ZoneInfoNotFoundError, available_timezones
 
 import typer
 
+from ..._text._durations import format_duration
 from ..._text._task_names import shown_task
 from ...client import Client
 from ...client._internal import database_of
@@ -17,7 +18,7 @@ from .._input.options import Queue, choice_option, duration_option, integer_opti
 from .._input.parsers import json_value
 from .._operations.changes import call_for_each, changes
 from .._output.tables import Table
-from .._output.values import escape, format_duration, truncate
+from .._output.values import escape, truncate
 
 COLUMNS = (
     *("name", "queue", "cron", "every", "timezone", "payload", "headers", "priority"),

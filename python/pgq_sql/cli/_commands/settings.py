@@ -7,6 +7,7 @@ from typing import Annotated, Any
 import typer
 
 from ..._db._statements import LONGEST_MS
+from ..._text._durations import format_duration
 from ..._text._retry_window import describe_window, format_window
 from ...client._internal import database_of
 from ...models import RetryWindow
@@ -26,7 +27,7 @@ from .._input.options import (
 from .._operations import compatibility
 from .._output.messages import NO_QUEUES
 from .._output.tables import Table
-from .._output.values import format_duration, format_limit
+from .._output.values import format_limit
 
 SETTINGS: dict[str, object] = {
     **RUN_OPTIONS,

@@ -14,10 +14,8 @@ from typing import Any
 
 from ..._sql_interface._options import UNLIMITED
 from ..._text._controls import CONTROLS
+from ..._text._durations import format_duration
 from ...models import ErrorCount, LetterCount, RetryingCount, Unreadable
-
-UNITS = {"d": 86_400_000, "h": 3_600_000, "m": 60_000, "s": 1000, "ms": 1}
-"""The length of each printed duration unit, in milliseconds."""
 
 MAX_DEPTH = 500
 """Printing is recursive, so a value with more levels than this is shown as text."""
@@ -116,18 +114,6 @@ def use_utf8() -> None:
     """Make stdout write UTF-8 and LF, regardless of the locale and the system."""
     if isinstance(sys.stdout, io.TextIOWrapper):
         sys.stdout.reconfigure(encoding="utf-8", newline="\n")
-
-
-def format_duration(span: timedelta) -> str:
-    """Format a duration in the syntax of the command line, such as `1h30m`."""
-    if span == timedelta.max:
-        return "forever"
-    remaining, parts = round(span.total_seconds() * 1000), []
-    for unit, size in UNITS.items():
-        if remaining >= size:
-            parts.append(f"{remaining // size}{unit}")
-            remaining %= size
-    return "".join(parts) or "0s"
 
 
 def format_limit(value: object) -> object:

@@ -1,0 +1,137 @@
+"""Warns of declared settings that the existing queues lack."""
+
+from __future__ import annotations
+
+import shlex
+from collections.abc import Mapping
+from datetime import timedelta
+from typing import Any
+
+from ..._db._statements import LONGEST_MS
+from ..._schema._install import SCHEMA
+from ..._sql_interface._catalog import FUNCTIONS
+from ..._sql_interface._options import OPTIONS, UNLIMITED
+from ..._text._durations import format_duration
+from ...client._new_queues import QueueSettings
+from .._core._access import DatabaseAccess
+from .._core._exchange import UNAVAILABLE
+from .._core._session import Session
+from .._runtime._log import log
+
+_TYPES = {name: one.type for name, one in OPTIONS.items() if "queues" in one.applies_to}
+_TYPES |= FUNCTIONS["create_queue"].arguments
+_INTERVALS = " ".join(name for name, kind in _TYPES.items() if kind == "interval")
+_UNSET = {"group_order": "fifo", "group_rate_limit": str(UNLIMITED), "group_rate_interval": "1"}
+"""The values that apply if a queue lacks these options."""
+
+# Reading a view to find out would write an error to the server's log.
+_READABLE = """\
+select 1 from pg_catalog.has_table_privilege(pg_catalog.to_regclass(
+  pg_catalog.quote_ident(%(schema)s::text) || '.queue_options'), 'select') allowed where allowed"""
+_STORED = """\
+select name, case when name = any (pg_catalog.string_to_array(%(intervals)s::text, ' '))
+  then extract(epoch from value::interval)::text else value end
+from (
+  select s.key, s.value from {schema}.queues q, pg_catalog.jsonb_each_text(pg_catalog.to_jsonb(q)) s
+  where q.queue = %(queue)s::text
+  union all
+  select name, value ->> 0 from {schema}.queue_options where queue = %(queue)s::text
+) stored (name, value)"""
+_SECONDS = "select extract(epoch from %(text)s::text::interval)::text"
+
+
+def warn_of_differences(access: DatabaseAccess, declared: QueueSettings) -> None:
+    """Log a warning for each queue that differs, if the role may read the settings of queues."""
+    for queue in filter(declared.get, declared):
+        try:
+            with access.session() as session:
+                if not session.select(_READABLE, schema=access.client.schema):
+                    return
+                _compare(access, session, queue, declared)
+        except UNAVAILABLE:
+            raise
+        except Exception as error:  # not even an invalid declaration may stop the worker
+            log.warning("queue %s: could not compare the declared settings: %s", queue, error)
+
+
+def _compare(access: DatabaseAccess, session: Session, queue: str, declared: QueueSettings) -> None:
+    def stored(name: str) -> dict[str, Any]:
+        return {row[0]: row[1] for row in session.select(_STORED, queue=name, intervals=_INTERVALS)}
+
+    def command(verb: str, name: str) -> str:
+        # All settings are passed, because retry_for chooses the retry settings that are omitted.
+        flags = [_flag(*one) for one in _given(session, declared, name).items() if one[0] in _TYPES]
+        schema = [] if access.client.schema == SCHEMA else [f"--schema={access.client.schema}"]
+        target = f"--queue={name}" if name.startswith("-") else name
+        return shlex.join(["pgq", verb, target, *flags, *schema])
+
+    if not (actual := stored(queue)):
+        return
+    given = _given(session, declared, queue)
+    if unknown := ", ".join(name for name in given if name not in _TYPES):
+        log.warning("queue %s: pgq alter cannot set the unknown options %s", queue, unknown)
+    names = [
+        name
+        for name, value in given.items()
+        if name in _TYPES.keys() - {"retry_for"}
+        and not _equal(value, actual.get(name, _UNSET.get(name)))
+    ]
+    if "retry_for" in given:
+        window = access.client.retry_window(queue, conn=session.conn).shortest
+        names += [] if _retries_for(given, window, actual["expires_in"]) else ["retry_for"]
+    if names:
+        fix, dead_letters = command("alter", queue), given.get("dead_letter_queue")
+        if dead_letters and not stored(dead_letters):
+            fix = f"{command('create', dead_letters)} && {fix}"
+        message = "queue %s: differs from its declaration in %s. To apply the declaration, run: %s"
+        log.warning(message, queue, ", ".join(names), fix)
+
+
+def _given(session: Session, declared: QueueSettings, queue: str) -> dict[str, Any]:
+    """Return a queue's settings and options that are not None, with each interval as timedelta."""
+    settings = dict(declared.get(queue, {}))
+    pairs = [*(settings.pop("options", None) or {}).items(), *settings.items()]
+    given = {name: value for name, value in pairs if value is not None}
+    for name, value in given.items():
+        if _TYPES.get(name) == "interval" and isinstance(value, str):
+            given[name] = timedelta(seconds=float(session.select(_SECONDS, text=value)[0][0]))
+    return given
+
+
+def _equal(value: object, stored: str | None) -> bool:
+    if stored is None:
+        return False
+    match value:
+        case bool():
+            return stored == str(value).lower()
+        case int() | float():
+            return float(stored) == value
+        case timedelta():  # the command has whole milliseconds
+            ours, theirs = (
+                min(s * 1000, LONGEST_MS) for s in (value.total_seconds(), float(stored))
+            )
+            return abs(ours - theirs) < 1
+        case (low, high):
+            return [float(bound) for bound in stored[1:-1].split(",")] == [low, high]
+    return stored == value
+
+
+def _retries_for(given: Mapping[str, Any], window: timedelta, expires_in: str | None) -> bool:
+    """Return whether `retry_for`, which a queue does not store, can have chosen this window."""
+    wanted, actual = given["retry_for"].total_seconds(), window.total_seconds()
+    # retry_window is accurate to 1%. retry_for adds up to 10%, or more beside other retry settings.
+    alone = sum(name.startswith(("retry_", "max_attempts")) for name in given) == 1
+    shortest = 0.99 * min(wanted, float(expires_in or "inf"))
+    return actual >= shortest and not (alone and actual > 1.12 * wanted)
+
+
+def _flag(name: str, value: object) -> str:
+    flag = name.replace("_", "-")
+    match value:
+        case bool():
+            return f"--{flag}" if value else f"--no-{flag}"
+        case timedelta():
+            value = format_duration(value)
+        case (low, high):
+            value = f"{low},{high}"
+    return f"--{flag}=" + (value if isinstance(value, str) else str(value))

@@ -1,0 +1,156 @@
+"""A worker warns at start of declared settings that an existing queue lacks."""
+
+import asyncio
+import os
+import subprocess
+import sys
+from datetime import timedelta
+from pathlib import Path
+
+import pytest
+from psycopg.conninfo import make_conninfo
+
+from pgq_sql import UNLIMITED, AsyncClient, Client
+from pgq_sql._schema._install import migrate
+from pgq_sql.tasks import Tasks
+
+HOUR, DAY = timedelta(hours=1), timedelta(days=1)
+MANY = {
+    "max_attempts": 7,
+    "visibility_timeout": timedelta(seconds=90, microseconds=1500),
+    "retry_backoff": "linear",
+    "retry_factor": 1.1,
+    "retry_delay": timedelta(seconds=2),
+    "retry_max_delay": HOUR,
+    "retry_jitter": (0.5, 1),
+    "expires_in": 400 * DAY,
+    "keep_done": DAY,
+    "keep_dead": timedelta.max,
+    "max_run_time": HOUR,
+    "max_running": 3,
+    "rate_limit": 5,
+    "rate_interval": HOUR,
+    "group_limit": UNLIMITED,
+    "group_rate_limit": 4,
+    "notify": False,
+    "max_payload": 1000,
+    "dead_letter_queue": "-dead",
+}
+OPTIONS = {"group_order": "round_robin", "max_backlog": 0, "group_rate_interval": "2 minutes"}
+
+
+def noop() -> None:
+    pass
+
+
+def declaring(client, **settings):
+    tasks = Tasks(client)
+    tasks.task(queue="q")(noop)
+    tasks.queue("q", **settings)
+    return tasks
+
+
+@pytest.fixture
+def start(client, caplog):
+    """Starts a worker that declares these settings for the queue "q", and returns its warnings."""
+
+    def run(client=client, **settings):
+        caplog.clear()
+        declaring(client, **settings).worker().run(until_idle=True)
+        return list(caplog.messages)
+
+    return run
+
+
+def paste(warning, dsn):
+    path = f"{Path(sys.executable).parent}{os.pathsep}{os.environ['PATH']}"
+    env = {**os.environ, "PGQ_DSN": dsn, "PATH": path}
+    subprocess.run(["/bin/sh", "-c", warning.partition("run: ")[2]], env=env, check=True)
+
+
+def differing(warning):
+    return set(warning.partition("declaration in ")[2].partition(".")[0].split(", "))
+
+
+def test_the_command_applies_every_setting(start, database):
+    (warning,) = start(**MANY, options=OPTIONS)
+    assert differing(warning) == {*MANY, *OPTIONS}
+    paste(warning, database)
+    assert start(**MANY, options=OPTIONS) == []
+
+
+def test_the_command_names_the_schema_and_keeps_settings_beside_retry_for(start, database):
+    schema, settings = "it's $mine", {"retry_for": DAY, "max_attempts": 5}
+    migrate(database, schema=schema)
+    with Client(database, schema=schema) as client:
+        client.create_queue("q")
+        (warning,) = start(client, **settings)
+        assert differing(warning) == {"retry_for"}
+        paste(warning, database)
+        assert start(client, **settings) == []
+
+
+@pytest.mark.parametrize(
+    "settings",
+    [
+        {**MANY, "options": OPTIONS},
+        {"keep_done": timedelta(0), "retry_jitter": [0.8, 1.2], "rate_limit": None},
+        {"retry_for": timedelta(seconds=1)},
+        {"retry_for": 3650 * DAY},
+        {"options": {"retry_for": "1 day"}},
+        {"retry_for": DAY, "expires_in": HOUR},
+        {"retry_for": DAY, "retry_delay": 23 * HOUR},
+    ],
+)
+def test_a_queue_that_was_created_from_the_declaration_is_equal(start, client, settings):
+    client.drop_queue("q")
+    declaring(client, **settings).create_queues()
+    assert start(**settings) == []
+
+
+def test_defaults_of_options_are_equal_and_other_settings_are_not_compared(start, client):
+    client.alter_queue("q", max_attempts=9)
+    defaults = {"group_rate_limit": UNLIMITED, "group_rate_interval": timedelta(seconds=1)}
+    assert start(**defaults, options={"group_order": "fifo"}) == []
+
+
+@pytest.mark.parametrize("retry_for", [HOUR, 2 * DAY])
+def test_another_retry_for_differs(start, client, retry_for):
+    client.alter_queue("q", retry_for=DAY)
+    assert [differing(one) for one in start(retry_for=retry_for)] == [{"retry_for"}]
+
+
+def test_invalid_declarations_do_not_stop_the_worker(start):
+    assert start(options={"color": 1}) == [
+        "queue q: pgq alter cannot set the unknown options color"
+    ]
+    (warning,) = start(options={"max_run_time": "soon"})
+    assert warning.startswith("queue q: could not compare the declared settings")
+
+
+@pytest.mark.parametrize(("more", "warnings"), [((), 0), (("observer",), 1)])
+def test_only_an_observer_compares(start, as_role, more, warnings):
+    info = as_role("worker", *more).info
+    with Client(make_conninfo(info.dsn, password=info.password)) as limited:
+        assert len(start(limited, max_attempts=9, retry_for=DAY)) == warnings
+
+
+def test_an_async_worker_warns(client, database, caplog):
+    async def run():
+        async with AsyncClient(database) as own:
+            await declaring(own, max_attempts=9).async_worker().run(until_idle=True)
+
+    asyncio.run(run())
+    assert caplog.messages == [
+        "queue q: differs from its declaration in max_attempts. To apply the declaration, run:"
+        " pgq alter q --max-attempts=9"
+    ]
+
+
+@pytest.mark.parametrize(
+    "session", [{"client_encoding": "LATIN1"}, {"options": "-cIntervalStyle=iso_8601"}]
+)
+def test_the_settings_of_the_session_do_not_matter(start, database, session):
+    with Client(make_conninfo(database, **session)) as other:
+        (warning,) = start(other, keep_dead=14 * DAY, policy="singleton", dead_group="block")
+    assert differing(warning) == {"policy", "dead_group"}
