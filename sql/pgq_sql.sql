@@ -1096,6 +1096,23 @@ comment on column job_retention.keep_dead is
   'How long the job is kept once it is dead. The longest duration means forever.';
 comment on column job_retention.sweep_at is 'When _sweep_job_retentions next checks the row.';
 
+-- failure_hook: the option on_failure of jobs that have it.
+--
+-- Ending a job does not touch its row, so that acks do no extra work: _sweep_failure_hooks deletes
+-- it later. The job has the flag of _has_side_rows.
+create table failure_hook (
+  job_id bigint primary key,
+  on_failure jsonb not null,
+  sweep_at timestamptz not null
+);
+
+create index failure_hook_sweep on failure_hook (sweep_at);
+
+comment on table failure_hook is 'The option on_failure, also of jobs that have just ended.';
+comment on column failure_hook.job_id is 'Id of the job.';
+comment on column failure_hook.on_failure is 'The queue and the settings of the follow-up job.';
+comment on column failure_hook.sweep_at is 'When _sweep_failure_hooks next checks the row.';
+
 -- dead_purge: when dead jobs with their own keep_dead are deleted.
 --
 -- A job that blocks its group or is kept forever has no row. The time is not a column of
@@ -3936,6 +3953,7 @@ begin
     select x.ctid from dead_purge x where x.job_id = any (ids) for update skip locked));
   if options then
     delete from job_retention r where r.job_id = any (ids);
+    delete from failure_hook h where h.job_id = any (ids);
     delete from run_limit r where r.job_id = any (ids) and r.token = 0;
   end if;
 end
@@ -4786,8 +4804,8 @@ comment on function _renew_budget is 'Private: gives tasks their rows again, but
 -- values that the options override.
 --
 -- Locks:  none.
--- Raises: as _check_options, _check_job_option, _duration_option and _retry_for_option; JQ007
---         result too large.
+-- Raises: as _check_options, _check_job_option, _duration_option, _retry_for_option and
+--         _follow_up_request; JQ001 no such queue for on_failure; JQ007 result too large.
 -- Notes:  Every function that accepts job options calls this one, unless they are empty.
 create or replace function _apply_job_options(target queue, options jsonb)
 returns queue
@@ -4820,6 +4838,10 @@ begin
     if options ? 'retry_for' then
       perform _retry_for_option(options);
     end if;
+    if options -> 'on_failure' <> 'null' then
+      perform _follow_up_request(options -> 'on_failure');
+      perform _find_queue(options #>> '{on_failure,queue}') where target.id is not null;
+    end if;
     if options -> 'child_results' <> 'null' then
       perform from jsonb_array_elements(options -> 'child_results') c
       where octet_length((c -> 'result')::text) > target.max_payload;
@@ -4846,11 +4868,17 @@ language plpgsql
 stable
 set search_path from current
 as $$
+declare
+  chosen constant record := _retry_settings(
+    r.options, coalesce(r.expires_in, target.expires_in), r.max_attempts, r.retry_backoff,
+    r.retry_factor, r.retry_delay, r.retry_max_delay, r.retry_jitter);
 begin
-  select * into r.max_attempts, r.retry_backoff, r.retry_factor, r.retry_delay, r.retry_max_delay,
-    r.retry_jitter
-  from _retry_settings(r.options, coalesce(r.expires_in, target.expires_in), r.max_attempts,
-    r.retry_backoff, r.retry_factor, r.retry_delay, r.retry_max_delay, r.retry_jitter);
+  r.max_attempts := chosen.max_attempts;
+  r.retry_backoff := chosen.retry_backoff;
+  r.retry_factor := chosen.retry_factor;
+  r.retry_delay := chosen.retry_delay;
+  r.retry_max_delay := chosen.retry_max_delay;
+  r.retry_jitter := chosen.retry_jitter;
   return r;
 end
 $$;
@@ -5700,6 +5728,64 @@ return octet_length(value::text) <= max_bytes;
 
 comment on function _fits is 'Private: returns whether the JSON text of a value has at most max_bytes bytes.';
 
+-- _follow_up_request: validates the option on_failure, and returns the request that it describes.
+--
+-- Locks:  none.
+-- Raises: 22023; JQ005 unknown key.
+-- Notes:  The queue need not exist. A follow-up job has no key and no link, so that no other job
+--         can absorb or delay it. It has no on_failure either, so that failures cannot loop.
+create or replace function _follow_up_request(on_failure jsonb)
+returns job_request
+language plpgsql
+stable
+set search_path from current
+as $$
+declare
+  r job_request;
+  unknown text;
+begin
+  if jsonb_typeof(on_failure -> 'queue') is distinct from 'string'
+    or jsonb_typeof(on_failure -> 'options') not in ('object', 'null')
+    or jsonb_typeof(on_failure -> 'headers') not in ('object', 'null')
+  then
+    raise exception 'on_failure must be a JSON object with the name of a queue'
+      using errcode = '22023', hint = 'Its headers and options must be JSON objects.';
+  elsif not _fits(on_failure, 8192) then
+    raise exception 'on_failure must not exceed 8192 bytes' using errcode = '22023';
+  end if;
+  begin
+    r := jsonb_populate_record(r, on_failure);
+  exception when data_exception then
+    raise exception 'on_failure has an invalid value'
+      using errcode = '22023', detail = left(sqlerrm, 200);
+  end;
+  select min(u.key) into unknown
+  from (
+    select jsonb_object_keys(on_failure - '{queue, headers, priority, delay, max_attempts,
+      visibility_timeout, expires_in, retry_backoff, retry_factor, retry_delay, retry_max_delay,
+      retry_jitter, options}'::text[])
+    union all
+    select jsonb_object_keys(r.options - '{keep_done,keep_dead,max_run_time,retry_for}'::text[])
+  ) u (key);
+  if unknown is not null then
+    raise exception 'on_failure does not accept "%"', left(unknown, 200) using errcode = 'JQ005';
+  end if;
+  r.priority := coalesce(r.priority, 0);
+  r.options := coalesce(r.options, '{}');
+  if not _is_valid_priority(r.priority) then
+    raise exception 'the priority of on_failure is out of range' using errcode = '22023';
+  end if;
+  perform _check_duration('delay', r.delay), _apply_job_options(null, r.options);
+  r := _checked_request(r);
+  if r.options ->> 'retry_for' is not null then
+    r := _apply_retry_for(null, r);
+  end if;
+  return r;
+end
+$$;
+
+comment on function _follow_up_request is 'Private: validates the option on_failure, and returns the request that it describes.';
+
 -- _is_number_between: returns whether a JSON value is a number in a range, and an integer if whole.
 --
 -- Locks:  none.
@@ -5774,7 +5860,7 @@ returns text[]
 language sql
 immutable
 return '{attempt, child_results, dedup_aligned, dedup_offset, external_id, keep_dead, keep_done,
-  last_error, max_run_time, retry_for, suspended}'::text[];
+  last_error, max_run_time, on_failure, retry_for, suspended}'::text[];
 
 comment on function _job_option_names is 'Private: returns the keys that the `options` of a job may have.';
 
@@ -12011,6 +12097,176 @@ Example:
   -- t
 $comment$;
 
+-- _enqueue_follow_up: enqueues the job that the option on_failure of a job describes. The caller has
+-- just moved that job to dead_job or to a dead-letter queue.
+--
+-- Locks:  as _producer_clock and _add_lane, for the follow-up job's queue.
+-- Raises: nothing, because a sweep dead-letters the jobs of all queues together. It warns if the
+--         queue is missing, or if the failed job's payload does not fit into another JSON value.
+-- Notes:  As for a dead letter, max_payload does not apply, and a queue's policy sets no dedup key.
+create or replace function _enqueue_follow_up(failed job, reason text, error text)
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_variable
+declare
+  hook constant jsonb := _failure_hook(failed.id, failed.redrives);
+  r constant job_request := _follow_up_request(hook);
+  target queue;
+  payload jsonb;
+  grouped boolean;
+  lane bigint;
+  clock timestamptz;
+  due timestamptz;
+  new_id bigint;
+begin
+  select * into target from queue q where q.name = (hook ->> 'queue') collate "C" and q.current;
+  if not found then
+    raise warning 'job % is dead, but queue "%" of its on_failure does not exist',
+      failed.id, left(hook ->> 'queue', 200);
+    return;
+  end if;
+  target := _apply_job_options(target, r.options);
+  payload := jsonb_build_object('failure', jsonb_build_object(
+    'job_id', failed.id,
+    'queue', (select q.name from queue q where q.version = failed.settings),
+    'task', case when jsonb_typeof(failed.headers -> 'task') = 'string'
+      then left(failed.headers ->> 'task', 1000) end,
+    'arguments', null,
+    'reason', reason,
+    'error', error));
+  begin
+    payload := jsonb_set(payload, '{failure,arguments}', failed.payload);
+  exception when program_limit_exceeded then
+    raise warning 'the payload of job % is too large for its follow-up job', failed.id;
+  end;
+
+  grouped := _policy_serializes(target.policy);
+  lane := _lane_id(target.id, r.priority);
+  clock := _producer_clock(lane);
+  if r.priority <> 0 or grouped then
+    perform _add_lane(lane, ordered => grouped);
+  end if;
+  due := clock + coalesce(_fixed_interval(r.delay), '0');
+  insert into job (
+    lane_id, run_at, enqueued_at, settings, turn, group_key, expires_at, expires_in, keep_done,
+    max_attempts, visibility_timeout, retry_backoff, retry_factor, retry_delay, retry_max_delay,
+    retry_jitter, headers, payload
+  )
+  values (
+    lane, due, clock, target.version, case when grouped then _turn_queued() end,
+    case when grouped then '' end, due + coalesce(r.expires_in, target.expires_in), r.expires_in,
+    target.keep_done, r.max_attempts, r.visibility_timeout, r.retry_backoff, r.retry_factor,
+    r.retry_delay, r.retry_max_delay, r.retry_jitter, r.headers, payload
+  )
+  returning id into new_id;
+  if r.options ->> 'keep_dead' is not null then
+    perform _store_keep_dead(
+      array[new_id], _duration_option(r.options, 'keep_dead', forever => true));
+  end if;
+  if r.options ->> 'max_run_time' is not null then
+    perform _store_run_limit(array[new_id], _duration_option(r.options, 'max_run_time'));
+  end if;
+  perform _notify_if_idle(target.id);
+end
+$$;
+
+comment on function _enqueue_follow_up is 'Private: enqueues the job that the option on_failure of a job describes. The caller has just moved that job to dead_job or to a dead-letter queue.';
+
+-- _failure_hook: returns the option on_failure of a job, or null. `redrives` is the job's column.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  The function is strict, so it is not called for a job without the flag of _has_side_rows.
+create or replace function _failure_hook(job_id bigint, redrives integer)
+returns jsonb
+language plpgsql
+stable
+strict
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  return (
+    select h.on_failure from failure_hook h
+    where h.job_id = _failure_hook.job_id and redrives is not null);
+end
+$$;
+
+comment on function _failure_hook is 'Private: returns the option on_failure of a job, or null. `redrives` is the job''s column.';
+
+-- _store_failure_hook: gives jobs the option on_failure.
+--
+-- Locks:  the jobs' rows, which the caller has just inserted, and their rows of failure_hook.
+-- Raises: nothing.
+create or replace function _store_failure_hook(job_ids bigint[], hook jsonb)
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  perform _flag_side_rows(job_ids);
+  insert into failure_hook (job_id, on_failure, sweep_at)
+  select u.id, hook, _now() + interval '1 minute'
+  from unnest(job_ids) u (id)
+  group by u.id
+  on conflict (job_id) do update set on_failure = excluded.on_failure;
+end
+$$;
+
+comment on function _store_failure_hook is 'Private: gives jobs the option on_failure.';
+
+-- _sweep_failure_hooks: checks up to n rows of failure_hook, deletes those whose job can no longer
+-- die, and returns whether more may be due.
+--
+-- Locks:  the rows of failure_hook (SKIP LOCKED).
+-- Raises: nothing.
+create or replace function _sweep_failure_hooks(n integer)
+returns boolean
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+  due constant tid[] := array(
+    select h.ctid from failure_hook h
+    where h.sweep_at <= clock
+    order by h.sweep_at
+    limit n
+    for update skip locked);
+begin
+  if cardinality(due) = 0 then
+    return false;
+  end if;
+  delete from failure_hook h
+  where h.ctid = any (due)
+    and not exists (select from _stored_job(h.job_id, clock) j where j.state <> 'acked' offset 0);
+  update failure_hook h set sweep_at = clock + interval '6 hours' where h.ctid = any (due);
+  return cardinality(due) = n;
+end
+$$;
+
+comment on function _sweep_failure_hooks is 'Private: checks up to n rows of failure_hook, deletes those whose job can no longer die, and returns whether more may be due.';
+
 -- _apply_on_dead: cancels or holds jobs with a failed child or dependency, according to on_dead.
 --
 -- Locks:  the job rows (SKIP LOCKED); as _cancel_dependent.
@@ -12379,6 +12635,9 @@ begin
   delete from job_retention r
   where r.ctid = any (array(
     select x.ctid from job_retention x where x.job_id = any (ids) for update skip locked));
+  delete from failure_hook h
+  where h.ctid = any (array(
+    select x.ctid from failure_hook x where x.job_id = any (ids) for update skip locked));
   delete from attempt_start s
   where s.ctid = any (array(
     select x.ctid from attempt_start x where x.job_id = any (ids) for update skip locked));
@@ -12638,6 +12897,7 @@ begin
     'keep_done',
       case when j.keep_done is distinct from origin.keep_done then coalesce(j.keep_done, '0') end,
     'keep_dead', _own_keep_dead(j.id, j.redrives),
+    'on_failure', _failure_hook(j.id, j.redrives),
     'max_run_time', (
       select l.max_run_time from run_limit l where l.job_id = j.id and l.token = 0))), '{}')));
 end
@@ -12648,12 +12908,13 @@ comment on function _letter_payload is 'Private: returns the payload of the dead
 -- _move_to_dead: replaces jobs with dead letters or dead_job rows and returns their number. A job
 -- becomes a dead letter if its queue's dead-letter queue is in dlq_ids.
 --
--- Locks:  the rows of descendants (SKIP LOCKED); as _count_deaths; as _clean_up_jobs. The caller
---         has locked the job rows.
+-- Locks:  the rows of descendants (SKIP LOCKED); as _enqueue_follow_up, _count_deaths and
+--         _clean_up_jobs. The caller has locked the job rows.
 -- Raises: as _letter_payload.
 -- Notes:  errors parallels ids, which must then ascend. A null element keeps the last error.
 --         Descendants are dead-lettered too, and their links are kept for redrive. A locked
 --         descendant may still finish; otherwise _repair_job_links dead-letters it.
+--         Like the jobs that drop_queue deletes, a job of a dropped queue gets no follow-up job.
 create or replace function _move_to_dead(
   ids bigint[],
   reason text,
@@ -12678,6 +12939,7 @@ declare
   last_errors text[];
   sought boolean[];
   flagged bigint[];
+  hooked job[];
   letter_ids bigint[];
   old_ids bigint[];
   items loose_end[];
@@ -12739,14 +13001,19 @@ begin
     array_agg(r.error order by r.id),
     array_agg(num_nonnulls(r.keep_done, r.dedup_key) > 0 order by r.id),
     array_agg(r.id) filter (where r.dlq_id is null and r.redrives is not null),
+    array_agg(r.whole order by r.id) filter (where _failure_hook(r.id, r.redrives) is not null),
     array_agg(_cleanup_item(
         r.id, r.lane_id, r.dedup_key,
         case when r.dlq_id is not null or not r.blocks then r.group_key end, r.awaited))
       filter (where r.dedup_key is not null or r.awaited),
     array(select l.id from letters l order by l.id),
     array(select l.old_id from letters l order by l.id)
-  into gone, versions, last_errors, sought, flagged, items, letter_ids, old_ids
+  into gone, versions, last_errors, sought, flagged, hooked, items, letter_ids, old_ids
   from removed r;
+  if hooked is not null and reason <> 'queue dropped' then
+    perform _enqueue_follow_up(h, reason, last_errors[width_bucket(h.id, gone)])
+    from unnest(hooked) h;
+  end if;
   perform _count_deaths((select q.name from queue q where q.version = v.version), count(*), clock)
   from unnest(versions) v (version)
   group by v.version;
@@ -12860,7 +13127,8 @@ as $$
 begin
   return true = any (array[
     _sweep_errors(n), _sweep_run_limits(n), _sweep_external_ids(n), _sweep_suspects(n),
-    _sweep_attempt_starts(n), _sweep_job_retentions(n), _sweep_group_limits(n), _sweep_steps(n)]);
+    _sweep_attempt_starts(n), _sweep_job_retentions(n), _sweep_group_limits(n), _sweep_steps(n),
+    _sweep_failure_hooks(n)]);
 end
 $$;
 
@@ -12902,7 +13170,7 @@ comment on function _take_death_counts is 'Private: deletes a queue''s unlocked 
 -- that the element overrides.
 --
 -- Locks:  none.
--- Raises: 22023, JQ005.
+-- Raises: 22023, JQ001, JQ005.
 create or replace function _apply_item(r job_request, item jsonb)
 returns job_request
 language plpgsql
@@ -12917,6 +13185,9 @@ begin
   end if;
   options := item - '{max_attempts,parent_id,dedup_mode,dedup_for,dedup_max_wait}'::text[];
   perform _apply_job_options(null, options);
+  if options -> 'on_failure' <> 'null' then
+    perform _find_queue(options #>> '{on_failure,queue}');
+  end if;
   r.options := r.options
     || options - array(select o.key from jsonb_each(options) o where o.value = 'null');
   if item -> 'max_attempts' <> 'null'
@@ -13784,6 +14055,10 @@ begin
     perform _apply_job_replacement(id) from unnest(job_ids) id;
     perform _store_run_limit(job_ids, _duration_option(options, 'max_run_time'));
   end if;
+  if options -> 'on_failure' <> 'null' then
+    perform _apply_job_replacement(id) from unnest(job_ids) id;
+    perform _store_failure_hook(job_ids, options -> 'on_failure');
+  end if;
 end
 $$;
 
@@ -14124,6 +14399,11 @@ Options:
   max_run_time: Overrides the queue's limit on the duration of an attempt. At least 1 ms.
   retry_for: How long the job is retried, as in `create_queue`. The job then uses none of the
     queue's retry settings.
+  on_failure: A job that the transaction in which this job dies enqueues, as an object of up to 8192
+    bytes. It has `queue`, and can have `headers`, `priority`, `delay`, the arguments from
+    `max_attempts` to `retry_jitter`, and `options` with the four keys above. Its payload is
+    `{"failure": {...}}` with `job_id`, `queue`, `task`, `arguments` (this job's payload), `reason`
+    and `error`.
   dedup_aligned: If true, the key is held until the next multiple of `dedup_for`, counted from the
     Unix epoch plus `dedup_offset`. It cannot be combined with `debounce`.
   dedup_offset: Shifts the windows of `dedup_aligned`. It must be shorter than `dedup_for`.
@@ -14408,7 +14688,11 @@ begin
   a := _outbox_request(payload, headers, options);
   perform _check_job(source, payload, headers, coalesce(a.priority, 0), a.delay, a.run_at);
   if options <> '{}' then
-    perform _apply_job_options(source, a.options), _checked_request(a);
+    -- The queue of on_failure is in the database that receives the job.
+    perform _apply_job_options(source, a.options - 'on_failure'), _checked_request(a);
+    if options -> 'on_failure' <> 'null' then
+      perform _follow_up_request(options -> 'on_failure');
+    end if;
     if options ->> 'retry_for' is not null then
       perform _apply_retry_for(null, a);
     end if;
@@ -27393,6 +27677,10 @@ as $$
       '(id, keep_until)'),
     ('done_job_permanent_pkey', 'done_job_permanent', 'primary',
       '(id, keep_until)'),
+    ('failure_hook_pkey', 'failure_hook', 'primary',
+      '(job_id)'),
+    ('failure_hook_sweep', 'failure_hook', 'plain',
+      '(sweep_at)'),
     ('given_retry_limit_pkey', 'given_retry_limit', 'primary',
       '(version)'),
     ('group_cursor_pkey', 'group_cursor', 'primary',
@@ -27801,7 +28089,7 @@ as $$
         ('jobs', array[
           'job', 'dead_job', 'done_job', 'done_job_legacy', 'dedup', 'link', 'job_error',
           'job_external_id', 'run_limit', 'suspect', 'passed_over', 'group_cursor', 'lost_ids',
-          'job_retention', 'dead_purge', 'dead_scan',
+          'job_retention', 'dead_purge', 'dead_scan', 'failure_hook',
           'mark', 'mark_seq_seq', 'throttle', 'throttle_seq_seq', 'replacement',
           'replacement_seq_seq', 'attempt_start', 'custom_lease', 'group_throttle',
           'postponed_job', 'job_step', 'job_wait']),
@@ -28240,6 +28528,9 @@ begin
   perform _store_keep_dead(array[_imported_id(r.job_id)], _fixed_interval_or_inf(r.keep_dead))
   from import_line l, jsonb_populate_record(null::job_retention, l.fields) r
   where l.type = 'retention';
+  perform _store_failure_hook(array[_imported_id(r.job_id)], r.on_failure)
+  from import_line l, jsonb_populate_record(null::failure_hook, l.fields) r
+  where l.type = 'failure_hook';
   perform _start_dead_retention(
     array(select _imported_id(l.id) from import_line l where l.type = 'dead_job'));
   -- The existing queue may have a higher group_limit.
@@ -28503,6 +28794,9 @@ begin
     when 'retention' then
       perform jsonb_populate_record(null::job_retention, given),
         _duration_option(given, 'keep_dead', forever => true);
+    when 'failure_hook' then
+      perform jsonb_populate_record(null::failure_hook, given),
+        _follow_up_request(fields -> 'on_failure');
     when 'step' then
       perform _check_step_record(fields);
     when 'unpark' then
@@ -28836,6 +29130,13 @@ begin
   cross join lateral (select * from job_retention k where k.job_id = x.id offset 0) r
   where x.outcome is distinct from 'acked'
   order by r.job_id;
+
+  return query
+  select _to_record('failure_hook', null, to_jsonb(h) - 'sweep_at')::text
+  from _exported_jobs(queue_ids, clock) x
+  cross join lateral (select * from failure_hook k where k.job_id = x.id offset 0) h
+  where x.outcome is distinct from 'acked'
+  order by h.job_id;
 
   return query
   select (_to_record('step', null, (to_jsonb(s) - '{sweep_at,bytes,value}'::text[])
@@ -29536,6 +29837,7 @@ begin
       ('error', 'job_error', '{}'),
       ('run_limit', null, '{job_id,max_run_time}'),
       ('retention', null, '{job_id,keep_dead}'),
+      ('failure_hook', 'failure_hook', '{}'),
       ('step', 'job_step', '{name}'),
       ('link', 'link', '{}'),
       ('dedup_key', 'dedup', '{queue}'),

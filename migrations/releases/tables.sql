@@ -428,6 +428,14 @@ create table job_retention (
 
 create index job_retention_sweep on job_retention (sweep_at);
 
+create table failure_hook (
+  job_id bigint primary key,
+  on_failure jsonb not null,
+  sweep_at timestamptz not null
+);
+
+create index failure_hook_sweep on failure_hook (sweep_at);
+
 create table dead_purge (
   job_id bigint not null,
   redrives integer not null,

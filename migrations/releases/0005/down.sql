@@ -2,7 +2,44 @@
 
 do $$
 begin
-  perform _lock_for_migration('{{job, comment}, {access_grant, share row exclusive}}');
+  perform _lock_for_migration('{{job, comment}, {access_grant, share row exclusive},
+    {failure_hook, share row exclusive}}');
 end $$;
 
+-- Release 0004 would enqueue no follow-up job, and would fail to run such a schedule.
+do $$
+declare
+  jobs bigint;
+  example bigint;
+begin
+  if current_setting('pgq_install.removing') <> 'off' then
+    return;
+  end if;
+  if exists (select from schedule_option o where o.options ? 'on_failure') then
+    raise exception 'cannot downgrade while a schedule has the option on_failure'
+      using errcode = 'JQ004', hint = 'Remove the option or the schedule.';
+  end if;
+  -- Without such jobs, the downgrade needs no lock on the tables of dead and done jobs.
+  if not exists (select from failure_hook) then
+    return;
+  end if;
+  select count(*), min(h.job_id) into jobs, example
+  from failure_hook h
+  where exists (select from job j where j.id = h.job_id)
+    or exists (select from dead_job d where d.id = h.job_id)
+    or exists (
+      select from done_job d
+      where d.id = h.job_id and d.outcome = 'cancelled' and d.keep_until > _now());
+  if jobs > 0 then
+    raise exception 'cannot downgrade while jobs that can still run have the option on_failure'
+      using errcode = 'JQ004',
+        detail = format('%s live, dead or cancelled jobs, such as job %s', jobs, example),
+        hint = 'Let them end, or cancel them. Then remove the dead ones with discard_dead and '
+          'the cancelled ones with discard_done.';
+  end if;
+end $$;
+
+delete from failure_hook where true;
+
 -- At the next downgrade.
+drop table if exists failure_hook;

@@ -90,6 +90,7 @@ OPTIONS = {
     "last_error": Option("text", "0002"),
     "max_backlog": Option("integer", "0002", "queues"),
     "max_run_time": Option("interval", "0002", "queues and jobs"),
+    "on_failure": Option("jsonb", "0005", "tasks"),
     "retry_for": Option("interval", "0005", "queues and jobs"),
     "suspended": Option("boolean", "0002"),
 }

@@ -12,8 +12,9 @@ This module requires the `tasks` extra.
 """
 
 from ._current import async_current_job, current_job
+from ._failure import Failure
 from ._options import JobOptions
 from ._registry import Tasks
 from ._task import Call, Task, TaskJob
 
-__all__ = ["Call", "JobOptions", "Task", "TaskJob", "Tasks", "async_current_job", "current_job"]
+__all__ = ["Call", "Failure", "JobOptions", "Task", "TaskJob", "Tasks", "async_current_job", "current_job"]

@@ -130,8 +130,10 @@ class Tasks(_Registry[S]):
     @property
     def queues(self) -> list[str]:
         """The queues of the tasks and of their schedules."""
-        scheduled = {one.queue for one in self._schedules.values()}
-        return sorted(scheduled | {task.queue for task in self._tasks.values()})
+        tasks = list(self._tasks.values())
+        hooks = [task._merged.get("on_failure") for task in tasks]
+        tasks += [hook for hook in hooks if hook and hook._registry is self]
+        return sorted({one.queue for one in self._schedules.values()} | {t.queue for t in tasks})
 
     def state(self) -> S:
         """Return the value of the lifespan. Raises InvalidState if that is not running."""
@@ -147,7 +149,8 @@ class Tasks(_Registry[S]):
     def queue(self, name: str, **settings: Any) -> None:
         """Declare the settings with which `create_queues` creates a queue.
 
-        They are the keywords of `Client.create_queue`, and do not change an existing queue.
+        They are the keywords of `Client.create_queue`, and do not change an existing queue. A
+        worker warns at its start if they differ from those of the queue.
         """
         if unknown := settings.keys() - QUEUE_KEYWORDS:
             raise TypeError(f"unknown queue setting {min(unknown)}")

@@ -37,6 +37,7 @@ from ..worker import Consumer, Schedule
 from . import _definition
 from ._clients import C, Clients
 from ._codec import Codec
+from ._failure import follow_up, with_follow_up
 from ._options import HEADER, PER_ITEM, PER_JOB, JobOptions, checked, merged, with_items
 
 P = ParamSpec("P")
@@ -52,6 +53,10 @@ _INSTEAD = {
     **dict.fromkeys(("s", "si", "signature"), ".prepare(...)"),
 }
 """The replacements for the methods that tasks have in other queues."""
+
+_METHODS = frozenset(
+    ("using", "prepare", "enqueue", "async_enqueue", "enqueue_many", "async_enqueue_many")
+)
 
 _NO_HOOK = nullcontext()
 
@@ -82,15 +87,15 @@ class Call(_calls.Call):
                 "a schedule does not support children",
                 hint="Schedule a task that enqueues the tree.",
             )
-        options = {key: one for key, one in self.task._options().items() if one is not None}
-        if unsupported := options.keys() - {one.name for one in fields(Schedule)}:
+        options = {key: one for key, one in self.task._merged.items() if one is not None}
+        if unsupported := options.keys() - {one.name for one in fields(Schedule)} - {"on_failure"}:
             raise InvalidArgument(
                 f"a schedule does not support {min(unsupported)}",
                 hint=f"Write task.using({min(unsupported)}=None).prepare(...).",
             )
         given = {key: one for key, one in overrides.items() if one is not None}
         checked({"headers": given.get("headers")})
-        return {"options": None, **merged(options, given), "payload": self.payload}
+        return with_follow_up({"options": None, **merged(options, given), "payload": self.payload})
 
 
 @dataclass(frozen=True)
@@ -233,6 +238,7 @@ class Task(Generic[P, R, T]):
         self._consumer = consumer
         self._original: object = unwrap(function)
         self._defaults = merged({"queue": "default", "headers": {HEADER: name}}, checked(defaults))
+        _check_hook(defaults.get("on_failure"))
         self._overrides: dict[str, Any] = {}
         self._merged = self._defaults
         self._commits_alone = False
@@ -269,6 +275,10 @@ class Task(Generic[P, R, T]):
     def __copy__(self) -> Self:
         clone = object.__new__(type(self))
         clone.__dict__ = self.__dict__.copy()
+        # A test that patches a method and then assigns the original leaves it bound to this task.
+        for name in clone.__dict__.keys() & _METHODS:
+            if getattr(method := clone.__dict__[name], "__self__", None) is self:
+                clone.__dict__[name] = MethodType(method.__func__, clone)
         return clone
 
     @property
@@ -297,6 +307,7 @@ class Task(Generic[P, R, T]):
             raise InvalidArgument("conn and autocommit cannot be combined")
         if "queue" in options and options.get("queue") is None:
             options["queue"] = self._defaults["queue"]
+        _check_hook(options.get("on_failure"))
         clone, joined = self.__copy__(), {}
         if autocommit or conn is not None:
             clone._commits_alone, joined = autocommit, {"conn": conn}
@@ -409,12 +420,14 @@ class Task(Generic[P, R, T]):
         return around(self._registry, self._queues(), self._merged.get("conn"))
 
     def _queues(self) -> set[str]:
-        """Return the queues of the task and of its descendants."""
+        """Return the queues of the task, of its descendants and of their follow-up jobs."""
         queues: set[str] = set()
         tasks: list[AnyTask] = [self]
         for task in tasks:
             queues.add(task.queue)
             tasks += [call.task for call in task._children]
+            if hook := task._merged.get("on_failure"):
+                tasks.append(hook)
         return queues
 
     def _producer(self, client: C) -> C:
@@ -426,7 +439,7 @@ class Task(Generic[P, R, T]):
 
     def _options(self) -> dict[str, Any]:
         """Return a copy of the options, whose headers a subclass of the client may change."""
-        return {**self._merged, "headers": self._merged["headers"].copy()}
+        return with_follow_up({**self._merged, "headers": self._merged["headers"].copy()})
 
     def _tree(self, payload: dict[str, object]) -> Tree:
         """Return the argument of `enqueue_tree` for a call of this task and its descendants."""
@@ -449,7 +462,7 @@ class Task(Generic[P, R, T]):
         return cast("Tree", node)
 
     def _batch(self, calls: Iterable[Call]) -> dict[str, Any]:
-        shared, payloads, jobs = self._options(), [], []
+        shared, payloads, jobs = dict(self._merged), [], []
         for call in calls:
             if not isinstance(call, Call) or call.task._consumer is not self._consumer:
                 raise TypeError(f"each call must come from prepare() of task {self.name}")
@@ -469,7 +482,7 @@ class Task(Generic[P, R, T]):
             shared.pop(key, None)
             if any(job.get(key) is not None for job in jobs):
                 shared[plural] = [job.get(key) for job in jobs]
-        return {**with_items(shared, jobs), "payloads": payloads}
+        return with_follow_up({**with_items(shared, jobs), "payloads": payloads})
 
 
 AnyTask: TypeAlias = Task[..., Any, Any]
@@ -524,6 +537,22 @@ def _checked_children(children: Iterable[Call]) -> tuple[Call, ...]:
                 f" but is a {type(call).__name__}"
             )
     return calls
+
+
+def _check_hook(hook: object) -> None:
+    """Raise an error unless the value of `on_failure` is None or a task that it can enqueue."""
+    if hook is None:
+        return
+    if not isinstance(hook, Task):
+        raise TypeError(f"on_failure must be a task, not {type(hook).__name__}")
+    try:
+        _definition.signature(hook._consumer.handler).bind(failure=None)
+    except TypeError:
+        raise TypeError(
+            f"task {hook.name} cannot run on failure: it must have a parameter named failure,"
+            " and require no other argument"
+        ) from None
+    follow_up(hook.name, {**hook._merged, "children": hook._children or None})
 
 
 def _whole_tree(option: str, child: Call) -> InvalidArgument:

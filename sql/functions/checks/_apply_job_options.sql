@@ -2,8 +2,8 @@
 -- values that the options override.
 --
 -- Locks:  none.
--- Raises: as _check_options, _check_job_option, _duration_option and _retry_for_option; JQ007
---         result too large.
+-- Raises: as _check_options, _check_job_option, _duration_option, _retry_for_option and
+--         _follow_up_request; JQ001 no such queue for on_failure; JQ007 result too large.
 -- Notes:  Every function that accepts job options calls this one, unless they are empty.
 create or replace function _apply_job_options(target queue, options jsonb)
 returns queue
@@ -35,6 +35,10 @@ begin
     perform _check_job_option(o.key, o.value) from jsonb_each(options) o where o.value <> 'null';
     if options ? 'retry_for' then
       perform _retry_for_option(options);
+    end if;
+    if options -> 'on_failure' <> 'null' then
+      perform _follow_up_request(options -> 'on_failure');
+      perform _find_queue(options #>> '{on_failure,queue}') where target.id is not null;
     end if;
     if options -> 'child_results' <> 'null' then
       perform from jsonb_array_elements(options -> 'child_results') c

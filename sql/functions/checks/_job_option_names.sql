@@ -8,4 +8,4 @@ returns text[]
 language sql
 immutable
 return '{attempt, child_results, dedup_aligned, dedup_offset, external_id, keep_dead, keep_done,
-  last_error, max_run_time, retry_for, suspended}'::text[];
+  last_error, max_run_time, on_failure, retry_for, suspended}'::text[];

@@ -30,6 +30,9 @@ begin
   delete from job_retention r
   where r.ctid = any (array(
     select x.ctid from job_retention x where x.job_id = any (ids) for update skip locked));
+  delete from failure_hook h
+  where h.ctid = any (array(
+    select x.ctid from failure_hook x where x.job_id = any (ids) for update skip locked));
   delete from attempt_start s
   where s.ctid = any (array(
     select x.ctid from attempt_start x where x.job_id = any (ids) for update skip locked));

@@ -52,6 +52,7 @@ begin
     'keep_done',
       case when j.keep_done is distinct from origin.keep_done then coalesce(j.keep_done, '0') end,
     'keep_dead', _own_keep_dead(j.id, j.redrives),
+    'on_failure', _failure_hook(j.id, j.redrives),
     'max_run_time', (
       select l.max_run_time from run_limit l where l.job_id = j.id and l.token = 0))), '{}')));
 end

@@ -1,12 +1,13 @@
 -- _move_to_dead: replaces jobs with dead letters or dead_job rows and returns their number. A job
 -- becomes a dead letter if its queue's dead-letter queue is in dlq_ids.
 --
--- Locks:  the rows of descendants (SKIP LOCKED); as _count_deaths; as _clean_up_jobs. The caller
---         has locked the job rows.
+-- Locks:  the rows of descendants (SKIP LOCKED); as _enqueue_follow_up, _count_deaths and
+--         _clean_up_jobs. The caller has locked the job rows.
 -- Raises: as _letter_payload.
 -- Notes:  errors parallels ids, which must then ascend. A null element keeps the last error.
 --         Descendants are dead-lettered too, and their links are kept for redrive. A locked
 --         descendant may still finish; otherwise _repair_job_links dead-letters it.
+--         Like the jobs that drop_queue deletes, a job of a dropped queue gets no follow-up job.
 create or replace function _move_to_dead(
   ids bigint[],
   reason text,
@@ -31,6 +32,7 @@ declare
   last_errors text[];
   sought boolean[];
   flagged bigint[];
+  hooked job[];
   letter_ids bigint[];
   old_ids bigint[];
   items loose_end[];
@@ -92,14 +94,19 @@ begin
     array_agg(r.error order by r.id),
     array_agg(num_nonnulls(r.keep_done, r.dedup_key) > 0 order by r.id),
     array_agg(r.id) filter (where r.dlq_id is null and r.redrives is not null),
+    array_agg(r.whole order by r.id) filter (where _failure_hook(r.id, r.redrives) is not null),
     array_agg(_cleanup_item(
         r.id, r.lane_id, r.dedup_key,
         case when r.dlq_id is not null or not r.blocks then r.group_key end, r.awaited))
       filter (where r.dedup_key is not null or r.awaited),
     array(select l.id from letters l order by l.id),
     array(select l.old_id from letters l order by l.id)
-  into gone, versions, last_errors, sought, flagged, items, letter_ids, old_ids
+  into gone, versions, last_errors, sought, flagged, hooked, items, letter_ids, old_ids
   from removed r;
+  if hooked is not null and reason <> 'queue dropped' then
+    perform _enqueue_follow_up(h, reason, last_errors[width_bucket(h.id, gone)])
+    from unnest(hooked) h;
+  end if;
   perform _count_deaths((select q.name from queue q where q.version = v.version), count(*), clock)
   from unnest(versions) v (version)
   group by v.version;

@@ -23,6 +23,7 @@ begin
     select x.ctid from dead_purge x where x.job_id = any (ids) for update skip locked));
   if options then
     delete from job_retention r where r.job_id = any (ids);
+    delete from failure_hook h where h.job_id = any (ids);
     delete from run_limit r where r.job_id = any (ids) and r.token = 0;
   end if;
 end

@@ -2,7 +2,7 @@
 -- that the element overrides.
 --
 -- Locks:  none.
--- Raises: 22023, JQ005.
+-- Raises: 22023, JQ001, JQ005.
 create or replace function _apply_item(r job_request, item jsonb)
 returns job_request
 language plpgsql
@@ -17,6 +17,9 @@ begin
   end if;
   options := item - '{max_attempts,parent_id,dedup_mode,dedup_for,dedup_max_wait}'::text[];
   perform _apply_job_options(null, options);
+  if options -> 'on_failure' <> 'null' then
+    perform _find_queue(options #>> '{on_failure,queue}');
+  end if;
   r.options := r.options
     || options - array(select o.key from jsonb_each(options) o where o.value = 'null');
   if item -> 'max_attempts' <> 'null'

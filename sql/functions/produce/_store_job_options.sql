@@ -38,5 +38,9 @@ begin
     perform _apply_job_replacement(id) from unnest(job_ids) id;
     perform _store_run_limit(job_ids, _duration_option(options, 'max_run_time'));
   end if;
+  if options -> 'on_failure' <> 'null' then
+    perform _apply_job_replacement(id) from unnest(job_ids) id;
+    perform _store_failure_hook(job_ids, options -> 'on_failure');
+  end if;
 end
 $$;

@@ -211,6 +211,11 @@ Options:
   max_run_time: Overrides the queue's limit on the duration of an attempt. At least 1 ms.
   retry_for: How long the job is retried, as in `create_queue`. The job then uses none of the
     queue's retry settings.
+  on_failure: A job that the transaction in which this job dies enqueues, as an object of up to 8192
+    bytes. It has `queue`, and can have `headers`, `priority`, `delay`, the arguments from
+    `max_attempts` to `retry_jitter`, and `options` with the four keys above. Its payload is
+    `{"failure": {...}}` with `job_id`, `queue`, `task`, `arguments` (this job's payload), `reason`
+    and `error`.
   dedup_aligned: If true, the key is held until the next multiple of `dedup_for`, counted from the
     Unix epoch plus `dedup_offset`. It cannot be combined with `debounce`.
   dedup_offset: Shifts the windows of `dedup_aligned`. It must be shorter than `dedup_for`.

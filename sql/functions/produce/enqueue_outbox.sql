@@ -33,7 +33,11 @@ begin
   a := _outbox_request(payload, headers, options);
   perform _check_job(source, payload, headers, coalesce(a.priority, 0), a.delay, a.run_at);
   if options <> '{}' then
-    perform _apply_job_options(source, a.options), _checked_request(a);
+    -- The queue of on_failure is in the database that receives the job.
+    perform _apply_job_options(source, a.options - 'on_failure'), _checked_request(a);
+    if options -> 'on_failure' <> 'null' then
+      perform _follow_up_request(options -> 'on_failure');
+    end if;
     if options ->> 'retry_for' is not null then
       perform _apply_retry_for(null, a);
     end if;

@@ -113,6 +113,9 @@ begin
   perform _store_keep_dead(array[_imported_id(r.job_id)], _fixed_interval_or_inf(r.keep_dead))
   from import_line l, jsonb_populate_record(null::job_retention, l.fields) r
   where l.type = 'retention';
+  perform _store_failure_hook(array[_imported_id(r.job_id)], r.on_failure)
+  from import_line l, jsonb_populate_record(null::failure_hook, l.fields) r
+  where l.type = 'failure_hook';
   perform _start_dead_retention(
     array(select _imported_id(l.id) from import_line l where l.type = 'dead_job'));
   -- The existing queue may have a higher group_limit.

@@ -100,6 +100,9 @@ begin
     when 'retention' then
       perform jsonb_populate_record(null::job_retention, given),
         _duration_option(given, 'keep_dead', forever => true);
+    when 'failure_hook' then
+      perform jsonb_populate_record(null::failure_hook, given),
+        _follow_up_request(fields -> 'on_failure');
     when 'step' then
       perform _check_step_record(fields);
     when 'unpark' then

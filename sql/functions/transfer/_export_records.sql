@@ -166,6 +166,13 @@ begin
   order by r.job_id;
 
   return query
+  select _to_record('failure_hook', null, to_jsonb(h) - 'sweep_at')::text
+  from _exported_jobs(queue_ids, clock) x
+  cross join lateral (select * from failure_hook k where k.job_id = x.id offset 0) h
+  where x.outcome is distinct from 'acked'
+  order by h.job_id;
+
+  return query
   select (_to_record('step', null, (to_jsonb(s) - '{sweep_at,bytes,value}'::text[])
     || coalesce(w.fields, '{}')) || _json_field('value', s.value))::text
   from _exported_jobs(queue_ids, clock) x

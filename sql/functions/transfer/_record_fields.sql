@@ -24,6 +24,7 @@ begin
       ('error', 'job_error', '{}'),
       ('run_limit', null, '{job_id,max_run_time}'),
       ('retention', null, '{job_id,keep_dead}'),
+      ('failure_hook', 'failure_hook', '{}'),
       ('step', 'job_step', '{name}'),
       ('link', 'link', '{}'),
       ('dedup_key', 'dedup', '{queue}'),

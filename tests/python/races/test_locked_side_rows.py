@@ -20,6 +20,7 @@ QUEUE_ROWS = {
 }
 JOB_ROWS = {
     "attempt_start": "1, 1, now(), now()",
+    "failure_hook": "1, '{}', now()",
     "job_error": "1, 1, 1, now(), now()",
     "job_retention": "1, '1 hour', now()",
     "job_step": "1, now(), now(), null, null, 0, 0, false, 'step'",
@@ -78,7 +79,7 @@ def test_a_claim_with_its_own_timeout_skips_a_locked_period(stage):
     stage.race(Race([], lock_all("custom_lease"), claim, 1, [(1, "running", 1, 1)], then=then))
 
 
-@pytest.mark.parametrize("table", ["dead_purge", "job_retention", "job_step"])
+@pytest.mark.parametrize("table", ["dead_purge", "failure_hook", "job_retention", "job_step"])
 def test_sweep_skips_a_locked_side_row_of_a_live_job(stage, table):
     stage.select("enqueue('q')")
     stage.conn.execute(f"insert into {table} values ({JOB_ROWS[table]})")

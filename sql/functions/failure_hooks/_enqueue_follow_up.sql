@@ -1,0 +1,79 @@
+-- _enqueue_follow_up: enqueues the job that the option on_failure of a job describes. The caller has
+-- just moved that job to dead_job or to a dead-letter queue.
+--
+-- Locks:  as _producer_clock and _add_lane, for the follow-up job's queue.
+-- Raises: nothing, because a sweep dead-letters the jobs of all queues together. It warns if the
+--         queue is missing, or if the failed job's payload does not fit into another JSON value.
+-- Notes:  As for a dead letter, max_payload does not apply, and a queue's policy sets no dedup key.
+create or replace function _enqueue_follow_up(failed job, reason text, error text)
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_variable
+declare
+  hook constant jsonb := _failure_hook(failed.id, failed.redrives);
+  r constant job_request := _follow_up_request(hook);
+  target queue;
+  payload jsonb;
+  grouped boolean;
+  lane bigint;
+  clock timestamptz;
+  due timestamptz;
+  new_id bigint;
+begin
+  select * into target from queue q where q.name = (hook ->> 'queue') collate "C" and q.current;
+  if not found then
+    raise warning 'job % is dead, but queue "%" of its on_failure does not exist',
+      failed.id, left(hook ->> 'queue', 200);
+    return;
+  end if;
+  target := _apply_job_options(target, r.options);
+  payload := jsonb_build_object('failure', jsonb_build_object(
+    'job_id', failed.id,
+    'queue', (select q.name from queue q where q.version = failed.settings),
+    'task', case when jsonb_typeof(failed.headers -> 'task') = 'string'
+      then left(failed.headers ->> 'task', 1000) end,
+    'arguments', null,
+    'reason', reason,
+    'error', error));
+  begin
+    payload := jsonb_set(payload, '{failure,arguments}', failed.payload);
+  exception when program_limit_exceeded then
+    raise warning 'the payload of job % is too large for its follow-up job', failed.id;
+  end;
+
+  grouped := _policy_serializes(target.policy);
+  lane := _lane_id(target.id, r.priority);
+  clock := _producer_clock(lane);
+  if r.priority <> 0 or grouped then
+    perform _add_lane(lane, ordered => grouped);
+  end if;
+  due := clock + coalesce(_fixed_interval(r.delay), '0');
+  insert into job (
+    lane_id, run_at, enqueued_at, settings, turn, group_key, expires_at, expires_in, keep_done,
+    max_attempts, visibility_timeout, retry_backoff, retry_factor, retry_delay, retry_max_delay,
+    retry_jitter, headers, payload
+  )
+  values (
+    lane, due, clock, target.version, case when grouped then _turn_queued() end,
+    case when grouped then '' end, due + coalesce(r.expires_in, target.expires_in), r.expires_in,
+    target.keep_done, r.max_attempts, r.visibility_timeout, r.retry_backoff, r.retry_factor,
+    r.retry_delay, r.retry_max_delay, r.retry_jitter, r.headers, payload
+  )
+  returning id into new_id;
+  if r.options ->> 'keep_dead' is not null then
+    perform _store_keep_dead(
+      array[new_id], _duration_option(r.options, 'keep_dead', forever => true));
+  end if;
+  if r.options ->> 'max_run_time' is not null then
+    perform _store_run_limit(array[new_id], _duration_option(r.options, 'max_run_time'));
+  end if;
+  perform _notify_if_idle(target.id);
+end
+$$;
