@@ -47,11 +47,13 @@ def for_enqueue() -> Iterator[None]:
 
 def for_argument(value: object) -> str | None:
     """Return what to pass instead of an object of Django, or of a collection that holds one."""
-    items: Any = [value]
-    # isinstance() would evaluate a lazy object.
-    if type(value) in (dict, list, tuple, set):
-        items = value.values() if isinstance(value, dict) else value
+    items: list[Any] = [value]
+    seen = set()  # a collection may contain itself
     for item in items:
+        # isinstance() would evaluate a lazy object.
+        if type(item) in (dict, list, tuple, set) and id(item) not in seen:
+            seen.add(id(item))
+            items += item.values() if isinstance(item, dict) else item
         for kind, hint in _INSTEAD.items():
             if issubclass(type(item), kind):
                 return hint

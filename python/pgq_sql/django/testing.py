@@ -20,6 +20,7 @@ from .. import testing
 from .._text._warnings import remembering_caller
 from ..client import Client
 from ..tasks import Tasks
+from ..testing import eager
 from . import async_client, client, tasks
 from ._discovery import discover
 
@@ -33,6 +34,7 @@ __all__ = [
     "async_enqueued",
     "drain",
     "drain_on_wait",
+    "eager",
     "enqueued",
 ]
 

@@ -45,6 +45,7 @@ def test_an_enqueue_says_how_to_correct_a_mistake(project):
             (row, "model instance"),
             ([row], "model instance"),
             ({"subject": lazy}, "str()"),
+            ([{"subject": lazy}], "str()"),
             (lazy, "str()"),
             (SimpleLazyObject(lambda: row), "request.user"),
             (ContentType.objects.all(), "QuerySet"),

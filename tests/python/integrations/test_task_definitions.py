@@ -168,3 +168,10 @@ def test_a_fastapi_dependency_causes_a_warning(marker):
         tasks.task()(send)
     assert caught[0].filename == __file__
     tasks.task("bound")(partial(send, mailer=Mailer()))
+
+
+def test_using_keeps_its_options_after_a_test_has_restored_a_method(client):
+    task = Tasks(client).task("t", queue="q")(lambda: None)
+    original = task.enqueue
+    task.enqueue = original
+    assert client.get_job(task.using(priority=5).enqueue().job_id).priority == 5
