@@ -700,6 +700,46 @@ comment on column job_wait.sleep is 'Whether the wait is a sleep.';
 comment on column job_wait.abandoned is
   'Whether the job was acked with the wait open, and has not returned to it.';
 
+-- step_failure: the failed attempts of steps that have their own max_attempts.
+--
+-- A step that succeeds later keeps its row. Neither claims nor acks read this table:
+-- _sweep_step_failures deletes the rows of a job after the job.
+create table step_failure (
+  job_id bigint not null,
+  token bigint not null default 0,
+  failed_at timestamptz not null,
+  sweep_at timestamptz not null,
+  depth integer not null default 0,
+  attempts integer not null,
+  max_attempts integer not null,
+  is_final boolean not null,
+  is_followed boolean not null default false,
+  name text collate "C" not null,
+  exception text,
+  message text,
+  data jsonb,
+  primary key (job_id, depth, name)
+);
+
+create index step_failure_sweep on step_failure (sweep_at);
+
+comment on table step_failure is 'Failures of steps, including those of recently deleted jobs.';
+comment on column step_failure.job_id is 'Id of the job.';
+comment on column step_failure.token is
+  'Token of the run with the last failure, so that a repeated call does not count. 0 in a copy.';
+comment on column step_failure.failed_at is 'When the last attempt failed.';
+comment on column step_failure.sweep_at is 'When _sweep_step_failures next looks for the job.';
+comment on column step_failure.depth is 'As in job_step.';
+comment on column step_failure.attempts is 'Number of failed attempts.';
+comment on column step_failure.max_attempts is 'The limit that the last attempt gave.';
+comment on column step_failure.is_final is 'Whether the step has failed for good.';
+comment on column step_failure.is_followed is
+  'Whether a step or wait began after the final failure. A redrive then keeps the row.';
+comment on column step_failure.name is 'Name of the step.';
+comment on column step_failure.exception is 'Name of the class of the last exception.';
+comment on column step_failure.message is 'Message of the last exception.';
+comment on column step_failure.data is 'JSON value that the step has passed to its handler.';
+
 -- link: one row for each child or dependency (on_id) that a job (job_id) waits for.
 --
 -- A separate table avoids another index on job, which would slow every enqueue and claim. It also
@@ -2619,6 +2659,12 @@ as $$
       ('wait_for', 'function', '{worker}', '0003', 'worker'),
       ('wait_for_any', 'function', '{worker}', '0004', 'worker'),
       ('restart_attempts', 'function', '{worker}', '0004', 'worker'),
+      ('fail_step', 'function', '{worker}', '0005', 'worker'),
+      ('begin_step', 'function', '{worker}', '0005', 'worker'),
+      ('wait_for_children', 'function', '{worker}', '0005', 'worker'),
+      ('rerun_for_children', 'function', '{worker}', '0005', 'worker'),
+      ('reopen_step', 'function', '{admin}', '0005', 'job'),
+      ('get_step_failures', 'function', '{worker,observer,admin}', '0005', 'job'),
       ('get_steps', 'function', '{worker,observer,admin}', '0003', 'job'),
       ('get_waits', 'function', '{worker,observer,admin}', '0004', 'job'),
       ('explain_signal', 'function', '{producer,observer,admin}', '0004', 'job'),
@@ -7464,6 +7510,42 @@ $$;
 
 comment on function _sweep_history is 'Private: removes history that expired before today (UTC), and returns the number of days removed.';
 
+-- _sweep_step_failures: checks up to n rows of step_failure, deletes those whose job is no longer
+-- stored, and returns whether more may be due.
+--
+-- Locks:  those rows (SKIP LOCKED).
+-- Raises: nothing.
+create or replace function _sweep_step_failures(n integer)
+returns boolean
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+  due constant tid[] := array(
+    select f.ctid from step_failure f
+    where f.sweep_at <= clock
+    order by f.sweep_at
+    limit n
+    for update skip locked);
+begin
+  if cardinality(due) = 0 then
+    return false;
+  end if;
+  delete from step_failure f
+  where f.ctid = any (due) and not exists (select from _stored_job(f.job_id, clock) offset 0);
+  update step_failure f set sweep_at = clock + interval '6 hours' where f.ctid = any (due);
+  return cardinality(due) = n;
+end
+$$;
+
+comment on function _sweep_step_failures is 'Private: checks up to n rows of step_failure, deletes those whose job is no longer stored, and returns whether more may be due.';
+
 -- _sweep_steps: checks the steps of up to n jobs, deletes those whose job is no longer stored, and
 -- returns whether more may be due.
 --
@@ -9704,6 +9786,7 @@ declare
   stamp timestamptz;
   times record;
 begin
+  delete from step_failure f where f.job_id = replaced.id;
   select bool_or(s.signal is not null and s.outcome is null),
     count(*) filter (where s.is_signal and s.outcome is null)
   into waiting, unused
@@ -10962,6 +11045,52 @@ $$;
 
 comment on function _record_link_outcome is 'Private: records the outcome of ended jobs in their links and unparks dependents. ids must ascend; results and errors parallel ids.';
 
+-- _reinsert_parents: inserts running jobs that the caller has deleted, so that they run again after
+-- their children.
+--
+-- Locks:  as _register_producer, _unpark_group_jobs and _park_dependents.
+-- Raises: nothing.
+-- Notes:  A parent frees its group slot, since its children may be in the same group. Waits that it
+--         leaves open no longer wake it.
+create or replace function _reinsert_parents(parents job[])
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  ids constant bigint[] := array(select p.id from unnest(parents) p);
+  parent job;
+  items loose_end[] := array[]::loose_end[];
+begin
+  foreach parent in array parents loop
+    items := items
+      || _cleanup_item(parent.id, parent.lane_id, null, parent.group_key, parent.awaited);
+    parent.resume_at := coalesce(parent.resume_at, parent.run_at);
+    parent.run_at := _register_producer(parent.lane_id);
+    parent.turn := _turn_unparked();
+    parent.linked := true;
+    parent.children := null;
+    parent.awaited := null;
+    parent.lease_until := null;
+    parent.worker := null;
+    insert into job overriding system value values (parent.*);
+    insert into job_wait (job_id, name, abandoned)
+    select parent.id, w.name, true from _open_waits(parent.id) w
+    on conflict on constraint job_wait_pkey do update set abandoned = true;
+  end loop;
+  perform _unpark_group_jobs(items);
+  perform _notify_job_queues(ids);
+  perform _park_dependents(ids);
+end
+$$;
+
+comment on function _reinsert_parents is 'Private: inserts running jobs that the caller has deleted, so that they run again after their children.';
+
 -- _rejoin_absent_parent: makes a parent that is a dead letter, or that on_dead has cancelled, wait
 -- for returning children in case it returns too. Returns false for any other parent.
 --
@@ -11003,12 +11132,12 @@ comment on function _rejoin_absent_parent is 'Private: makes a parent that is a 
 
 -- _requeue_parents: reinserts acked jobs that have unfinished children, and returns the other jobs.
 --
--- Locks:  as _park_dependents and _unpark_group_jobs.
+-- Locks:  as _reinsert_parents.
 -- Raises: nothing. Warns of a job whose new children all ended before its ack, which is final.
 -- Notes:  An ack checks and deletes its whole batch in one statement, so the rows are already gone.
 --         A parent runs again after its children have ended, with its attempts reset.
 --         That includes a parent that a wait woke early (children = 0), even if they have ended
---         during that run. Waits that the parent leaves open no longer wake it.
+--         during that run.
 --         A new dependent also resets job.children, so a job that has dependents gets no warning.
 create or replace function _requeue_parents(acked job[])
 returns job[]
@@ -11044,7 +11173,7 @@ declare
     end);
   acked_job job;
   ended job[] := array[]::job[];
-  items loose_end[] := array[]::loose_end[];
+  again job[] := array[]::job[];
 begin
   if final_parent is not null then
     raise warning 'the job does not run again, because its new children ended before its ack'
@@ -11060,26 +11189,11 @@ begin
       ended := ended || acked_job;
       continue;
     end if;
-    items := items || _cleanup_item(
-      acked_job.id, acked_job.lane_id, null, acked_job.group_key, acked_job.awaited);
-    acked_job.resume_at := coalesce(acked_job.resume_at, acked_job.run_at);
-    acked_job.run_at := _register_producer(acked_job.lane_id);
-    acked_job.turn := _turn_unparked();
-    acked_job.linked := true;
-    acked_job.children := null;
-    acked_job.awaited := null;
-    acked_job.lease_until := null;
-    acked_job.worker := null;
     acked_job.last_error := null;
     acked_job.attempt := 0;
-    insert into job overriding system value values (acked_job.*);
-    insert into job_wait (job_id, name, abandoned)
-    select acked_job.id, w.name, true from _open_waits(acked_job.id) w
-    on conflict on constraint job_wait_pkey do update set abandoned = true;
+    again := again || acked_job;
   end loop;
-  perform _unpark_group_jobs(items);
-  perform _notify_job_queues(parents);
-  perform _park_dependents(parents);
+  perform _reinsert_parents(again);
   return ended;
 end
 $$;
@@ -12642,6 +12756,9 @@ begin
   where s.ctid = any (array(
     select x.ctid from attempt_start x where x.job_id = any (ids) for update skip locked));
   perform _delete_steps(ids, null);
+  delete from step_failure f
+  where f.ctid = any (array(
+    select x.ctid from step_failure x where x.job_id = any (ids) for update skip locked));
   delete from suspect s
   where s.ctid = any (array(
     select x.ctid from suspect x where x.job_id = any (ids) for update skip locked));
@@ -12784,6 +12901,14 @@ set enable_bitmapscan = off
 set jit = off
 as $$
 begin
+  insert into step_failure (
+    job_id, failed_at, sweep_at, depth, attempts, max_attempts, is_final, is_followed, name,
+    exception, message, data)
+  select new_id, f.failed_at, _now(), f.depth + shift, f.attempts, f.max_attempts, f.is_final,
+    f.is_followed, f.name, f.exception, f.message, f.data
+  from step_failure f
+  where f.job_id = old_id and f.depth + shift >= 0
+  on conflict do nothing;
   if not exists (select from job_step s where s.job_id = old_id) then
     return;
   elsif current_setting('transaction_isolation') <> 'read committed' then
@@ -13128,7 +13253,7 @@ begin
   return true = any (array[
     _sweep_errors(n), _sweep_run_limits(n), _sweep_external_ids(n), _sweep_suspects(n),
     _sweep_attempt_starts(n), _sweep_job_retentions(n), _sweep_group_limits(n), _sweep_steps(n),
-    _sweep_failure_hooks(n)]);
+    _sweep_failure_hooks(n), _sweep_step_failures(n)]);
 end
 $$;
 
@@ -16035,6 +16160,75 @@ Example:
   -- acked
 $comment$;
 
+-- rerun_for_children: ends a run that has not seen all of its new children end, so that the job runs
+-- again after them.
+--
+-- Locks:  the job's row FOR UPDATE; as _reinsert_parents.
+-- Raises: 22023 for a null argument.
+create or replace function rerun_for_children(
+  job_id bigint,
+  token bigint,
+  known bigint default 0,
+  seen bigint[] default '{}'
+)
+returns text
+language plpgsql
+volatile
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_variable
+declare
+  held job;
+begin
+  if num_nulls(job_id, token, known, seen) > 0 or known < 0 then
+    raise exception 'no argument may be null, and known must not be negative'
+      using errcode = '22023';
+  end if;
+  select * into held from job j where j.id = job_id and j.token = token for update;
+  if (held.lease_until > _now()) is not true then
+    return _lost_or_gone(job_id);
+  elsif not exists (
+    (select l.on_id from link l where l.job_id = job_id and l.child order by l.on_id offset known)
+    except
+    select unnest(seen))
+  then
+    return 'none';
+  end if;
+  delete from job j where j.id = job_id;
+  held.attempt := 0;
+  held.last_error := null;
+  perform _reinsert_parents(array[held]);
+  return 'acked';
+end
+$$;
+
+comment on function rerun_for_children is $comment$
+Acks a run that has added children, so that the job runs again even if they have already ended.
+
+Call it before `ack` in a handler that uses the column `children` of its claim to tell its runs
+apart. New handlers should use `wait_for_children` instead.
+
+Returns `acked`, `none` if the job has no such child and still needs its `ack`, or `lost` or `gone` as
+in `ack`.
+
+Arguments:
+  job_id: The job, as `claim` returned it.
+  token: The token of the lease, as `claim` returned it.
+  known: How many children had ended before the run, as the column `children` says.
+  seen: The children whose end the run has seen itself.
+
+Errors: 22023.
+
+Example:
+  select pgq_sql.rerun_for_children(job_id => 1, token => 1);
+  -- none
+$comment$;
+
 -- retry: schedules another attempt of a failed job, or dead-letters it after its last attempt.
 --
 -- Locks:  as retry_many.
@@ -18820,7 +19014,7 @@ comment on function _end_wait is 'Private: records the outcome of a wait and the
 --
 -- Locks:  the new row. It waits for a transaction that has inserted the same name.
 -- Raises: JQ007 if the value, or all values of the job, are too large; JQ008 for too many rows;
---         JQ006 after a downgrade.
+--         JQ004 for the name of a failed step; JQ006 after a downgrade.
 -- Notes:  Signals have limits of their own, so that a sender cannot keep a job from saving steps.
 --         Concurrent transactions do not see each other's rows, and can each reach a limit.
 create or replace function _insert_step(
@@ -18853,6 +19047,12 @@ begin
   where s.job_id = job_id and s.depth = 0 and s.is_signal = is_signal;
   if stored.taken then
     return false;
+  elsif not is_signal and exists (
+    select from step_failure f
+    where f.job_id = job_id and f.depth = 0 and f.name = name collate "C" and f.is_final)
+  then
+    raise exception 'the name belongs to a step that has failed for good'
+      using errcode = 'JQ004', detail = format('job %s, name "%s"', job_id, name);
   elsif size > 1048576 or stored.bytes + size > 16777216 then
     raise exception 'the value of the % is too large', what
       using errcode = 'JQ007',
@@ -18932,6 +19132,18 @@ end
 $$;
 
 comment on function _release_to_wait is 'Private: releases a job until a deadline. It returns `waiting`, or `lost` if the lease has just expired.';
+
+-- _step_failure_value: returns what a handler learns of a step's final failure.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _step_failure_value(f step_failure)
+returns jsonb
+language sql
+stable
+return jsonb_build_object('exception', f.exception, 'message', f.message, 'data', f.data);
+
+comment on function _step_failure_value is 'Private: returns what a handler learns of a step''s final failure.';
 
 -- _wait: begins or continues a wait. It returns the wait's outcome, or releases the job until this
 -- wait or one of those in `beside` can end. If `beside` is null, the job keeps its lease.
@@ -19071,6 +19283,61 @@ $$;
 
 comment on function _wake_job is 'Private: makes a job without a lease due now. A job that is suspended or waits for another job stays so, and is due when that ends.';
 
+-- begin_step: records that a job goes on after the final failures of its steps.
+--
+-- Locks:  the job's row FOR NO KEY UPDATE; its rows of step_failure, for which it can wait for a
+--         sweep.
+-- Raises: 22023 for a null job_id or token.
+-- Notes:  A saved step would be no evidence: one that fails can have had an effect, and one that is
+--         saved after the failure can have begun before it.
+create or replace function begin_step(job_id bigint, token bigint)
+returns text
+language plpgsql
+volatile
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_variable
+begin
+  if job_id is null or token is null then
+    raise exception 'job_id and token must not be null' using errcode = '22023';
+  end if;
+  perform from job j
+  where j.id = job_id and j.token = token and j.lease_until > _now()
+  for no key update;
+  if not found then
+    return _lost_or_gone(job_id);
+  end if;
+  update step_failure f
+  set is_followed = true
+  where f.job_id = job_id and f.depth = 0 and f.is_final and not f.is_followed;
+  return 'begun';
+end
+$$;
+
+comment on function begin_step is $comment$
+Records that a job begins a step or a wait after another step has failed for good.
+
+A redrive then keeps that failure, so that the job does not repeat a step that it has compensated.
+Commit the call before the new step has any effect. A job without such a failure need not call it.
+
+Returns `begun`, or `lost` or `gone` as in `ack`.
+
+Arguments:
+  job_id: The job, as `claim` returned it.
+  token: The token of the lease, as `claim` returned it.
+
+Errors: 22023.
+
+Example:
+  select pgq_sql.begin_step(job_id => 1, token => 1);
+  -- begun
+$comment$;
+
 -- explain_signal: returns why a signal is too late, and the signals for which a job waits.
 --
 -- Locks:  none.
@@ -19162,6 +19429,211 @@ Example:
   -- null | approved
 $comment$;
 
+-- fail_step: records a failed attempt of a step, and returns whether the step has another.
+--
+-- Locks:  the job's row FOR NO KEY UPDATE; the step's row of step_failure, for which it can wait for
+--         a sweep; as _record_errors.
+-- Raises: 22023; JQ004 if the name is that of a wait; JQ007 for too much data; JQ008.
+-- Notes:  The job's lock orders the failures of concurrent steps. It does not conflict with the
+--         lock of a step that an open transaction has saved.
+create or replace function fail_step(
+  job_id bigint,
+  token bigint,
+  name text,
+  max_attempts integer,
+  exception_name text default null,
+  message text default null,
+  data jsonb default null,
+  error text default null,
+  out outcome text,
+  out attempts integer,
+  out delay interval,
+  out failure jsonb
+)
+language plpgsql
+volatile
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_variable
+declare
+  held job;
+  stored step_failure;
+  is_wait boolean;
+begin
+  if num_nulls(job_id, token, max_attempts) > 0 or max_attempts < 1 then
+    raise exception 'job_id and token must not be null, and max_attempts must be at least 1'
+      using errcode = '22023';
+  end if;
+  perform _check_step_name('name', name);
+  if not _fits(data, 65536) then
+    raise exception 'the data of the failure is too large'
+      using errcode = 'JQ007', hint = 'The limit is 65536 bytes of JSON text.';
+  end if;
+  select * into held from job j
+  where j.id = job_id and j.token = token and j.lease_until > _now()
+  for no key update;
+  if not found then
+    outcome := _lost_or_gone(job_id);
+    return;
+  end if;
+  select s.signal is not null into is_wait from job_step s
+  where s.job_id = job_id and s.depth = 0 and not s.is_signal and s.name = name collate "C";
+  if is_wait then
+    raise exception 'the name of the step belongs to a wait'
+      using errcode = 'JQ004', detail = format('job %s, name "%s"', job_id, name);
+  elsif found then
+    outcome := 'saved';
+    return;
+  end if;
+
+  select * into stored from step_failure f
+  where f.job_id = job_id and f.depth = 0 and f.name = name collate "C"
+  for update;
+  if not found and (select count(*) from step_failure f where f.job_id = job_id) >= 1000 then
+    raise exception 'the job has too many steps that have failed'
+      using errcode = 'JQ008', detail = format('job %s', job_id), hint = 'The limit is 1000.';
+  end if;
+  if (stored.is_final or stored.token = token) is not true then
+    attempts := coalesce(stored.attempts, 0) + 1;
+    insert into step_failure as f (
+      job_id, token, failed_at, sweep_at, attempts, max_attempts, is_final, name, exception,
+      message, data)
+    values (
+      job_id, token, _now(), _now() + interval '10 minutes', attempts, max_attempts,
+      attempts >= max_attempts, name, left(exception_name, 200), left(message, 4000), data)
+    on conflict on constraint step_failure_pkey do update
+    set token = excluded.token, failed_at = excluded.failed_at, attempts = excluded.attempts,
+      max_attempts = excluded.max_attempts, is_final = excluded.is_final,
+      exception = excluded.exception, message = excluded.message, data = excluded.data
+    returning f.* into stored;
+    error := left(coalesce(
+      error, concat_ws(': ', format('step "%s"', name), exception_name, message)), 8192);
+    perform _record_errors(array[job_id], array[error]);
+    update job j set last_error = error where j.id = job_id;
+  end if;
+
+  attempts := stored.attempts;
+  if stored.is_final then
+    outcome := 'failed';
+    failure := _step_failure_value(stored);
+    return;
+  end if;
+  outcome := 'retry';
+  select _backoff(
+    attempts,
+    coalesce(held.retry_backoff, q.retry_backoff),
+    coalesce(held.retry_factor, q.retry_factor),
+    coalesce(held.retry_delay, q.retry_delay),
+    _max_retry_delay(held.retry_delay, held.retry_max_delay, q),
+    coalesce(held.retry_jitter, q.retry_jitter))
+  into delay
+  from queue q
+  where q.version = held.settings;
+end
+$$;
+
+comment on function fail_step is $comment$
+Records a failed attempt of a step that has its own attempts.
+
+Returns the number of the step's failed `attempts`, and an outcome:
+
+* `retry`: the step has attempts left. End the run, and `release` the job with `delay`, which is the
+  job's backoff for that number. If several steps have failed, release it once.
+* `failed`: the step has failed for good. `failure` is an object with `exception`, `message` and
+  `data`, which `get_steps` returns in later runs. Call `begin_step` before each further step or
+  wait.
+* `saved`: the step has a result, and nothing changes.
+* `lost` or `gone`, as in `ack`.
+
+A step counts one failure for each claim, so the call is safe to repeat.
+
+Arguments:
+  job_id: The job, as `claim` returned it.
+  token: The token of the lease, as `claim` returned it.
+  name: The name of the step, 1 to 200 bytes.
+  max_attempts: How many times the step may fail. With 1, this failure is final.
+  exception_name: The name of the error's class. 200 characters are kept.
+  message: The error's message. 4000 characters are kept.
+  data: Any JSON value of up to 65536 bytes.
+  error: The text for the job's error history. Null means the three texts above.
+
+Errors: 22023, JQ004 (the name belongs to a wait), JQ007, JQ008.
+
+Example:
+  select outcome, attempts
+  from pgq_sql.fail_step(job_id => 1, token => 1, name => 'ship', max_attempts => 3);
+  -- retry | 1
+$comment$;
+
+-- get_step_failures: returns the steps of a job that have used some of their own attempts.
+--
+-- Locks:  none.
+-- Raises: 22023 if job_id is null.
+create or replace function get_step_failures(job_id bigint)
+returns table (
+  name text,
+  outcome text,
+  attempts integer,
+  max_attempts integer,
+  followed boolean,
+  exception text,
+  message text,
+  data jsonb,
+  failed_at timestamptz
+)
+language plpgsql
+stable
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_column
+begin
+  if get_step_failures.job_id is null then
+    raise exception 'job_id must not be null' using errcode = '22023';
+  end if;
+  return query
+  select f.name collate "default",
+    case when f.is_final then 'failed'
+      when exists (
+        select from job_step s
+        where s.job_id = f.job_id and s.depth = 0 and not s.is_signal and s.name = f.name
+        offset 0) then 'saved'
+      else 'retrying' end,
+    f.attempts, f.max_attempts, f.is_followed, f.exception, f.message, f.data, f.failed_at
+  from step_failure f
+  where f.job_id = get_step_failures.job_id and f.depth = 0
+    and exists (select from _stored_job(get_step_failures.job_id, _now()))
+  order by f.failed_at, f.name;
+end
+$$;
+
+comment on function get_step_failures is $comment$
+Returns the steps of a job for which `fail_step` has recorded a failure, oldest failure first.
+
+`outcome` is `retrying`, `failed`, or `saved` if a later attempt has succeeded. `followed` says that a
+step or wait began after the step had failed for good, so that a redrive keeps the failure. The
+last four columns describe the last failed attempt.
+
+Arguments:
+  job_id: A live, dead or done job.
+
+Errors: 22023.
+
+Example:
+  select pgq_sql.fail_step(job_id => 1, token => 1, name => 'ship', max_attempts => 3);
+  select name, outcome, attempts from pgq_sql.get_step_failures(job_id => 1);
+  -- ship | retrying | 1
+$comment$;
+
 -- get_steps: returns the steps, waits and signals of a job.
 --
 -- Locks:  none.
@@ -19193,23 +19665,30 @@ begin
     raise exception 'job_id must not be null' using errcode = '22023';
   end if;
   return query
-  select case when s.is_signal then 'signal' when s.signal is null then 'step' else 'wait' end,
-    s.name collate "default",
-    coalesce(
-      s.outcome,
-      case when s.is_signal then 'stored' when s.signal is null then 'saved' else 'waiting' end),
-    case when s.outcome = 'signalled' then (
-      select x.value from job_step x
-      where x.job_id = s.job_id and x.depth = 0 and x.is_signal and x.name = s.signal)
-      else s.value end,
-    s.signal collate "default", s.deadline, s.created_at, s.ended_at
-  from job_step s
-  where s.job_id = get_steps.job_id
-    and s.depth = 0
-    and (exists (select from job j where j.id = get_steps.job_id)
-      or exists (select from dead_job d where d.id = get_steps.job_id)
-      or exists (select from done_job d where d.id = get_steps.job_id and d.keep_until > _now()))
-  order by s.created_at, s.name;
+  select r.kind, r.name collate "default", r.outcome, r.value, r.signal collate "default",
+    r.deadline, r.created_at, r.ended_at
+  from (
+    select case when s.is_signal then 'signal' when s.signal is null then 'step' else 'wait' end,
+      s.name,
+      coalesce(
+        s.outcome,
+        case when s.is_signal then 'stored' when s.signal is null then 'saved' else 'waiting' end),
+      case when s.outcome = 'signalled' then (
+        select x.value from job_step x
+        where x.job_id = s.job_id and x.depth = 0 and x.is_signal and x.name = s.signal)
+        else s.value end,
+      s.signal, s.deadline, s.created_at, s.ended_at
+    from job_step s
+    where s.job_id = get_steps.job_id and s.depth = 0
+    union all
+    select 'failure', f.name, 'failed', _step_failure_value(f), null, null, f.failed_at, null
+    from step_failure f
+    where f.job_id = get_steps.job_id and f.depth = 0 and f.is_final
+  ) r (kind, name, outcome, value, signal, deadline, created_at, ended_at)
+  where exists (select from job j where j.id = get_steps.job_id)
+    or exists (select from dead_job d where d.id = get_steps.job_id)
+    or exists (select from done_job d where d.id = get_steps.job_id and d.keep_until > _now())
+  order by r.created_at, r.name;
 end
 $$;
 
@@ -19219,6 +19698,7 @@ Returns the steps, waits and signals of a job, oldest first.
 `outcome` depends on `kind`:
 
 * A `step` is `saved`.
+* A `failure` is a step that has `failed` for good. Its `value` is as in `fail_step`.
 * A `wait` is `waiting`, `signalled` or `timed out`. A signalled wait has the `value` of its signal.
 * A `signal` is `stored` or `delivered`.
 
@@ -19282,6 +19762,67 @@ Example:
   select pgq_sql.wait_for_any(job_id => 1, token => 1, name => 'review', signals => '{yes,no}');
   select name, outcome, cardinality(signals) from pgq_sql.get_waits(job_id => 1);
   -- review | waiting | 2
+$comment$;
+
+-- reopen_step: deletes the recorded failures of a step, so that it gets new attempts.
+--
+-- Locks:  the row of the live or dead job; the step's rows of step_failure.
+-- Raises: 22023 for a null job_id or an invalid name.
+-- Notes:  The job of a dead letter has its steps at a greater depth.
+create or replace function reopen_step(job_id bigint, name text)
+returns text
+language plpgsql
+volatile
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_variable
+declare
+  lease_until timestamptz;
+begin
+  if job_id is null then
+    raise exception 'job_id must not be null' using errcode = '22023';
+  end if;
+  perform _check_step_name('name', name);
+  loop
+    select j.lease_until into lease_until from job j where j.id = job_id for no key update;
+    exit when found;
+    perform from dead_job d where d.id = job_id for update;
+    exit when found;
+    -- A redrive may have moved the job between the two statements.
+    if _lost_or_gone(job_id) = 'gone' then
+      return 'gone';
+    end if;
+  end loop;
+  if lease_until > _now() then
+    return 'running';
+  end if;
+  delete from step_failure f where f.job_id = job_id and f.name = name collate "C";
+  return case when found then 'reopened' else 'not failed' end;
+end
+$$;
+
+comment on function reopen_step is $comment$
+Gives a step that has failed new attempts.
+
+The job calls the step again in its next run, so redrive a dead job afterwards. Steps that the job
+has saved since, such as a compensation, stay saved.
+
+Returns `reopened`, `not failed`, `running` if the job has a lease, or `gone`.
+
+Arguments:
+  job_id: A live or dead job, or its dead letter.
+  name: The name of the step.
+
+Errors: 22023.
+
+Example:
+  select pgq_sql.reopen_step(job_id => 2, name => 'ship');
+  -- not failed
 $comment$;
 
 -- restart_attempts: makes the running attempt of a job count as its first.
@@ -19407,7 +19948,7 @@ Arguments:
   name: The name of the step, 1 to 200 bytes. It must differ from the names of the job's waits.
   value: Any JSON value of up to 1 MiB. Null is stored as JSON null.
 
-Errors: 22023, JQ004 (the name belongs to a wait), JQ007, JQ008.
+Errors: 22023, JQ004 (the name belongs to a wait or a failed step), JQ007, JQ008.
 
 Example:
   select * from pgq_sql.save_step(job_id => 1, token => 1, name => 'charge', value => '"ch_1"');
@@ -19693,6 +20234,104 @@ Example:
   -- signalled | rejected | "too late"
 $comment$;
 
+-- wait_for_children: returns the number of a job's children if all have ended, or releases the job
+-- until they have.
+--
+-- Locks:  the job's row FOR UPDATE; as _reinsert_parents and save_step.
+-- Raises: 22023; 25001 above READ COMMITTED; as save_step.
+-- Notes:  The job's lock waits for the transactions that add children. The number is saved as a
+--         step, so that a replay does not wait for the children of a later stage. Setting
+--         job.children marks the job as evaluated, so that its ack is final.
+create or replace function wait_for_children(
+  job_id bigint,
+  token bigint,
+  name text default 'wait for children 1',
+  out outcome text,
+  out children bigint
+)
+language plpgsql
+volatile
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_variable
+declare
+  held job;
+  saved jsonb;
+  total bigint;
+begin
+  if job_id is null or token is null then
+    raise exception 'job_id and token must not be null' using errcode = '22023';
+  end if;
+  perform _check_step_name('name', name), _require_read_committed('wait_for_children');
+  select * into held from job j where j.id = job_id and j.token = token for update;
+  if (held.lease_until > _now()) is not true then
+    outcome := _lost_or_gone(job_id);
+    return;
+  end if;
+  select s.value into saved from job_step s
+  where s.job_id = job_id and s.depth = 0 and not s.is_signal and s.name = name collate "C";
+  if found and not coalesce(_is_number_between(saved, 0, 1e18, whole => true), false) then
+    raise exception 'the name belongs to another step or wait'
+      using errcode = 'JQ004', detail = format('job %s, name "%s"', job_id, name);
+  end if;
+  children := saved::bigint;
+
+  if not _has_unmet_deps(job_id, held.on_dead) then
+    total := (select count(*) from link l where l.job_id = job_id and l.child);
+    update job j
+    set children = total, turn = case when j.group_key is not null then j.turn end
+    where j.id = job_id and total > 0 and j.children is distinct from total;
+    children := coalesce(children, total);
+    select case s.outcome when 'lost' then 'lost' else 'ended' end into outcome
+    from save_step(job_id, token, name, to_jsonb(children)) s;
+  elsif children is not null and not exists (
+    select
+    from (
+      select l.outcome from link l where l.job_id = job_id and l.child order by l.on_id
+      limit children) c
+    where c.outcome is null)
+  then
+    outcome := 'ended';
+  else
+    delete from job j where j.id = job_id;
+    held.attempt := held.attempt - 1;
+    perform _reinsert_parents(array[held]);
+    children := null;
+    outcome := 'waiting';
+  end if;
+end
+$$;
+
+comment on function wait_for_children is $comment$
+Returns the number of a running job's children, or releases the job until they have all ended.
+
+`outcome` is one of these:
+
+* `ended`: the first `children` rows of `child_results` have an outcome. The number can be 0.
+* `waiting`: the job was released without using an attempt, and the handler must stop. The job runs
+  again when its children have ended, unless its `on_dead` prevents that. Signals do not wake it.
+* `lost` or `gone`, as in `ack`.
+
+The number is saved as a step, so every later call with this name returns the same, even if the job
+has added further children.
+
+Arguments:
+  job_id: The job, as `claim` returned it.
+  token: The token of the lease, as `claim` returned it.
+  name: The name of that step, 1 to 200 bytes. Give each call of a handler its own.
+
+Errors: 22023, JQ004 (the name belongs to another step or wait), JQ008; 25001 above READ COMMITTED.
+
+Example:
+  select * from pgq_sql.wait_for_children(job_id => 1, token => 1);
+  -- ended | 0
+$comment$;
+
 -- _can_replay: returns whether a payload is that of a dead letter and has the keys that a replay
 -- needs.
 --
@@ -19731,6 +20370,7 @@ begin
   perform from job_step s where s.job_id = job_id and s.sweep_at is not null for update;
   delete from job_step s where s.job_id = job_id;
   delete from job_wait w where w.job_id = job_id;
+  delete from step_failure f where f.job_id = job_id;
   perform _reset_side_rows(array[job_id], options => true);
 end
 $$;
@@ -20433,6 +21073,7 @@ comment on function _recheck_dead_jobs is 'Private: examines up to n jobs in the
 --         ended.
 -- Notes:  A dead letter first becomes a dead job, so that both return in the same state. A queue
 --         policy rejects neither; the job waits in its group instead.
+--         A failed step gets new attempts, unless the job has gone on after it.
 create or replace function _redrive_jobs(ids bigint[], dry_run boolean)
 returns table (letter_id bigint, queue text, job_id bigint)
 language plpgsql
@@ -20513,6 +21154,7 @@ begin
   cross join _reenter_job(r.dead, r.entry, stamp,
     (select q.expires_in from queue q where q.version = r.settings)) j;
   perform _reset_side_rows(ids, options => false);
+  delete from step_failure f where f.job_id = any (ids) and f.depth = 0 and not f.is_followed;
   if exists (select from job j where j.id = any (ids) and num_nonnulls(j.linked, j.parent_id) > 0)
   then
     perform _restore_links(ids);
@@ -27787,6 +28429,10 @@ as $$
       '(schedule)'),
     ('schedule_owner_pkey', 'schedule_owner', 'primary',
       '(schedule)'),
+    ('step_failure_pkey', 'step_failure', 'primary',
+      '(job_id, depth, name)'),
+    ('step_failure_sweep', 'step_failure', 'plain',
+      '(sweep_at)'),
     ('subscription_pkey', 'subscription', 'primary',
       '(queue_id, pattern)'),
     ('subscription_words', 'subscription', 'plain',
@@ -28092,7 +28738,7 @@ as $$
           'job_retention', 'dead_purge', 'dead_scan', 'failure_hook',
           'mark', 'mark_seq_seq', 'throttle', 'throttle_seq_seq', 'replacement',
           'replacement_seq_seq', 'attempt_start', 'custom_lease', 'group_throttle',
-          'postponed_job', 'job_step', 'job_wait']),
+          'postponed_job', 'job_step', 'job_wait', 'step_failure']),
         ('logged', array[
           'queue', 'queue_id_seq', 'queue_version_seq', 'queue_option', 'lane', 'schedule',
           'schedule_declaration', 'schedule_owner', 'moved_jobs', 'remote_subscription',
@@ -28507,6 +29153,14 @@ begin
   from import_line l, jsonb_populate_record(null::job_wait, l.fields - 'value') r
   where l.type = 'step' and (r.signals is not null or r.sleep or r.abandoned);
 
+  insert into step_failure (
+    job_id, failed_at, sweep_at, depth, attempts, max_attempts, is_final, is_followed, name,
+    exception, message, data)
+  select _imported_id(r.job_id), r.failed_at, _now(), r.depth, r.attempts, r.max_attempts,
+    r.is_final, r.is_followed, r.name, r.exception, r.message, r.data
+  from import_line l, jsonb_populate_record(null::step_failure, l.fields) r
+  where l.type = 'step_failure';
+
   insert into link (job_id, on_id, child, outcome, error, result)
   select _imported_id(r.job_id), _imported_id(r.on_id), r.child, r.outcome, r.error,
     l.fields -> 'result'
@@ -28597,6 +29251,12 @@ begin
   where l.type in ('queue', 'link', 'error')
   group by l.fields ->> 'version', l.fields ->> 'job_id', l.fields ->> 'on_id',
     l.fields ->> 'number'
+  having count(*) > 1
+  union all
+  select max(l.line), format('the record repeats line %s', min(l.line))
+  from import_line l
+  where l.type = 'step_failure'
+  group by l.fields ->> 'job_id', l.fields ->> 'depth', l.fields ->> 'name'
   having count(*) > 1
   union all
   select max(l.line), format('the record repeats line %s', min(l.line))
@@ -28708,6 +29368,7 @@ declare
   q queue;
   j job;
   t group_throttle;
+  f step_failure;
   invalid text;
 begin
   if fields - known <> '{}' then
@@ -28799,6 +29460,14 @@ begin
         _follow_up_request(fields -> 'on_failure');
     when 'step' then
       perform _check_step_record(fields);
+    when 'step_failure' then
+      f := jsonb_populate_record(f, fields);
+      perform _check_step_name('name', f.name);
+      if f.depth not between 0 and 1000000 or f.attempts not between 1 and 2147483646
+        or f.max_attempts < 1 or not isfinite(f.failed_at) or f.is_followed and not f.is_final
+      then
+        raise exception 'a field of the failure has an invalid value' using errcode = '22023';
+      end if;
     when 'unpark' then
       perform jsonb_populate_record(null::passed_over, given);
     else
@@ -29151,6 +29820,13 @@ begin
     where k.job_id = s.job_id and k.depth = s.depth and k.name = s.name and not s.is_signal
     offset 0) w on true
   order by s.job_id, s.depth, s.is_signal, s.name;
+
+  return query
+  select (_to_record('step_failure', null, to_jsonb(f) - '{sweep_at,data}'::text[])
+    || _json_field('data', f.data))::text
+  from _exported_jobs(queue_ids, clock) x
+  cross join lateral (select * from step_failure k where k.job_id = x.id offset 0) f
+  order by f.job_id, f.depth, f.name;
 
   -- A dead letter brings the links of the job that died.
   return query
@@ -29839,6 +30515,7 @@ begin
       ('retention', null, '{job_id,keep_dead}'),
       ('failure_hook', 'failure_hook', '{}'),
       ('step', 'job_step', '{name}'),
+      ('step_failure', 'step_failure', '{name}'),
       ('link', 'link', '{}'),
       ('dedup_key', 'dedup', '{queue}'),
       ('external_id', null, '{queue,external_id,job_id}'),
@@ -29979,7 +30656,7 @@ $$;
 
 comment on function _skip_stored_jobs is 'Private: removes from an import the jobs that their queue still has after a purge, and returns their number.';
 
--- _steps_digest: returns a hash of a job's steps, waits and signals, or 0 if it has none.
+-- _steps_digest: returns a hash of a job's steps, failures, waits and signals, or 0 without any.
 --
 -- Locks:  none.
 -- Raises: nothing.
@@ -30001,11 +30678,15 @@ begin
       concat_ws(' ', s.depth, s.is_signal, extract(epoch from s.created_at), s.outcome, s.name), 0
     )), 0)
     from job_step s
-    where s.job_id = _steps_digest.job_id);
+    where s.job_id = _steps_digest.job_id) # (
+    select coalesce(bit_xor(hashtextextended(
+      concat_ws(' ', f.depth, f.attempts, f.is_followed, f.name), 1)), 0)
+    from step_failure f
+    where f.job_id = _steps_digest.job_id);
 end
 $$;
 
-comment on function _steps_digest is 'Private: returns a hash of a job''s steps, waits and signals, or 0 if it has none.';
+comment on function _steps_digest is 'Private: returns a hash of a job''s steps, failures, waits and signals, or 0 without any.';
 
 -- _to_record: converts a row to an export record, without null columns and JSON columns.
 --

@@ -80,8 +80,9 @@ TASKS = {
     "Settle jobs": """ack ack_many ack_and_keep retry retry_many release release_many dead_letter
         dead_letter_many""",
     "Wait for jobs": "claim_delay_ms next_run_at poll_queues wait_begin wait_end",
-    "Save steps and send signals": """save_step restart_attempts wait_for wait_for_any signal
-        signal_by_external_id explain_signal get_steps get_waits""",
+    "Save steps and send signals": """save_step fail_step begin_step reopen_step restart_attempts
+        wait_for wait_for_any wait_for_children rerun_for_children signal signal_by_external_id
+        explain_signal get_steps get_step_failures get_waits""",
     "Publish to topics": "publish subscribe unsubscribe test_routing",
     "Schedule recurring jobs": """schedule declare_schedules unschedule pause_schedule
         resume_schedule run_schedule next_runs""",

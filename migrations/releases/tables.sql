@@ -237,6 +237,25 @@ create table job_wait (
   primary key (job_id, depth, name)
 );
 
+create table step_failure (
+  job_id bigint not null,
+  token bigint not null default 0,
+  failed_at timestamptz not null,
+  sweep_at timestamptz not null,
+  depth integer not null default 0,
+  attempts integer not null,
+  max_attempts integer not null,
+  is_final boolean not null,
+  is_followed boolean not null default false,
+  name text collate "C" not null,
+  exception text,
+  message text,
+  data jsonb,
+  primary key (job_id, depth, name)
+);
+
+create index step_failure_sweep on step_failure (sweep_at);
+
 create function _link_committed()
 returns trigger
 language plpgsql

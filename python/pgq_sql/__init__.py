@@ -104,6 +104,7 @@ if TYPE_CHECKING:
         RunningJob,
         Schedule,
         Snooze,
+        StepFailed,
         Worker,
     )
 else:
@@ -200,6 +201,7 @@ __all__ = [
     "SignalTimeout",
     "Snooze",
     "Step",
+    "StepFailed",
     "SubstateCount",
     "Swept",
     "TaskStats",

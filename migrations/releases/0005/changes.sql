@@ -86,6 +86,14 @@ begin
   from import_line l, jsonb_populate_record(null::job_wait, l.fields - 'value') r
   where l.type = 'step' and (r.signals is not null or r.sleep or r.abandoned);
 
+  insert into step_failure (
+    job_id, failed_at, sweep_at, depth, attempts, max_attempts, is_final, is_followed, name,
+    exception, message, data)
+  select _imported_id(r.job_id), r.failed_at, _now(), r.depth, r.attempts, r.max_attempts,
+    r.is_final, r.is_followed, r.name, r.exception, r.message, r.data
+  from import_line l, jsonb_populate_record(null::step_failure, l.fields) r
+  where l.type = 'step_failure';
+
   insert into link (job_id, on_id, child, outcome, error, result)
   select _imported_id(r.job_id), _imported_id(r.on_id), r.child, r.outcome, r.error,
     l.fields -> 'result'
@@ -251,6 +259,104 @@ $$;
 
 comment on function _apply_retry_for is 'Private: returns a request with the retry settings that its option retry_for chooses.';
 
+create or replace function _check_import()
+returns void
+language plpgsql
+stable
+set search_path from current
+as $$
+declare
+  records constant bigint := (select count(*) - 2 from import_line);
+  problem record;
+begin
+  with versions as materialized (
+    select l.line, l.fields ->> 'queue' as name, q.id, q.version, q.current, q.dead_letter_queue_id
+    from import_line l, jsonb_populate_record(null::queue, l.fields) q
+    where l.type = 'queue'
+  ), steps as materialized (
+    select l.line, s.job_id, s.depth, s.is_signal, s.name, s.signal, s.outcome
+    from import_line l, jsonb_populate_record(null::job_step, l.fields - 'value') s
+    where l.type = 'step'
+  )
+  select l.line, format('the export should have %s records but has %s',
+    left(l.fields ->> 'records', 20), records) as message
+  into problem
+  from import_line l
+  where l.type = 'end' and l.fields -> 'records' <> to_jsonb(records)
+  union all
+  select max(l.line), format('the record repeats line %s', min(l.line))
+  from import_line l
+  where l.id is not null
+  group by l.id
+  having count(*) > 1
+  union all
+  select max(l.line), format('the record repeats line %s', min(l.line))
+  from import_line l
+  where l.type in ('queue', 'link', 'error')
+  group by l.fields ->> 'version', l.fields ->> 'job_id', l.fields ->> 'on_id',
+    l.fields ->> 'number'
+  having count(*) > 1
+  union all
+  select max(l.line), format('the record repeats line %s', min(l.line))
+  from import_line l
+  where l.type = 'step_failure'
+  group by l.fields ->> 'job_id', l.fields ->> 'depth', l.fields ->> 'name'
+  having count(*) > 1
+  union all
+  select max(l.line), format('the record repeats line %s', min(l.line))
+  from import_line l
+  where l.type = 'external_id'
+  group by l.fields ->> 'queue', l.fields ->> 'external_id'
+  having count(*) > 1
+  union all
+  select max(l.line), format('the record repeats line %s', min(l.line))
+  from import_line l
+  where l.type in ('group_setting', 'group_starts')
+  group by l.type, l.fields ->> 'queue', l.fields ->> 'group_key'
+  having count(*) > 1
+  union all
+  select max(s.line), format('the record repeats line %s', min(s.line))
+  from steps s
+  group by s.job_id, s.depth, s.is_signal, s.name
+  having count(*) > 1
+  union all
+  select max(s.line), 'no record matches the signal that ended the wait'
+  from steps s
+  where s.outcome in ('signalled', 'delivered')
+  group by s.job_id, s.depth, coalesce(s.signal, s.name)
+  having not bool_or(s.is_signal)
+  union all
+  select max(v.line), 'the queue has two current versions'
+  from versions v
+  where v.current
+  group by v.name
+  having count(*) > 1
+  union all
+  select max(v.line), 'the queue has two names'
+  from versions v
+  group by v.id
+  having count(distinct v.name) > 1
+  union all
+  select v.line, 'no queue record matches dead_letter_queue_id'
+  from versions v
+  where v.dead_letter_queue_id not in (select o.id from versions o)
+  union all
+  select l.line, 'no queue record matches its queue and settings'
+  from import_line l
+  where case
+    when l.id is not null then (l.fields ->> 'queue') is distinct from
+      (select jsonb_object_agg(v.version, v.name) from versions v) ->> (l.fields ->> 'settings')
+    when l.type in ('dedup_key', 'external_id', 'unpark', 'group_setting', 'group_starts') then
+      l.fields ->> 'queue' not in (select v.name from versions v where v.current)
+  end
+  order by 1
+  limit 1;
+  if found then
+    raise exception 'line %: %', problem.line, problem.message using errcode = '22023';
+  end if;
+end
+$$;
+
 create or replace function _check_record(type text, fields jsonb, known text[], required text[])
 returns void
 language plpgsql
@@ -263,6 +369,7 @@ declare
   q queue;
   j job;
   t group_throttle;
+  f step_failure;
   invalid text;
 begin
   if fields - known <> '{}' then
@@ -354,11 +461,41 @@ begin
         _follow_up_request(fields -> 'on_failure');
     when 'step' then
       perform _check_step_record(fields);
+    when 'step_failure' then
+      f := jsonb_populate_record(f, fields);
+      perform _check_step_name('name', f.name);
+      if f.depth not between 0 and 1000000 or f.attempts not between 1 and 2147483646
+        or f.max_attempts < 1 or not isfinite(f.failed_at) or f.is_followed and not f.is_final
+      then
+        raise exception 'a field of the failure has an invalid value' using errcode = '22023';
+      end if;
     when 'unpark' then
       perform jsonb_populate_record(null::passed_over, given);
     else
       null;
   end case;
+end
+$$;
+
+create or replace function _clear_side_rows(job_id bigint)
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_variable
+begin
+  perform from job_error e where e.job_id = job_id and e.number = 1 for update;
+  delete from job_error e where e.job_id = job_id;
+  perform from job_step s where s.job_id = job_id and s.sweep_at is not null for update;
+  delete from job_step s where s.job_id = job_id;
+  delete from job_wait w where w.job_id = job_id;
+  delete from step_failure f where f.job_id = job_id;
+  perform _reset_side_rows(array[job_id], options => true);
 end
 $$;
 
@@ -395,6 +532,9 @@ begin
   where s.ctid = any (array(
     select x.ctid from attempt_start x where x.job_id = any (ids) for update skip locked));
   perform _delete_steps(ids, null);
+  delete from step_failure f
+  where f.ctid = any (array(
+    select x.ctid from step_failure x where x.job_id = any (ids) for update skip locked));
   delete from suspect s
   where s.ctid = any (array(
     select x.ctid from suspect x where x.job_id = any (ids) for update skip locked));
@@ -707,6 +847,10 @@ as $$
       '(schedule)'),
     ('schedule_owner_pkey', 'schedule_owner', 'primary',
       '(schedule)'),
+    ('step_failure_pkey', 'step_failure', 'primary',
+      '(job_id, depth, name)'),
+    ('step_failure_sweep', 'step_failure', 'plain',
+      '(sweep_at)'),
     ('subscription_pkey', 'subscription', 'primary',
       '(queue_id, pattern)'),
     ('subscription_words', 'subscription', 'plain',
@@ -902,6 +1046,13 @@ begin
     offset 0) w on true
   order by s.job_id, s.depth, s.is_signal, s.name;
 
+  return query
+  select (_to_record('step_failure', null, to_jsonb(f) - '{sweep_at,data}'::text[])
+    || _json_field('data', f.data))::text
+  from _exported_jobs(queue_ids, clock) x
+  cross join lateral (select * from step_failure k where k.job_id = x.id offset 0) f
+  order by f.job_id, f.depth, f.name;
+
   -- A dead letter brings the links of the job that died.
   return query
   with recursive waiting (id) as (
@@ -1079,6 +1230,50 @@ end
 $$;
 
 comment on function _follow_up_request is 'Private: validates the option on_failure, and returns the request that it describes.';
+
+create or replace function _forward_steps(old_id bigint, new_id bigint, shift integer)
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  insert into step_failure (
+    job_id, failed_at, sweep_at, depth, attempts, max_attempts, is_final, is_followed, name,
+    exception, message, data)
+  select new_id, f.failed_at, _now(), f.depth + shift, f.attempts, f.max_attempts, f.is_final,
+    f.is_followed, f.name, f.exception, f.message, f.data
+  from step_failure f
+  where f.job_id = old_id and f.depth + shift >= 0
+  on conflict do nothing;
+  if not exists (select from job_step s where s.job_id = old_id) then
+    return;
+  elsif current_setting('transaction_isolation') <> 'read committed' then
+    raise warning 'signals sent to job % since this transaction began are not passed to job %',
+      old_id, new_id
+      using errcode = '01JQ1', hint = 'Create and replay dead letters at READ COMMITTED.';
+  end if;
+  update job_step s
+  set job_id = new_id, depth = s.depth + shift
+  where s.job_id = old_id and s.depth + shift >= 0 and s.sweep_at is null;
+  update job_wait w
+  set job_id = new_id, depth = w.depth + shift
+  where w.job_id = old_id and w.depth + shift >= 0;
+  insert into job_step (
+    job_id, created_at, sweep_at, deadline, ended_at, bytes, depth, is_signal, name, signal,
+    outcome, value)
+  select new_id, s.created_at, _now(), s.deadline, s.ended_at, s.bytes,
+    greatest(s.depth + shift, 0), s.is_signal, s.name, s.signal, s.outcome, s.value
+  from job_step s
+  where s.job_id = old_id and (s.depth + shift >= 0 or s.is_signal and s.outcome is null)
+  order by s.depth desc
+  on conflict do nothing;
+end
+$$;
 
 create or replace function _import_external_ids()
 returns void
@@ -1346,6 +1541,226 @@ begin
     end if;
   end if;
 end
+$$;
+
+create or replace function _insert_step(
+  job_id bigint,
+  is_signal boolean,
+  name text,
+  value jsonb,
+  signal text default null,
+  deadline timestamptz default null
+)
+returns boolean
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_variable
+declare
+  clock constant timestamptz := _now();
+  size constant integer := coalesce(octet_length(value::text), 0);
+  what constant text := case when is_signal then 'signal' else 'step' end;
+  stored record;
+begin
+  select count(*) as n, coalesce(sum(s.bytes), 0) as bytes, bool_or(s.name = name) as taken
+  into stored
+  from job_step s
+  where s.job_id = job_id and s.depth = 0 and s.is_signal = is_signal;
+  if stored.taken then
+    return false;
+  elsif not is_signal and exists (
+    select from step_failure f
+    where f.job_id = job_id and f.depth = 0 and f.name = name collate "C" and f.is_final)
+  then
+    raise exception 'the name belongs to a step that has failed for good'
+      using errcode = 'JQ004', detail = format('job %s, name "%s"', job_id, name);
+  elsif size > 1048576 or stored.bytes + size > 16777216 then
+    raise exception 'the value of the % is too large', what
+      using errcode = 'JQ007',
+        detail = format(
+          'job %s: the value has %s bytes as JSON text, and its other %ss have %s',
+          job_id, size, what, stored.bytes),
+        hint = format(
+          'The limits are 1048576 bytes for one %s and 16777216 for all of a job.', what);
+  elsif stored.n >= 1000 then
+    raise exception 'the job has too many %s', what
+      using errcode = 'JQ008',
+        detail = format('job %s', job_id),
+        hint = case when is_signal then 'The limit is 1000.'
+          else 'The limit is 1000, including waits. Continue the work in a new job.' end;
+  end if;
+  insert into job_step (
+    job_id, created_at, sweep_at, deadline, bytes, is_signal, name, signal, value)
+  values (
+    job_id, clock, case when stored.n = 0 then clock end, deadline, size, is_signal, name, signal,
+    value)
+  on conflict on constraint job_step_pkey do nothing;
+  if not found then
+    return false;
+  elsif schema_version() < '0003' then
+    -- A downgrade that found no steps has committed since this call began.
+    raise exception 'the schema was downgraded to a release without steps' using errcode = 'JQ006';
+  end if;
+  return true;
+end
+$$;
+
+create or replace function _interface()
+returns table (name text, kind text, capabilities text[], release text, route text)
+language sql
+immutable
+set search_path from current
+as $$
+  select v.name, v.kind, v.capabilities::text[], v.release, v.route
+  from (
+    values
+      ('enqueue', 'function', '{producer}', '0001', 'custom'),
+      ('enqueue_many', 'function', '{producer}', '0001', 'custom'),
+      ('publish', 'function', '{producer}', '0001', 'custom'),
+      ('schedule', 'function', '{producer,admin}', '0001', 'custom'),
+      ('declare_schedules', 'function', '{producer,admin}', '0003', 'worker'),
+      ('unschedule', 'function', '{admin}', '0001', 'custom'),
+      ('pause_schedule', 'function', '{admin}', '0001', 'custom'),
+      ('resume_schedule', 'function', '{admin}', '0001', 'custom'),
+      ('run_schedule', 'function', '{admin}', '0003', 'custom'),
+      ('next_runs', 'function', '{producer,worker,observer,admin}', '0001', 'custom'),
+      ('enqueue_outbox', 'function', '{producer}', '0002', 'custom'),
+      ('deliver_outbox', 'function', '{producer}', '0002', 'custom'),
+      ('enqueue_tree', 'function', '{producer}', '0001', 'custom'),
+      ('claim', 'function', '{worker}', '0001', 'worker'),
+      ('claim_group', 'function', '{worker}', '0001', 'worker'),
+      ('settle_and_claim', 'function', '{worker}', '0002', 'worker'),
+      ('poll_queues', 'function', '{worker}', '0002', 'worker'),
+      ('report_worker', 'function', '{worker}', '0002', 'worker'),
+      ('ack', 'function', '{worker}', '0001', 'worker'),
+      ('ack_and_keep', 'function', '{worker}', '0002', 'worker'),
+      ('ack_many', 'function', '{worker}', '0001', 'worker'),
+      ('retry', 'function', '{worker}', '0001', 'worker'),
+      ('retry_many', 'function', '{worker}', '0001', 'worker'),
+      ('dead_letter', 'function', '{worker}', '0001', 'worker'),
+      ('dead_letter_many', 'function', '{worker}', '0001', 'worker'),
+      ('release', 'function', '{worker}', '0001', 'worker'),
+      ('release_many', 'function', '{worker}', '0001', 'worker'),
+      ('heartbeat', 'function', '{worker}', '0001', 'worker'),
+      ('heartbeat_many', 'function', '{worker}', '0001', 'worker'),
+      ('require_lease', 'function', '{worker}', '0001', 'worker'),
+      ('save_step', 'function', '{worker}', '0003', 'worker'),
+      ('wait_for', 'function', '{worker}', '0003', 'worker'),
+      ('wait_for_any', 'function', '{worker}', '0004', 'worker'),
+      ('restart_attempts', 'function', '{worker}', '0004', 'worker'),
+      ('fail_step', 'function', '{worker}', '0005', 'worker'),
+      ('begin_step', 'function', '{worker}', '0005', 'worker'),
+      ('wait_for_children', 'function', '{worker}', '0005', 'worker'),
+      ('rerun_for_children', 'function', '{worker}', '0005', 'worker'),
+      ('reopen_step', 'function', '{admin}', '0005', 'job'),
+      ('get_step_failures', 'function', '{worker,observer,admin}', '0005', 'job'),
+      ('get_steps', 'function', '{worker,observer,admin}', '0003', 'job'),
+      ('get_waits', 'function', '{worker,observer,admin}', '0004', 'job'),
+      ('explain_signal', 'function', '{producer,observer,admin}', '0004', 'job'),
+      ('signal', 'function', '{producer,admin}', '0003', 'job'),
+      ('signal_by_external_id', 'function', '{producer,admin}', '0003', 'queue'),
+      ('child_results', 'function', '{worker,observer,admin}', '0001', 'job'),
+      ('get_progress', 'function', '{worker,observer,admin}', '0003', 'job'),
+      ('job_moved_to', 'function', '{observer,admin}', '0003', 'job'),
+      ('pop', 'function', '{worker}', '0001', 'worker'),
+      ('wait_begin', 'function', '{worker}', '0001', 'worker'),
+      ('wait_end', 'function', '{worker}', '0001', 'worker'),
+      ('next_run_at', 'function', '{worker,observer,admin}', '0001', 'queue'),
+      ('claim_delay_ms', 'function', '{worker}', '0002', 'worker'),
+      ('sweep', 'function', '{worker,admin}', '0001', 'custom'),
+      ('sweep_queue', 'function', '{worker,admin}', '0002', 'queue'),
+      ('reserve_sweep', 'function', '{worker,admin}', '0003', 'worker'),
+      ('raise_epoch', 'function', '{admin}', '0002', 'shard'),
+      ('create_queue', 'function', '{admin}', '0001', 'custom'),
+      ('alter_queue', 'function', '{admin}', '0001', 'custom'),
+      ('pause_queue', 'function', '{admin}', '0001', 'queue'),
+      ('resume_queue', 'function', '{admin}', '0001', 'queue'),
+      ('purge_queue', 'function', '{admin}', '0001', 'queue'),
+      ('drop_queue', 'function', '{admin}', '0001', 'custom'),
+      ('export_jobs', 'function', '{admin}', '0002', 'custom'),
+      ('import_jobs', 'function', '{admin}', '0002', 'shard'),
+      ('subscribe', 'function', '{admin}', '0001', 'custom'),
+      ('unsubscribe', 'function', '{admin}', '0001', 'custom'),
+      ('set_remote_subscriptions', 'function', '{admin}', '0003', 'shard'),
+      ('cancel', 'function', '{admin}', '0001', 'job'),
+      ('cancel_tree', 'function', '{admin}', '0001', 'job'),
+      ('restore_job', 'function', '{admin}', '0002', 'job'),
+      ('dead_letter_job', 'function', '{admin}', '0002', 'job'),
+      ('discard_done', 'function', '{admin}', '0002', 'job'),
+      ('release_dedup_key', 'function', '{admin}', '0002', 'queue'),
+      ('promote', 'function', '{admin}', '0001', 'job'),
+      ('suspend', 'function', '{admin}', '0001', 'job'),
+      ('resume', 'function', '{admin}', '0001', 'job'),
+      ('pause_children', 'function', '{admin}', '0001', 'job'),
+      ('resume_children', 'function', '{admin}', '0001', 'job'),
+      ('reschedule', 'function', '{admin}', '0003', 'job'),
+      ('reprioritize', 'function', '{admin}', '0001', 'job'),
+      ('redrive', 'function', '{admin}', '0001', 'custom'),
+      ('redrive_queue', 'function', '{admin}', '0001', 'custom'),
+      ('discard_dead', 'function', '{admin}', '0001', 'custom'),
+      ('unblock_group', 'function', '{admin}', '0001', 'queue'),
+      ('pause_group', 'function', '{worker,admin}', '0003', 'queue'),
+      ('resume_group', 'function', '{admin}', '0003', 'queue'),
+      ('set_group_limits', 'function', '{admin}', '0003', 'queue'),
+      ('group_settings', 'view', '{observer,admin}', '0003', 'all'),
+      ('unlimited', 'function', '{producer,worker,observer,admin}', '0003', 'local'),
+      ('largest_groups', 'function', '{observer,admin}', '0004', 'queue'),
+      ('blocked_groups', 'function', '{observer,admin}', '0001', 'custom'),
+      ('count_dead_by_error', 'function', '{observer,admin}', '0002', 'custom'),
+      ('count_dead_letters', 'function', '{observer,admin}', '0002', 'custom'),
+      ('get_external_ids', 'function', '{observer,admin}', '0002', 'job'),
+      ('get_job_by_external_id', 'function', '{observer,admin}', '0002', 'queue'),
+      ('get_job_errors', 'function', '{observer,admin}', '0002', 'job'),
+      ('job_errors', 'view', '{observer,admin}', '0002', 'all'),
+      ('get_job', 'function', '{observer,admin}', '0001', 'job'),
+      ('get_result', 'function', '{observer,admin}', '0002', 'job'),
+      ('get_started_at', 'function', '{observer,admin}', '0003', 'job'),
+      ('get_keep_dead', 'function', '{observer,admin}', '0003', 'job'),
+      ('explain_job', 'function', '{observer,admin}', '0002', 'job'),
+      ('job_links', 'function', '{observer,admin}', '0002', 'job'),
+      ('list_jobs', 'function', '{observer,admin}', '0001', 'custom'),
+      ('find_jobs', 'function', '{observer,admin}', '0002', 'custom'),
+      ('count_matching', 'function', '{observer,admin}', '0002', 'custom'),
+      ('count_matching_by_error', 'function', '{observer,admin}', '0003', 'custom'),
+      ('change_jobs', 'function', '{admin}', '0002', 'custom'),
+      ('count_substates', 'function', '{observer,admin}', '0004', 'custom'),
+      ('count_retrying_by_error', 'function', '{observer,admin}', '0004', 'custom'),
+      ('count_jobs', 'function', '{observer,admin}', '0001', 'custom'),
+      ('child_counts', 'function', '{observer,admin}', '0001', 'custom'),
+      ('queue_stats', 'function', '{observer,admin}', '0001', 'queue'),
+      ('queue_metrics', 'function', '{worker,observer,admin}', '0004', 'custom'),
+      ('retry_window', 'function', '{observer,admin}', '0003', 'queue'),
+      ('test_routing', 'function', '{observer,admin}', '0001', 'custom'),
+      ('doctor', 'function', '{observer,admin}', '0001', 'custom'),
+      ('list_workers', 'function', '{observer,admin}', '0002', 'custom'),
+      ('queue_series', 'function', '{observer,admin}', '0002', 'custom'),
+      ('task_stats', 'function', '{observer,admin}', '0004', 'custom'),
+      ('schema_version', 'function', '{producer,worker,observer,admin}', '0001', 'local'),
+      ('min_client_version', 'function', '{producer,worker,observer,admin}', '0002', 'local'),
+      ('shard_number', 'function', '{producer,worker,observer,admin}', '0002', 'local'),
+      ('repair', 'function', '{owner}', '0004', 'custom'),
+      ('set_storage', 'function', '{owner}', '0002', 'shard'),
+      ('set_shard', 'function', '{owner}', '0002', 'shard'),
+      ('grant_access', 'function', '{owner}', '0001', 'custom'),
+      ('revoke_access', 'function', '{owner}', '0001', 'custom'),
+      ('queues', 'view', '{observer,admin}', '0001', 'custom'),
+      ('queue_options', 'view', '{observer,admin}', '0002', 'custom'),
+      ('workers', 'view', '{observer,admin}', '0002', 'all'),
+      ('subscriptions', 'view', '{observer,admin}', '0001', 'all'),
+      ('remote_subscriptions', 'view', '{observer,admin}', '0003', 'custom'),
+      ('dedup_keys', 'view', '{observer,admin}', '0001', 'all'),
+      ('schedules', 'view', '{observer,admin}', '0001', 'all'),
+      ('jobs', 'view', '{observer,admin}', '0001', 'all'),
+      ('dead_jobs', 'view', '{observer,admin}', '0001', 'all'),
+      ('done_jobs', 'view', '{observer,admin}', '0001', 'all'),
+      ('all_jobs', 'view', '{observer,admin}', '0001', 'all'),
+      ('_now', 'function', '{observer,admin}', '0001', null)
+  ) v (name, kind, capabilities, release, route)
 $$;
 
 create or replace function _job_option_names()
@@ -1701,6 +2116,7 @@ begin
       ('retention', null, '{job_id,keep_dead}'),
       ('failure_hook', 'failure_hook', '{}'),
       ('step', 'job_step', '{name}'),
+      ('step_failure', 'step_failure', '{name}'),
       ('link', 'link', '{}'),
       ('dedup_key', 'dedup', '{queue}'),
       ('external_id', null, '{queue,external_id,job_id}'),
@@ -1718,6 +2134,195 @@ begin
   elsif type = 'step' then
     known := known || '{signals,sleep,abandoned}'::text[];  -- the columns of job_wait
   end if;
+end
+$$;
+
+create or replace function _redrive_jobs(ids bigint[], dry_run boolean)
+returns table (letter_id bigint, queue text, job_id bigint)
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_column
+declare
+  -- The order of their ids is that of the deaths, which a group keeps.
+  letters constant bigint[] := array(select j.id from job j where j.id = any (ids) order by j.id);
+  members constant bigint[] := array(select d.id from dead_job d where d.id = any (ids))
+    || array_remove(array(select _job_of_letter(u.id) from unnest(letters) u (id)), null);
+  options jsonb;
+  with_options bigint[] := '{}'::bigint[];
+  all_options jsonb[] := '{}'::jsonb[];
+  orphan_id bigint;
+  lane bigint;
+  ordered boolean;
+  linked boolean;
+  stamp timestamptz := _now();
+begin
+  select x.id into orphan_id
+  from (select d.id, d.queue_id from dead_job d where d.id = any (ids) offset 0) x
+  where not exists (select from queue q where q.id = x.queue_id and q.current offset 0)
+  order by x.id
+  limit 1;
+  if found then
+    raise exception 'cannot redrive a job whose queue was dropped'
+      using errcode = 'JQ001',
+        detail = format('job %s', orphan_id),
+        hint = 'Discard it, or enqueue its payload into another queue.';
+  end if;
+
+  foreach letter_id in array letters loop
+    select j.payload ->> 'queue', j.payload -> 'options' into queue, options
+    from job j where j.id = letter_id;
+    if dry_run then
+      job_id := (_read_dead_letter(letter_id)).id;
+    else
+      job_id := _unwrap_dead_letter(letter_id, members);
+      ids := array_append(ids, job_id);
+    end if;
+    if options is not null then
+      with_options := array_append(with_options, job_id);
+      all_options := array_append(all_options, options);
+    end if;
+    return next;
+  end loop;
+  if dry_run then
+    return;
+  end if;
+
+  for lane, ordered, linked in
+    select _lane_id(d.queue_id, d.priority), bool_or(d.group_key is not null),
+      coalesce(bool_or(d.linked), false)
+    from dead_job d where d.id = any (ids) group by 1 order by 1
+  loop
+    stamp := _register_producer(lane);
+    perform _add_lane(lane, ordered, linked);
+  end loop;
+  with removed as (
+    delete from dead_job d where d.id = any (ids)
+    returning _job_of_dead(d) as dead, d.queue_id, d.settings, d.group_key, d.blocks,
+      -- Release 0003 kept the run time of a wait, which is no delay.
+      case when d.reason = 'parent died' and _due_before_wait(d.id, d.run_at) = d.run_at
+        then 'redrive with parent' else 'redrive' end as entry
+  ), unblocked as (
+    insert into passed_over (queue_id, group_key)
+    select distinct r.queue_id, r.group_key from removed r where r.blocks
+  )
+  insert into job overriding system value
+  select j.*
+  from removed r
+  cross join _reenter_job(r.dead, r.entry, stamp,
+    (select q.expires_in from queue q where q.version = r.settings)) j;
+  perform _reset_side_rows(ids, options => false);
+  delete from step_failure f where f.job_id = any (ids) and f.depth = 0 and not f.is_followed;
+  if exists (select from job j where j.id = any (ids) and num_nonnulls(j.linked, j.parent_id) > 0)
+  then
+    perform _restore_links(ids);
+  end if;
+  perform _notify_job_queues(ids);
+  perform _store_job_options(array[u.id], u.options)
+  from unnest(with_options, all_options) u (id, options);
+end
+$$;
+
+create or replace function _reinsert_parents(parents job[])
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  ids constant bigint[] := array(select p.id from unnest(parents) p);
+  parent job;
+  items loose_end[] := array[]::loose_end[];
+begin
+  foreach parent in array parents loop
+    items := items
+      || _cleanup_item(parent.id, parent.lane_id, null, parent.group_key, parent.awaited);
+    parent.resume_at := coalesce(parent.resume_at, parent.run_at);
+    parent.run_at := _register_producer(parent.lane_id);
+    parent.turn := _turn_unparked();
+    parent.linked := true;
+    parent.children := null;
+    parent.awaited := null;
+    parent.lease_until := null;
+    parent.worker := null;
+    insert into job overriding system value values (parent.*);
+    insert into job_wait (job_id, name, abandoned)
+    select parent.id, w.name, true from _open_waits(parent.id) w
+    on conflict on constraint job_wait_pkey do update set abandoned = true;
+  end loop;
+  perform _unpark_group_jobs(items);
+  perform _notify_job_queues(ids);
+  perform _park_dependents(ids);
+end
+$$;
+
+comment on function _reinsert_parents is 'Private: inserts running jobs that the caller has deleted, so that they run again after their children.';
+
+create or replace function _requeue_parents(acked job[])
+returns job[]
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  parents constant bigint[] := array(
+    select distinct l.job_id
+    from link l
+    where l.job_id = any (array(select a.id from unnest(acked) a))
+      and l.child
+      and l.outcome is null
+    union
+    select a.id
+    from unnest(acked) a
+    where case
+      when a.children = 0 and exists (select from link l where l.job_id = a.id and l.child offset 0)
+      then exists (select from job_step s where s.job_id = a.id and s.signal is not null offset 0)
+    end);
+  final_parent constant bigint := (
+    select min(a.id)
+    from unnest(acked) a
+    where case when a.children is null and a.id <> all (parents) then
+      exists (select from link l where l.job_id = a.id and l.child offset 0)
+        and not exists (
+          select from link l where l.on_id = a.id and l.on_id > 0 and not l.child offset 0)
+    end);
+  acked_job job;
+  ended job[] := array[]::job[];
+  again job[] := array[]::job[];
+begin
+  if final_parent is not null then
+    raise warning 'the job does not run again, because its new children ended before its ack'
+      using errcode = '01JQ1',
+        detail = format('job %s', final_parent),
+        hint = 'Add the children in the transaction that acks the job.';
+  end if;
+  if cardinality(parents) = 0 then
+    return acked;
+  end if;
+  foreach acked_job in array acked loop
+    if acked_job.id <> all (parents) then
+      ended := ended || acked_job;
+      continue;
+    end if;
+    acked_job.last_error := null;
+    acked_job.attempt := 0;
+    again := again || acked_job;
+  end loop;
+  perform _reinsert_parents(again);
+  return ended;
 end
 $$;
 
@@ -1832,6 +2437,50 @@ begin
     delete from failure_hook h where h.job_id = any (ids);
     delete from run_limit r where r.job_id = any (ids) and r.token = 0;
   end if;
+end
+$$;
+
+create or replace function _reset_steps(replaced job)
+returns job
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  waiting boolean;
+  unused bigint;
+  stamp timestamptz;
+  times record;
+begin
+  delete from step_failure f where f.job_id = replaced.id;
+  select bool_or(s.signal is not null and s.outcome is null),
+    count(*) filter (where s.is_signal and s.outcome is null)
+  into waiting, unused
+  from job_step s where s.job_id = replaced.id;
+  if waiting is null then
+    return replaced;
+  end if;
+  if unused > 0 then
+    raise warning 'the replacement deleted signals that the job had not received'
+      using errcode = '01JQ1',
+        detail = format('job %s, signals: %s', replaced.id, unused),
+        hint = 'Send them again if they also apply to the new payload.';
+  end if;
+  delete from job_step s where s.job_id = replaced.id;
+  delete from job_wait w where w.job_id = replaced.id;
+  if waiting then
+    stamp := _register_producer(replaced.lane_id);
+    if coalesce(nullif(replaced.run_at, 'infinity'), replaced.resume_at) > stamp then
+      times := _make_due(replaced.run_at, replaced.resume_at, stamp);
+      replaced.run_at := times.run_at;
+      replaced.resume_at := times.resume_at;
+    end if;
+  end if;
+  return replaced;
 end
 $$;
 
@@ -1989,6 +2638,40 @@ $$;
 
 comment on function _retry_window_findings is 'Private: returns doctor''s findings about jobs that died under the default retry settings.';
 
+create or replace function _step_failure_value(f step_failure)
+returns jsonb
+language sql
+stable
+return jsonb_build_object('exception', f.exception, 'message', f.message, 'data', f.data);
+
+comment on function _step_failure_value is 'Private: returns what a handler learns of a step''s final failure.';
+
+create or replace function _steps_digest(job_id bigint)
+returns bigint
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  return (
+    select coalesce(bit_xor(hashtextextended(
+      concat_ws(' ', s.depth, s.is_signal, extract(epoch from s.created_at), s.outcome, s.name), 0
+    )), 0)
+    from job_step s
+    where s.job_id = _steps_digest.job_id) # (
+    select coalesce(bit_xor(hashtextextended(
+      concat_ws(' ', f.depth, f.attempts, f.is_followed, f.name), 1)), 0)
+    from step_failure f
+    where f.job_id = _steps_digest.job_id);
+end
+$$;
+
+comment on function _steps_digest is 'Private: returns a hash of a job''s steps, failures, waits and signals, or 0 without any.';
+
 create or replace function _storage_classes(unlogged_jobs boolean)
 returns table (relation regclass, unlogged boolean)
 language sql
@@ -2006,7 +2689,7 @@ as $$
           'job_retention', 'dead_purge', 'dead_scan', 'failure_hook',
           'mark', 'mark_seq_seq', 'throttle', 'throttle_seq_seq', 'replacement',
           'replacement_seq_seq', 'attempt_start', 'custom_lease', 'group_throttle',
-          'postponed_job', 'job_step', 'job_wait']),
+          'postponed_job', 'job_step', 'job_wait', 'step_failure']),
         ('logged', array[
           'queue', 'queue_id_seq', 'queue_version_seq', 'queue_option', 'lane', 'schedule',
           'schedule_declaration', 'schedule_owner', 'moved_jobs', 'remote_subscription',
@@ -2159,9 +2842,40 @@ begin
   return true = any (array[
     _sweep_errors(n), _sweep_run_limits(n), _sweep_external_ids(n), _sweep_suspects(n),
     _sweep_attempt_starts(n), _sweep_job_retentions(n), _sweep_group_limits(n), _sweep_steps(n),
-    _sweep_failure_hooks(n)]);
+    _sweep_failure_hooks(n), _sweep_step_failures(n)]);
 end
 $$;
+
+create or replace function _sweep_step_failures(n integer)
+returns boolean
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+  due constant tid[] := array(
+    select f.ctid from step_failure f
+    where f.sweep_at <= clock
+    order by f.sweep_at
+    limit n
+    for update skip locked);
+begin
+  if cardinality(due) = 0 then
+    return false;
+  end if;
+  delete from step_failure f
+  where f.ctid = any (due) and not exists (select from _stored_job(f.job_id, clock) offset 0);
+  update step_failure f set sweep_at = clock + interval '6 hours' where f.ctid = any (due);
+  return cardinality(due) = n;
+end
+$$;
+
+comment on function _sweep_step_failures is 'Private: checks up to n rows of step_failure, deletes those whose job is no longer stored, and returns whether more may be due.';
 
 comment on function _take_new_external_id is 'Private: assigns an external id that has no row to a new job id and returns that id. Otherwise returns null; the caller then uses _obtain_external_id.';
 
@@ -2347,6 +3061,54 @@ Errors: JQ001, JQ004, JQ005, 22023; 25001 if `dead_letter_queue` is given above 
 Example:
   select pgq_sql.alter_queue('emails', max_running => 20, reset => '{keep_done}');
   -- t
+$comment$;
+
+create or replace function begin_step(job_id bigint, token bigint)
+returns text
+language plpgsql
+volatile
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_variable
+begin
+  if job_id is null or token is null then
+    raise exception 'job_id and token must not be null' using errcode = '22023';
+  end if;
+  perform from job j
+  where j.id = job_id and j.token = token and j.lease_until > _now()
+  for no key update;
+  if not found then
+    return _lost_or_gone(job_id);
+  end if;
+  update step_failure f
+  set is_followed = true
+  where f.job_id = job_id and f.depth = 0 and f.is_final and not f.is_followed;
+  return 'begun';
+end
+$$;
+
+comment on function begin_step is $comment$
+Records that a job begins a step or a wait after another step has failed for good.
+
+A redrive then keeps that failure, so that the job does not repeat a step that it has compensated.
+Commit the call before the new step has any effect. A job without such a failure need not call it.
+
+Returns `begun`, or `lost` or `gone` as in `ack`.
+
+Arguments:
+  job_id: The job, as `claim` returned it.
+  token: The token of the lease, as `claim` returned it.
+
+Errors: 22023.
+
+Example:
+  select pgq_sql.begin_step(job_id => 1, token => 1);
+  -- begun
 $comment$;
 
 create or replace function claim_delay_ms(queue text, max_ms integer default 1000)
@@ -3022,6 +3784,278 @@ begin
 end
 $$;
 
+create or replace function fail_step(
+  job_id bigint,
+  token bigint,
+  name text,
+  max_attempts integer,
+  exception_name text default null,
+  message text default null,
+  data jsonb default null,
+  error text default null,
+  out outcome text,
+  out attempts integer,
+  out delay interval,
+  out failure jsonb
+)
+language plpgsql
+volatile
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_variable
+declare
+  held job;
+  stored step_failure;
+  is_wait boolean;
+begin
+  if num_nulls(job_id, token, max_attempts) > 0 or max_attempts < 1 then
+    raise exception 'job_id and token must not be null, and max_attempts must be at least 1'
+      using errcode = '22023';
+  end if;
+  perform _check_step_name('name', name);
+  if not _fits(data, 65536) then
+    raise exception 'the data of the failure is too large'
+      using errcode = 'JQ007', hint = 'The limit is 65536 bytes of JSON text.';
+  end if;
+  select * into held from job j
+  where j.id = job_id and j.token = token and j.lease_until > _now()
+  for no key update;
+  if not found then
+    outcome := _lost_or_gone(job_id);
+    return;
+  end if;
+  select s.signal is not null into is_wait from job_step s
+  where s.job_id = job_id and s.depth = 0 and not s.is_signal and s.name = name collate "C";
+  if is_wait then
+    raise exception 'the name of the step belongs to a wait'
+      using errcode = 'JQ004', detail = format('job %s, name "%s"', job_id, name);
+  elsif found then
+    outcome := 'saved';
+    return;
+  end if;
+
+  select * into stored from step_failure f
+  where f.job_id = job_id and f.depth = 0 and f.name = name collate "C"
+  for update;
+  if not found and (select count(*) from step_failure f where f.job_id = job_id) >= 1000 then
+    raise exception 'the job has too many steps that have failed'
+      using errcode = 'JQ008', detail = format('job %s', job_id), hint = 'The limit is 1000.';
+  end if;
+  if (stored.is_final or stored.token = token) is not true then
+    attempts := coalesce(stored.attempts, 0) + 1;
+    insert into step_failure as f (
+      job_id, token, failed_at, sweep_at, attempts, max_attempts, is_final, name, exception,
+      message, data)
+    values (
+      job_id, token, _now(), _now() + interval '10 minutes', attempts, max_attempts,
+      attempts >= max_attempts, name, left(exception_name, 200), left(message, 4000), data)
+    on conflict on constraint step_failure_pkey do update
+    set token = excluded.token, failed_at = excluded.failed_at, attempts = excluded.attempts,
+      max_attempts = excluded.max_attempts, is_final = excluded.is_final,
+      exception = excluded.exception, message = excluded.message, data = excluded.data
+    returning f.* into stored;
+    error := left(coalesce(
+      error, concat_ws(': ', format('step "%s"', name), exception_name, message)), 8192);
+    perform _record_errors(array[job_id], array[error]);
+    update job j set last_error = error where j.id = job_id;
+  end if;
+
+  attempts := stored.attempts;
+  if stored.is_final then
+    outcome := 'failed';
+    failure := _step_failure_value(stored);
+    return;
+  end if;
+  outcome := 'retry';
+  select _backoff(
+    attempts,
+    coalesce(held.retry_backoff, q.retry_backoff),
+    coalesce(held.retry_factor, q.retry_factor),
+    coalesce(held.retry_delay, q.retry_delay),
+    _max_retry_delay(held.retry_delay, held.retry_max_delay, q),
+    coalesce(held.retry_jitter, q.retry_jitter))
+  into delay
+  from queue q
+  where q.version = held.settings;
+end
+$$;
+
+comment on function fail_step is $comment$
+Records a failed attempt of a step that has its own attempts.
+
+Returns the number of the step's failed `attempts`, and an outcome:
+
+* `retry`: the step has attempts left. End the run, and `release` the job with `delay`, which is the
+  job's backoff for that number. If several steps have failed, release it once.
+* `failed`: the step has failed for good. `failure` is an object with `exception`, `message` and
+  `data`, which `get_steps` returns in later runs. Call `begin_step` before each further step or
+  wait.
+* `saved`: the step has a result, and nothing changes.
+* `lost` or `gone`, as in `ack`.
+
+A step counts one failure for each claim, so the call is safe to repeat.
+
+Arguments:
+  job_id: The job, as `claim` returned it.
+  token: The token of the lease, as `claim` returned it.
+  name: The name of the step, 1 to 200 bytes.
+  max_attempts: How many times the step may fail. With 1, this failure is final.
+  exception_name: The name of the error's class. 200 characters are kept.
+  message: The error's message. 4000 characters are kept.
+  data: Any JSON value of up to 65536 bytes.
+  error: The text for the job's error history. Null means the three texts above.
+
+Errors: 22023, JQ004 (the name belongs to a wait), JQ007, JQ008.
+
+Example:
+  select outcome, attempts
+  from pgq_sql.fail_step(job_id => 1, token => 1, name => 'ship', max_attempts => 3);
+  -- retry | 1
+$comment$;
+
+create or replace function get_step_failures(job_id bigint)
+returns table (
+  name text,
+  outcome text,
+  attempts integer,
+  max_attempts integer,
+  followed boolean,
+  exception text,
+  message text,
+  data jsonb,
+  failed_at timestamptz
+)
+language plpgsql
+stable
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_column
+begin
+  if get_step_failures.job_id is null then
+    raise exception 'job_id must not be null' using errcode = '22023';
+  end if;
+  return query
+  select f.name collate "default",
+    case when f.is_final then 'failed'
+      when exists (
+        select from job_step s
+        where s.job_id = f.job_id and s.depth = 0 and not s.is_signal and s.name = f.name
+        offset 0) then 'saved'
+      else 'retrying' end,
+    f.attempts, f.max_attempts, f.is_followed, f.exception, f.message, f.data, f.failed_at
+  from step_failure f
+  where f.job_id = get_step_failures.job_id and f.depth = 0
+    and exists (select from _stored_job(get_step_failures.job_id, _now()))
+  order by f.failed_at, f.name;
+end
+$$;
+
+comment on function get_step_failures is $comment$
+Returns the steps of a job for which `fail_step` has recorded a failure, oldest failure first.
+
+`outcome` is `retrying`, `failed`, or `saved` if a later attempt has succeeded. `followed` says that a
+step or wait began after the step had failed for good, so that a redrive keeps the failure. The
+last four columns describe the last failed attempt.
+
+Arguments:
+  job_id: A live, dead or done job.
+
+Errors: 22023.
+
+Example:
+  select pgq_sql.fail_step(job_id => 1, token => 1, name => 'ship', max_attempts => 3);
+  select name, outcome, attempts from pgq_sql.get_step_failures(job_id => 1);
+  -- ship | retrying | 1
+$comment$;
+
+create or replace function get_steps(job_id bigint)
+returns table (
+  kind text,
+  name text,
+  outcome text,
+  value jsonb,
+  signal text,
+  deadline timestamptz,
+  created_at timestamptz,
+  ended_at timestamptz
+)
+language plpgsql
+stable
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_column
+begin
+  if get_steps.job_id is null then
+    raise exception 'job_id must not be null' using errcode = '22023';
+  end if;
+  return query
+  select r.kind, r.name collate "default", r.outcome, r.value, r.signal collate "default",
+    r.deadline, r.created_at, r.ended_at
+  from (
+    select case when s.is_signal then 'signal' when s.signal is null then 'step' else 'wait' end,
+      s.name,
+      coalesce(
+        s.outcome,
+        case when s.is_signal then 'stored' when s.signal is null then 'saved' else 'waiting' end),
+      case when s.outcome = 'signalled' then (
+        select x.value from job_step x
+        where x.job_id = s.job_id and x.depth = 0 and x.is_signal and x.name = s.signal)
+        else s.value end,
+      s.signal, s.deadline, s.created_at, s.ended_at
+    from job_step s
+    where s.job_id = get_steps.job_id and s.depth = 0
+    union all
+    select 'failure', f.name, 'failed', _step_failure_value(f), null, null, f.failed_at, null
+    from step_failure f
+    where f.job_id = get_steps.job_id and f.depth = 0 and f.is_final
+  ) r (kind, name, outcome, value, signal, deadline, created_at, ended_at)
+  where exists (select from job j where j.id = get_steps.job_id)
+    or exists (select from dead_job d where d.id = get_steps.job_id)
+    or exists (select from done_job d where d.id = get_steps.job_id and d.keep_until > _now())
+  order by r.created_at, r.name;
+end
+$$;
+
+comment on function get_steps is $comment$
+Returns the steps, waits and signals of a job, oldest first.
+
+`outcome` depends on `kind`:
+
+* A `step` is `saved`.
+* A `failure` is a step that has `failed` for good. Its `value` is as in `fail_step`.
+* A `wait` is `waiting`, `signalled` or `timed out`. A signalled wait has the `value` of its signal.
+* A `signal` is `stored` or `delivered`.
+
+The columns `signal` and `deadline` are set only for a wait. `ended_at` is set once a wait has ended
+or a signal is delivered. Of several signals, `signal` is the one that ended the wait, or else the
+first. `get_waits` lists them all.
+
+Arguments:
+  job_id: A live, dead or done job.
+
+Errors: 22023.
+
+Example:
+  select pgq_sql.save_step(job_id => 1, token => 1, name => 'render', value => '"Hello"');
+  select kind, name, outcome, value from pgq_sql.get_steps(job_id => 1);
+  -- step | render | saved | "Hello"
+$comment$;
+
 comment on function publish is $comment$
 Adds one job to every queue that subscribes to a topic, in the caller's transaction.
 
@@ -3058,6 +4092,126 @@ Example:
   select pgq_sql.subscribe(pattern => 'orders.#', queue => 'emails');
   select pgq_sql.publish(topic => 'orders.eu.paid', payload => '{"order": 7}');
   -- 1
+$comment$;
+
+create or replace function reopen_step(job_id bigint, name text)
+returns text
+language plpgsql
+volatile
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_variable
+declare
+  lease_until timestamptz;
+begin
+  if job_id is null then
+    raise exception 'job_id must not be null' using errcode = '22023';
+  end if;
+  perform _check_step_name('name', name);
+  loop
+    select j.lease_until into lease_until from job j where j.id = job_id for no key update;
+    exit when found;
+    perform from dead_job d where d.id = job_id for update;
+    exit when found;
+    -- A redrive may have moved the job between the two statements.
+    if _lost_or_gone(job_id) = 'gone' then
+      return 'gone';
+    end if;
+  end loop;
+  if lease_until > _now() then
+    return 'running';
+  end if;
+  delete from step_failure f where f.job_id = job_id and f.name = name collate "C";
+  return case when found then 'reopened' else 'not failed' end;
+end
+$$;
+
+comment on function reopen_step is $comment$
+Gives a step that has failed new attempts.
+
+The job calls the step again in its next run, so redrive a dead job afterwards. Steps that the job
+has saved since, such as a compensation, stay saved.
+
+Returns `reopened`, `not failed`, `running` if the job has a lease, or `gone`.
+
+Arguments:
+  job_id: A live or dead job, or its dead letter.
+  name: The name of the step.
+
+Errors: 22023.
+
+Example:
+  select pgq_sql.reopen_step(job_id => 2, name => 'ship');
+  -- not failed
+$comment$;
+
+create or replace function rerun_for_children(
+  job_id bigint,
+  token bigint,
+  known bigint default 0,
+  seen bigint[] default '{}'
+)
+returns text
+language plpgsql
+volatile
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_variable
+declare
+  held job;
+begin
+  if num_nulls(job_id, token, known, seen) > 0 or known < 0 then
+    raise exception 'no argument may be null, and known must not be negative'
+      using errcode = '22023';
+  end if;
+  select * into held from job j where j.id = job_id and j.token = token for update;
+  if (held.lease_until > _now()) is not true then
+    return _lost_or_gone(job_id);
+  elsif not exists (
+    (select l.on_id from link l where l.job_id = job_id and l.child order by l.on_id offset known)
+    except
+    select unnest(seen))
+  then
+    return 'none';
+  end if;
+  delete from job j where j.id = job_id;
+  held.attempt := 0;
+  held.last_error := null;
+  perform _reinsert_parents(array[held]);
+  return 'acked';
+end
+$$;
+
+comment on function rerun_for_children is $comment$
+Acks a run that has added children, so that the job runs again even if they have already ended.
+
+Call it before `ack` in a handler that uses the column `children` of its claim to tell its runs
+apart. New handlers should use `wait_for_children` instead.
+
+Returns `acked`, `none` if the job has no such child and still needs its `ack`, or `lost` or `gone` as
+in `ack`.
+
+Arguments:
+  job_id: The job, as `claim` returned it.
+  token: The token of the lease, as `claim` returned it.
+  known: How many children had ended before the run, as the column `children` says.
+  seen: The children whose end the run has seen itself.
+
+Errors: 22023.
+
+Example:
+  select pgq_sql.rerun_for_children(job_id => 1, token => 1);
+  -- none
 $comment$;
 
 create or replace function restore_job(job_id bigint)
@@ -3131,6 +4285,30 @@ Example:
   select pgq_sql.cancel(job_id => 2);
   select pgq_sql.restore_job(job_id => 2);
   -- restored
+$comment$;
+
+comment on function save_step is $comment$
+Stores the result of a named step of a running job.
+
+The first write wins. Returns the stored value and an outcome: `saved`, `existing`, or `lost` or
+`gone` as in `ack`. Only `saved` changes anything. To make other writes happen exactly once, make
+them in the same transaction, and roll it back unless the outcome is `saved`.
+
+A job has at most 1000 steps and waits, with 16 MiB in all.
+
+Arguments:
+  job_id: The job, as `claim` returned it.
+  token: The token of the lease, as `claim` returned it.
+  name: The name of the step, 1 to 200 bytes. It must differ from the names of the job's waits.
+  value: Any JSON value of up to 1 MiB. Null is stored as JSON null.
+
+Errors: 22023, JQ004 (the name belongs to a wait or a failed step), JQ007, JQ008.
+
+Example:
+  select * from pgq_sql.save_step(job_id => 1, token => 1, name => 'charge', value => '"ch_1"');
+  -- "ch_1" | saved
+  select * from pgq_sql.save_step(job_id => 1, token => 1, name => 'charge', value => '"ch_2"');
+  -- "ch_1" | existing
 $comment$;
 
 create or replace function schedule(
@@ -3521,13 +4699,133 @@ Example:
   -- {acked,claimed} | {1,2}
 $comment$;
 
+create or replace function wait_for_children(
+  job_id bigint,
+  token bigint,
+  name text default 'wait for children 1',
+  out outcome text,
+  out children bigint
+)
+language plpgsql
+volatile
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_variable
+declare
+  held job;
+  saved jsonb;
+  total bigint;
+begin
+  if job_id is null or token is null then
+    raise exception 'job_id and token must not be null' using errcode = '22023';
+  end if;
+  perform _check_step_name('name', name), _require_read_committed('wait_for_children');
+  select * into held from job j where j.id = job_id and j.token = token for update;
+  if (held.lease_until > _now()) is not true then
+    outcome := _lost_or_gone(job_id);
+    return;
+  end if;
+  select s.value into saved from job_step s
+  where s.job_id = job_id and s.depth = 0 and not s.is_signal and s.name = name collate "C";
+  if found and not coalesce(_is_number_between(saved, 0, 1e18, whole => true), false) then
+    raise exception 'the name belongs to another step or wait'
+      using errcode = 'JQ004', detail = format('job %s, name "%s"', job_id, name);
+  end if;
+  children := saved::bigint;
+
+  if not _has_unmet_deps(job_id, held.on_dead) then
+    total := (select count(*) from link l where l.job_id = job_id and l.child);
+    update job j
+    set children = total, turn = case when j.group_key is not null then j.turn end
+    where j.id = job_id and total > 0 and j.children is distinct from total;
+    children := coalesce(children, total);
+    select case s.outcome when 'lost' then 'lost' else 'ended' end into outcome
+    from save_step(job_id, token, name, to_jsonb(children)) s;
+  elsif children is not null and not exists (
+    select
+    from (
+      select l.outcome from link l where l.job_id = job_id and l.child order by l.on_id
+      limit children) c
+    where c.outcome is null)
+  then
+    outcome := 'ended';
+  else
+    delete from job j where j.id = job_id;
+    held.attempt := held.attempt - 1;
+    perform _reinsert_parents(array[held]);
+    children := null;
+    outcome := 'waiting';
+  end if;
+end
+$$;
+
+comment on function wait_for_children is $comment$
+Returns the number of a running job's children, or releases the job until they have all ended.
+
+`outcome` is one of these:
+
+* `ended`: the first `children` rows of `child_results` have an outcome. The number can be 0.
+* `waiting`: the job was released without using an attempt, and the handler must stop. The job runs
+  again when its children have ended, unless its `on_dead` prevents that. Signals do not wake it.
+* `lost` or `gone`, as in `ack`.
+
+The number is saved as a step, so every later call with this name returns the same, even if the job
+has added further children.
+
+Arguments:
+  job_id: The job, as `claim` returned it.
+  token: The token of the lease, as `claim` returned it.
+  name: The name of that step, 1 to 200 bytes. Give each call of a handler its own.
+
+Errors: 22023, JQ004 (the name belongs to another step or wait), JQ008; 25001 above READ COMMITTED.
+
+Example:
+  select * from pgq_sql.wait_for_children(job_id => 1, token => 1);
+  -- ended | 0
+$comment$;
+
 comment on table failure_hook is 'The option on_failure, also of jobs that have just ended.';
+
+comment on table step_failure is 'Failures of steps, including those of recently deleted jobs.';
 
 comment on column failure_hook.job_id is 'Id of the job.';
 
 comment on column failure_hook.on_failure is 'The queue and the settings of the follow-up job.';
 
 comment on column failure_hook.sweep_at is 'When _sweep_failure_hooks next checks the row.';
+
+comment on column step_failure.attempts is 'Number of failed attempts.';
+
+comment on column step_failure.data is 'JSON value that the step has passed to its handler.';
+
+comment on column step_failure.depth is 'As in job_step.';
+
+comment on column step_failure.exception is 'Name of the class of the last exception.';
+
+comment on column step_failure.failed_at is 'When the last attempt failed.';
+
+comment on column step_failure.is_final is 'Whether the step has failed for good.';
+
+comment on column step_failure.is_followed is
+  'Whether a step or wait began after the final failure. A redrive then keeps the row.';
+
+comment on column step_failure.job_id is 'Id of the job.';
+
+comment on column step_failure.max_attempts is 'The limit that the last attempt gave.';
+
+comment on column step_failure.message is 'Message of the last exception.';
+
+comment on column step_failure.name is 'Name of the step.';
+
+comment on column step_failure.sweep_at is 'When _sweep_step_failures next looks for the job.';
+
+comment on column step_failure.token is
+  'Token of the run with the last failure, so that a repeated call does not count. 0 in a copy.';
 
 comment on function _reserve_external_id is null;
 

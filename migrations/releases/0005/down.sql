@@ -3,10 +3,11 @@
 do $$
 begin
   perform _lock_for_migration('{{job, comment}, {access_grant, share row exclusive},
-    {failure_hook, share row exclusive}}');
+    {failure_hook, share row exclusive}, {step_failure, share row exclusive}}');
 end $$;
 
--- Release 0004 would enqueue no follow-up job, and would fail to run such a schedule.
+-- Release 0004 would enqueue no follow-up job, and would fail to run such a schedule. It would also
+-- call a step again that has failed for good.
 do $$
 declare
   jobs bigint;
@@ -20,18 +21,18 @@ begin
       using errcode = 'JQ004', hint = 'Remove the option or the schedule.';
   end if;
   -- Without such jobs, the downgrade needs no lock on the tables of dead and done jobs.
-  if not exists (select from failure_hook) then
+  if not exists (select from failure_hook) and not exists (select from step_failure) then
     return;
   end if;
   select count(*), min(h.job_id) into jobs, example
-  from failure_hook h
+  from (select job_id from failure_hook union select job_id from step_failure where is_final) h
   where exists (select from job j where j.id = h.job_id)
     or exists (select from dead_job d where d.id = h.job_id)
     or exists (
       select from done_job d
       where d.id = h.job_id and d.outcome = 'cancelled' and d.keep_until > _now());
   if jobs > 0 then
-    raise exception 'cannot downgrade while jobs that can still run have the option on_failure'
+    raise exception 'cannot downgrade while jobs that can still run have on_failure or failed steps'
       using errcode = 'JQ004',
         detail = format('%s live, dead or cancelled jobs, such as job %s', jobs, example),
         hint = 'Let them end, or cancel them. Then remove the dead ones with discard_dead and '
@@ -40,6 +41,7 @@ begin
 end $$;
 
 delete from failure_hook where true;
+delete from step_failure where true;
 
 -- At the next downgrade.
-drop table if exists failure_hook;
+drop table if exists failure_hook, step_failure;

@@ -5,7 +5,7 @@ begin
   perform _lock_for_migration('{{job, comment}, {access_grant, share row exclusive}}');
 end $$;
 
--- A downgrade keeps the new table for running calls, so it may exist.
+-- A downgrade keeps the new tables for running calls, so they may exist.
 create table if not exists failure_hook (
   job_id bigint primary key,
   on_failure jsonb not null,
@@ -13,3 +13,22 @@ create table if not exists failure_hook (
 );
 create index if not exists failure_hook_sweep on failure_hook (sweep_at);
 delete from failure_hook where true;
+
+create table if not exists step_failure (
+  job_id bigint not null,
+  token bigint not null default 0,
+  failed_at timestamptz not null,
+  sweep_at timestamptz not null,
+  depth integer not null default 0,
+  attempts integer not null,
+  max_attempts integer not null,
+  is_final boolean not null,
+  is_followed boolean not null default false,
+  name text collate "C" not null,
+  exception text,
+  message text,
+  data jsonb,
+  primary key (job_id, depth, name)
+);
+create index if not exists step_failure_sweep on step_failure (sweep_at);
+delete from step_failure where true;

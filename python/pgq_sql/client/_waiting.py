@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import math
 import time
+from collections.abc import Callable, Iterable
 from contextvars import ContextVar
 from datetime import timedelta
 from typing import Any, Protocol
@@ -12,6 +13,17 @@ from ..errors import InvalidArgument, JobCancelled, JobFailed, ResultNotKept, Wa
 from ..models import JobResult
 
 MIN_PAUSE, MAX_PAUSE = 0.005, 0.5
+
+end_observer: ContextVar[Callable[[Iterable[int]], None] | None] = ContextVar(
+    "pgq_sql.end_observer", default=None
+)
+"""Receives the ids of the jobs whose end the running handler has seen."""
+
+
+def report_ended(job_ids: Iterable[int]) -> None:
+    """Tell the worker, if it has asked, that the caller knows the outcomes of these jobs."""
+    if observer := end_observer.get():
+        observer(job_ids)
 
 
 class WaitHook(Protocol):

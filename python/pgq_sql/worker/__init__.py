@@ -7,7 +7,15 @@ from .. import _old_pickles
 from ..client import AsyncClient, Client
 from ..errors import Closed, InvalidArgument
 from ._job._consumers import BatchConsumer, Consumer
-from ._job._outcomes import AbandonLease, DeadLetter, JobWaiting, PauseGroup, Retry, Snooze
+from ._job._outcomes import (
+    AbandonLease,
+    DeadLetter,
+    JobWaiting,
+    PauseGroup,
+    Retry,
+    Snooze,
+    StepFailed,
+)
 from ._options import Schedule
 from ._status import Health, Report
 
@@ -78,6 +86,7 @@ __all__ = [
     "RunningJob",
     "Schedule",
     "Snooze",
+    "StepFailed",
     "TaskExit",
     "Worker",
 ]

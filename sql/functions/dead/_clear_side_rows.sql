@@ -21,6 +21,7 @@ begin
   perform from job_step s where s.job_id = job_id and s.sweep_at is not null for update;
   delete from job_step s where s.job_id = job_id;
   delete from job_wait w where w.job_id = job_id;
+  delete from step_failure f where f.job_id = job_id;
   perform _reset_side_rows(array[job_id], options => true);
 end
 $$;

@@ -6,6 +6,7 @@
 --         ended.
 -- Notes:  A dead letter first becomes a dead job, so that both return in the same state. A queue
 --         policy rejects neither; the job waits in its group instead.
+--         A failed step gets new attempts, unless the job has gone on after it.
 create or replace function _redrive_jobs(ids bigint[], dry_run boolean)
 returns table (letter_id bigint, queue text, job_id bigint)
 language plpgsql
@@ -86,6 +87,7 @@ begin
   cross join _reenter_job(r.dead, r.entry, stamp,
     (select q.expires_in from queue q where q.version = r.settings)) j;
   perform _reset_side_rows(ids, options => false);
+  delete from step_failure f where f.job_id = any (ids) and f.depth = 0 and not f.is_followed;
   if exists (select from job j where j.id = any (ids) and num_nonnulls(j.linked, j.parent_id) > 0)
   then
     perform _restore_links(ids);

@@ -20,6 +20,7 @@ declare
   stamp timestamptz;
   times record;
 begin
+  delete from step_failure f where f.job_id = replaced.id;
   select bool_or(s.signal is not null and s.outcome is null),
     count(*) filter (where s.is_signal and s.outcome is null)
   into waiting, unused

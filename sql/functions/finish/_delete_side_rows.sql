@@ -37,6 +37,9 @@ begin
   where s.ctid = any (array(
     select x.ctid from attempt_start x where x.job_id = any (ids) for update skip locked));
   perform _delete_steps(ids, null);
+  delete from step_failure f
+  where f.ctid = any (array(
+    select x.ctid from step_failure x where x.job_id = any (ids) for update skip locked));
   delete from suspect s
   where s.ctid = any (array(
     select x.ctid from suspect x where x.job_id = any (ids) for update skip locked));

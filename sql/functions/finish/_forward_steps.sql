@@ -19,6 +19,14 @@ set enable_bitmapscan = off
 set jit = off
 as $$
 begin
+  insert into step_failure (
+    job_id, failed_at, sweep_at, depth, attempts, max_attempts, is_final, is_followed, name,
+    exception, message, data)
+  select new_id, f.failed_at, _now(), f.depth + shift, f.attempts, f.max_attempts, f.is_final,
+    f.is_followed, f.name, f.exception, f.message, f.data
+  from step_failure f
+  where f.job_id = old_id and f.depth + shift >= 0
+  on conflict do nothing;
   if not exists (select from job_step s where s.job_id = old_id) then
     return;
   elsif current_setting('transaction_isolation') <> 'read committed' then

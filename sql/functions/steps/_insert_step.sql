@@ -3,7 +3,7 @@
 --
 -- Locks:  the new row. It waits for a transaction that has inserted the same name.
 -- Raises: JQ007 if the value, or all values of the job, are too large; JQ008 for too many rows;
---         JQ006 after a downgrade.
+--         JQ004 for the name of a failed step; JQ006 after a downgrade.
 -- Notes:  Signals have limits of their own, so that a sender cannot keep a job from saving steps.
 --         Concurrent transactions do not see each other's rows, and can each reach a limit.
 create or replace function _insert_step(
@@ -36,6 +36,12 @@ begin
   where s.job_id = job_id and s.depth = 0 and s.is_signal = is_signal;
   if stored.taken then
     return false;
+  elsif not is_signal and exists (
+    select from step_failure f
+    where f.job_id = job_id and f.depth = 0 and f.name = name collate "C" and f.is_final)
+  then
+    raise exception 'the name belongs to a step that has failed for good'
+      using errcode = 'JQ004', detail = format('job %s, name "%s"', job_id, name);
   elsif size > 1048576 or stored.bytes + size > 16777216 then
     raise exception 'the value of the % is too large', what
       using errcode = 'JQ007',

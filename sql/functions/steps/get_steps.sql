@@ -29,23 +29,30 @@ begin
     raise exception 'job_id must not be null' using errcode = '22023';
   end if;
   return query
-  select case when s.is_signal then 'signal' when s.signal is null then 'step' else 'wait' end,
-    s.name collate "default",
-    coalesce(
-      s.outcome,
-      case when s.is_signal then 'stored' when s.signal is null then 'saved' else 'waiting' end),
-    case when s.outcome = 'signalled' then (
-      select x.value from job_step x
-      where x.job_id = s.job_id and x.depth = 0 and x.is_signal and x.name = s.signal)
-      else s.value end,
-    s.signal collate "default", s.deadline, s.created_at, s.ended_at
-  from job_step s
-  where s.job_id = get_steps.job_id
-    and s.depth = 0
-    and (exists (select from job j where j.id = get_steps.job_id)
-      or exists (select from dead_job d where d.id = get_steps.job_id)
-      or exists (select from done_job d where d.id = get_steps.job_id and d.keep_until > _now()))
-  order by s.created_at, s.name;
+  select r.kind, r.name collate "default", r.outcome, r.value, r.signal collate "default",
+    r.deadline, r.created_at, r.ended_at
+  from (
+    select case when s.is_signal then 'signal' when s.signal is null then 'step' else 'wait' end,
+      s.name,
+      coalesce(
+        s.outcome,
+        case when s.is_signal then 'stored' when s.signal is null then 'saved' else 'waiting' end),
+      case when s.outcome = 'signalled' then (
+        select x.value from job_step x
+        where x.job_id = s.job_id and x.depth = 0 and x.is_signal and x.name = s.signal)
+        else s.value end,
+      s.signal, s.deadline, s.created_at, s.ended_at
+    from job_step s
+    where s.job_id = get_steps.job_id and s.depth = 0
+    union all
+    select 'failure', f.name, 'failed', _step_failure_value(f), null, null, f.failed_at, null
+    from step_failure f
+    where f.job_id = get_steps.job_id and f.depth = 0 and f.is_final
+  ) r (kind, name, outcome, value, signal, deadline, created_at, ended_at)
+  where exists (select from job j where j.id = get_steps.job_id)
+    or exists (select from dead_job d where d.id = get_steps.job_id)
+    or exists (select from done_job d where d.id = get_steps.job_id and d.keep_until > _now())
+  order by r.created_at, r.name;
 end
 $$;
 
@@ -55,6 +62,7 @@ Returns the steps, waits and signals of a job, oldest first.
 `outcome` depends on `kind`:
 
 * A `step` is `saved`.
+* A `failure` is a step that has `failed` for good. Its `value` is as in `fail_step`.
 * A `wait` is `waiting`, `signalled` or `timed out`. A signalled wait has the `value` of its signal.
 * A `signal` is `stored` or `delivered`.
 

@@ -69,7 +69,7 @@ Arguments:
   name: The name of the step, 1 to 200 bytes. It must differ from the names of the job's waits.
   value: Any JSON value of up to 1 MiB. Null is stored as JSON null.
 
-Errors: 22023, JQ004 (the name belongs to a wait), JQ007, JQ008.
+Errors: 22023, JQ004 (the name belongs to a wait or a failed step), JQ007, JQ008.
 
 Example:
   select * from pgq_sql.save_step(job_id => 1, token => 1, name => 'charge', value => '"ch_1"');

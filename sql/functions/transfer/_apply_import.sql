@@ -92,6 +92,14 @@ begin
   from import_line l, jsonb_populate_record(null::job_wait, l.fields - 'value') r
   where l.type = 'step' and (r.signals is not null or r.sleep or r.abandoned);
 
+  insert into step_failure (
+    job_id, failed_at, sweep_at, depth, attempts, max_attempts, is_final, is_followed, name,
+    exception, message, data)
+  select _imported_id(r.job_id), r.failed_at, _now(), r.depth, r.attempts, r.max_attempts,
+    r.is_final, r.is_followed, r.name, r.exception, r.message, r.data
+  from import_line l, jsonb_populate_record(null::step_failure, l.fields) r
+  where l.type = 'step_failure';
+
   insert into link (job_id, on_id, child, outcome, error, result)
   select _imported_id(r.job_id), _imported_id(r.on_id), r.child, r.outcome, r.error,
     l.fields -> 'result'

@@ -42,6 +42,12 @@ begin
   union all
   select max(l.line), format('the record repeats line %s', min(l.line))
   from import_line l
+  where l.type = 'step_failure'
+  group by l.fields ->> 'job_id', l.fields ->> 'depth', l.fields ->> 'name'
+  having count(*) > 1
+  union all
+  select max(l.line), format('the record repeats line %s', min(l.line))
+  from import_line l
   where l.type = 'external_id'
   group by l.fields ->> 'queue', l.fields ->> 'external_id'
   having count(*) > 1

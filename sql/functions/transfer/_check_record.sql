@@ -14,6 +14,7 @@ declare
   q queue;
   j job;
   t group_throttle;
+  f step_failure;
   invalid text;
 begin
   if fields - known <> '{}' then
@@ -105,6 +106,14 @@ begin
         _follow_up_request(fields -> 'on_failure');
     when 'step' then
       perform _check_step_record(fields);
+    when 'step_failure' then
+      f := jsonb_populate_record(f, fields);
+      perform _check_step_name('name', f.name);
+      if f.depth not between 0 and 1000000 or f.attempts not between 1 and 2147483646
+        or f.max_attempts < 1 or not isfinite(f.failed_at) or f.is_followed and not f.is_final
+      then
+        raise exception 'a field of the failure has an invalid value' using errcode = '22023';
+      end if;
     when 'unpark' then
       perform jsonb_populate_record(null::passed_over, given);
     else

@@ -186,6 +186,13 @@ begin
     offset 0) w on true
   order by s.job_id, s.depth, s.is_signal, s.name;
 
+  return query
+  select (_to_record('step_failure', null, to_jsonb(f) - '{sweep_at,data}'::text[])
+    || _json_field('data', f.data))::text
+  from _exported_jobs(queue_ids, clock) x
+  cross join lateral (select * from step_failure k where k.job_id = x.id offset 0) f
+  order by f.job_id, f.depth, f.name;
+
   -- A dead letter brings the links of the job that died.
   return query
   with recursive waiting (id) as (

@@ -26,6 +26,7 @@ begin
       ('retention', null, '{job_id,keep_dead}'),
       ('failure_hook', 'failure_hook', '{}'),
       ('step', 'job_step', '{name}'),
+      ('step_failure', 'step_failure', '{name}'),
       ('link', 'link', '{}'),
       ('dedup_key', 'dedup', '{queue}'),
       ('external_id', null, '{queue,external_id,job_id}'),

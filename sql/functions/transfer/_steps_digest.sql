@@ -1,4 +1,4 @@
--- _steps_digest: returns a hash of a job's steps, waits and signals, or 0 if it has none.
+-- _steps_digest: returns a hash of a job's steps, failures, waits and signals, or 0 without any.
 --
 -- Locks:  none.
 -- Raises: nothing.
@@ -20,6 +20,10 @@ begin
       concat_ws(' ', s.depth, s.is_signal, extract(epoch from s.created_at), s.outcome, s.name), 0
     )), 0)
     from job_step s
-    where s.job_id = _steps_digest.job_id);
+    where s.job_id = _steps_digest.job_id) # (
+    select coalesce(bit_xor(hashtextextended(
+      concat_ws(' ', f.depth, f.attempts, f.is_followed, f.name), 1)), 0)
+    from step_failure f
+    where f.job_id = _steps_digest.job_id);
 end
 $$;

@@ -28,6 +28,7 @@ from ...models import (
     WaitReason,
 )
 from ...words import State
+from .._waiting import report_ended
 from .base import BaseClient
 from .database import Row
 
@@ -108,7 +109,10 @@ class Inspecting(BaseClient):
         """Return the outcomes of a job's children, ordered by id."""
         database = self._database
         reader = database.with_codec(database.encode, _json.keeping_null(database.loads))
-        return [_child(row) for row in reader.call(conn, "child_results", {"job_id": job_id})]
+        rows = reader.call(conn, "child_results", {"job_id": job_id})
+        children = [_child(row) for row in rows]
+        report_ended(child.child_id for child in children if child.outcome)
+        return children
 
     def child_counts(
         self, job_ids: Sequence[int], *, conn: Joinable | None = None

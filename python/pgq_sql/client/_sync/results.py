@@ -10,7 +10,7 @@ from ..._db._caller_transaction import Joinable
 from ...errors import InvalidState, JobMoved, NotAllowed, VersionMismatch
 from ...models import JobResult
 from .._variants import sleep
-from .._waiting import Pauses, current_hook, result_of
+from .._waiting import Pauses, current_hook, report_ended, result_of
 from .base import BaseClient
 
 
@@ -52,6 +52,7 @@ class ReadingResults(BaseClient):
                 if (shard := reader.job_moved_to(job_id)) is not None:
                     moved = f"job {job_id} has moved to shard {shard} and has a new id there"
                     raise JobMoved(moved, job_id=job_id, shard=shard)
+        report_ended([job_id])
         return result_of(job_id, found)
 
     def _result_reader(self, job_id: int) -> Self:

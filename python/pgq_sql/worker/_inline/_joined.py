@@ -57,10 +57,12 @@ class JoinedProgress:
 
 
 def repeat_own_calls(client: Client, job: HeldJob) -> None:
-    """Repeat a handler's progress, ack or wait, which a rollback in the test may have undone."""
+    """Repeat a handler's progress, step failures, ack or wait, which a rollback may have undone."""
     state = job._state
     if state.progress is not None:
         client.heartbeat_many([job.job_id], [job.token], progresses=[state.progress])
+    for function, arguments in state.step_calls:
+        database_of(client).with_codec(str, str).call(None, function, arguments)
     if job._claim.is_acked and state.keep_done is not None:
         client.ack_and_keep(*job.key, state.keep_done)
     elif job._claim.is_acked:

@@ -9,6 +9,7 @@ from typing import Any, TypeAlias
 from ..._db._statements import JsonText
 from ...client._internal import database_of
 from ...errors import InvalidState
+from ._children import acked_for_rerun
 from ._claim import Event
 from ._held_job import HeldJob, context_of, ids_and_tokens, is_suspended, lease_lost
 from ._outcomes import JobWaiting
@@ -37,6 +38,8 @@ async def ack_in(
             _require_acked(job, row[2])
     else:
         for job in sorted(jobs, key=lambda job: job.key):  # rows must be locked in id order
+            if await acked_for_rerun(job, call):
+                continue
             function = "ack"
             arguments: dict[str, object] = {
                 "job_id": job.job_id,

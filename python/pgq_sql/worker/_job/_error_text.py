@@ -66,7 +66,7 @@ def with_causes(text: str, error: BaseException) -> str:
 def _describe(
     first: str, error: BaseException, cause: BaseException | None, package: str | None
 ) -> Description:
-    first = _storable(first)[: ERROR_LIMIT // 2]
+    first = storable(first)[: ERROR_LIMIT // 2]
     try:
         rest, is_safe = format_traceback(error, package, ERROR_LIMIT - len(first) - 1)
         log_text = None if is_safe else rest or escaped(first)
@@ -76,12 +76,12 @@ def _describe(
         return Description(first, None, log_text)
     path = None
     with suppress(BaseException):
-        path = _storable(class_path(cause)[:NAME_LIMIT])
-    return Description(_storable(f"{first}\n{rest}" if rest else first), path, log_text)
+        path = storable(class_path(cause)[:NAME_LIMIT])
+    return Description(storable(f"{first}\n{rest}" if rest else first), path, log_text)
 
 
-def _storable(text: str) -> str:
-    # Escape NUL and lone surrogates, which PostgreSQL would reject.
+def storable(text: str) -> str:
+    """Escape NUL and lone surrogates, which PostgreSQL would reject."""
     return text.replace("\0", "\\0").encode("utf-8", "backslashreplace").decode()[:ERROR_LIMIT]
 
 

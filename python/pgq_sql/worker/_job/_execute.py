@@ -16,7 +16,14 @@ from ._consumers import AnyConsumer, BatchConsumer
 from ._held_job import HeldJob, current_work
 from ._jobs import RunningJob, batch_of
 from ._outcome_log import log_failures
-from ._settlements import Settlement, from_exception, from_result, from_unreadable, released
+from ._settlements import (
+    Settlement,
+    from_exception,
+    from_result,
+    from_unreadable,
+    is_success,
+    released,
+)
 from ._sync_and_async import run_blocking
 
 
@@ -99,7 +106,7 @@ def _handler_call(
 def _run_blocking_handler(handler: Any, jobs: Sequence[HeldJob], work: object) -> object:
     error = None
     try:
-        return handler(work)
+        result = handler(work)
     except BaseException as raised:
         error = raised
         raise
@@ -109,13 +116,17 @@ def _run_blocking_handler(handler: Any, jobs: Sequence[HeldJob], work: object) -
             if job._state.steps is not None:
                 run_blocking(job._state.steps.finish(job, error))
         del error  # its traceback refers to this frame
+    if jobs[0]._state.known_children is not None and work is jobs[0]:
+        run_blocking(_rerun_for_children(jobs[0], result))
+    return result
 
 
 async def _run_async_handler(handler: Any, jobs: Sequence[HeldJob], work: object) -> object:
     error = None
     try:
         result = handler(work)
-        return await result if inspect.isawaitable(result) else result
+        if inspect.isawaitable(result):
+            result = await result
     except BaseException as raised:
         error = raised
         raise
@@ -125,3 +136,13 @@ async def _run_async_handler(handler: Any, jobs: Sequence[HeldJob], work: object
             if job._state.steps is not None and not isinstance(error, GeneratorExit):
                 await job._state.steps.finish(job, error)
         del error
+    if jobs[0]._state.known_children is not None and work is jobs[0]:
+        await _rerun_for_children(jobs[0], result)
+    return result
+
+
+async def _rerun_for_children(job: HeldJob, result: object) -> None:
+    from .._steps._waits import Waits
+
+    if is_success(result):
+        await Waits(job).rerun_for_children()

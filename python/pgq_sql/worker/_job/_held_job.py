@@ -6,15 +6,16 @@ import logging
 import math
 import threading
 import time
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from contextvars import ContextVar
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, fields
 from datetime import timedelta
 from typing import Any, NamedTuple, Protocol
 
 from ..._db import _fork
 from ..._db._socket_abort import AbortableConnection
 from ..._db._statements import JsonText
+from ...client._waiting import end_observer
 from ...errors import Closed, LeaseLost
 from ...models import Job
 from .._runtime._call_timeout import CallTimeout
@@ -97,6 +98,7 @@ class RunSteps(Protocol):
 
     running: set[str]
     permanent: list[BaseException]
+    replayed: list[str]
 
     def connection(self, default: object) -> Any:
         """Return the connection of the step whose function is the caller, or else `default`."""
@@ -122,7 +124,15 @@ class HandlerState:
     begun_waits: tuple[BegunWait, ...] = ()
     """The waits for which the job was released. The last one has released it."""
     stopped_between_steps: bool = False
-    """Whether a step has raised JobWaiting because the worker is shutting down."""
+    """Whether a step has raised JobWaiting, for its own retry or because the worker is stopping."""
+    step_delay: timedelta | None = None
+    """The longest backoff of the steps that have failed in this run and have attempts left."""
+    step_calls: tuple[tuple[str, dict[str, object]], ...] = ()
+    """The calls that have recorded such failures, which a test repeats after its rollback."""
+    known_children: int | None = None
+    """`job.children` or 0, once the handler has read it."""
+    ended_jobs: frozenset[int] | set[int] = frozenset()
+    """The jobs whose end the handler has seen."""
     restarted_attempts: bool = False
     ended: bool = False
     """Whether the handler has ended, although tasks or threads that it started may still run."""
@@ -130,6 +140,13 @@ class HandlerState:
     """Created by the first step or wait."""
     task: str = ""
     """The task name at the claim, under which the worker reports the job."""
+
+    def saw_end(self, job_ids: Iterable[int]) -> None:
+        """Add to `ended_jobs`. Most jobs never need the set."""
+        with _fork.lock:
+            if isinstance(self.ended_jobs, frozenset):
+                self.ended_jobs = set()
+            self.ended_jobs.update(job_ids)
 
 
 class ProgressSink(Protocol):
@@ -156,7 +173,7 @@ class WorkerContext(NamedTuple):
     savepoints: Savepoints | None = None
 
 
-@dataclass(frozen=True, slots=True)
+@dataclass(frozen=True, slots=True, repr=False)
 class HeldJob(Job):
     """A job that a worker has claimed."""
 
@@ -165,6 +182,10 @@ class HeldJob(Job):
     _claim: Claim = field(default_factory=Claim, compare=False, repr=False)
     _state: HandlerState = field(default_factory=HandlerState, compare=False, repr=False)
     _context: WorkerContext | None = field(default=None, compare=False, repr=False)
+
+    def __repr__(self) -> str:
+        shown = (f"{one.name}={stored_field(self, one.name)!r}" for one in fields(Job))
+        return f"{type(self).__qualname__}({', '.join(shown)})"
 
     @property
     def key(self) -> tuple[int, int]:
@@ -177,6 +198,26 @@ class HeldJob(Job):
         This overrides the `keep_done` of the job and its queue. Call it before the ack.
         """
         self._state.keep_done = checked_delay(duration, "duration")
+
+
+_children_slot = vars(Job)["children"]
+
+
+def _read_children(job: HeldJob) -> int | None:
+    """The number of children if all have finished (see `child_results`), otherwise None."""
+    children: int | None = _children_slot.__get__(job)
+    job._state.known_children = children or 0
+    end_observer.set(job._state.saw_end)
+    return children
+
+
+# A handler that reads this field expects another run after the children that it adds.
+HeldJob.children = property(_read_children, _children_slot.__set__)  # type: ignore[misc,assignment]
+
+
+def stored_field(job: Job, name: str) -> Any:
+    """Return a field of a job, without counting as the handler's read of `children`."""
+    return _children_slot.__get__(job) if name == "children" else getattr(job, name)
 
 
 def context_of(job: HeldJob) -> WorkerContext:

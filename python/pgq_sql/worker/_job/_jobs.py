@@ -31,7 +31,7 @@ if TYPE_CHECKING:
 T = TypeVar("T")
 
 
-@dataclass(frozen=True, slots=True)
+@dataclass(frozen=True, slots=True, repr=False)
 class RunningJob(HeldJob):
     """A claimed job, as passed to a synchronous handler."""
 
@@ -72,14 +72,23 @@ class RunningJob(HeldJob):
         return run_blocking(read_progress(self, open_connection(self)))
 
     def child_results(self) -> list[Child]:
-        """Return the outcomes of the job's finished children, in id order.
+        """Return all children of the job in id order. One that has not ended has no `outcome`.
 
-        The list is complete if `children` is a number. If `children` is None, the job has no
-        children or has yet to wait for them. Inside a `transaction` block or a transactional step,
-        the query runs in that transaction. `Task.result_of` gives a child's result its type.
+        All have ended if `children` is a number. Inside a `transaction` block or a transactional
+        step, the query runs in that transaction. `Task.result_of` gives a child's result its type.
         """
         client: Client = context_of(self).client
-        return client.child_results(self.job_id, conn=open_connection(self))
+        return _seen(self, client.child_results(self.job_id, conn=open_connection(self)))
+
+    def wait_for_children(self) -> list[Child]:
+        """Return the job's children once all have ended, or at once if it has none.
+
+        Until then, this releases the job like `wait_for`. Add the children in a step, so that a
+        replay does not add them again. A replay returns the same children, even if the handler has
+        added more since. Requires schema release 0005.
+        """
+        count = run_blocking(_waits(self).wait_for_children())
+        return self.child_results()[:count]
 
     def step(
         self,
@@ -89,6 +98,7 @@ class RunningJob(HeldJob):
         type: object = None,
         conn: Joinable | None = None,
         restart_attempts: bool = False,
+        max_attempts: int | None = None,
     ) -> T:
         """Call `fn` and store its result, or return the result that an earlier run has stored.
 
@@ -100,16 +110,16 @@ class RunningJob(HeldJob):
         to SQLAlchemy or Django, so the writes of `fn` on it happen exactly once. Commit it before
         the next wait, and roll it back if this method raises.
 
-        If the handler catches an exception of `fn` and then saves a step or waits, a replay raises
-        it again without calling `fn`. It has the same class, or the nearest base class that is
-        loaded. It keeps the arguments and attributes that are short JSON values, the attributes
-        that are enum members, and the numbers in other attributes, such as `response.status_code`.
-        Each such failure counts as a step. If the failure ends the handler, the step is retried.
+        With `max_attempts`, an exception of `fn` does not reach the handler. The job runs again
+        after its backoff, without using one of its own attempts. After the step's last attempt,
+        this raises StepFailed, as it does in every replay. That requires schema release 0005.
+        Without `max_attempts`, let the exception end the handler, so that the job is retried.
 
         With `restart_attempts`, saving the step makes this attempt count as the job's first. That
         requires schema release 0004.
         """
-        result: T = run_blocking(_steps(self, restart_attempts).step(name, fn, type, conn))
+        steps = _steps(self, restart_attempts, max_attempts)
+        result: T = run_blocking(steps.step(name, fn, type, conn))
         return result
 
     def transactional_step(
@@ -119,13 +129,15 @@ class RunningJob(HeldJob):
         *,
         type: object = None,
         restart_attempts: bool = False,
+        max_attempts: int | None = None,
     ) -> T:
         """Like `step`, but pass `fn` a connection whose writes commit with the result.
 
         The writes happen exactly once, and the job is not acked. If the connection fails before
         the commit, `fn` is called again in a new transaction.
         """
-        result: T = run_blocking(_steps(self, restart_attempts).transactional_step(name, fn, type))
+        steps = _steps(self, restart_attempts, max_attempts)
+        result: T = run_blocking(steps.transactional_step(name, fn, type))
         return result
 
     @overload
@@ -196,7 +208,7 @@ class Batch(tuple[RunningJob, ...]):
         return transaction(self, checks_lease=False)
 
 
-@dataclass(frozen=True, slots=True)
+@dataclass(frozen=True, slots=True, repr=False)
 class AsyncRunningJob(HeldJob):
     """A claimed job, as passed to a coroutine handler."""
 
@@ -222,7 +234,12 @@ class AsyncRunningJob(HeldJob):
     async def child_results(self) -> list[Child]:
         """Return the outcomes of the job's children. See `RunningJob.child_results`."""
         client: AsyncClient = context_of(self).client
-        return await client.child_results(self.job_id, conn=open_connection(self))
+        return _seen(self, await client.child_results(self.job_id, conn=open_connection(self)))
+
+    async def wait_for_children(self) -> list[Child]:
+        """Return the job's children once all have ended. See `RunningJob.wait_for_children`."""
+        count = await _waits(self).wait_for_children()
+        return (await self.child_results())[:count]
 
     @overload
     async def step(
@@ -233,6 +250,7 @@ class AsyncRunningJob(HeldJob):
         type: object = None,
         conn: AsyncJoinable | None = None,
         restart_attempts: bool = False,
+        max_attempts: int | None = None,
     ) -> T: ...
     @overload
     async def step(
@@ -243,6 +261,7 @@ class AsyncRunningJob(HeldJob):
         type: object = None,
         conn: AsyncJoinable | None = None,
         restart_attempts: bool = False,
+        max_attempts: int | None = None,
     ) -> T: ...
     async def step(
         self,
@@ -252,9 +271,11 @@ class AsyncRunningJob(HeldJob):
         type: object = None,
         conn: AsyncJoinable | None = None,
         restart_attempts: bool = False,
+        max_attempts: int | None = None,
     ) -> Any:
         """Run a step, and await the result of `fn` if it is awaitable. See `RunningJob.step`."""
-        result: Any = await _steps(self, restart_attempts).step(name, fn, type, conn)
+        steps = _steps(self, restart_attempts, max_attempts)
+        result: Any = await steps.step(name, fn, type, conn)
         return result
 
     async def transactional_step(
@@ -264,9 +285,11 @@ class AsyncRunningJob(HeldJob):
         *,
         type: object = None,
         restart_attempts: bool = False,
+        max_attempts: int | None = None,
     ) -> T:
         """Run a step in a transaction. See `RunningJob.transactional_step`."""
-        result: T = await _steps(self, restart_attempts).transactional_step(name, fn, type)
+        steps = _steps(self, restart_attempts, max_attempts)
+        result: T = await steps.transactional_step(name, fn, type)
         return result
 
     @overload
@@ -337,10 +360,15 @@ def batch_of(jobs: Sequence[Any]) -> Batch | AsyncBatch:
     return Batch(jobs) if isinstance(jobs[0], RunningJob) else AsyncBatch(jobs)
 
 
-def _steps(job: HeldJob, restart_attempts: bool) -> Steps:
+def _seen(job: HeldJob, children: list[Child]) -> list[Child]:
+    job._state.saw_end(child.child_id for child in children if child.outcome)
+    return children
+
+
+def _steps(job: HeldJob, restart_attempts: bool, max_attempts: int | None) -> Steps:
     from .._steps._steps import Steps
 
-    return Steps(job, restart_attempts=restart_attempts)
+    return Steps(job, restart_attempts=restart_attempts, max_attempts=max_attempts)
 
 
 def _waits(job: HeldJob) -> Waits:

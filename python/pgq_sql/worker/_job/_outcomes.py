@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from datetime import UTC, datetime, timedelta
-from typing import TypeAlias
+from typing import Any, TypeAlias
 
 Pause: TypeAlias = timedelta | datetime
 """The duration or the end of a group's pause."""
@@ -69,8 +69,32 @@ class AbandonLease(Exception):
     __module__ = "pgq_sql"
 
 
+class StepFailed(Exception):
+    """A step has failed for good. If the handler does not catch this, the job is dead-lettered.
+
+    A step's function can raise it to fail at once, with any JSON value as `data`. The handler
+    receives the same attributes in the first run and in every replay.
+    """
+
+    __module__ = "pgq_sql"
+
+    step: str | None = None
+    """The name of the step."""
+    exception: str | None = None
+    """The name of the class of the exception that the step's function has raised."""
+
+    def __init__(self, message: str = "failed", data: Any = None) -> None:
+        super().__init__(message)
+        self.message, self.data = message, data
+
+    def __str__(self) -> str:
+        if self.step is None:
+            return super().__str__()
+        return f"step {self.step!r}: {self.exception}: {self.message}"
+
+
 class JobWaiting(BaseException):
-    """Ends a handler whose job `wait_for` or `sleep` has released. Do not catch or raise it."""
+    """Ends a handler whose job waits, or will retry a step. Do not catch or raise it."""
 
     __module__ = "pgq_sql"
 

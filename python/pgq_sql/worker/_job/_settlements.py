@@ -24,6 +24,7 @@ from ._outcomes import (
     PauseGroup,
     Retry,
     Snooze,
+    StepFailed,
     UnknownTask,
     checked_delay,
     checked_pause,
@@ -38,6 +39,10 @@ Verb: TypeAlias = Literal["ack", "retry", "dead_letter", "release", "abandon"]
 
 ACKED_WITHOUT_RESULT = "acked without result"
 NOT_COMMITTED = "the handler's ack was not committed"
+NOT_CALLED_AGAIN = (
+    "Step {} was not called again, because the handler went on after its failure in an earlier run."
+    " To handle a step's failure, pass max_attempts and catch StepFailed."
+)
 
 _REJECTIONS = {"lost": Event.RESPONSE_LOST, "gone": Event.RESPONSE_GONE}
 
@@ -146,11 +151,21 @@ def conclude(settlement: Settlement, response: str) -> str | None:
     return "lost" if response == "gone" else response
 
 
+def is_success(result: object) -> bool:
+    """Return whether a handler that has returned this value has done its work."""
+    return not (
+        isinstance(result, BaseException | type)
+        or inspect.isgenerator(result)
+        or inspect.isawaitable(result)
+    )
+
+
 def is_fatal(job: HeldJob, error: BaseException) -> bool:
     """Return whether an ordinary exception dead-letters the job, apart from `dead_letter_on`."""
     steps = job._state.steps
     repeats = steps is not None and any(error is one for one in steps.permanent)
-    return repeats or not job._state.retries
+    outside_step = isinstance(error, StepFailed) and error.step is None
+    return repeats or outside_step or not job._state.retries
 
 
 def _from_value(consumer: AnyConsumer, job: HeldJob, result: object) -> Settlement:
@@ -158,7 +173,7 @@ def _from_value(consumer: AnyConsumer, job: HeldJob, result: object) -> Settleme
         return _succeeded(job, consumer._result_for_none(job))
     if isinstance(result, BaseException):
         return _classify_safely(consumer, job, result)
-    if isinstance(result, type) or inspect.isgenerator(result) or inspect.isawaitable(result):
+    if not is_success(result):
         # The work was not done: the handler lacks a `raise` or an `await`, or is a generator.
         found = result.__name__ if isinstance(result, type) else type(result).__name__
         error = TypeError(f"the handler returned {found}, which is not a valid result")
@@ -169,7 +184,7 @@ def _from_value(consumer: AnyConsumer, job: HeldJob, result: object) -> Settleme
 def _succeeded(job: HeldJob, result: object) -> Settlement:
     claim = job._claim
     if job._state.stopped_between_steps:
-        return Settlement(job, "release")
+        return Settlement(job, "release", delay=job._state.step_delay)
     if claim.state is HELD or not (claim.is_released or claim.may_be_acked):
         text = None if result is None else encode_result(job, result)
         return Settlement(job, "ack", None, None, text, job._state.keep_done)
@@ -195,8 +210,8 @@ def _classify(consumer: AnyConsumer, job: HeldJob, error: BaseException) -> Sett
     package = _package_of(getattr(options, "handler", None))
     if is_suspended(job):
         if consists_of(error, JobWaiting):
-            return Settlement(job, "release")
-        return _failed(job, "release", error, describe(error, package))
+            return Settlement(job, "release", delay=job._state.step_delay)
+        return _failed(job, "release", error, describe(error, package), job._state.step_delay)
 
     def dead_letters(one: BaseException) -> bool:
         listed = options.dead_letter_on
@@ -245,6 +260,11 @@ def _failed(
     delay: timedelta | None = None,
 ) -> Settlement:
     text, path, _ = description
+    if job._state.steps is not None and (replayed := job._state.steps.replayed):
+        first, newline, rest = text.partition("\n")
+        text = (
+            f"{first}\n{NOT_CALLED_AGAIN.format(', '.join(map(repr, replayed[:5])))}{newline}{rest}"
+        )
     return Settlement(job, verb, text, delay, exception_class=path, failure=(error, description))
 
 

@@ -25,6 +25,13 @@ class StepFailure:
     step: str
     number: int
     error: Exception
+    branch: object = None
+    """The thread or the asyncio task that called the step."""
+    began: int = 0
+    failed: int = 0
+    """How many steps and waits had begun when this step began, and when it failed."""
+    is_handled: bool = False
+    """Whether a step or wait has begun in an `except` block for it."""
     is_needed: bool = True
     """Whether the next saved step or wait must record it."""
     is_stored: bool = False
@@ -46,6 +53,15 @@ class StepState:
     longest: float = 0.0
     """The seconds that the slowest step of this run has taken."""
     failures: list[StepFailure] = field(default_factory=list)
+    branches: list[object] = field(default_factory=list)
+    """The caller of each step and wait that has begun, as in `StepFailure.branch`."""
+    replayed: list[str] = field(default_factory=list)
+    """The steps without `max_attempts` whose recorded failures this run has raised."""
+    final_failures: int = 0
+    """How often this run has raised StepFailed."""
+    followed_failures: int = 0
+    """How many of these the database knows to be followed by another step or wait."""
+    waits_for_children: int = 0
     open_waits: dict[str, BegunWait | None] = field(default_factory=dict)
     """The waits in progress. None means that the database has not seen one in this run."""
     looking_up: set[str] = field(default_factory=set)

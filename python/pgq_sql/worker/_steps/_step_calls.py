@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import logging
 import math
 import sys
 import time
@@ -22,6 +23,7 @@ from ...errors import InvalidState, translated
 from .._job._held_job import HeldJob, context_of, lease_lost
 from .._job._sync_and_async import resolved
 from .._job._transaction import ApplicationCode, abortable_by_timeout
+from .._runtime._log import log_job
 from .._runtime._outage import UNREACHABLE, jittered
 from .._runtime._timings import TIMINGS
 from ._state import StepState
@@ -30,6 +32,8 @@ T = TypeVar("T")
 
 GIVE_UP_AFTER = 60.0
 """Seconds for which a call is repeated while it keeps losing its connection."""
+WARN_AFTER = 5.0
+"""Seconds after which a call that is still waiting for a lock or a connection is logged."""
 LOCK_TIMEOUT = 0.5
 """Seconds for which a locked job may occupy one of the connections that all steps share."""
 LOOP_ITERATIONS = 10
@@ -108,11 +112,15 @@ class StepCalls:
     async def retrying(self, attempt: Callable[[bool], Awaitable[T]]) -> T:
         """Repeat `attempt` while the lease lasts. Its argument is true if it may have committed."""
         backoff, give_up_at = TIMINGS.first_backoff, math.inf
+        warn_at = time.monotonic() + WARN_AFTER
         while True:
             try:
                 return await attempt(give_up_at != math.inf)
             except (Locked, _NoConnection) as failure:
                 error = failure.error
+                if time.monotonic() >= warn_at:
+                    warn_at = math.inf
+                    log_job(logging.WARNING, self._job, "a step or wait %s", failure.reason)
             except _Disconnected as failure:
                 error = failure.error
                 give_up_at = min(give_up_at, time.monotonic() + GIVE_UP_AFTER)
@@ -181,9 +189,15 @@ class _Repeatable(Exception):
 class Locked(_Repeatable):
     """A call has changed nothing, because another transaction has locked the job."""
 
+    reason = "waits for a transaction that has locked the job, such as one that adds its children"
+
 
 class _NoConnection(_Repeatable):
     """All connections are in use, or the server accepts no further one."""
+
+    reason = (
+        "gets no connection; a pool that handlers also use needs more connections than handlers"
+    )
 
 
 class _Disconnected(_Repeatable):

@@ -6,8 +6,10 @@ deletes it with the job. Steps cannot be deleted, so a second record withdraws t
 
 from __future__ import annotations
 
+import asyncio
 import hashlib
 import itertools
+import threading
 from collections.abc import Iterator
 from contextlib import suppress
 from enum import Enum
@@ -62,11 +64,60 @@ def uncaught(state: StepState, error: BaseException) -> list[StepFailure]:
             if isinstance(one, Retry | Snooze | DeadLetter) and one.__context__ is not None:
                 unread.append(one.__context__)
     # Task groups and `except*` wrap and split a group, so only its members keep their identity.
-    return [
+    ending = [
         failure
         for failure in state.failures
         if failure.is_stored and any(id(one) in found for one in members(failure.error))
     ]
+    return ending + _beside(state, ending)
+
+
+def _beside(state: StepState, ending: list[StepFailure]) -> list[StepFailure]:
+    """Return the other recorded failures of the concurrent steps among which `ending` have failed.
+
+    A pool begins its next step after a failure that the handler has not seen, so these records do
+    not show that it has caught them. A failure stays if the handler's own thread or task, or an
+    `except` block, has gone on to a step.
+    """
+    own = current_branch()
+    began = [one.began for one in ending if one.branch is not own]
+    if not began or len(set(state.branches) - {own}) < 2:
+        return []
+    return [
+        one
+        for one in state.failures
+        if one.is_stored
+        and one not in ending
+        and not one.is_handled
+        and one.failed >= min(began)
+        and own not in (one.branch, *state.branches[one.failed :])
+        # A task ends with an exception that it does not catch, whereas a pool's thread goes on.
+        and not (
+            isinstance(one.branch, asyncio.Task) and one.branch in state.branches[one.failed :]
+        )
+    ]
+
+
+def current_branch() -> object:
+    """Return the running asyncio task, or else the thread."""
+    with suppress(RuntimeError):
+        return asyncio.current_task() or threading.current_thread()
+    return threading.current_thread()
+
+
+def is_faithful(error: Exception, text: str) -> bool:
+    """Return whether a replay of this record raises an exception that equals `error`."""
+    try:
+        return _facts(decode(text)) == _facts(error)
+    except Exception:  # comparing the application's values may raise
+        return False
+
+
+def _facts(error: BaseException) -> tuple[object, ...]:
+    attributes = {name: value for name, value in vars(error).items() if name != "__notes__"}
+    if isinstance(error, ExceptionGroup):
+        return type(error), error.message, [_facts(one) for one in error.exceptions], attributes
+    return type(error), str(error), error.args, attributes
 
 
 def _incomplete_replays(state: StepState, error: AttributeError) -> list[BaseException]:

@@ -4,18 +4,24 @@ from __future__ import annotations
 
 import asyncio
 import inspect
+import logging
+import sys
 import time
 from collections.abc import AsyncIterator, Callable, Iterator, Sequence
 from contextlib import asynccontextmanager, contextmanager, suppress
+from datetime import timedelta
 from functools import partial
 from typing import Any, cast
 
 from ..._db import _fork
 from ...errors import InvalidArgument, InvalidState, LeaseLost, LimitExceeded, PayloadTooLarge
 from .._job._ack import require_not_waiting
+from .._job._error_text import type_name
 from .._job._held_job import HeldJob, context_of, current_work, lease_lost
+from .._job._outcomes import StepFailed
 from .._job._sync_and_async import Stopped, resolved
-from . import _step_failures
+from .._runtime._log import log_job
+from . import _step_attempts, _step_failures
 from ._state import StepFailure, StepState, Stored
 from ._step_calls import Enclosing, StepCalls, enclosing_step
 from ._step_failures import record_name
@@ -46,14 +52,19 @@ class _RunSteps(StepState):
 class Steps:
     """Runs one step. The state that outlasts it is the job's `StepState`."""
 
-    def __init__(self, job: HeldJob, *, restart_attempts: bool = False) -> None:
+    def __init__(
+        self, job: HeldJob, *, restart_attempts: bool = False, max_attempts: int | None = None
+    ) -> None:
         with _fork.lock:
             job._state.steps = job._state.steps or _RunSteps()
         self._state = cast(StepState, job._state.steps)
         self._job, self._calls = job, StepCalls(job, self._state)
         enclosing = enclosing_step.get()
         self._enclosing = enclosing if enclosing and enclosing.state is self._state else None
-        self._restart_attempts = restart_attempts
+        self._restart_attempts, self._max_attempts = restart_attempts, max_attempts
+        self._has_returned = False
+        """Whether the function has had an effect that a failure of the save does not undo."""
+        self._branch, self._began = _step_failures.current_branch(), 0
         self._caught: list[StepFailure] = []
         """The failures of other steps after which the handler has gone on to this one."""
 
@@ -64,6 +75,7 @@ class Steps:
                 text = await self._run_joined(name, fn, value, conn)
             elif text is None:
                 sent = await self._result(name, fn, value, in_transaction=False)
+                self._has_returned = True
                 text = await self._save_despite_cancellation(name, sent)
         with self._permanent(InvalidArgument):
             return value.decode(text)
@@ -102,6 +114,14 @@ class Steps:
         self._require_usable("step", name)
         if not callable(fn):
             raise TypeError(f"step {name!r}: fn must be a function, not {type(fn).__name__}")
+        if self._max_attempts is not None:
+            with self._permanent(InvalidArgument):
+                _step_attempts.check_max_attempts(name, self._max_attempts)
+            if self._in_batch():
+                raise InvalidState(
+                    f"step {name!r} cannot have max_attempts in a batch handler",
+                    hint="Its retry would end the handler for all of its jobs.",
+                )
         if self._enclosing and self._enclosing.in_transaction:
             raise InvalidState(
                 f"step {name!r} cannot run inside the transaction of step {self._enclosing.name!r}"
@@ -112,14 +132,24 @@ class Steps:
             await self._calls.pause(TURN_INTERVAL)
         try:
             self._require_usable("step", name)
-            stored = await self._stored(name, "step")
+            stored = await self._stored(name, "step", conn)
             self._replay_failure(name)
-            if stored is not None:
-                yield stored.text
-            else:
+            if stored is None:
                 await self._stop_for_shutdown(name, conn)
-                with self._observed(name):
-                    yield None
+                await self._follow_failures()
+                failure = None
+                try:
+                    with self._observed(name):
+                        yield None
+                except Exception as raised:
+                    if (failure := await self._use_attempt(name, conn, _error_of(raised))) is None:
+                        raise
+                if failure is not None:
+                    raise self._final(name, failure)
+            elif stored.kind == "failure":
+                raise self._final(name, stored.text)
+            else:
+                yield stored.text
         except BaseException:
             del state.used[name]
             raise
@@ -143,8 +173,64 @@ class Steps:
         number = _step_failures.next_number(state, name)
         if record := state.stored.get(record_name(name, number)):
             error = _step_failures.decode(record.text)
-            state.failures.append(StepFailure(name, number, error, is_needed=False, is_stored=True))
+            state.failures.append(self._failure(name, error, is_needed=False, is_stored=True))
+            state.replayed.append(name)
             raise Stopped(error) if type(error) is StopIteration and self._calls.blocking else error
+
+    def _failure(self, name: str, error: Exception, **flags: bool) -> StepFailure:
+        number, failed = _step_failures.next_number(self._state, name), len(self._state.branches)
+        return StepFailure(name, number, error, self._branch, self._began, failed, **flags)
+
+    def _counts(self, error: Exception) -> bool:
+        """Return whether an exception uses one of the step's own attempts."""
+        return isinstance(error, StepFailed) or not (
+            self._max_attempts is None
+            or self._has_returned
+            or isinstance(error, _step_attempts.NOT_FAILURES)
+            or any(error is one for one in self._state.permanent)
+        )
+
+    async def _use_attempt(self, name: str, conn: object, error: Exception) -> str | None:
+        """Record a failure that counts. Return it if it is final, and otherwise end the handler."""
+        job = self._job
+        if job.lost or not self._counts(error):
+            return None
+        with self._permanent(InvalidArgument, LimitExceeded, PayloadTooLarge):
+            outcome = await _step_attempts.record(
+                job, self._calls, name, self._max_attempts or 1, error
+            )
+        if conn is None:
+            await self._keep_in_test()
+        if isinstance(outcome, timedelta):
+            with self._state.lock:
+                job._state.step_delay = max(outcome, job._state.step_delay or outcome)
+            await self._stop_handler(name, after_others=conn is None and self._enclosing is None)
+        return outcome if isinstance(outcome, str) else None
+
+    def _final(self, name: str, text: str) -> StepFailed:
+        """Return the exception for a stored failure. The handler may repeat the call or go on."""
+        failure = _step_attempts.step_failed(name, text)
+        with self._state.lock:
+            self._state.final_failures += 1
+            self._state.permanent.append(failure)
+            assert self._state.stored is not None
+            self._state.stored[name] = Stored("failure", "failed", text, "")
+        return failure
+
+    async def _follow_failures(self) -> None:
+        """Tell the database that the handler goes on after a StepFailed, before it does so."""
+        state, (job_id, token) = self._state, self._job.key
+        if (failures := state.final_failures) <= state.followed_failures:
+            return
+        arguments: dict[str, object] = {"job_id": job_id, "token": token}
+        ((outcome,),) = await self._calls.retrying(
+            lambda _: self._calls.call(None, "begin_step", **arguments)
+        )
+        if outcome != "begun":
+            self._job.lost.set()
+            raise lease_lost(self._job, "The next step did not begin.")
+        self._job._state.step_calls += (("begin_step", arguments),)
+        state.followed_failures = max(state.followed_failures, failures)
 
     async def _stop_for_shutdown(self, name: str, conn: object) -> None:
         """End the handler before a step that the worker's shutdown might cut short."""
@@ -152,12 +238,19 @@ class Steps:
             return
         # JobWaiting would roll back an open transaction, or end the other jobs of a batch.
         if conn is None and self._enclosing is None and not self._in_batch():
-            # It would also make a task group cancel the running steps, so these end first.
-            self._state.running.discard(name)
-            while self._state.running and not self._calls.blocking and not self._job.lost:
-                await self._calls.pause(TURN_INTERVAL)
+            await self._stop_handler(name, after_others=True)
+
+    async def _stop_handler(self, name: str, *, after_others: bool) -> None:
+        """Raise JobWaiting, so that the worker releases the job."""
+        try:
+            # A task group would cancel the running steps, so these end first.
+            if after_others and not self._calls.blocking:
+                self._state.running.discard(name)
+                while self._state.running and not self._job.lost:
+                    await self._calls.pause(TURN_INTERVAL)
+        finally:
             self._job._state.stopped_between_steps = True
-            require_not_waiting(self._job)
+        require_not_waiting(self._job)
 
     @contextmanager
     def _observed(self, name: str) -> Iterator[None]:
@@ -168,11 +261,9 @@ class Steps:
         try:
             yield
         except Exception as raised:
-            error = raised.args[0] if isinstance(raised, Stopped) else raised
-            if not isinstance(error, LeaseLost):
-                state.failures.append(
-                    StepFailure(name, _step_failures.next_number(state, name), error)
-                )
+            error = _error_of(raised)
+            if not isinstance(error, LeaseLost) and not self._counts(error):
+                state.failures.append(self._failure(name, error))
             raise
         for failure in state.failures:
             failure.is_needed &= failure.step != name
@@ -312,6 +403,15 @@ class Steps:
             if one.is_needed:
                 text = _step_failures.encode(one.error)
                 await self._save_record(conn, record_name(one.step, one.number), text)
+                if not one.is_stored and not _step_failures.is_faithful(one.error, text):
+                    log_job(
+                        logging.WARNING,
+                        self._job,
+                        "a replay cannot rebuild the %s of step %r exactly; to handle the failure,"
+                        " pass max_attempts to the step and catch StepFailed",
+                        type_name(one.error),
+                        one.step,
+                    )
                 # The transaction of `conn` may roll back, so the next step records it again.
                 one.is_stored, one.is_needed = True, conn is not None
 
@@ -365,8 +465,12 @@ class Steps:
                     hint="Give each step and wait its own name. In a loop, include the index.",
                 )
             self._state.used[name] = None
+            self._state.branches.append(self._branch)
+            self._began = len(self._state.branches)
+            for failure in self._state.failures:
+                failure.is_handled |= failure.error is sys.exception()
 
-    async def _stored(self, name: str, kind: str) -> Stored | None:
+    async def _stored(self, name: str, kind: str, conn: object = None) -> Stored | None:
         """Return the step or the wait that an earlier run has stored under this name."""
         state = self._state
         while state.stored is None:
@@ -375,11 +479,12 @@ class Steps:
                 await self._calls.pause(TURN_INTERVAL)
                 continue
             try:
-                state.stored = await self._calls.retrying(lambda _: self._read(None))
+                # The handlers may hold all other connections of the client's pool.
+                state.stored = await self._calls.retrying(lambda _: self._read(conn))
             finally:
                 state.reading.release()
         stored = state.stored.get(name)
-        if stored is not None and stored.kind != kind:
+        if stored is not None and stored.kind.replace("failure", "step") != kind:
             with self._permanent(InvalidState):
                 raise InvalidState(
                     f"the name {name!r} belongs to a {stored.kind} of an earlier run"
@@ -407,6 +512,11 @@ class Steps:
                 error.args = (f"{name!r}: {error}",)
             self._state.permanent.append(error)
             raise
+
+
+def _error_of(raised: Exception) -> Exception:
+    error: Exception = raised.args[0] if isinstance(raised, Stopped) else raised
+    return error
 
 
 def check_name(argument: str, name: object) -> None:

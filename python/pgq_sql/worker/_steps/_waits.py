@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from datetime import UTC, datetime, timedelta
 from typing import Any, NamedTuple
 
@@ -10,8 +10,9 @@ from ..._db._json import dumps
 from ..._db._statements import JsonText, aware
 from ...client._internal import database_of
 from ...errors import InvalidArgument, InvalidState, LimitExceeded, PgqError, SignalTimeout
-from .._job._claim import Event
-from .._job._held_job import BegunWait, context_of, ids_and_tokens, lease_lost
+from .._job._children import acked_for_rerun
+from .._job._claim import HELD, Event
+from .._job._held_job import BegunWait, context_of, ids_and_tokens, is_suspended, lease_lost
 from .._job._outcomes import JobWaiting, checked_delay
 from .._job._progress import progress_deferred
 from ._step_calls import Locked
@@ -22,9 +23,14 @@ When = timedelta | datetime | None
 """A wait's timeout or its deadline."""
 
 
+FOR_CHILDREN = "wait for children"
+"""The name of a wait for children, without its number."""
+
+
 class _Wait(NamedTuple):
     name: str
-    signals: Sequence[str]
+    signals: Sequence[str] | None
+    """None for a wait for the job's children."""
     when: When
     is_sleep: bool = False
 
@@ -67,6 +73,31 @@ class Waits(Steps):
             raise TypeError("duration must be timedelta or datetime, not NoneType")
         await self._wait(_Wait(name, [name], when, is_sleep=True))
 
+    async def wait_for_children(self) -> int:
+        """Return the number of children once all have ended, or raise JobWaiting."""
+        with self._state.lock:
+            self._state.waits_for_children += 1
+            name = f"{FOR_CHILDREN} {self._state.waits_for_children}"
+        return int((await self._wait(_Wait(name, None, None))).text)
+
+    async def rerun_for_children(self) -> None:
+        """After the handler has returned, ack the job if it must run again for its children."""
+        job = self._job
+        if job._claim.state is not HELD or job.lost or is_suspended(job):
+            return
+
+        async def call(function: str, arguments: Mapping[str, object]) -> object:
+            return await self._calls.call(None, function, **arguments)
+
+        async def send(_: bool) -> bool:
+            if (progress := job._state.progress) is not None:
+                await call("heartbeat_many", ids_and_tokens([job]) | {"progresses": [progress]})
+            return await acked_for_rerun(job, call)
+
+        if await self._calls.retrying(send):
+            job._claim.apply(Event.SEND_ACK)
+            job._claim.apply(Event.COMMIT_ACK)
+
     async def _wait(self, wait: _Wait) -> _Ended:
         """Return how the wait has ended, or raise JobWaiting."""
         state, name = self._state, wait.name
@@ -77,7 +108,8 @@ class Waits(Steps):
             state.open_waits[name] = None
             # If an earlier run has ended this wait, it must return before another one can end.
             state.looking_up.add(name)
-            stored = await self._stored(name, "wait")
+            # The database decides each time whether the children have ended.
+            stored = None if wait.signals is None else await self._stored(name, "wait")
             state.looking_up.discard(name)
             if stored is None:
                 _check_time(wait)
@@ -85,6 +117,7 @@ class Waits(Steps):
                 wait = wait._replace(when=None)
             else:
                 return _Ended(stored.outcome, stored.signal, stored.text)
+            await self._follow_failures()
             while True:
                 # Let steps that were started together with the wait begin first. One of them may
                 # be what causes the signal.
@@ -108,7 +141,8 @@ class Waits(Steps):
         state, name = self._state, wait.name
         self._require_usable("wait", name)
         with state.lock:
-            if state.waiting or state.running or state.looking_up:
+            will_retry = self._job._state.step_delay is not None
+            if state.waiting or state.running or state.looking_up or will_retry:
                 return None
             state.waiting = True
         try:
@@ -118,6 +152,11 @@ class Waits(Steps):
             if state.has_wait_for_any is None:
                 state.has_wait_for_any = await self._calls.has_function("wait_for_any")
             others = [begun for other, begun in state.open_waits.items() if other != name]
+            if wait.signals is None:
+                # Its release would keep the other waits from beginning, so they go first.
+                later = [one for one in state.open_waits if not one.startswith(FOR_CHILDREN)]
+                is_next = all(state.open_waits[one] for one in later)
+                return await self._send(wait, beside=[]) if is_next else None
             if None not in others or not state.has_wait_for_any:
                 return await self._send(wait, beside=[one for one in others if one])
             if state.open_waits[name] is None:
@@ -197,6 +236,8 @@ class Waits(Steps):
     def _call_for(self, wait: _Wait, beside: list[BegunWait] | None) -> BegunWait:
         job_id, token = self._job.key
         arguments: dict[str, object] = {"job_id": job_id, "token": token, "name": wait.name}
+        if wait.signals is None:
+            return BegunWait(wait.name, False, "wait_for_children", arguments)
         when = wait.when
         if not self._state.has_wait_for_any and len(wait.signals) == 1:
             if isinstance(when, datetime):
@@ -214,6 +255,8 @@ class Waits(Steps):
 
     async def _call(self, call: BegunWait) -> _Ended:
         (row,) = await self._calls.call(None, call.function, **call.arguments)
+        if call.function == "wait_for_children":
+            return _Ended(row[0], "", str(row[1]))
         if call.function == "wait_for":
             return _Ended(row[0], str(call.arguments["signal"]), row[1])
         return _Ended(*row[:3])
