@@ -12097,8 +12097,8 @@ Example:
   -- t
 $comment$;
 
--- _enqueue_follow_up: enqueues the job that the option on_failure of a job describes. The caller has
--- just moved that job to dead_job or to a dead-letter queue.
+-- _enqueue_follow_up: enqueues the job that the option on_failure of a job describes. The caller
+-- has just moved that job to dead_job or to a dead-letter queue.
 --
 -- Locks:  as _producer_clock and _add_lane, for the follow-up job's queue.
 -- Raises: nothing, because a sweep dead-letters the jobs of all queues together. It warns if the

@@ -17,4 +17,13 @@ from ._options import JobOptions
 from ._registry import Tasks
 from ._task import Call, Task, TaskJob
 
-__all__ = ["Call", "Failure", "JobOptions", "Task", "TaskJob", "Tasks", "async_current_job", "current_job"]
+__all__ = [
+    "Call",
+    "Failure",
+    "JobOptions",
+    "Task",
+    "TaskJob",
+    "Tasks",
+    "async_current_job",
+    "current_job",
+]

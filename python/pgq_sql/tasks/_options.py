@@ -4,17 +4,12 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Sequence
 from datetime import timedelta
-from typing import TYPE_CHECKING, Any, TypedDict
+from typing import Any, TypedDict
 
 from .._sql_interface._options import EnqueueOptions
 from ..batches import BatchItem
 from ..errors import InvalidArgument
 from ..worker import Schedule
-
-if TYPE_CHECKING:
-    from ._task import AnyTask
-else:
-    AnyTask = Any  # `get_type_hints` needs the name, and `_task` imports this module
 
 HEADER = "task"
 
@@ -34,9 +29,6 @@ PER_ITEM = frozenset(BatchItem.__annotations__)
 
 class JobOptions(EnqueueOptions, total=False):
     """The options of `Client.enqueue` that `Tasks.task` and `Task.using` accept."""
-
-    on_failure: AnyTask | None
-    """A task that is enqueued when the job dies. It receives a `Failure` as `failure`."""
 
 
 class WorkerOptions(TypedDict, total=False):

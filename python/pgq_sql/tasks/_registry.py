@@ -191,12 +191,14 @@ class Tasks(_Registry[S]):
         *,
         timeout: timedelta | None = None,
         dead_letter_on: tuple[type[BaseException], ...] = (),
+        on_failure: Task[..., Any, Any] | None = None,
         **defaults: Unpack[JobOptions],
     ) -> Decorator:
         """Return a decorator that registers a function or a coroutine function.
 
         `name` defaults to the function's name, and `queue` to 'default'. The worker applies
         `timeout` and `dead_letter_on`; see `Consumer`. The other options apply at enqueue.
+        `on_failure` is a task that is enqueued when a job dies, with a `Failure` as `failure`.
 
         A name must be unique. Reloading a module or running a notebook's cell again replaces the
         task of the same function, and the schedules that the module or cell declared for it.
@@ -226,7 +228,7 @@ class Tasks(_Registry[S]):
             for fault in option_faults(key, defaults):
                 warn(UserWarning(fault))
             consumer = Consumer(function, timeout=timeout, dead_letter_on=dead_letter_on)
-            self._tasks[key] = Task(self, key, consumer, defaults)
+            self._tasks[key] = Task(self, key, consumer, defaults, on_failure)
             self._origins["task", key] = origin
             if known and earlier:
                 self._forget_schedules(key, earlier)

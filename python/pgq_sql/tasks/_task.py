@@ -8,7 +8,7 @@ from dataclasses import dataclass, field, fields
 from datetime import timedelta
 from functools import cache, partial, update_wrapper
 from inspect import unwrap
-from types import MethodType
+from types import EllipsisType, MethodType
 from typing import (
     TYPE_CHECKING,
     Any,
@@ -229,6 +229,7 @@ class Task(Generic[P, R, T]):
         name: str,
         consumer: Consumer[Callable[P, R]],
         defaults: Mapping[str, Any],
+        on_failure: AnyTask | None = None,
     ) -> None:
         function = consumer.handler
         _definition.check(name, function)
@@ -238,7 +239,8 @@ class Task(Generic[P, R, T]):
         self._consumer = consumer
         self._original: object = unwrap(function)
         self._defaults = merged({"queue": "default", "headers": {HEADER: name}}, checked(defaults))
-        _check_hook(defaults.get("on_failure"))
+        if on_failure is not None:
+            self._defaults["on_failure"] = _checked_hook(on_failure)
         self._overrides: dict[str, Any] = {}
         self._merged = self._defaults
         self._commits_alone = False
@@ -292,6 +294,7 @@ class Task(Generic[P, R, T]):
         conn: Joinable | AsyncJoinable | None = None,
         autocommit: bool = False,
         children: Iterable[Call] | None = None,
+        on_failure: Task[..., Any, Any] | EllipsisType | None = ...,
         **options: Unpack[JobOptions],
     ) -> Self:
         """Return a copy that enqueues with these options, and in the transaction of `conn`.
@@ -302,18 +305,20 @@ class Task(Generic[P, R, T]):
         `children` are calls of any tasks, which may have children of their own. An enqueue adds the
         whole tree atomically through this task's client, and the job runs after its children have
         finished. If there are none, it is an ordinary job.
+
+        `on_failure` replaces that of the task, and None removes it.
         """
         if autocommit and conn is not None:
             raise InvalidArgument("conn and autocommit cannot be combined")
         if "queue" in options and options.get("queue") is None:
             options["queue"] = self._defaults["queue"]
-        _check_hook(options.get("on_failure"))
         clone, joined = self.__copy__(), {}
         if autocommit or conn is not None:
             clone._commits_alone, joined = autocommit, {"conn": conn}
         if children is not None:
             clone._children = _checked_children(children)
-        clone._overrides = merged(self._overrides, checked(options), joined)
+        hook = {} if on_failure is ... else {"on_failure": _checked_hook(on_failure)}
+        clone._overrides = merged(self._overrides, checked(options), joined, hook)
         clone._merged = merged(self._defaults, clone._overrides)
         return clone
 
@@ -539,10 +544,10 @@ def _checked_children(children: Iterable[Call]) -> tuple[Call, ...]:
     return calls
 
 
-def _check_hook(hook: object) -> None:
-    """Raise an error unless the value of `on_failure` is None or a task that it can enqueue."""
+def _checked_hook(hook: object) -> AnyTask | None:
+    """Return the value of `on_failure`, which must be None or a task that it can enqueue."""
     if hook is None:
-        return
+        return None
     if not isinstance(hook, Task):
         raise TypeError(f"on_failure must be a task, not {type(hook).__name__}")
     try:
@@ -553,6 +558,7 @@ def _check_hook(hook: object) -> None:
             " and require no other argument"
         ) from None
     follow_up(hook.name, {**hook._merged, "children": hook._children or None})
+    return hook
 
 
 def _whole_tree(option: str, child: Call) -> InvalidArgument:

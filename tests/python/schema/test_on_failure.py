@@ -230,7 +230,7 @@ def test_a_worker_serves_the_queue_of_a_hook(app):
 def test_a_hook_that_cannot_work_is_rejected_at_the_definition(app):
     tasks, mark, export, _ = app
     with pytest.raises(TypeError, match="on_failure must be a task, not function"):
-        tasks.task("a", on_failure=lambda failure: None)(export.__wrapped__)
+        tasks.task("a", on_failure=lambda _: None)(export.__wrapped__)
     with pytest.raises(TypeError, match="must have a parameter named failure"):
         export.using(on_failure=export)
     with pytest.raises(InvalidArgument, match="because it has the option on_failure"):
