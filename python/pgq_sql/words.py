@@ -37,6 +37,11 @@ Retried: TypeAlias = Literal["retried", "dead", "lost", "gone"]
 
 # Outcomes of steps, waits and signals.
 Saved: TypeAlias = Literal["saved", "existing", "lost", "gone"]
+StepRetried: TypeAlias = Literal["retry", "failed", "saved", "lost", "gone"]
+Begun: TypeAlias = Literal["begun", "lost", "gone"]
+Reopened: TypeAlias = Literal["reopened", "not failed", "running", "gone"]
+WaitedForChildren: TypeAlias = Literal["ended", "waiting", "lost", "gone"]
+Rerun: TypeAlias = Literal["acked", "none", "lost", "gone"]
 Signalled: TypeAlias = Literal["delivered", "stored", "duplicate", "gone"]
 Waited: TypeAlias = Literal["signalled", "timed out", "waiting", "lost", "gone"]
 WaitedForAny: TypeAlias = Literal["signalled", "timed out", "waiting", "pending", "lost", "gone"]

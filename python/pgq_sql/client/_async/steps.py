@@ -7,8 +7,20 @@ from datetime import datetime, timedelta
 from uuid import UUID
 
 from ..._db._caller_transaction import AsyncJoinable
-from ...models import AnyWait, SavedStep, SentSignal, SignalStatus, Step, Wait, WaitState
-from ...words import Restarted, Signalled
+from ..._db._job_options import sql_arguments
+from ...models import (
+    AnyWait,
+    ChildrenWait,
+    FailedStep,
+    SavedStep,
+    SentSignal,
+    SignalStatus,
+    Step,
+    StepFailure,
+    Wait,
+    WaitState,
+)
+from ...words import Begun, Reopened, Rerun, Restarted, Signalled
 from .base import BaseClient
 
 
@@ -30,6 +42,45 @@ class Stepping(BaseClient):
         """
         row = await self._row(conn, "save_step", job_id=job_id, token=token, name=name, value=value)
         return SavedStep(*row)
+
+    async def fail_step(
+        self,
+        job_id: int,
+        token: int,
+        name: str,
+        max_attempts: int,
+        *,
+        exception_name: str | None = None,
+        message: str | None = None,
+        data: object = None,
+        error: str | None = None,
+        conn: AsyncJoinable | None = None,
+    ) -> FailedStep:
+        """Record a failed attempt of a claimed job's step. Requires schema release 0005."""
+        return FailedStep(
+            *await self._row(conn, "fail_step", **sql_arguments("fail_step", locals()))
+        )
+
+    async def begin_step(
+        self, job_id: int, token: int, *, conn: AsyncJoinable | None = None
+    ) -> Begun:
+        """Record that a job goes on after a step's final failure. Requires schema release 0005."""
+        outcome: Begun = await self._value(conn, "begin_step", job_id=job_id, token=token)
+        return outcome
+
+    async def reopen_step(
+        self, job_id: int, name: str, *, conn: AsyncJoinable | None = None
+    ) -> Reopened:
+        """Give a failed step of a live or dead job new attempts. Requires schema release 0005."""
+        outcome: Reopened = await self._value(conn, "reopen_step", job_id=job_id, name=name)
+        return outcome
+
+    async def get_step_failures(
+        self, job_id: int, *, conn: AsyncJoinable | None = None
+    ) -> list[StepFailure]:
+        """Return the steps that have used their own attempts. Requires schema release 0005."""
+        rows = await self._rows(conn, "get_step_failures", job_id=job_id)
+        return [StepFailure(*row) for row in rows]
 
     async def get_steps(self, job_id: int, *, conn: AsyncJoinable | None = None) -> list[Step]:
         """Return the steps, waits and signals of a job, oldest first.
@@ -86,6 +137,36 @@ class Stepping(BaseClient):
             options=options,
         )
         return AnyWait(*row)
+
+    async def wait_for_children(
+        self,
+        job_id: int,
+        token: int,
+        name: str = "wait for children 1",
+        *,
+        conn: AsyncJoinable | None = None,
+    ) -> ChildrenWait:
+        """Return the number of a claimed job's children, or release it until all have ended.
+
+        The call does not block. Requires schema release 0005.
+        """
+        row = await self._row(conn, "wait_for_children", job_id=job_id, token=token, name=name)
+        return ChildrenWait(*row)
+
+    async def rerun_for_children(
+        self,
+        job_id: int,
+        token: int,
+        known: int = 0,
+        seen: Sequence[int] = (),
+        *,
+        conn: AsyncJoinable | None = None,
+    ) -> Rerun:
+        """Ack a job that has new children, so that it runs again. Requires schema release 0005."""
+        outcome: Rerun = await self._value(
+            conn, "rerun_for_children", job_id=job_id, token=token, known=known, seen=seen
+        )
+        return outcome
 
     async def restart_attempts(
         self, job_id: int, token: int, *, conn: AsyncJoinable | None = None

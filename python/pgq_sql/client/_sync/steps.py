@@ -7,8 +7,20 @@ from datetime import datetime, timedelta
 from uuid import UUID
 
 from ..._db._caller_transaction import Joinable
-from ...models import AnyWait, SavedStep, SentSignal, SignalStatus, Step, Wait, WaitState
-from ...words import Restarted, Signalled
+from ..._db._job_options import sql_arguments
+from ...models import (
+    AnyWait,
+    ChildrenWait,
+    FailedStep,
+    SavedStep,
+    SentSignal,
+    SignalStatus,
+    Step,
+    StepFailure,
+    Wait,
+    WaitState,
+)
+from ...words import Begun, Reopened, Rerun, Restarted, Signalled
 from .base import BaseClient
 
 
@@ -30,6 +42,37 @@ class Stepping(BaseClient):
         """
         row = self._row(conn, "save_step", job_id=job_id, token=token, name=name, value=value)
         return SavedStep(*row)
+
+    def fail_step(
+        self,
+        job_id: int,
+        token: int,
+        name: str,
+        max_attempts: int,
+        *,
+        exception_name: str | None = None,
+        message: str | None = None,
+        data: object = None,
+        error: str | None = None,
+        conn: Joinable | None = None,
+    ) -> FailedStep:
+        """Record a failed attempt of a claimed job's step. Requires schema release 0005."""
+        return FailedStep(*self._row(conn, "fail_step", **sql_arguments("fail_step", locals())))
+
+    def begin_step(self, job_id: int, token: int, *, conn: Joinable | None = None) -> Begun:
+        """Record that a job goes on after a step's final failure. Requires schema release 0005."""
+        outcome: Begun = self._value(conn, "begin_step", job_id=job_id, token=token)
+        return outcome
+
+    def reopen_step(self, job_id: int, name: str, *, conn: Joinable | None = None) -> Reopened:
+        """Give a failed step of a live or dead job new attempts. Requires schema release 0005."""
+        outcome: Reopened = self._value(conn, "reopen_step", job_id=job_id, name=name)
+        return outcome
+
+    def get_step_failures(self, job_id: int, *, conn: Joinable | None = None) -> list[StepFailure]:
+        """Return the steps that have used their own attempts. Requires schema release 0005."""
+        rows = self._rows(conn, "get_step_failures", job_id=job_id)
+        return [StepFailure(*row) for row in rows]
 
     def get_steps(self, job_id: int, *, conn: Joinable | None = None) -> list[Step]:
         """Return the steps, waits and signals of a job, oldest first.
@@ -86,6 +129,36 @@ class Stepping(BaseClient):
             options=options,
         )
         return AnyWait(*row)
+
+    def wait_for_children(
+        self,
+        job_id: int,
+        token: int,
+        name: str = "wait for children 1",
+        *,
+        conn: Joinable | None = None,
+    ) -> ChildrenWait:
+        """Return the number of a claimed job's children, or release it until all have ended.
+
+        The call does not block. Requires schema release 0005.
+        """
+        row = self._row(conn, "wait_for_children", job_id=job_id, token=token, name=name)
+        return ChildrenWait(*row)
+
+    def rerun_for_children(
+        self,
+        job_id: int,
+        token: int,
+        known: int = 0,
+        seen: Sequence[int] = (),
+        *,
+        conn: Joinable | None = None,
+    ) -> Rerun:
+        """Ack a job that has new children, so that it runs again. Requires schema release 0005."""
+        outcome: Rerun = self._value(
+            conn, "rerun_for_children", job_id=job_id, token=token, known=known, seen=seen
+        )
+        return outcome
 
     def restart_attempts(
         self, job_id: int, token: int, *, conn: Joinable | None = None
