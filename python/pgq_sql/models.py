@@ -7,7 +7,19 @@ from datetime import datetime, timedelta
 from typing import Any
 
 from ._sql_interface._action_outcomes import ACTION_OUTCOMES
-from .words import Ended, Extended, Made, Saved, Severity, Signalled, State, Waited, WaitedForAny
+from .words import (
+    Ended,
+    Extended,
+    Made,
+    Saved,
+    Severity,
+    Signalled,
+    State,
+    StepRetried,
+    Waited,
+    WaitedForAny,
+    WaitedForChildren,
+)
 
 
 @dataclass(frozen=True, slots=True)
@@ -107,6 +119,42 @@ class SavedStep:
 
 
 @dataclass(frozen=True, slots=True)
+class FailedStep:
+    """The result of `fail_step`. After the outcome 'retry', release the job with `delay`."""
+
+    outcome: StepRetried
+    attempts: int | None
+    delay: timedelta | None
+    failure: dict[str, Any] | None
+    """After the outcome 'failed', the stored `exception`, `message` and `data`."""
+
+
+@dataclass(frozen=True, slots=True)
+class StepFailure:
+    """A step that has used some of its own attempts, and its last failure."""
+
+    name: str
+    outcome: str
+    """retrying, failed, or saved if a later attempt has succeeded."""
+    attempts: int
+    max_attempts: int
+    followed: bool
+    """Whether a step or wait began after the final failure, so that a redrive keeps it."""
+    exception: str | None
+    message: str | None
+    data: Any
+    failed_at: datetime
+
+
+@dataclass(frozen=True, slots=True)
+class ChildrenWait:
+    """The result of `wait_for_children`. After 'waiting', the caller no longer holds the job."""
+
+    outcome: WaitedForChildren
+    children: int | None
+
+
+@dataclass(frozen=True, slots=True)
 class Wait:
     """The result of `wait_for`. After the outcome 'waiting', the caller no longer holds the job."""
 
@@ -159,7 +207,7 @@ class WaitState:
 
 @dataclass(frozen=True, slots=True)
 class Step:
-    """A "step", "wait" or "signal" of a job, as `kind` says."""
+    """A "step", "wait" or "signal" of a job, or the final "failure" of a step, as `kind` says."""
 
     kind: str
     name: str

@@ -195,7 +195,8 @@ Arguments:
   dedup_for: How long the key is held. Null holds it for the life of the job.
   dedup_max_wait: With `debounce`, the longest wait after the first call. Null means no limit.
   parent_id: A live job that runs after its children have ended. A running job may add children, and
-    then runs again after them. If they all end before its ack, the job ends with a warning.
+    then runs again after them. If they all end before its ack, the job ends with a warning, so
+    prefer `wait_for_children`.
   depends_on: Up to 1000 live jobs that must finish first.
   on_dead: What happens to this job if a child or dependency dies or is cancelled: `run`, `cancel`
     or `hold`. Null means `run` for children and `cancel` for dependencies.

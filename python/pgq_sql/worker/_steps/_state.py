@@ -19,7 +19,7 @@ class Stored(NamedTuple):
 
 
 @dataclass(slots=True, eq=False)
-class StepFailure:
+class RaisedError:
     """An exception that a step has raised in this run."""
 
     step: str
@@ -52,9 +52,9 @@ class StepState:
     """Whether this run has sent the result of a step."""
     longest: float = 0.0
     """The seconds that the slowest step of this run has taken."""
-    failures: list[StepFailure] = field(default_factory=list)
+    failures: list[RaisedError] = field(default_factory=list)
     branches: list[object] = field(default_factory=list)
-    """The caller of each step and wait that has begun, as in `StepFailure.branch`."""
+    """The caller of each step and wait that has begun, as in `RaisedError.branch`."""
     replayed: list[str] = field(default_factory=list)
     """The steps without `max_attempts` whose recorded failures this run has raised."""
     final_failures: int = 0

@@ -18,7 +18,7 @@ from typing import Any, TypeVar
 
 from ..._db import _json
 from .._job._outcomes import DeadLetter, Retry, Snooze, members
-from ._state import StepFailure, StepState
+from ._state import RaisedError, StepState
 
 T = TypeVar("T")
 
@@ -45,7 +45,7 @@ def next_number(state: StepState, step: str) -> int:
     return next(n for n in later if record_name(step, n, withdrawn=True) not in state.stored)
 
 
-def uncaught(state: StepState, error: BaseException) -> list[StepFailure]:
+def uncaught(state: StepState, error: BaseException) -> list[RaisedError]:
     """Return the recorded failures that have ended the handler, whose steps must be retried.
 
     An unrelated error in an `except` block does not count, because its branch may have had effects.
@@ -72,7 +72,7 @@ def uncaught(state: StepState, error: BaseException) -> list[StepFailure]:
     return ending + _beside(state, ending)
 
 
-def _beside(state: StepState, ending: list[StepFailure]) -> list[StepFailure]:
+def _beside(state: StepState, ending: list[RaisedError]) -> list[RaisedError]:
     """Return the other recorded failures of the concurrent steps among which `ending` have failed.
 
     A pool begins its next step after a failure that the handler has not seen, so these records do

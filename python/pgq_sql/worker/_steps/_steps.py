@@ -22,7 +22,7 @@ from .._job._outcomes import StepFailed
 from .._job._sync_and_async import Stopped, resolved
 from .._runtime._log import log_job
 from . import _step_attempts, _step_failures
-from ._state import StepFailure, StepState, Stored
+from ._state import RaisedError, StepState, Stored
 from ._step_calls import Enclosing, StepCalls, enclosing_step
 from ._step_failures import record_name
 from ._step_values import StepValue
@@ -65,7 +65,7 @@ class Steps:
         self._has_returned = False
         """Whether the function has had an effect that a failure of the save does not undo."""
         self._branch, self._began = _step_failures.current_branch(), 0
-        self._caught: list[StepFailure] = []
+        self._caught: list[RaisedError] = []
         """The failures of other steps after which the handler has gone on to this one."""
 
     async def step(self, name: str, fn: Callable[[], Any], annotation: object, conn: object) -> Any:
@@ -177,9 +177,9 @@ class Steps:
             state.replayed.append(name)
             raise Stopped(error) if type(error) is StopIteration and self._calls.blocking else error
 
-    def _failure(self, name: str, error: Exception, **flags: bool) -> StepFailure:
+    def _failure(self, name: str, error: Exception, **flags: bool) -> RaisedError:
         number, failed = _step_failures.next_number(self._state, name), len(self._state.branches)
-        return StepFailure(name, number, error, self._branch, self._began, failed, **flags)
+        return RaisedError(name, number, error, self._branch, self._began, failed, **flags)
 
     def _counts(self, error: Exception) -> bool:
         """Return whether an exception uses one of the step's own attempts."""
@@ -398,7 +398,7 @@ class Steps:
             self._job._state.restarted_attempts = True
         return stored, outcome == "saved"
 
-    async def _record_failures(self, conn: object, failures: Sequence[StepFailure]) -> None:
+    async def _record_failures(self, conn: object, failures: Sequence[RaisedError]) -> None:
         for one in failures:
             if one.is_needed:
                 text = _step_failures.encode(one.error)
