@@ -16161,8 +16161,8 @@ Example:
   -- acked
 $comment$;
 
--- rerun_for_children: ends a run that has not seen all of its new children end, so that the job runs
--- again after them.
+-- rerun_for_children: ends a run that has not seen all of its new children end, so that the job
+-- runs again after them.
 --
 -- Locks:  the job's row FOR UPDATE; as _reinsert_parents.
 -- Raises: 22023 for a null argument.
@@ -16214,8 +16214,8 @@ Acks a run that has added children, so that the job runs again even if they have
 Call it before `ack` in a handler that uses the column `children` of its claim to tell its runs
 apart. New handlers should use `wait_for_children` instead.
 
-Returns `acked`, `none` if the job has no such child and still needs its `ack`, or `lost` or `gone` as
-in `ack`.
+Returns `acked`, `none` if the job has no such child and still needs its `ack`, or `lost` or `gone`
+as in `ack`.
 
 Arguments:
   job_id: The job, as `claim` returned it.
@@ -19432,8 +19432,8 @@ $comment$;
 
 -- fail_step: records a failed attempt of a step, and returns whether the step has another.
 --
--- Locks:  the job's row FOR NO KEY UPDATE; the step's row of step_failure, for which it can wait for
---         a sweep; as _record_errors.
+-- Locks:  the job's row FOR NO KEY UPDATE; the step's row of step_failure, for which it can wait
+--         for a sweep; as _record_errors.
 -- Raises: 22023; JQ004 if the name is that of a wait; JQ007 for too much data; JQ008.
 -- Notes:  The job's lock orders the failures of concurrent steps. It does not conflict with the
 --         lock of a step that an open transaction has saved.
@@ -19620,8 +19620,8 @@ $$;
 comment on function get_step_failures is $comment$
 Returns the steps of a job for which `fail_step` has recorded a failure, oldest failure first.
 
-`outcome` is `retrying`, `failed`, or `saved` if a later attempt has succeeded. `followed` says that a
-step or wait began after the step had failed for good, so that a redrive keeps the failure. The
+`outcome` is `retrying`, `failed`, or `saved` if a later attempt has succeeded. `followed` says that
+a step or wait began after the step had failed for good, so that a redrive keeps the failure. The
 last four columns describe the last failed attempt.
 
 Arguments:

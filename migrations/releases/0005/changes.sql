@@ -3964,8 +3964,8 @@ $$;
 comment on function get_step_failures is $comment$
 Returns the steps of a job for which `fail_step` has recorded a failure, oldest failure first.
 
-`outcome` is `retrying`, `failed`, or `saved` if a later attempt has succeeded. `followed` says that a
-step or wait began after the step had failed for good, so that a redrive keeps the failure. The
+`outcome` is `retrying`, `failed`, or `saved` if a later attempt has succeeded. `followed` says that
+a step or wait began after the step had failed for good, so that a redrive keeps the failure. The
 last four columns describe the last failed attempt.
 
 Arguments:
@@ -4199,8 +4199,8 @@ Acks a run that has added children, so that the job runs again even if they have
 Call it before `ack` in a handler that uses the column `children` of its claim to tell its runs
 apart. New handlers should use `wait_for_children` instead.
 
-Returns `acked`, `none` if the job has no such child and still needs its `ack`, or `lost` or `gone` as
-in `ack`.
+Returns `acked`, `none` if the job has no such child and still needs its `ack`, or `lost` or `gone`
+as in `ack`.
 
 Arguments:
   job_id: The job, as `claim` returned it.

@@ -1,5 +1,5 @@
--- rerun_for_children: ends a run that has not seen all of its new children end, so that the job runs
--- again after them.
+-- rerun_for_children: ends a run that has not seen all of its new children end, so that the job
+-- runs again after them.
 --
 -- Locks:  the job's row FOR UPDATE; as _reinsert_parents.
 -- Raises: 22023 for a null argument.
@@ -51,8 +51,8 @@ Acks a run that has added children, so that the job runs again even if they have
 Call it before `ack` in a handler that uses the column `children` of its claim to tell its runs
 apart. New handlers should use `wait_for_children` instead.
 
-Returns `acked`, `none` if the job has no such child and still needs its `ack`, or `lost` or `gone` as
-in `ack`.
+Returns `acked`, `none` if the job has no such child and still needs its `ack`, or `lost` or `gone`
+as in `ack`.
 
 Arguments:
   job_id: The job, as `claim` returned it.

@@ -1,7 +1,7 @@
 -- fail_step: records a failed attempt of a step, and returns whether the step has another.
 --
--- Locks:  the job's row FOR NO KEY UPDATE; the step's row of step_failure, for which it can wait for
---         a sweep; as _record_errors.
+-- Locks:  the job's row FOR NO KEY UPDATE; the step's row of step_failure, for which it can wait
+--         for a sweep; as _record_errors.
 -- Raises: 22023; JQ004 if the name is that of a wait; JQ007 for too much data; JQ008.
 -- Notes:  The job's lock orders the failures of concurrent steps. It does not conflict with the
 --         lock of a step that an open transaction has saved.

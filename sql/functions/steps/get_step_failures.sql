@@ -47,8 +47,8 @@ $$;
 comment on function get_step_failures is $comment$
 Returns the steps of a job for which `fail_step` has recorded a failure, oldest failure first.
 
-`outcome` is `retrying`, `failed`, or `saved` if a later attempt has succeeded. `followed` says that a
-step or wait began after the step had failed for good, so that a redrive keeps the failure. The
+`outcome` is `retrying`, `failed`, or `saved` if a later attempt has succeeded. `followed` says that
+a step or wait began after the step had failed for good, so that a redrive keeps the failure. The
 last four columns describe the last failed attempt.
 
 Arguments:

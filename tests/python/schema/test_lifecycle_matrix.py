@@ -15,6 +15,7 @@ OTHER_FUNCTIONS = {
     "add jobs as enqueue does": "enqueue_many enqueue_tree publish enqueue_outbox deliver_outbox"
     " run_schedule",
     "repeat an operation for a tree or group": "pause_children resume_children heartbeat_many",
+    "reinsert a parent as its ack does": "wait_for_children rerun_for_children",
     "are called by features": "create_queue promote heartbeat unblock_group discard_dead",
     "change no job": "alter_queue pause_queue resume_queue subscribe unsubscribe schedule"
     " set_remote_subscriptions declare_schedules unschedule pause_schedule resume_schedule"

@@ -1,0 +1,72 @@
+"""The saga of the guide to steps ships or refunds each order, wherever its worker crashes."""
+
+from datetime import timedelta
+from types import SimpleNamespace
+
+import pytest
+
+from pgq_sql import AbandonLease, RunningJob
+from pgq_sql.tasks import Tasks, current_job
+from pgq_sql.testing import drain
+from support.pages import code
+
+POINTS = ("before", "after effect", "after save")
+
+
+@pytest.mark.parametrize("outage", [0, 2, 3])
+@pytest.mark.parametrize("point", POINTS)
+@pytest.mark.parametrize("step", ["charge", "ship", "refund"])
+def test_an_order_is_never_both_refunded_and_shipped(
+    client, conn, monkeypatch, step, point, outage
+):
+    effects, failures, crashes, run_step = [], [], [], RunningJob.step
+
+    def crash_at(name, now):
+        if (name, now) == (step, point) and not crashes:
+            crashes.append(now)
+            raise AbandonLease
+
+    def crashing_step(job, name, fn, **options):
+        crash_at(name, "before")
+        try:
+            return run_step(job, name, fn, **options)
+        finally:
+            crash_at(name, "after save")
+
+    def effect(name):
+        def call(*_):
+            if name == "ship" and len(failures) < outage:
+                failures.append(name)
+                raise ConnectionError
+            effects.append(name)
+            crash_at(name, "after effect")
+
+        return call
+
+    monkeypatch.setattr(RunningJob, "step", crashing_step)
+    client.create_queue("orders", retry_delay=timedelta(0))
+    app = {
+        "tasks": Tasks(client),
+        "current_job": current_job,
+        "payments": SimpleNamespace(charge=effect("charge"), refund=effect("refund")),
+        "warehouse": SimpleNamespace(ship=effect("ship")),
+    }
+    source = code("docs/howto/steps.md", "python")
+    exec(
+        source[source.index("from pgq_sql import StepFailed") :].split("        raise\n")[0]
+        + "        raise\n",
+        app,
+    )
+    job = app["sell_or_refund"].enqueue(7)
+    for _ in range(3):
+        drain(client, app["tasks"])
+        conn.execute("update pgq_sql.job set lease_until = now() where lease_until is not null")
+        client.sweep()
+        client.promote(job.job_id)
+        client.redrive(queue="orders")
+    drain(client, app["tasks"])
+
+    last = "refund" if outage == 3 else "ship"
+    assert list(dict.fromkeys(effects)) == ["charge", last]
+    assert len(effects) == 2 + (crashes == ["after effect"])
+    assert job.status() == ("dead" if last == "refund" else None)
