@@ -11,6 +11,7 @@ from collections.abc import Awaitable, Callable, Sequence
 from functools import partial
 from typing import Any
 
+from ...client._waiting import end_observer
 from ...models import Unreadable
 from ._consumers import AnyConsumer, BatchConsumer
 from ._held_job import HeldJob, current_work
@@ -99,6 +100,8 @@ def _handler_call(
     """
     work = batch_of(jobs) if isinstance(consumer, BatchConsumer) else jobs[0]
     current_work.set(work)
+    if work is jobs[0]:  # the handler may wait for a child before it reads `job.children`
+        end_observer.set(jobs[0]._state.saw_end)
     run = _run_blocking_handler if isinstance(jobs[0], RunningJob) else _run_async_handler
     return partial(run, consumer.handler, jobs), work
 
