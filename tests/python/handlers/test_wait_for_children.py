@@ -1,0 +1,222 @@
+"""A handler gets its children's results once, whether they end early or late."""
+
+import asyncio
+from functools import partial
+
+import psycopg
+import pytest
+
+from pgq_sql import Client, testing
+from pgq_sql.tasks import Tasks, current_job
+from support.worker.handlers import (
+    HOUR,
+    connect,
+    every_runner,
+    in_runners,
+    note,
+    notes,
+    outcomes,
+    own_transaction,
+    resolved,
+    transaction,
+    without_children,
+)
+
+
+@pytest.fixture(autouse=True)
+def parts(client):
+    client.create_queue("parts", keep_done=HOUR)
+
+
+def add(job, payloads):
+    with Client() as client:
+        return [one.job_id for one in client.enqueue_many("parts", payloads, parent_id=job.job_id)]
+
+
+def finish_parts(count=100):
+    with Client() as client:
+        for child in client.claim("parts", "test", count):
+            client.ack(child.job_id, child.token, result=child.payload * 10)
+
+
+async def stages(job):
+    note(job.job_id, "run")
+    found = []
+    for number, payloads in enumerate(job.payload):
+        await resolved(job.step(f"add {number}", partial(add, job, payloads)))
+        found.append([child.result for child in await resolved(job.wait_for_children())])
+    return found
+
+
+@without_children
+def test_without_children_the_wait_returns_at_once(mode, client):
+    job_id = client.enqueue("q", [[]]).job_id
+    assert outcomes(mode.run(client, stages)) == {"acked": 1}
+    assert client.wait(job_id, 0) == [[]]
+
+
+@every_runner
+def test_each_stage_gets_the_children_that_it_has_waited_for(mode, client, conn):
+    job_id = client.enqueue("q", [[1, 2], [3]]).job_id
+    for expected in ("released", "released", "acked"):
+        assert outcomes(mode.run(client, stages)) == {expected: 1}
+        finish_parts()
+    assert (client.wait(job_id, 0), notes(conn, job_id)) == ([[10, 20], [10, 20, 30]], ["run"] * 3)
+
+
+@in_runners("threads")
+def test_the_job_waits_for_its_last_child(mode, client):
+    job_id = client.enqueue("q", [[1, 2]]).job_id
+    mode.run(client, stages)
+    finish_parts(1)
+    assert outcomes(mode.run(client, stages)) == {}
+    assert [one.outcome for one in client.child_results(job_id)] == ["acked", None]
+
+
+async def early_children(job):
+    assert job.children is None
+    await resolved(job.step("add", partial(add, job, [1])))
+    finish_parts()
+    return [child.result for child in await resolved(job.wait_for_children())]
+
+
+@without_children
+def test_children_that_have_ended_cause_no_further_run(mode, client):
+    job_id = client.enqueue("q").job_id
+    assert outcomes(mode.run(client, early_children)) == {"acked": 1}
+    assert client.wait(job_id, 0) == [10]
+
+
+async def beside_others(job):
+    await job.step("add", partial(add, job, [1]))
+    mail = job.step("mail", partial(note, job.job_id, "mail"))
+    calls = [job.wait_for_children(), job.wait_for("go"), mail]
+    if job.payload == "task group":
+        async with asyncio.TaskGroup() as group:
+            calls = [group.create_task(one) for one in calls]
+    children, signal, _ = await asyncio.gather(*calls)
+    return [children[0].result, signal]
+
+
+@in_runners("loop")
+@pytest.mark.parametrize("how", ["gather", "task group"])
+@pytest.mark.parametrize("order", [1, -1], ids=["children first", "signal first"])
+def test_the_wait_runs_beside_a_step_and_another_wait(mode, client, conn, how, order):
+    job_id = client.enqueue("q", how).job_id
+    for event in [finish_parts, partial(client.signal, job_id, "go", "yes")][::order]:
+        mode.run(client, beside_others)
+        event()
+    assert outcomes(mode.run(client, beside_others)) == {"acked": 1}
+    assert (client.wait(job_id, 0), notes(conn, job_id)) == ([10, "yes"], ["mail"])
+
+
+@in_runners("threads")
+def test_children_from_a_step_with_conn(mode, client):
+    def handle(job):
+        with connect() as own, own.transaction():
+            enqueue = partial(client.enqueue, "parts", 1, parent_id=job.job_id, conn=own)
+            job.step("add", lambda: enqueue().job_id, conn=own)
+        return [child.result for child in job.wait_for_children()]
+
+    job_id = client.enqueue("q").job_id
+    assert outcomes(mode.run(client, handle)) == {"released": 1}
+    finish_parts()
+    assert (outcomes(mode.run(client, handle)), client.wait(job_id, 0)) == ({"acked": 1}, [10])
+
+
+@pytest.mark.parametrize("form", ["wait", "attribute"])
+def test_a_drain_in_a_transaction_runs_the_children(client, database, form):
+    found = []
+
+    def enqueue(job, conn):
+        client.enqueue_many("parts", [1, 2], parent_id=job.job_id, conn=conn)
+
+    def handle(job):
+        job.transactional_step("add", partial(enqueue, job))
+        if form == "wait":
+            found.append([child.result for child in job.wait_for_children()])
+        elif job.children is not None:
+            found.append([child.result for child in job.child_results()])
+
+    with psycopg.connect(database) as own, own.transaction(force_rollback=True):
+        client.enqueue("q", conn=own)
+        handlers = {"q": handle, "parts": lambda job: job.payload * 10}
+        assert len(testing.drain(client, handlers, conn=own, reraise=True).runs) == 4
+    assert found == [[10, 20]]
+
+
+# The form with job.children
+
+
+async def two_parts(job):
+    if job.children is not None:
+        return [child.result for child in await resolved(job.child_results())]
+    await resolved(job.step("add", partial(add, job, [1, 2])))
+    finish_parts()
+    if job.payload == "transaction":
+        async with transaction(job):
+            pass
+    elif job.payload == "ack":
+        async with own_transaction(job) as conn:
+            await resolved(job.ack(conn=conn))
+    return None
+
+
+@every_runner
+def test_the_second_part_runs_although_the_children_end_before_the_ack(mode, client):
+    jobs = [client.enqueue("q", how).job_id for how in ("return", "transaction", "ack")]
+    mode.run(client, two_parts)
+    assert [client.wait(job_id, 0) for job_id in jobs] == [[10, 20]] * 3
+
+
+COUNTED_AS_LOST = pytest.mark.xfail(strict=True, reason="the worker counts this ack as lost")
+
+
+@in_runners("threads")
+@pytest.mark.parametrize(
+    "how", ["return", "transaction", pytest.param("ack", marks=COUNTED_AS_LOST)]
+)
+def test_both_parts_count_as_acked(mode, client, how):
+    client.enqueue("q", how)
+    assert outcomes(mode.run(client, two_parts)) == {"acked": 2}
+
+
+async def runs_once(job):
+    note(job.job_id, "run")
+    if job.payload == "repr":
+        assert "children=None" in repr(job)
+    elif job.payload != "wait, then read" and job.children:
+        return
+    (child_id,) = await resolved(job.step("add", partial(add, job, [1])))
+    finish_parts()
+    if job.payload == "child_results":
+        await resolved(job.child_results())
+    elif job.payload != "repr":
+        with Client() as client:
+            note(job.job_id, f"{client.wait(child_id, 0)} {job.children}")
+
+
+@without_children
+def test_a_handler_that_expects_no_second_part_runs_once(mode, client, conn):
+    kinds = ("repr", "child_results", "wait", "wait, then read")
+    jobs = {how: client.enqueue("q", how).job_id for how in kinds}
+    mode.run(client, runs_once)
+    runs = {how: notes(conn, job_id).count("run") for how, job_id in jobs.items()}
+    assert runs == dict.fromkeys(kinds, 1)
+
+
+def test_a_task_that_waits_for_the_result_of_its_child_runs_once(client):
+    tasks, runs = Tasks(client), []
+
+    @tasks.task(queue="parts", name="square")
+    def square(n: int) -> int:
+        return n * n
+
+    @tasks.task(queue="q", name="parent")
+    def parent() -> int:
+        runs.append(current_job().children)
+        return square.using(parent_id=current_job().job_id).enqueue(3).result(timeout=30)
+
+    job = parent.enqueue()
+    tasks.worker(concurrency=2).run(until_idle=True)
+    assert (job.result(timeout=0), runs) == (9, [None])
