@@ -48,6 +48,8 @@ jobs --count
 job RETRIED
 job UNREADABLE
 job STEPPED
+job FAILED_STEP
+reopen FAILED_STEP ship
 signal READY paid
 wait DONE
 create new
@@ -132,6 +134,9 @@ NEW_JOBS = {
     "DONE": """select c.job_id from enqueue('scratch', priority => 9) e,
         claim('scratch', e.outcome) c, ack(c.job_id, c.token, '1')""",
     "STEPPED": "select job_id from enqueue('scratch'), signal(job_id, 'paid')",
+    "FAILED_STEP": """select c.job_id from enqueue('scratch', priority => 9) e,
+        claim('scratch', e.outcome) c, fail_step(c.job_id, c.token, 'ship', 1) f,
+        dead_letter(c.job_id, c.token, f.outcome)""",
     "RETRIED": """select c.job_id from enqueue('scratch', priority => 9) e,
         claim('scratch', e.outcome) c, retry(c.job_id, c.token, 'failed', '1 hour')""",
 }

@@ -37,7 +37,7 @@ COMMANDS = {
         ("Jobs", "signals", "signal"),
         ("Jobs", "control", "cancel promote reschedule suspend resume-jobs release-key"),
         ("Dead and done jobs", "listing", "dead"),
-        ("Dead and done jobs", "dead", "redrive discard"),
+        ("Dead and done jobs", "dead", "redrive reopen discard"),
         ("Dead and done jobs", "control", "dead-letter restore discard-done"),
         ("Queues", "settings", "queues create alter"),
         ("Queues", "queues", "pause resume purge drop sweep"),

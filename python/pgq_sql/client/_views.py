@@ -15,6 +15,9 @@ _DISTANT = timedelta(days=50 * 365)
 SLEEP_OUTCOMES = {"waiting": "sleeping", "timed out": "ended", "signalled": "ended by a signal"}
 """How the outcome of a wait is shown if the wait is a sleep."""
 
+AFTER_REDRIVE = {True: "a redrive replays the failure", False: "a redrive gives it new attempts"}
+"""What happens to a step that has failed for good, by the column `followed`."""
+
 
 def all_stats(client: Client) -> list[QueueState]:
     """Return the statistics of all queues from a single statement."""

@@ -6,7 +6,7 @@ from starlette.routing import Mount, Route
 
 from ._forms._endpoint import Action
 from ._groups import _group_actions, _groups
-from ._jobs import _changes, _jobs, _new_jobs, _signals, _substates
+from ._jobs import _changes, _jobs, _new_jobs, _signals, _steps, _substates
 from ._queues import _monitor, _settings, _tasks
 from ._static import Static
 
@@ -72,6 +72,7 @@ ACTIONS = [
     ),
     Action("copy job", "/jobs/{job_id}/copy", "enqueue", _new_jobs.copy, _new_jobs.ask_copy),
     Action("signal job", "/jobs/{job_id}/signal", "signal", _signals.send, _signals.ask),
+    Action("reopen step", "/jobs/{job_id}/reopen", "reopen_step", _steps.reopen, _steps.ask_reopen),
     Action(
         "cancel tree",
         "/jobs/{job_id}/cancel-tree",

@@ -63,6 +63,19 @@ def test_dashboard_shows_a_wait_and_sends_its_signal(web, client, cluster):
     assert [step.value for step in client.get_steps(job_id)] == [None, 7]
 
 
+def test_a_failed_step_is_shown_and_reopened(web, client, cluster):
+    job_id = client.enqueue("q1").job_id
+    with Client(cluster.shards[1]) as shard:
+        (job,) = shard.claim("q1", "w")
+        shard.fail_step(job_id, job.token, "ship", 1)
+        shard.release(job_id, job.token)
+    assert "1 of 1 attempts failed" in web.get(f"/jobs/{job_id}").text
+    assert "1 of 1 attempts failed" in pgq(cluster.dsn, "job", str(job_id)).out
+    form = {"csrf_token": web.cookies["pgq_csrf"]}
+    assert "was reopened" in web.post(f"/jobs/{job_id}/reopen?name=ship", data=form).text
+    assert client.get_step_failures(job_id) == []
+
+
 def test_dashboard_lists_the_newest_jobs_of_all_shards_first(web, client):
     ids = []
     for queue in ("q2", "q0", "q1", "q0"):

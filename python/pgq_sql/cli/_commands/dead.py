@@ -18,7 +18,7 @@ from .._operations import compatibility, skipped
 from .._operations.changes import change_matching
 from .._output.messages import note_dead_letters, progress
 from .._output.tables import Table
-from .._output.values import pluralize
+from .._output.values import escape, pluralize
 
 Item = TypeVar("Item", Outcome, Letter)
 
@@ -217,3 +217,22 @@ def unblock(
     unblocked = f"group unblocked, skipping {pluralize(count, 'dead job')}"
     text = unblocked if count else "the group is not blocked"
     return Result({"queue": queue, "group_key": group, "unblocked": count}, text, failed=not count)
+
+
+@command("admin")
+def reopen(
+    ctx: Invocation,
+    job_id: Annotated[int, id_argument("Job id.")],
+    name: Annotated[str, typer.Argument(metavar="NAME", help="Step name.")],
+) -> Result:
+    """Give a failed step new attempts.
+
+    The job calls the step in its next run, so redrive a dead job afterwards. Exit with 1 if the
+    step has not failed, or if the job is running or is neither live nor dead.
+    """
+    outcome = ctx.client.reopen_step(job_id, name)
+    return Result(
+        {"job_id": job_id, "name": name, "outcome": outcome},
+        f"job {job_id}, step {escape(name)}: {outcome}",
+        failed=outcome != "reopened",
+    )

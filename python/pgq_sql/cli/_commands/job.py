@@ -7,9 +7,9 @@ from itertools import chain
 from typing import Annotated
 
 from ..._text._task_names import shown_task
-from ...client._views import SLEEP_OUTCOMES
+from ...client._views import AFTER_REDRIVE, SLEEP_OUTCOMES
 from ...errors import JobNotFound, WaitTimeout
-from ...models import FailedAttempt, Step, WaitReason, WaitState
+from ...models import FailedAttempt, Step, StepFailure, WaitReason, WaitState
 from .._command import Invocation, Result, command
 from .._input.options import duration_option, id_argument
 from .._operations import compatibility
@@ -89,11 +89,13 @@ def job(ctx: Invocation, job_id: JobId) -> Result:
         shown["last_error"] = found.last_error.partition("\n")[0]
     steps = compatibility.steps(ctx.client, job_id)
     waits = compatibility.waits(ctx.client, job_id)
-    sections = chain(_explanation(reasons), _steps(steps, waits), _history(errors))
+    failures = compatibility.step_failures(ctx.client, job_id)
+    failed = _failures(failures, is_done=found.state in ("done", "cancelled"))
+    sections = chain(_explanation(reasons), _steps(steps, waits), failed, _history(errors))
     lines = (escape(line).rstrip() for line in sections)
     values |= {"external_ids": external_ids, "errors": errors, "wait_reasons": reasons}
     return Result(
-        {**values, "steps": steps, "waits": waits},
+        {**values, "steps": steps, "waits": waits, "step_failures": failures},
         chain([Table(("field", "value"), _rows(shown), wrap=True)], lines),
     )
 
@@ -135,6 +137,24 @@ def _steps(steps: Sequence[Step], waits: Sequence[WaitState]) -> Iterator[str]:
         if step.value is not None:
             line += f", value {truncate(format_payload(step.value))}"
         yield line
+
+
+def _failures(failures: Sequence[StepFailure], *, is_done: bool) -> Iterator[str]:
+    """Yield the state and the last error of each of the latest steps that have failed."""
+    if failures:
+        yield from ("", "failed attempts of steps")
+    if earlier := failures[:-LISTED_STEPS]:
+        yield f"    ({len(earlier)} earlier not shown; --json prints all)"
+    for one in failures[-LISTED_STEPS:]:
+        line = f"    {format_cell(one.failed_at)} step {one.name}: {one.outcome}"
+        line += f", {one.attempts} of {one.max_attempts} attempts failed"
+        if one.outcome == "failed" and not is_done:
+            line += f", {AFTER_REDRIVE[one.followed]}"
+        yield line
+        if error := ": ".join(filter(None, (one.exception, one.message))):
+            yield f"        error: {truncate(error, 200)}"
+        if one.data is not None:
+            yield f"        data: {truncate(format_payload(one.data))}"
 
 
 def _history(errors: Sequence[FailedAttempt]) -> Iterator[str]:

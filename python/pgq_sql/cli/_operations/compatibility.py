@@ -21,6 +21,7 @@ from ...models import (
     RetryWindow,
     SignalStatus,
     Step,
+    StepFailure,
     SubstateCount,
     WaitReason,
     WaitState,
@@ -71,7 +72,13 @@ def job_details(
 
 def steps(client: Client, job_id: int) -> list[Step]:
     """Return a job's steps, waits and signals."""
-    return _if_available(lambda: client.get_steps(job_id), [])
+    rows = _if_available(lambda: client.get_steps(job_id), [])
+    return [row for row in rows if row.kind != "failure"]
+
+
+def step_failures(client: Client, job_id: int) -> list[StepFailure]:
+    """Return the steps of a job that have used some of their own attempts."""
+    return _if_available(lambda: client.get_step_failures(job_id), [])
 
 
 def waits_without_deadline(client: Client, jobs: Iterable[JobState]) -> set[int]:

@@ -46,6 +46,8 @@ _MESSAGES = {
     "signal too late for wait": "The signal was stored, but its wait has timed out{ids}.",
     "signal too late for job": "The signal was stored, but the job is dead or has expired{ids}.",
     "signal duplicate": "No signal sent: the job already has a signal with this name{ids}.",
+    "step reopened": "The step was reopened, and gets new attempts in the job's next run{ids}.",
+    "step not failed": "Nothing was changed: the step has no failed attempts{ids}.",
     "limits changed": "The limits were changed.",
     "group paused": "The group was paused.",
     "pause not extended": "Nothing was changed: the group is already paused for at least as long.",

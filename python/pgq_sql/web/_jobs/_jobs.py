@@ -227,6 +227,8 @@ def job(request: Request) -> Response:
         external_ids=client_of(request).get_external_ids(job_id),
         reasons=client_of(request).explain_job(job_id),
         steps=_steps.latest_steps(request, job_id),
+        failures=_steps.latest_failures(request, job_id),
+        is_done=found["state"] not in (*LIVE, "dead"),
         value_length=_steps.VALUE_LENGTH,
         can_signal="signal job" in request.state.allowed and found["state"] in (*LIVE, "dead"),
         group=group,
