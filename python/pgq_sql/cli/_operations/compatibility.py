@@ -72,7 +72,7 @@ def job_details(
 
 def steps(client: Client, job_id: int) -> list[Step]:
     """Return a job's steps, waits and signals."""
-    rows = _if_available(lambda: client.get_steps(job_id), [])
+    rows: list[Step] = _if_available(lambda: client.get_steps(job_id), [])
     return [row for row in rows if row.kind != "failure"]
 
 
