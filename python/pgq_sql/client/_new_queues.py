@@ -45,7 +45,8 @@ def creation_order(
 
 
 def _merged(defaults: Mapping[str, Any], given: Mapping[str, Any]) -> dict[str, Any]:
-    if given.get("retry_for") or (given.get("options") or {}).get("retry_for"):
+    options = given.get("options")
+    if given.get("retry_for") or (isinstance(options, Mapping) and options.get("retry_for")):
         return dict(given)  # the defaults are retry settings, which retry_for chooses
     merged = {**defaults, **given}
     # As in SQL, a default limit does not shorten the delay.

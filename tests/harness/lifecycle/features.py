@@ -521,6 +521,26 @@ class DeadRetained(Feature):
                 assert bool(cell.job()) == stored
 
 
+class Hooked(Feature):
+    """The job enqueues one follow-up job, whenever it dies."""
+
+    def before_enqueue(self, cell):
+        cell.options["options"] = {"on_failure": {"queue": cell.side}}
+
+    def check(self, cell, expected):
+        def follow_ups():
+            query = "select from pgq_sql.jobs where queue = %s and payload ? 'failure'"
+            return len(cell.rows(query, cell.side))
+
+        before = follow_ups()
+        assert before == (expected.fate in ("dead", "redriven"))
+        if expected.live:
+            cell.advance(MINUTE)
+            (job,) = cell.client.claim(cell.q, "worker")
+            cell.client.dead_letter(job.job_id, job.token, "failed")
+            assert follow_ups() == before + 1
+
+
 class Stepped(Feature):
     """A saved step stays with the job until the job is replaced."""
 
@@ -645,6 +665,13 @@ FEATURES = {
     "job run limit": RunLimit(max_run_time=RunLimit.lease),
     "queue run limit": RunLimit({"max_run_time": RunLimit.lease}),
     "crash isolation": Crashed(),
+    "failure hook": Hooked(options={"on_failure": None}),
+    "failure hook with a dead-letter queue": Hooked(
+        {"dead_letter_queue": True}, options={"on_failure": None}
+    ),
+    "retry window": Feature(
+        retry_for=HOUR, retry_backoff="fixed", retry_delay=BACKOFF, retry_jitter=(1, 1)
+    ),
     "steps": Stepped(),
     "stored signal": Signalled(),
     "waiting for a signal": WaitingForSignal(),

@@ -126,13 +126,14 @@ def test_every_added_option_names_its_release(oldest, conn):
     (names,) = conn.execute(
         "select pgq_sql._job_option_names() || pgq_sql._queue_option_names()"
     ).fetchone()
-    added_in_0003 = {"keep_dead", "group_rate_limit", "group_rate_interval"}
+    later = dict.fromkeys(("keep_dead", "group_rate_limit", "group_rate_interval"), "0003")
+    later |= dict.fromkeys(("retry_for", "on_failure"), "0005")
     with Client(oldest) as client:
         client.create_queue("q")
         for name in [*names, "items", "misspelled"]:
             with pytest.raises(UnknownOption) as caught:
                 client.enqueue("q", options={name: 1})
-            release = "0003" if name in added_in_0003 else "0002"
+            release = later.get(name, "0002")
             named = f"requires schema release {release}" in caught.value.hint
             assert named == (name != "misspelled")
 
