@@ -32,3 +32,20 @@ create table if not exists step_failure (
 );
 create index if not exists step_failure_sweep on step_failure (sweep_at);
 delete from step_failure where true;
+
+-- A role that could dump the schema before the upgrade can dump it afterwards.
+do $$
+declare
+  statement text;
+begin
+  for statement in
+    select format(
+      'grant select on failure_hook, step_failure to %s',
+      case x.grantee when 0 then 'public' else x.grantee::regrole::text end)
+    from pg_class c
+    cross join lateral aclexplode(c.relacl) x
+    where c.oid = 'job_step'::regclass and x.privilege_type = 'SELECT' and x.grantee <> c.relowner
+  loop
+    execute statement;
+  end loop;
+end $$;
