@@ -15,7 +15,7 @@ from ...client._waiting import end_observer
 from ...models import Unreadable
 from ._consumers import AnyConsumer, BatchConsumer
 from ._held_job import HeldJob, current_work
-from ._jobs import RunningJob, batch_of
+from ._jobs import RunningJob, batch_of, waits_of
 from ._outcome_log import log_failures
 from ._settlements import (
     Settlement,
@@ -145,7 +145,5 @@ async def _run_async_handler(handler: Any, jobs: Sequence[HeldJob], work: object
 
 
 async def _rerun_for_children(job: HeldJob, result: object) -> None:
-    from .._steps._waits import Waits
-
     if is_success(result):
-        await Waits(job).rerun_for_children()
+        await waits_of(job).rerun_for_children()

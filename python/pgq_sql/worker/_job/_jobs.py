@@ -87,7 +87,7 @@ class RunningJob(HeldJob):
         replay does not add them again. A replay returns the same children, even if the handler has
         added more since. Requires schema release 0005.
         """
-        count = run_blocking(_waits(self).wait_for_children())
+        count = run_blocking(waits_of(self).wait_for_children())
         return self.child_results()[:count]
 
     def step(
@@ -173,7 +173,7 @@ class RunningJob(HeldJob):
         deadline, when this raises SignalTimeout. `timeout` is the deadline or the time until then,
         and only the first call sets it. A batch handler cannot wait.
         """
-        return run_blocking(_waits(self).wait_for(name, timeout, signal, type))
+        return run_blocking(waits_of(self).wait_for(name, timeout, signal, type))
 
     def wait_for_any(
         self,
@@ -187,11 +187,11 @@ class RunningJob(HeldJob):
 
         The other signals stay available to later waits. Requires schema release 0004.
         """
-        return run_blocking(_waits(self).wait_for_any(name, signals, timeout, type))
+        return run_blocking(waits_of(self).wait_for_any(name, signals, timeout, type))
 
     def sleep(self, name: str, duration: timedelta | datetime) -> None:
         """Release the job for a duration or until a time. A signal `name` ends the sleep."""
-        run_blocking(_waits(self).sleep(name, duration))
+        run_blocking(waits_of(self).sleep(name, duration))
 
 
 class Batch(tuple[RunningJob, ...]):
@@ -238,7 +238,7 @@ class AsyncRunningJob(HeldJob):
 
     async def wait_for_children(self) -> list[Child]:
         """Return the job's children once all have ended. See `RunningJob.wait_for_children`."""
-        count = await _waits(self).wait_for_children()
+        count = await waits_of(self).wait_for_children()
         return (await self.child_results())[:count]
 
     @overload
@@ -319,7 +319,7 @@ class AsyncRunningJob(HeldJob):
         type: object = None,
     ) -> Any:
         """Return the value of a signal, once other steps have ended. See `RunningJob.wait_for`."""
-        return await _waits(self).wait_for(name, timeout, signal, type)
+        return await waits_of(self).wait_for(name, timeout, signal, type)
 
     async def wait_for_any(
         self,
@@ -330,11 +330,11 @@ class AsyncRunningJob(HeldJob):
         type: object = None,
     ) -> tuple[str, Any]:
         """Wait for the first of several signals. See `RunningJob.wait_for_any`."""
-        return await _waits(self).wait_for_any(name, signals, timeout, type)
+        return await waits_of(self).wait_for_any(name, signals, timeout, type)
 
     async def sleep(self, name: str, duration: timedelta | datetime) -> None:
         """Release the job for `duration`. See `RunningJob.sleep`."""
-        await _waits(self).sleep(name, duration)
+        await waits_of(self).sleep(name, duration)
 
 
 class AsyncBatch(tuple[AsyncRunningJob, ...]):
@@ -371,7 +371,7 @@ def _steps(job: HeldJob, restart_attempts: bool, max_attempts: int | None) -> St
     return Steps(job, restart_attempts=restart_attempts, max_attempts=max_attempts)
 
 
-def _waits(job: HeldJob) -> Waits:
+def waits_of(job: HeldJob) -> Waits:
     from .._steps._waits import Waits
 
     return Waits(job)

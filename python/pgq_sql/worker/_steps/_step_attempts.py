@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import logging
 from datetime import timedelta
+from typing import Any
 
 from ..._db import _json
 from ...errors import InvalidArgument, LeaseLost
@@ -31,7 +32,7 @@ def check_max_attempts(name: str, max_attempts: object) -> None:
 
 def step_failed(name: str, text: str) -> StepFailed:
     """Return the exception for a stored failure. The first run and every replay get it here."""
-    stored = _json.loads(text)
+    stored: Any = _json.loads(text)
     error = StepFailed(stored["message"] or "", stored["data"])
     error.step, error.exception = name, stored["exception"]
     return error
