@@ -4656,6 +4656,33 @@ $$;
 
 comment on function _notify_job_queues is 'Private: notifies the idle consumers of those jobs that are due within a minute, or that no longer count toward max_running.';
 
+-- _notify_running: tells workers which running jobs the caller is about to end.
+--
+-- Locks:  none. The caller has locked the job rows.
+-- Raises: nothing.
+-- Notes:  A notification only makes the job's worker renew the lease early. So all installations
+--         can share the channel, and a forged notification ends no job.
+create or replace function _notify_running(ids bigint[])
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  perform pg_notify('pgq_sql.ended', j.id::text)
+  from job j
+  where j.id = any (ids)
+    and j.lease_until is not null
+    and (select q.notify from queue q where q.id = _queue_of(j.lane_id) and q.current) is not false;
+end
+$$;
+
+comment on function _notify_running is 'Private: tells workers which running jobs the caller is about to end.';
+
 -- _no_idle_consumer: returns true only if no consumer of the queue is idle.
 --
 -- Locks:  tries the queue's idle lock exclusively and releases it at once.
@@ -13072,6 +13099,8 @@ begin
   perform _record_start(j.id, j.token, s.started_at)
   from job j, _attempt_start(j) s
   where j.id = any (ids) and j.lease_until is not null;
+  -- With these reasons, the job's own worker has ended it, or it is not running.
+  perform _notify_running(ids) where reason not in ('failed', 'max attempts exceeded');
   with removed as (
     delete from job j where j.id = any (ids)
     returning j.*, j as whole,
@@ -21881,18 +21910,18 @@ declare
   linked bigint[];
   items loose_end[];
 begin
+  ids := array(
+    select x.id
+    from job x
+    where x.lane_id between _first_lane(_remove_jobs.queue_id) and _last_lane(_remove_jobs.queue_id)
+      and x.lane_id > 0
+      and (running or x.lease_until is null or x.lease_until <= clock)
+    order by case when x.turn = _turn_parked_dependency() then -x.id end nulls first, x.id
+    for update);
+  perform _notify_running(ids) where running;
   with removed as (
     delete from job j
-    where j.id = any (array(
-      select x.id
-      from job x
-      where x.lane_id between _first_lane(_remove_jobs.queue_id)
-          and _last_lane(_remove_jobs.queue_id)
-        and x.lane_id > 0
-        and (running or x.lease_until is null or x.lease_until <= clock)
-      order by case when x.turn = _turn_parked_dependency() then -x.id end nulls first, x.id
-      for update
-    ))
+    where j.id = any (ids)
     returning j.id, j.linked,
       _cleanup_item(j.id, j.lane_id, j.dedup_key, j.group_key, j.awaited) as item
   )
@@ -25932,6 +25961,7 @@ as $$
 declare
   ended job[];
 begin
+  perform _notify_running(ids);
   with removed as (
     delete from job j where j.id = any (ids) returning j
   )
@@ -26522,7 +26552,8 @@ Cancels a job, even if it is running.
 Returns `cancelled`, or `gone` if there is no such live job. Returns `has children` and changes
 nothing if the job has unfinished children and `cascade` is false.
 
-If the job is running, its next `heartbeat` or `ack` returns `gone`.
+If the job is running, its next `heartbeat` or `ack` returns `gone`, and its id is sent on the
+channel `pgq_sql.ended` unless the queue has `notify => false`. Its handler may continue.
 
 Arguments:
   job_id: The job to cancel.
@@ -29567,6 +29598,7 @@ begin
     from (select * from _lock_for_move(queue_ids) union all select null, unnest(copied)) u
     group by u.digest
     having count(*) > 1);
+  perform _notify_running(unfinished);
   with live as (
     delete from job j where j.id = any (unfinished) returning j.id
   ), dead as (

@@ -259,6 +259,32 @@ $$;
 
 comment on function _apply_retry_for is 'Private: returns a request with the retry settings that its option retry_for chooses.';
 
+create or replace function _cancel_locked(ids bigint[])
+returns bigint
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  ended job[];
+begin
+  perform _notify_running(ids);
+  with removed as (
+    delete from job j where j.id = any (ids) returning j
+  )
+  select array_agg(r.j) into ended from removed r;
+  if ended is null then
+    return 0::bigint;
+  end if;
+  perform _finish_jobs(ended, 'cancelled');
+  return cardinality(ended)::bigint;
+end
+$$;
+
 create or replace function _check_import()
 returns void
 language plpgsql
@@ -496,6 +522,72 @@ begin
   delete from job_wait w where w.job_id = job_id;
   delete from step_failure f where f.job_id = job_id;
   perform _reset_side_rows(array[job_id], options => true);
+end
+$$;
+
+create or replace function _delete_moved_queues(
+  queue_ids bigint[],
+  copied bigint[],
+  new_shard integer
+)
+returns table (deleted bigint, kept bigint)
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  names text[];
+  unfinished bigint[];
+  finished bigint[];
+begin
+  perform _lock_queue_table();
+  names := array(select q.name from queue q where q.id = any (queue_ids) and q.current);
+  perform _delete_moved_schedules(names);
+  perform pg_advisory_xact_lock(_lane_lock_key(l.id))
+  from lane l
+  where _queue_of(l.id) = any (queue_ids);
+
+  -- A join could be planned as a nested loop.
+  unfinished := array(
+    select max(u.job_id)
+    from (select * from _lock_for_move(queue_ids) union all select null, unnest(copied)) u
+    group by u.digest
+    having count(*) > 1);
+  perform _notify_running(unfinished);
+  with live as (
+    delete from job j where j.id = any (unfinished) returning j.id
+  ), dead as (
+    delete from dead_job d where d.id = any (unfinished) returning d.id
+  ), done as (
+    delete from done_job d where d.queue_id = any (queue_ids) returning d.id
+  ), legacy as (
+    delete from done_job_legacy d where d.queue_id = any (queue_ids) returning d.id
+  )
+  select array(table live union all table dead), array(table done union all table legacy)
+  into unfinished, finished;
+  if new_shard is not null then
+    -- get_result also finds a job through the error history of its dead letter.
+    perform _record_moved_jobs(array(
+      select unnest(unfinished || finished)
+      union
+      select e.failed_job_id from job_error e where e.job_id = any (unfinished || finished)
+    ), new_shard);
+  end if;
+  perform _delete_side_rows(unfinished || finished);
+  delete from job_external_id x where x.queue_id = any (queue_ids);
+
+  update queue q set dead_letter_queue_id = null where q.id = any (queue_ids);
+  perform _dead_letter_jobs(array(
+    select j.id
+    from unnest(queue_ids) q (id)
+    join job j on j.lane_id between _first_lane(q.id) and _last_lane(q.id) and j.lane_id > 0
+    order by j.id
+    for update of j), 'queue dropped');
+  perform drop_queue(n) from unnest(names) n;
+  return query
+  select cardinality(unfinished)::bigint, count(*)
+  from dead_job d
+  where d.queue_id = any (queue_ids);
 end
 $$;
 
@@ -1855,6 +1947,8 @@ begin
   perform _record_start(j.id, j.token, s.started_at)
   from job j, _attempt_start(j) s
   where j.id = any (ids) and j.lease_until is not null;
+  -- With these reasons, the job's own worker has ended it, or it is not running.
+  perform _notify_running(ids) where reason not in ('failed', 'max attempts exceeded');
   with removed as (
     delete from job j where j.id = any (ids)
     returning j.*, j as whole,
@@ -2000,6 +2094,27 @@ end
 $$;
 
 comment on function _next_claim is 'Private: tells a consumer that has just claimed from a queue when to claim again.';
+
+create or replace function _notify_running(ids bigint[])
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  perform pg_notify('pgq_sql.ended', j.id::text)
+  from job j
+  where j.id = any (ids)
+    and j.lease_until is not null
+    and (select q.notify from queue q where q.id = _queue_of(j.lane_id) and q.current) is not false;
+end
+$$;
+
+comment on function _notify_running is 'Private: tells workers which running jobs the caller is about to end.';
 
 create or replace function _obtain_external_id(
   queue_id bigint,
@@ -2266,6 +2381,46 @@ end
 $$;
 
 comment on function _reinsert_parents is 'Private: inserts running jobs that the caller has deleted, so that they run again after their children.';
+
+create or replace function _remove_jobs(queue_id bigint, running boolean)
+returns bigint
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+  ids bigint[];
+  linked bigint[];
+  items loose_end[];
+begin
+  ids := array(
+    select x.id
+    from job x
+    where x.lane_id between _first_lane(_remove_jobs.queue_id) and _last_lane(_remove_jobs.queue_id)
+      and x.lane_id > 0
+      and (running or x.lease_until is null or x.lease_until <= clock)
+    order by case when x.turn = _turn_parked_dependency() then -x.id end nulls first, x.id
+    for update);
+  perform _notify_running(ids) where running;
+  with removed as (
+    delete from job j
+    where j.id = any (ids)
+    returning j.id, j.linked,
+      _cleanup_item(j.id, j.lane_id, j.dedup_key, j.group_key, j.awaited) as item
+  )
+  select array_agg(r.id order by r.id), array_agg(r.id) filter (where r.linked),
+    array_agg(r.item) filter (where (r.item).job_id > 0)
+  into ids, linked, items
+  from removed r;
+  perform _clean_up_jobs('cancelled', items, linked, ids);
+  return coalesce(cardinality(ids), 0)::bigint;
+end
+$$;
 
 create or replace function _requeue_parents(acked job[])
 returns job[]
@@ -3109,6 +3264,26 @@ Errors: 22023.
 Example:
   select pgq_sql.begin_step(job_id => 1, token => 1);
   -- begun
+$comment$;
+
+comment on function cancel is $comment$
+Cancels a job, even if it is running.
+
+Returns `cancelled`, or `gone` if there is no such live job. Returns `has children` and changes
+nothing if the job has unfinished children and `cascade` is false.
+
+If the job is running, its next `heartbeat` or `ack` returns `gone`, and its id is sent on the
+channel `pgq_sql.ended` unless the queue has `notify => false`. Its handler may continue.
+
+Arguments:
+  job_id: The job to cancel.
+  cascade: Whether to cancel its descendants too.
+
+Errors: 22023.
+
+Example:
+  select pgq_sql.cancel(job_id => 2);
+  -- cancelled
 $comment$;
 
 create or replace function claim_delay_ms(queue text, max_ms integer default 1000)

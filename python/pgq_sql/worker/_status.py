@@ -30,6 +30,7 @@ class Health:
     ready: bool
     """True if the worker is live and can claim from all of its queues."""
     problems: tuple[str, ...] = ()
-    """The reasons why the worker is not ready."""
+    """The reasons why the worker is not ready. Handlers that occupy a slot 10 seconds after their
+    jobs were cancelled are listed too, although the worker is ready while it has other slots."""
     abandoned: int = 0
     """The number of handlers that still run after their timeout and no longer occupy a slot."""

@@ -16,6 +16,7 @@ as $$
 declare
   ended job[];
 begin
+  perform _notify_running(ids);
   with removed as (
     delete from job j where j.id = any (ids) returning j
   )

@@ -37,7 +37,8 @@ Cancels a job, even if it is running.
 Returns `cancelled`, or `gone` if there is no such live job. Returns `has children` and changes
 nothing if the job has unfinished children and `cascade` is false.
 
-If the job is running, its next `heartbeat` or `ack` returns `gone`.
+If the job is running, its next `heartbeat` or `ack` returns `gone`, and its id is sent on the
+channel `pgq_sql.ended` unless the queue has `notify => false`. Its handler may continue.
 
 Arguments:
   job_id: The job to cancel.

@@ -40,6 +40,8 @@ begin
   perform _record_start(j.id, j.token, s.started_at)
   from job j, _attempt_start(j) s
   where j.id = any (ids) and j.lease_until is not null;
+  -- With these reasons, the job's own worker has ended it, or it is not running.
+  perform _notify_running(ids) where reason not in ('failed', 'max attempts exceeded');
   with removed as (
     delete from job j where j.id = any (ids)
     returning j.*, j as whole,

@@ -20,18 +20,18 @@ declare
   linked bigint[];
   items loose_end[];
 begin
+  ids := array(
+    select x.id
+    from job x
+    where x.lane_id between _first_lane(_remove_jobs.queue_id) and _last_lane(_remove_jobs.queue_id)
+      and x.lane_id > 0
+      and (running or x.lease_until is null or x.lease_until <= clock)
+    order by case when x.turn = _turn_parked_dependency() then -x.id end nulls first, x.id
+    for update);
+  perform _notify_running(ids) where running;
   with removed as (
     delete from job j
-    where j.id = any (array(
-      select x.id
-      from job x
-      where x.lane_id between _first_lane(_remove_jobs.queue_id)
-          and _last_lane(_remove_jobs.queue_id)
-        and x.lane_id > 0
-        and (running or x.lease_until is null or x.lease_until <= clock)
-      order by case when x.turn = _turn_parked_dependency() then -x.id end nulls first, x.id
-      for update
-    ))
+    where j.id = any (ids)
     returning j.id, j.linked,
       _cleanup_item(j.id, j.lane_id, j.dedup_key, j.group_key, j.awaited) as item
   )

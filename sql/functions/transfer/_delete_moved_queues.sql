@@ -36,6 +36,7 @@ begin
     from (select * from _lock_for_move(queue_ids) union all select null, unnest(copied)) u
     group by u.digest
     having count(*) > 1);
+  perform _notify_running(unfinished);
   with live as (
     delete from job j where j.id = any (unfinished) returning j.id
   ), dead as (

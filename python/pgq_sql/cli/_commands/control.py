@@ -36,7 +36,8 @@ def cancel(
 ) -> Result:
     """Cancel live jobs, including running ones.
 
-    Exit with 1 if any is not cancelled.
+    The handler of a running job may continue, because a worker cannot stop a thread. Exit with 1 if
+    any job is not cancelled.
     """
     options = {"cascade": True} if cascade else {}
     return _change(ctx, "cancel", job_ids, job_filter, dry_run, yes=yes, **options)

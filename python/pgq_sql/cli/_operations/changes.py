@@ -25,7 +25,7 @@ Key = TypeVar("Key", int, str)
 BATCH = 1000
 _STALE = "no longer matches"
 _QUESTIONS = {
-    "cancel": "Cancel {}? Only those with keep_done can be restored.",
+    "cancel": "Cancel {}? Only those with keep_done can be restored, and handlers may continue.",
     "discard": "Permanently discard {}?",
 }
 NO_CHANGE_NEEDED = {

@@ -66,7 +66,8 @@ JOB_ACTIONS = {
     "cancel": JobAction(
         "cancelled",
         LIVE,
-        "A cancelled job leaves its queue. Jobs that wait for it may then run, be held or end.",
+        "A cancelled job leaves its queue. Jobs that wait for it may then run, be held or end."
+        " The handler of a running job may continue: a worker cannot stop a thread.",
         "If the job or its queue has keep_done, pgq restore can bring it back for that long."
         " Otherwise it is deleted.",
     ),

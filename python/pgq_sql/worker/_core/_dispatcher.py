@@ -399,15 +399,15 @@ class Dispatcher:
         stuck, outage = len(self._calls.in_state(STUCK)), self._access.outage.cause
         failing = [one.name for one in list(self._pollers.values()) if one.failure_logged]
         conditions = {
-            f"handlers that timed out and still occupy a slot: {stuck}": stuck,
             str(outage): outage,
             f"cannot claim from these queues: {', '.join(failing)}": failing,
             "the worker is starting": not (self._prepared and self._calls.had_slots),
             "the worker is stopping": self._stopping,
         }
-        problems = tuple(text for text, applies in conditions.items() if applies)
+        problems = [text for text, applies in conditions.items() if applies]
+        ready = not (problems or stuck or self._calls.lost_calls() >= self._options.slots)
         abandoned = len(self._calls.in_state(ABANDONED))
-        return Health(not stuck, not problems, problems, abandoned)
+        return Health(not stuck, ready, (*self._calls.problems(), *problems), abandoned)
 
     # ListenerEvents
 
@@ -423,6 +423,9 @@ class Dispatcher:
                 if poller := self._pollers.get(name):
                     poller.unmute()
         self._bell.ring()
+
+    def ended(self, job_ids: Collection[str]) -> None:
+        self._leases.renew_soon(job_ids)
 
     def wake(self, queues: Collection[str]) -> None:
         with self._lock:

@@ -168,9 +168,19 @@ class HandlerCalls:
             taken, self.activity = self.activity, defaultdict(Activity)
         return taken
 
-    def stuck_calls(self) -> int:
-        """Return the number of handlers that have timed out and still occupy a slot."""
-        return len(self.in_state(STUCK))
+    def problems(self) -> list[str]:
+        """Describe the handlers that occupy a slot in vain. This takes no lock."""
+        stuck, lost = len(self.in_state(STUCK)), self.lost_calls()
+        conditions = {
+            f"handlers that timed out and still occupy a slot: {stuck}": stuck,
+            f"handlers of cancelled or lost jobs that still occupy a slot: {lost} (restart the"
+            " worker to free them; to stop such handlers, use --processes or check job.lost)": lost,
+        }
+        return [text for text, applies in conditions.items() if applies]
+
+    def lost_calls(self) -> int:
+        """Return the number of handlers that continue long after losing their jobs."""
+        return sum(call.is_reported for call in self.in_state(UNSETTLED))
 
     def running_jobs(self) -> int:
         """Return the number of unsettled jobs whose handler has started."""
@@ -279,6 +289,9 @@ class HandlerCalls:
             for call in self.in_state(UNSETTLED):
                 if all(map(_lost, call.jobs)):
                     self.runner.cancel(call)
+                    if not call.is_reported and call.report_at == math.inf:
+                        call.report_at = time.monotonic() + self._timings.lost_grace
+                        self.watchdog.wake_by(call.report_at)
 
     def _stop_overdue(self, jobs: Sequence[HeldJob]) -> None:
         """Stop each handler whose jobs are all overdue or lost, as after a timeout.
@@ -311,7 +324,10 @@ class HandlerCalls:
                     self._interrupt(call, [from_timeout(call.consumer, job) for job in call.jobs])
                 else:
                     self._abandon(call)
-            return min((call.deadline for call in self._calls), default=math.inf)
+            for call in [call for call in self._calls if call.report_at <= now]:
+                self._report_lost(call)
+            times = (min(call.deadline, call.report_at) for call in self._calls)
+            return min(times, default=math.inf)
 
     # The callers of the remaining methods hold the lock.
 
@@ -338,6 +354,11 @@ class HandlerCalls:
                 f"{message} and %s, so the worker is unhealthy; consider --processes",
                 "cannot be replaced" if allowed else f"{self._max_abandoned} are already abandoned",
             )
+
+    def _report_lost(self, call: HandlerCall) -> None:
+        call.report_at, call.is_reported = math.inf, True
+        if call.state is UNSETTLED:
+            log_job(logging.WARNING, call.jobs[0], "%s", self.problems()[-1])
 
     def _running(self) -> list[HandlerCall]:
         return [call for call in self.in_state(UNSETTLED) if call.started_at is not None]

@@ -47,6 +47,8 @@ class Leases:
         self._events = events
         self._interval = None if renew_interval is None else renew_interval.total_seconds()
         self._jobs: dict[int, HeldJob] = {}  # by id(job)
+        self._notified: dict[str, float] = {}
+        """The time at which the end of each job id was notified, for recent notifications."""
         self._changed = threading.Condition()
         self._wakes_at = self._check_at = self._stall_tolerance = math.inf
         self._closed = False
@@ -62,11 +64,23 @@ class Leases:
         renew_at = sent_at + self._renew_after(shortest)
         with self._changed:
             self._jobs.update(zip(map(id, jobs), jobs, strict=True))
+            # A notification can overtake the response to the claim.
+            if self._notified:
+                renew_at = min(map(self._renew_at, jobs))
             if renew_at < self._wakes_at:
                 self._wakes_at = renew_at
                 self._changed.notify()
             self._schedule_check(shortest)
         self._access.watchdog.wake_by(min(sent_at + shortest, self._check_at))
+
+    def renew_soon(self, job_ids: Iterable[str]) -> None:
+        """Find out early whether the claims of these jobs have ended."""
+        now = time.monotonic()
+        oldest = now - self._access.timings.call_timeout
+        with self._changed:
+            recent = {key: at for key, at in self._notified.items() if at > oldest}
+            self._notified = recent | dict.fromkeys(job_ids, now)
+            self._changed.notify()
 
     def drop(self, jobs: Iterable[HeldJob]) -> None:
         """Forget jobs whose claims have ended."""
@@ -131,13 +145,20 @@ class Leases:
 
     def _is_due(self, job: HeldJob, now: float) -> bool:
         """Include the leases that are nearly due, to save round trips."""
-        return self._renew_at(job) <= now + self._renew_after(job._claim.length) / 2
+        nearly = now + self._renew_after(job._claim.length) / 2
+        return self._renew_at(job) <= (now if self._notified_at(job) else nearly)
+
+    def _notified_at(self, job: HeldJob) -> float | None:
+        """Return the time of a notification of the job's end, if it follows the last renewal."""
+        at = self._notified.get(str(job.job_id), -math.inf)
+        return at if at > job._claim.starts_at and job._claim.needs_settlement else None
 
     def _renew_at(self, job: HeldJob) -> float:
         claim = job._claim
-        if not claim.should_renew:
-            return math.inf
-        return max(claim.starts_at + self._renew_after(claim.length), claim.no_renewal_before)
+        due = claim.starts_at + self._renew_after(claim.length) if claim.should_renew else math.inf
+        if notified_at := self._notified_at(job):
+            due = min(due, notified_at + self._access.timings.ended_check)
+        return max(due, claim.no_renewal_before)
 
     def _renew_after(self, length: float) -> float:
         if self._interval is None:

@@ -1,4 +1,4 @@
-"""Listens on a dedicated connection and wakes the worker when a job arrives in an idle queue."""
+"""Listens on a dedicated connection for jobs that arrive in idle queues, or end while they run."""
 
 from __future__ import annotations
 
@@ -27,6 +27,8 @@ from ._access import DatabaseAccess
 
 PROBE_CHANNEL = "pgq_sql.trial"
 """The probe channel. Its name is fixed because a pooled session may stay subscribed to it."""
+ENDED_CHANNEL = "pgq_sql.ended"
+"""The channel on which the database sends the id of a running job that another session ends."""
 HANDOVER = "full"
 """The payload with which a worker tells the others that it cannot start the queue's next job."""
 
@@ -42,6 +44,9 @@ class ListenerEvents(Protocol):
 
     def handed_over(self, queues: Collection[str]) -> None:
         """Called when a worker has called `Listener.hand_over`."""
+
+    def ended(self, job_ids: Collection[str]) -> None:
+        """Called for running jobs, of any worker, that may have been cancelled or have died."""
 
 
 class Listener:
@@ -153,6 +158,7 @@ class _Listening:
             selector.register(listener._wakeup_reader, selectors.EVENT_READ)
             selector.register(self._conn.pgconn.socket, selectors.EVENT_READ)
             self._probe(selector)
+            self._listen(ENDED_CHANNEL)
             try:
                 while not listener._closed and not sessions.is_stale(self._conn):
                     self._update_idle_locks(listener._wanted)
@@ -166,6 +172,10 @@ class _Listening:
                 listener._events.watching(self._held, False)
                 listener._events.wake(self._held)
 
+    def _listen(self, channel: str) -> None:
+        with self._call_timeout():
+            self._conn.execute(sql.SQL("listen {}").format(sql.Identifier(channel)))
+
     def _ping(self) -> None:
         with self._call_timeout():
             self._conn.execute("select 1")
@@ -178,9 +188,7 @@ class _Listening:
         leave its lock on a server session that other clients use.
         """
         listener, nonce = self._listener, secrets.token_hex(8)
-        channel = sql.Identifier(PROBE_CHANNEL)
-        with self._call_timeout():
-            self._conn.execute(sql.SQL("listen {}").format(channel))
+        self._listen(PROBE_CHANNEL)
         with self._access.connection() as other:
             other.execute("select pg_notify(%s, %s)", [PROBE_CHANNEL, nonce])
         deadline = time.monotonic() + self._access.timings.probe_timeout
@@ -191,7 +199,7 @@ class _Listening:
             listener._clear_wakeups()
             self._read_notifications()
         with self._call_timeout():
-            self._conn.execute(sql.SQL("unlisten {}").format(channel))
+            self._conn.execute(sql.SQL("unlisten {}").format(sql.Identifier(PROBE_CHANNEL)))
         if received:
             listener._failure_logged = False
         elif not listener._closed:
@@ -230,13 +238,15 @@ class _Listening:
                     self._conn.execute("select pg_notify(%s, %s)", [channel, HANDOVER])
 
     def _deliver_notifications(self) -> None:
-        """Wake the queues for which notifications have arrived."""
+        """Pass on the notifications that have arrived."""
         self._read_notifications()
         woken: set[str] = set()
         handed_over: set[str] = set()
         for channel, payload in self._received:
             if channel in self._queues:
                 (handed_over if payload == HANDOVER else woken).add(self._queues[channel])
+        if ended := [payload for channel, payload in self._received if channel == ENDED_CHANNEL]:
+            self._listener._events.ended(ended)
         self._received.clear()
         if handed_over:
             self._listener._events.handed_over(handed_over)

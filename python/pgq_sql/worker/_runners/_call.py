@@ -41,6 +41,9 @@ class HandlerCall:
     """The monotonic time of the handler's start. It is reset when the run time is recorded."""
     deadline: float = math.inf
     """The monotonic time at which the timeout, or the grace period after it, ends."""
+    report_at: float = math.inf
+    """The monotonic time at which to report a handler that continues after losing its jobs."""
+    is_reported: bool = False
     executor: Any = None
     """The thread, task or child process that runs the handler. Only the runner uses this."""
     cancelled: bool = False

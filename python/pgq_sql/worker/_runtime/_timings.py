@@ -24,6 +24,11 @@ class Timings:
     """The time after which the worker releases a job that has not started."""
     cancel_grace: float = 1.0
     """The time for which a handler keeps its slot after its timeout, so that it can clean up."""
+    ended_check: float = 0.5
+    """The delay of the renewal after a job's end is notified. A handler that has cancelled its own
+    job or tree can finish in it."""
+    lost_grace: float = 10.0
+    """The time for which a handler can continue after losing its job, before that is reported."""
     cancel_timeout: float = 5.0
     """The wait of a stopping worker for cancelled coroutines."""
     min_stall: float = 0.5

@@ -32,7 +32,7 @@ class Figures(Protocol):
     """What the reporter reads of `HandlerCalls`."""
 
     def take_activity(self) -> dict[str, Activity]: ...
-    def stuck_calls(self) -> int: ...
+    def problems(self) -> list[str]: ...
     def running_jobs(self) -> int: ...
 
 
@@ -106,7 +106,6 @@ class Reporter:
             log.debug("cannot report the worker: %s", one_line(error))
 
     def _send(self, session: Session, every: timedelta, *, stopped: bool) -> None:
-        stuck = self._calls.stuck_calls()
         session.call(
             "report_worker",
             worker=self._worker,
@@ -119,7 +118,7 @@ class Reporter:
             concurrency=self._concurrency,
             running=self._calls.running_jobs(),
             counts=self._unconfirmed,
-            problem=f"handlers that timed out and still occupy a slot: {stuck}" if stuck else None,
+            problem="; ".join(self._calls.problems()) or None,
             stopped=stopped,
             every=every,
             options=self._task_counts if Feature.TASK_COUNTS in self._access.features else None,
