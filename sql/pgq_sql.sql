@@ -3278,8 +3278,7 @@ comment on function _utc_offset_change is 'Private: returns the time at which a 
 -- Raises: nothing.
 -- Notes:  A job cannot run if it has no lease and expires before it is due, or if the lease of its
 --         last attempt has expired. It stays in table job until a sweep or claim ends it.
---         A job with a failed dependency can run until on_dead cancels it, because that dependency
---         may be redriven.
+--         Neither can a job that on_dead will cancel as soon as a claim reaches it.
 create or replace function _can_run(job_id bigint)
 returns boolean
 language plpgsql
@@ -3294,7 +3293,7 @@ declare
   clock constant timestamptz := _now();
   subject record;
 begin
-  select j.expires_at, j.lease_until, j.attempt, j.max_attempts, j.settings,
+  select j.expires_at, j.lease_until, j.attempt, j.max_attempts, j.settings, j.linked,
     -- A signal, or the end of a group's pause, can make a job due earlier.
     case when j.run_at >= j.expires_at and j.run_at < 'infinity'
       then _own_run_at(j) >= j.expires_at and not _is_in_wait(j.id) end as is_due_too_late
@@ -3307,6 +3306,8 @@ begin
   elsif subject.lease_until <= clock then
     return subject.attempt < coalesce(subject.max_attempts,
       (select q.max_attempts from queue q where q.version = subject.settings));
+  elsif subject.linked and _pending_cancellations(job_id) is not null then
+    return false;
   end if;
   return subject.is_due_too_late is not true;
 end
@@ -3830,6 +3831,55 @@ end
 $$;
 
 comment on function _own_run_at is 'Private: returns the run_at of a job, or its group position if _hold_group has postponed it.';
+
+-- _pending_cancellations: if on_dead will cancel a live job as soon as claims reach it, returns its
+-- id and those of its unfinished prerequisites, which are cancelled first. Otherwise returns null.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  Each of these jobs must be cancelled by a failed prerequisite or by another of them. A
+--         prerequisite that can still run postpones on_dead, and a redrive may come first.
+--         A held job is not cancelled. The search reads at most 100 jobs and 1,000 links of each.
+create or replace function _pending_cancellations(job_id bigint)
+returns bigint[]
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  ids bigint[] := array[job_id];
+  member record;
+begin
+  for i in 1..100 loop
+    select array_agg(k.on_id) filter (where k.is_live) as unfinished,
+      count(*) <= 1000 and bool_or(
+        (k.is_live or k.outcome <> 'acked') and coalesce(j.on_dead = 'cancel', not k.child)
+      ) as will_cancel
+    into member
+    from job j
+    cross join lateral (
+      select l.on_id, l.child, l.outcome,
+        l.outcome is null and exists (select from job o where o.id = l.on_id offset 0) as is_live
+      from link l
+      where l.job_id = j.id
+      limit 1001
+    ) k
+    where j.id = ids[i] and j.lease_until is null and (j.waits_for is null or _is_parked(j.turn));
+    exit when member.will_cancel is not true;
+    ids := ids || array(select unnest(member.unfinished) except select unnest(ids));
+    if i = cardinality(ids) then
+      return ids;
+    end if;
+  end loop;
+  return null;
+end
+$$;
+
+comment on function _pending_cancellations is 'Private: if on_dead will cancel a live job as soon as claims reach it, returns its id and those of its unfinished prerequisites, which are cancelled first. Otherwise returns null.';
 
 -- _record_suspects: records which of these jobs with expired leases must run apart.
 --
@@ -7121,8 +7171,9 @@ comment on function _history_row is 'Private: returns the row of done_job that r
 --
 -- Locks:  none; the dead letter is new.
 -- Raises: nothing.
--- Notes:  get_result and _successor find the dead letter through that entry. A job that expired or
---         lost its parent may never have failed. Trims the history as _record_errors does.
+-- Notes:  get_result and _successor find the dead letter through that entry, and _replayed_id the
+--         job. A job that expired or lost its parent may never have failed. Trims the history as
+--         _record_errors does.
 create or replace function _link_dead_letter(old_id bigint, letter_id bigint, reason text)
 returns void
 language plpgsql
@@ -8023,7 +8074,7 @@ begin
   if cardinality(keys) > n then
     insert into group_sweep (queue_id, writer, group_key)
     values (target.id, pg_current_xact_id()::text::bigint, keys[n + 1]);
-    keys := keys[:n];
+    keys := keys[1:n];
   end if;
   insert into passed_over (queue_id, group_key)
   select target.id, g.key
@@ -9533,79 +9584,6 @@ $$;
 
 comment on function _last_replacement is 'Private: describes the transaction''s last row of replacement for a key, if any.';
 
--- _obtain_external_id: reserves an external id and returns null, or returns the job that it names.
---
--- Locks:  the history row of a job that yields the id; a free external id. Waits for another
---         transaction that has reserved the id. Call it before locking dedup keys and jobs.
--- Raises: 40001 above READ COMMITTED if the id was taken or swept after the snapshot; the
---         warning 01JQ1 if it names a job that on_dead has cancelled.
--- Notes:  After reserving, the caller inserts the job and calls _assign_external_id.
---         A job that loses its id is marked as resubmitted, so that restore_job does not repeat
---         the work of the new job.
-create or replace function _obtain_external_id(
-  queue_id bigint,
-  external_id text,
-  depends_on bigint[] default null
-)
-returns bigint
-language plpgsql
-volatile
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-#variable_conflict use_variable
-declare
-  existing record;
-begin
-  loop
-    select h.job_id, h.holder, _yields_external_ids(h.holder, depends_on) as yields
-    into existing
-    from (
-      select x.job_id,
-        case when x.job_id <> _no_job() then _external_id_holder(queue_id, external_id) end
-      from job_external_id x
-      where x.external_id = external_id collate "C" and x.queue_id = queue_id and x.number = 1
-      offset 0
-    ) h (job_id, holder);
-    if not found then
-      insert into job_external_id (queue_id, job_id, number, created_at, external_id)
-      values (queue_id, _no_job(), 1, _now(), external_id)
-      on conflict do nothing;
-      exit when found;
-    else
-      exit when existing.job_id = _no_job()
-        or existing.holder is not null and existing.yields is not true;
-      if existing.yields then
-        update done_job d set restore_data = d.restore_data || '{"resubmitted": true}'
-        where d.id = existing.holder;
-        continue when not found;
-      end if;
-      -- `is not distinct from` keeps the planner from using the index on job_id.
-      perform from job_external_id x
-      where x.external_id = external_id collate "C" and x.queue_id = queue_id and x.number = 1
-        and x.job_id is not distinct from existing.job_id
-      for update;
-      continue when not found;
-      delete from job_external_id x
-      where x.external_id = external_id collate "C" and x.queue_id = queue_id;
-    end if;
-  end loop;
-  if not existing.yields then
-    raise warning 'the external id names a job that on_dead has cancelled, so no job was added'
-      using errcode = '01JQ1',
-        detail = format('job %s', existing.holder),
-        hint = 'Restore that job and redrive the failed one. To start again, first remove the '
-          'failed job with discard_dead and the cancelled one with discard_done.';
-  end if;
-  return existing.holder;
-end
-$$;
-
-comment on function _obtain_external_id is 'Private: reserves an external id and returns null, or returns the job that it names.';
-
 -- _record_replacement: records that a trigger has just replaced a job; see table replacement.
 --
 -- Locks:  none.
@@ -10520,6 +10498,45 @@ $$;
 
 comment on function _attach_children is 'Private: makes newly inserted jobs the children of a live job.';
 
+-- _cancelled_dependents: returns the jobs that on_dead has cancelled while they waited for the
+-- given ones, directly or through each other. The nearest come first.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _cancelled_dependents(ids bigint[])
+returns bigint[]
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+begin
+  return array(
+    with recursive down (id, is_dependent) as (
+      select unnest(ids), false
+      union
+      select d.id, true
+      from down p
+      cross join lateral (
+        select x.job_id from link x where x.on_id = p.id and x.on_id > 0 offset 0
+      ) l
+      cross join lateral (
+        select x.id from done_job x
+        where x.id = l.job_id and x.keep_until > clock and x.restore_data ? 'cause'
+        offset 0
+      ) d
+    )
+    select w.id from down w where w.is_dependent);
+end
+$$;
+
+comment on function _cancelled_dependents is 'Private: returns the jobs that on_dead has cancelled while they waited for the given ones, directly or through each other. The nearest come first.';
+
 -- _defer_link_flag: schedules _flag_linked for a job at commit. It returns false if that is already
 -- scheduled.
 --
@@ -11285,7 +11302,9 @@ comment on function _require_live_jobs is 'Private: checks that all the jobs are
 --
 -- Locks:  as _rejoin_absent_parent, _attach_children, _flag_linked and _unpark_dependents.
 -- Raises: JQ003 if the parent of a job has ended.
--- Notes:  A dependent that was held because one of these jobs died waits for it again.
+-- Notes:  A dependent that was held because one of these jobs died waits for it again. If
+--         restore_job has held it and it has another failed prerequisite, it stays held, because a
+--         claim would cancel it again.
 create or replace function _restore_links(ids bigint[])
 returns void
 language plpgsql
@@ -11305,6 +11324,20 @@ begin
   update link l
   set outcome = null, error = null
   where l.on_id = any (ids) and l.on_id > 0 and not l.child;
+  update job j
+  set waits_for = coalesce((
+    select l.on_id from link l
+    where l.job_id = j.id and l.outcome <> 'acked' and l.on_id <> all (ids)
+      and coalesce(j.on_dead = 'cancel', not l.child)
+    limit 1), j.waits_for)
+  where j.id = any (array(
+    select x.id
+    from job x
+    where x.id = any (array(select l.job_id from link l where l.on_id = any (ids) and l.on_id > 0))
+      and x.waits_for = any (ids)
+      and _is_parked(x.turn) is not true
+      and x.on_dead is distinct from 'hold'
+    for no key update skip locked));
   perform _unpark_dependents(ids);
   for parent, children in
     select j.parent_id, array_agg(j.id order by j.id)
@@ -11584,9 +11617,9 @@ begin
     insert into group_throttle (queue_id, group_key, counted_until, started_at, starts)
     select target.id, s.group_key,
       greatest(clock + s.rate_interval, s.counted_until + interval '1 microsecond'),
-      case when s.shared then s.started_at[:s.last - 1] || greatest(clock, s.started_at[s.last])
+      case when s.shared then s.started_at[1:s.last - 1] || greatest(clock, s.started_at[s.last])
         else s.started_at || clock end,
-      case when s.shared then s.starts[:s.last - 1] || (s.starts[s.last] + s.n)
+      case when s.shared then s.starts[1:s.last - 1] || (s.starts[s.last] + s.n)
         else s.starts || s.n end
     from state s
     where s.n > 0 and s.rate_limit is not null
@@ -13089,7 +13122,6 @@ declare
   gone bigint[];
   versions bigint[];
   last_errors text[];
-  sought boolean[];
   flagged bigint[];
   hooked job[];
   letter_ids bigint[];
@@ -13153,7 +13185,6 @@ begin
     array_agg(r.id order by r.id),
     array_agg(r.settings),
     array_agg(r.error order by r.id),
-    array_agg(num_nonnulls(r.keep_done, r.dedup_key) > 0 order by r.id),
     array_agg(r.id) filter (where r.dlq_id is null and r.redrives is not null),
     array_agg(r.whole order by r.id) filter (where _failure_hook(r.id, r.redrives) is not null),
     array_agg(_cleanup_item(
@@ -13162,7 +13193,7 @@ begin
       filter (where r.dedup_key is not null or r.awaited),
     array(select l.id from letters l order by l.id),
     array(select l.old_id from letters l order by l.id)
-  into gone, versions, last_errors, sought, flagged, hooked, items, letter_ids, old_ids
+  into gone, versions, last_errors, flagged, hooked, items, letter_ids, old_ids
   from removed r;
   if hooked is not null and reason <> 'queue dropped' then
     perform _enqueue_follow_up(h, reason, last_errors[width_bucket(h.id, gone)])
@@ -13176,10 +13207,7 @@ begin
   end if;
   for i in 1..cardinality(letter_ids) loop
     perform _forward_side_rows(old_ids[i], letter_ids[i], replay => false);
-    -- get_result looks for a job with keep_done, and an external id for one with a dedup key.
-    if sought[width_bucket(old_ids[i], gone)] then
-      perform _link_dead_letter(old_ids[i], letter_ids[i], reason);
-    end if;
+    perform _link_dead_letter(old_ids[i], letter_ids[i], reason);
   end loop;
   perform _clean_up_jobs('dead', items, null, gone, errors => last_errors);
   if letter_ids <> '{}' then
@@ -14016,6 +14044,87 @@ end
 $$;
 
 comment on function _insert_plain_batch is 'Private: does the same as _insert_batch for jobs that have only a payload.';
+
+-- _obtain_external_id: reserves an external id and returns null, or returns the job that it names.
+--
+-- Locks:  the history row of a job that yields the id; a free external id. Waits for another
+--         transaction that has reserved the id. Call it before locking dedup keys and jobs.
+--         As _apply_on_dead, if the next claims would cancel the job that has the id.
+-- Raises: 40001 above READ COMMITTED if the id was taken or swept after the snapshot; the
+--         warning 01JQ1 if it names a job that on_dead has cancelled.
+-- Notes:  After reserving, the caller inserts the job and calls _assign_external_id.
+--         A job that loses its id is marked as resubmitted, so that restore_job does not repeat
+--         the work of the new job.
+create or replace function _obtain_external_id(
+  queue_id bigint,
+  external_id text,
+  depends_on bigint[] default null
+)
+returns bigint
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_variable
+declare
+  existing record;
+  pending bigint[];
+begin
+  loop
+    select h.job_id, h.holder, _yields_external_ids(h.holder, depends_on) as yields
+    into existing
+    from (
+      select x.job_id,
+        case when x.job_id <> _no_job() then _external_id_holder(queue_id, external_id) end
+      from job_external_id x
+      where x.external_id = external_id collate "C" and x.queue_id = queue_id and x.number = 1
+      offset 0
+    ) h (job_id, holder);
+    if not found then
+      insert into job_external_id (queue_id, job_id, number, created_at, external_id)
+      values (queue_id, _no_job(), 1, _now(), external_id)
+      on conflict do nothing;
+      exit when found;
+    else
+      if pending is null then
+        pending := _pending_cancellations(existing.holder);
+        -- Each call cancels those jobs whose prerequisites have ended.
+        perform _apply_on_dead(pending) from unnest(pending);
+        continue when pending is not null;
+      end if;
+      exit when existing.job_id = _no_job()
+        or existing.holder is not null and existing.yields is not true;
+      if existing.yields then
+        update done_job d set restore_data = d.restore_data || '{"resubmitted": true}'
+        where d.id = existing.holder;
+        continue when not found;
+      end if;
+      -- `is not distinct from` keeps the planner from using the index on job_id.
+      perform from job_external_id x
+      where x.external_id = external_id collate "C" and x.queue_id = queue_id and x.number = 1
+        and x.job_id is not distinct from existing.job_id
+      for update;
+      continue when not found;
+      delete from job_external_id x
+      where x.external_id = external_id collate "C" and x.queue_id = queue_id;
+    end if;
+  end loop;
+  if not existing.yields then
+    raise warning 'the external id names a job that on_dead has cancelled, so no job was added'
+      using errcode = '01JQ1',
+        detail = format('job %s', existing.holder),
+        hint = 'Restore that job and redrive the failed one. To start again, first remove the '
+          'failed job with discard_dead and the cancelled one with discard_done.';
+  end if;
+  return existing.holder;
+end
+$$;
+
+comment on function _obtain_external_id is 'Private: reserves an external id and returns null, or returns the job that it names.';
 
 -- _outbox_request: returns the request that the arguments of enqueue_outbox describe.
 --
@@ -20914,8 +21023,8 @@ $$;
 
 comment on function _purge_dead_range is 'Private: deletes up to n jobs without their own keep_dead from a range of dead_at. `complete` is false if a limit may have stopped it.';
 
--- _read_dead_letter: returns the dead job that a dead letter describes. Its id is null unless the
--- job has links.
+-- _read_dead_letter: returns the dead job that a dead letter describes. Its id is that of
+-- _replayed_id.
 --
 -- Locks:  none.
 -- Raises: JQ001 if the job's queue was dropped; JQ007 if the payload exceeds its current
@@ -20968,7 +21077,7 @@ begin
     order by q.expires_in is null desc, q.version desc
     limit 1;
   end if;
-  dead.id := _job_of_letter(letter_id);
+  dead.id := _replayed_id(letter_id);
   -- A higher epoch is that of another installation, from which the dead letter was imported.
   dead.token := case
     when dead.id is not null and saved.token >> 32 <= coalesce(pg_sequence_last_value('epoch'), 0)
@@ -21009,7 +21118,7 @@ exception
 end
 $$;
 
-comment on function _read_dead_letter is 'Private: returns the dead job that a dead letter describes. Its id is null unless the job has links.';
+comment on function _read_dead_letter is 'Private: returns the dead job that a dead letter describes. Its id is that of _replayed_id.';
 
 -- _recheck_dead_jobs: examines up to n jobs in the finite ranges of dead_scan, deletes those
 -- without their own keep_dead, and returns their number.
@@ -21098,7 +21207,8 @@ comment on function _recheck_dead_jobs is 'Private: examines up to n jobs in the
 -- _redrive_jobs: returns locked dead jobs, and the jobs of locked dead letters, to their queues. It
 -- returns a row for each dead letter. In a dry run, job_id is null if the job would get a new id.
 --
--- Locks:  as _unwrap_dead_letter, _register_producer, _reset_side_rows and _restore_links.
+-- Locks:  the live parents FOR KEY SHARE, in id order; as _unwrap_dead_letter, _register_producer,
+--         _reset_side_rows and _restore_links.
 -- Raises: as _read_dead_letter; JQ001 if a job's queue was dropped; JQ003 if a job's parent has
 --         ended.
 -- Notes:  A dead letter first becomes a dead job, so that both return in the same state. A queue
@@ -21141,6 +21251,11 @@ begin
         hint = 'Discard it, or enqueue its payload into another queue.';
   end if;
 
+  perform from job j
+  where letters <> '{}' and not dry_run
+    and j.id = any (array(select _linked_parent(u.id) from unnest(members) u (id)))
+  order by j.id
+  for key share;
   foreach letter_id in array letters loop
     select j.payload ->> 'queue', j.payload -> 'options' into queue, options
     from job j where j.id = letter_id;
@@ -21233,6 +21348,35 @@ $$;
 
 comment on function _redrive_obstacle is 'Private: returns why a dead job or dead letter cannot return to its queue, as an outcome of change_jobs. It returns null if it can.';
 
+-- _replayed_id: returns the id that the job of a dead letter had, or null if that is unknown.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  Any producer can write an id into a payload, and an import does not change it. So the id
+--         counts only if the dead letter has inherited an error from that job (_link_dead_letter).
+create or replace function _replayed_id(letter_id bigint)
+returns bigint
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  return coalesce(_job_of_letter(letter_id), (
+    select e.failed_job_id
+    from job j
+    cross join lateral (select x.failed_job_id from job_error x where x.job_id = j.id offset 0) e
+    where j.id = letter_id and to_jsonb(e.failed_job_id) = j.payload -> 'job_id'
+      and not exists (select from _stored_job(e.failed_job_id, '-infinity'))
+    limit 1));
+end
+$$;
+
+comment on function _replayed_id is 'Private: returns the id that the job of a dead letter had, or null if that is unknown.';
+
 -- _unblock_dead_jobs: starts the retention of up to n dead jobs that blocked a group of a dropped
 -- queue.
 --
@@ -21271,11 +21415,10 @@ comment on function _unblock_dead_jobs is 'Private: starts the retention of up t
 -- _unwrap_dead_letter: replaces a locked dead letter with a row of dead_job, and returns its id.
 -- `members` has the ids of the jobs that are redriven together with it.
 --
--- Locks:  the job's live parent FOR KEY SHARE; as _clear_side_rows and _clean_up_jobs.
+-- Locks:  as _clear_side_rows and _clean_up_jobs. The caller has locked the job's live parent.
 -- Raises: as _read_dead_letter.
--- Notes:  A job with links gets its old id, so that its parent sees its children in the same order
---         and its dependents still wait for it. If its parent has ended or stays in dead_job, it
---         continues without one.
+-- Notes:  The job gets its old id if that is known. If its parent has ended or stays in dead_job,
+--         it continues without one.
 --         The dead letter leaves no history, and the job goes to the end of its group.
 create or replace function _unwrap_dead_letter(letter_id bigint, members bigint[])
 returns bigint
@@ -21289,20 +21432,21 @@ set jit = off
 as $$
 declare
   dead dead_job := _read_dead_letter(letter_id);
-  has_links constant boolean := dead.id is not null;
+  keeps_id constant boolean := dead.id is not null;
   ended record;
 begin
-  if has_links then
+  if _job_of_letter(letter_id) is not null then
     delete from link l where l.job_id = letter_id and -l.on_id = -dead.id;
-    perform _clear_side_rows(dead.id);
     dead.linked := true;
     dead.parent_id := _linked_parent(dead.id);
-    if dead.parent_id <> all (members) then
-      perform from job j where j.id = dead.parent_id for key share;
-      -- The lock may have waited for the parent's ack, which deletes the link.
-      dead.parent_id := case when not exists (select from dead_job d where d.id = dead.parent_id)
-        then _linked_parent(dead.id) end;
+    if dead.parent_id <> all (members)
+      and exists (select from dead_job d where d.id = dead.parent_id)
+    then
+      dead.parent_id := null;
     end if;
+  end if;
+  if keeps_id then
+    perform _clear_side_rows(dead.id);
   else
     dead.id := _next_job_id();
   end if;
@@ -21320,7 +21464,7 @@ begin
     perform _clean_up_jobs('acked', array[ended.item], array[letter_id], array[letter_id]);
   end if;
   perform _forward_side_rows(letter_id, dead.id, replay => true);
-  if has_links then
+  if keeps_id then
     -- The dead letter's errors would make get_result report the job as dead once it has ended.
     perform _clear_side_rows(letter_id);
   end if;
@@ -21603,9 +21747,11 @@ Replays the ready dead letters of a dead-letter queue.
 
 Each job returns as after `redrive`, with its settings, steps and signals, and together with the
 other dead members of its tree. It also gets the signals that were sent to the dead letter, and goes
-to the end of its group. It gets a new id, unless it has a parent, children, dependencies or
-dependents. A job whose parent has ended continues without one. The other members of a tree stay if
-they are claimed or suspended, or if their queue cannot accept them.
+to the end of its group. A job whose parent has ended continues without one. The other members of a
+tree stay if they are claimed or suspended, or if their queue cannot accept them.
+
+The job keeps its id. It can get a new one only if its dead letter was imported or enqueued by hand,
+or is from before release 0005 and the job had never failed.
 
 A dead letter from before release 0004 has only the job's payload, headers, group and `options`. Its
 job gets the current settings of the queue.
@@ -26182,8 +26328,8 @@ comment on function _ids_to_lock is 'Private: returns the live jobs, and optiona
 --
 -- Locks:  as _register_producer, _reset_side_rows and _restore_links.
 -- Raises: as _restore_links.
--- Notes:  A job that had prerequisites is suspended, because only _cancel_dependent keeps the links
---         to them. If one of those is still failed, the job is held until that one returns.
+-- Notes:  Only _cancel_dependent keeps the links to a job's prerequisites. Such a job waits for
+--         them again, and is held while one is failed. Any other job that had some is suspended.
 create or replace function _insert_restored_job(ended done_job)
 returns text
 language plpgsql
@@ -26195,7 +26341,7 @@ set enable_bitmapscan = off
 set jit = off
 as $$
 declare
-  suspended constant boolean := ended.restore_data ? 'had_prerequisites';
+  suspended boolean := ended.restore_data ? 'had_prerequisites';
   has_links constant boolean := exists (select from link l where l.job_id = ended.id);
   restored job := _job_of_done(ended);
   settings queue;
@@ -26212,6 +26358,9 @@ begin
     restored.keep_done := settings.keep_done;
   end if;
   restored.waits_for := _failed_dependency(restored.id, restored.on_dead);
+  if has_links and ended.restore_data ? 'cause' then
+    suspended := restored.waits_for is not null;
+  end if;
   if suspended then
     restored.resume_at := restored.run_at;
     restored.run_at := 'infinity';
@@ -26345,6 +26494,65 @@ end
 $$;
 
 comment on function _new_run_time is 'Private: validates the arguments of reschedule and returns the time that they specify.';
+
+-- _redrive_with_dependents: redrives or replays a batch as _change_dead_batch does, and restores
+-- the jobs that on_dead has cancelled because of its jobs.
+--
+-- Locks:  the history rows, in id order; as _change_dead_batch and restore_job. None in a dry run.
+-- Raises: as _change_dead_batch.
+-- Notes:  A dependent stays cancelled unless one of its prerequisites has returned. So the jobs
+--         behind a duplicate are skipped. A dry run does not find duplicates.
+create or replace function _redrive_with_dependents(
+  action text,
+  filter jsonb,
+  ids bigint[],
+  dry_run boolean
+)
+returns table (job_id bigint, outcome text)
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  members constant bigint[] := _dead_tree_ids(ids, orphans => true);
+  member_jobs constant bigint[] := array(
+    select coalesce(_job_of_letter(u.id), u.id) from unnest(members) u (id));
+  returned bigint[];
+begin
+  perform from done_job d
+  where not dry_run and d.id = any ((select _cancelled_dependents(member_jobs))::bigint[])
+  order by d.id
+  for update;
+  for job_id, outcome in select * from _change_dead_batch(action, filter, ids, dry_run) loop
+    if outcome in ('redriven', 'replayed') then
+      returned := array_append(returned, member_jobs[array_position(members, job_id)]);
+    end if;
+    return next;
+  end loop;
+
+  foreach job_id in array _cancelled_dependents(returned) loop
+    select case
+      when not exists (select from queue q where q.id = d.queue_id and q.current offset 0)
+        then 'queue dropped'
+      when d.parent_id is not null and _linked_parent(d.id) is null then 'parent ended'
+      when dry_run then 'restored'
+      when exists (
+        select from link l, lateral (select from job j where j.id = l.on_id offset 0) p
+        where l.job_id = d.id)
+        then replace(restore_job(d.id), 'suspended', 'restored')
+    end
+    into outcome
+    from done_job d where d.id = job_id;
+    return next;
+  end loop;
+end
+$$;
+
+comment on function _redrive_with_dependents is 'Private: redrives or replays a batch as _change_dead_batch does, and restores the jobs that on_dead has cancelled because of its jobs.';
 
 -- _reschedule_batch: reschedules those of the given jobs that still match a filter.
 --
@@ -26653,8 +26861,9 @@ begin
     raise exception 'n, dry_run and cascade must not be null' using errcode = '22023';
   elsif n < 1 then
     raise exception 'n must be positive' using errcode = '22023', detail = format('n = %s', n);
-  elsif cascade and action <> 'cancel' then
-    raise exception 'cascade requires the action "cancel"' using errcode = '22023';
+  elsif cascade and action not in ('cancel', 'redrive', 'replay') then
+    raise exception 'cascade requires the action "cancel", "redrive" or "replay"'
+      using errcode = '22023';
   elsif cursor !~ '^[0-9]{1,18}:[0-9]{1,18}$' then
     raise exception 'cursor is not valid'
       using errcode = '22023', hint = 'Pass the next_cursor of the previous batch.';
@@ -26680,7 +26889,10 @@ begin
     select * from _reschedule_batch(selection, ids, dry_run, new_run_at) where action = 'reschedule'
     union all
     select * from _change_dead_batch(action, selection, ids, dry_run)
-    where action in ('redrive', 'replay', 'discard')
+    where action in ('redrive', 'replay', 'discard') and not cascade
+    union all
+    select * from _redrive_with_dependents(action, selection, ids, dry_run)
+    where action in ('redrive', 'replay') and cascade
   ) c (id, result) using (id)
   order by id;
 end
@@ -26704,7 +26916,9 @@ Arguments:
     selects the ids above AFTER and up to LAST.
   n: How many matching jobs to select, at least 1.
   dry_run: Whether to return the rows without locking or changing any job.
-  cascade: Whether `cancel` includes descendants that do not match. Other actions require false.
+  cascade: Whether `cancel` includes descendants that do not match, and whether `redrive` and
+    `replay` restore the jobs that `on_dead` has cancelled as a result, also indirectly. Those get
+    the outcome `restored`. Other actions require false.
 
 Errors: JQ001, JQ003, JQ005, 22023.
 
@@ -27188,9 +27402,10 @@ comment on function restore_job is $comment$
 Returns a cancelled job from `done_jobs` to its queue.
 
 The job has the same id, settings and dedup key, and no attempts used. The function returns
-`restored`, or `suspended` if the job had children or unmet dependencies. After `resume`, such a job
-waits for them again only if `on_dead` had cancelled it. If the job that failed is still dead or
-cancelled, the restored job is held, as with `on_dead => 'hold'`.
+`restored` or `suspended`. A job that `on_dead` has cancelled waits for its children and
+dependencies again. It is suspended while one of them is dead or cancelled, and continues when all
+have returned. Any other job that had children or unmet dependencies is suspended until `resume`,
+and does not wait for them.
 
 The job keeps a future run time, but not its progress or dedup window. Its expiry restarts, and it
 joins the end of its queue and group. Its parent and held dependents wait for it again.
@@ -27627,7 +27842,9 @@ begin
     limit limits.slots);
   if cardinality(ahead) = limits.slots and subject.id <> all (ahead) then
     return query select 'group',
-      format('job %s is ahead in the group, and group_limit is %s', ahead[1], limits.slots),
+      format('job %s is ahead in the group, and group_limit is %s%s', ahead[1], limits.slots,
+        case when subject.parent_id = any (ahead) and _is_in_wait(subject.parent_id)
+          then format('; its parent %s keeps a slot until its wait ends', subject.parent_id) end),
       ahead[1], null::timestamptz;
   end if;
 end
@@ -28117,7 +28334,7 @@ begin
           limit n
         )
       ) e
-      where not array[e.job_id, e.on_id] && nodes[:i - 1]
+      where not array[e.job_id, e.on_id] && nodes[1:i - 1]
       order by e.rank, e.job_id
       limit n - cardinality(edges)
     loop
@@ -31447,9 +31664,14 @@ declare
   tombstones constant bigint[] := array(
     select l.on_id from link l where l.job_id = _tombstone()
     order by l.job_id, -l.on_id limit n);
+  pages constant bigint := pg_relation_size('link') / current_setting('block_size')::integer;
+  -- Ids can begin anywhere and have wide gaps, so a random number would not do.
   start constant bigint := (
-    select (random() * l.job_id)::bigint
-    from link l where l.job_id > 0 order by l.job_id desc limit 1);
+    select l.job_id - 1
+    from link l tablesample system (100.0 * 10 / greatest(pages, 10))
+    where l.job_id > 0
+    order by random()
+    limit 1);
   with_dead_jobs constant bigint[] := array(
     select q.id from unnest(queue_ids) q (id)
     where exists (
@@ -32173,7 +32395,7 @@ begin
   end;
   queue_ids := _next_queues(abs(start), max_queues + 1::bigint);
   covers_all := cardinality(queue_ids) <= max_queues;
-  queue_ids := queue_ids[:max_queues];
+  queue_ids := queue_ids[1:max_queues];
   foreach target_id in array queue_ids loop
     swept := _sweep_whole_queue(target_id, n);
     recovered := recovered + swept.recovered;
@@ -33270,6 +33492,58 @@ $$;
 
 comment on function _waiting_groups is 'Private: returns the keys of the groups whose jobs may be waiting for a pause or a rate.';
 
+-- _waiting_parent_findings: returns doctor's findings about parents whose waits keep their own
+-- children from a slot of the group.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  Reads 1,000 slot holders of each queue, and 100 children of each that is in a wait.
+create or replace function _waiting_parent_findings()
+returns table (severity text, finding text, subject text, detail text, hint text)
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+begin
+  return query
+  select 'warning', 'child behind its parent', format('queue "%s"', q.name),
+    format('job %s cannot start, because its parent %s keeps a slot of their group during a wait',
+      c.id, c.parent_id),
+    'Give children another group, or use wait_for_children. To let them run now, signal the '
+    'parent, or raise the limit with set_group_limits.'
+  from queue q
+  cross join lateral (
+    select child.id, child.parent_id
+    from (
+      select j.id, j.group_key, j.linked, j.run_at from job j
+      where _queue_of(j.lane_id) = q.id and j.group_key is not null and j.turn = _turn_holds_slot()
+      limit 1000
+    ) p
+    cross join lateral (
+      select l.on_id from link l
+      where p.linked and p.run_at > clock and l.job_id = p.id and l.child and l.outcome is null
+      limit 100
+    ) l
+    cross join lateral (select j from job j where j.id = l.on_id offset 0) x
+    cross join lateral (select (x.j).*) child
+    where child.group_key = p.group_key and _queue_of(child.lane_id) = q.id
+      and exists (select from _explain_group(q, x.j, clock) e where e.reason = 'group'
+        and e.blocking_job_id = p.id and _is_in_wait(p.id))
+    limit 1
+  ) c
+  where q.current
+  order by q.name;
+end
+$$;
+
+comment on function _waiting_parent_findings is 'Private: returns doctor''s findings about parents whose waits keep their own children from a slot of the group.';
+
 -- _worker_findings: returns doctor's findings about missing and stalled workers and max_backlog.
 --
 -- Locks:  as _no_idle_consumer.
@@ -33382,6 +33656,7 @@ begin
   return query select * from _job_findings();
   return query select * from _retry_window_findings();
   return query select * from _group_findings();
+  return query select * from _waiting_parent_findings();
   return query select * from _worker_findings();
   return query select * from _schedule_findings();
 
@@ -33539,7 +33814,7 @@ as $$
 declare
   max_bytes constant bigint := _max_bytes();
 begin
-  return ctids[:coalesce((
+  return ctids[1:coalesce((
     select x.idx
     from (
       select u.idx,
@@ -33888,7 +34163,7 @@ begin
     if pg_try_advisory_xact_lock(_group_lock_key(target.id, key)) then
       clock := _now();
       can_start := '{}' <> _try_lock_ready(
-        (_next_in_groups(target, array[key], '{10}', tail, clock, null))[:1], 1, clock);
+        (_next_in_groups(target, array[key], '{10}', tail, clock, null))[1:1], 1, clock);
     end if;
     -- Only a rollback releases the locks.
     raise exception 'the test of the group has ended' using errcode = 'JQ004';
@@ -33992,10 +34267,10 @@ begin
       from unnest(batch) with ordinality u (ctid, idx)
       where u.ctid is not null):];
   end if;
-  batch := batch[:least(n, coalesce(array_position(batch, null) - 1, n))];
+  batch := batch[1:least(n, coalesce(array_position(batch, null) - 1, n))];
   -- To preserve the order, end the batch at the first job that cannot be locked.
   locked := _try_lock_ready(batch, n, _now());
-  return batch[:coalesce((
+  return batch[1:coalesce((
     select min(u.idx) - 1
     from unnest(batch) with ordinality u (ctid, idx)
     where u.ctid is distinct from locked[u.idx]), n)];
@@ -34514,7 +34789,7 @@ begin
           exit when cardinality(within.candidates) not between share and wanted - 1;
           share := 4 * share;
         end loop;
-        candidates := candidates || within.candidates[:wanted];
+        candidates := candidates || within.candidates[1:wanted];
         states := states || within.states;
       else
         candidates := candidates
@@ -34610,7 +34885,7 @@ begin
     tail := _queue_tail(target.id, clock);
     jobs_may_remain := front.reached_target;
     if cardinality(front.unevaluated) > 0 then
-      jobs_may_remain := _evaluate_deps(front.unevaluated[:1000]) > 0 or jobs_may_remain;
+      jobs_may_remain := _evaluate_deps(front.unevaluated[1:1000]) > 0 or jobs_may_remain;
     end if;
     if linked then
       perform _evaluate_group_heads(target, front.groups);
@@ -34694,7 +34969,7 @@ declare
   blocked text[] := array[]::text[];
   all_blocked boolean := false;
 begin
-  if locked = candidates[:cardinality(locked)] then
+  if locked = candidates[1:cardinality(locked)] then
     return locked;
   end if;
   locked := '{}';
@@ -35853,8 +36128,8 @@ begin
   end if;
 
   if in_front > 0 then
-    ctids := _try_lock_ready(ctids[:in_front], in_front, clock);
-    stamp := _register_job_lanes(ids[:in_front]);
+    ctids := _try_lock_ready(ctids[1:in_front], in_front, clock);
+    stamp := _register_job_lanes(ids[1:in_front]);
     update job j
     set run_at = stamp + delays[array_position(ids, j.id)],
       resume_at = case when j.group_key is not null then coalesce(j.resume_at, j.run_at) end

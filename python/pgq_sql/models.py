@@ -6,7 +6,7 @@ from dataclasses import dataclass, field
 from datetime import datetime, timedelta
 from typing import Any
 
-from ._sql_interface._action_outcomes import ACTION_OUTCOMES
+from ._sql_interface._action_outcomes import CHANGED
 from .words import (
     Ended,
     Extended,
@@ -501,7 +501,7 @@ class JobChange:
     @property
     def changed(self) -> bool:
         """Whether the action changed the job. Otherwise `outcome` says why it was skipped."""
-        return self.outcome in ACTION_OUTCOMES.values()
+        return self.outcome in CHANGED
 
 
 @dataclass(frozen=True, slots=True)

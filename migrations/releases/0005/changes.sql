@@ -259,6 +259,40 @@ $$;
 
 comment on function _apply_retry_for is 'Private: returns a request with the retry settings that its option retry_for chooses.';
 
+create or replace function _can_run(job_id bigint)
+returns boolean
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+  subject record;
+begin
+  select j.expires_at, j.lease_until, j.attempt, j.max_attempts, j.settings, j.linked,
+    -- A signal, or the end of a group's pause, can make a job due earlier.
+    case when j.run_at >= j.expires_at and j.run_at < 'infinity'
+      then _own_run_at(j) >= j.expires_at and not _is_in_wait(j.id) end as is_due_too_late
+  into subject
+  from job j where j.id = _can_run.job_id;
+  if subject.lease_until > clock then
+    return true;
+  elsif not found or subject.expires_at <= clock then
+    return false;
+  elsif subject.lease_until <= clock then
+    return subject.attempt < coalesce(subject.max_attempts,
+      (select q.max_attempts from queue q where q.version = subject.settings));
+  elsif subject.linked and _pending_cancellations(job_id) is not null then
+    return false;
+  end if;
+  return subject.is_due_too_late is not true;
+end
+$$;
+
 create or replace function _cancel_locked(ids bigint[])
 returns bigint
 language plpgsql
@@ -282,6 +316,66 @@ begin
   end if;
   perform _finish_jobs(ended, 'cancelled');
   return cardinality(ended)::bigint;
+end
+$$;
+
+create or replace function _cancelled_dependents(ids bigint[])
+returns bigint[]
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+begin
+  return array(
+    with recursive down (id, is_dependent) as (
+      select unnest(ids), false
+      union
+      select d.id, true
+      from down p
+      cross join lateral (
+        select x.job_id from link x where x.on_id = p.id and x.on_id > 0 offset 0
+      ) l
+      cross join lateral (
+        select x.id from done_job x
+        where x.id = l.job_id and x.keep_until > clock and x.restore_data ? 'cause'
+        offset 0
+      ) d
+    )
+    select w.id from down w where w.is_dependent);
+end
+$$;
+
+comment on function _cancelled_dependents is 'Private: returns the jobs that on_dead has cancelled while they waited for the given ones, directly or through each other. The nearest come first.';
+
+create or replace function _candidates_within_bytes(ctids tid[])
+returns tid[]
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  max_bytes constant bigint := _max_bytes();
+begin
+  return ctids[1:coalesce((
+    select x.idx
+    from (
+      select u.idx,
+        sum((select _payload_bytes(j.payload, j.headers) from job j where j.ctid = u.ctid))
+          over (order by u.idx rows unbounded preceding) as bytes
+      from unnest(ctids) with ordinality u (ctid, idx)
+    ) x
+    where x.bytes > max_bytes
+    limit 1), cardinality(ctids))];
 end
 $$;
 
@@ -525,6 +619,88 @@ begin
 end
 $$;
 
+create or replace function _defer_group_unparks(target queue, n bigint default null)
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  bound text collate "C";
+  keys text[];
+begin
+  if n = 0 then
+    return;
+  elsif n is not null then
+    with taken as (
+      delete from group_sweep c
+      where c.ctid = any (array(
+        select x.ctid
+        from group_sweep x
+        where x.queue_id = target.id
+        for update skip locked))
+      returning c.group_key
+    )
+    select max(t.group_key) into bound from taken t;
+  end if;
+  -- Only parked and suspended jobs have an infinite run_at.
+  perform
+  from lane l
+  cross join lateral (
+    select from job j
+    where j.lane_id = l.id and j.lane_id > 0 and (j.run_at, j.id) >= ('infinity', 0)
+    order by j.run_at, j.id
+    limit 1
+  ) parked
+  where l.id between _first_lane(target.id) and _last_lane(target.id)
+  limit 1;
+  if not found then
+    return;
+  end if;
+
+  keys := array(
+    with recursive line (key) as (
+      (
+        select j.group_key
+        from job j
+        where _queue_of(j.lane_id) = target.id
+          and j.group_key >= coalesce(bound, '')
+          and j.turn <> _turn_holds_slot()
+        order by j.group_key
+        limit 1
+      )
+      union all
+      select x.group_key
+      from line l
+      cross join lateral (
+        select j.group_key
+        from job j
+        where _queue_of(j.lane_id) = target.id
+          and j.group_key > l.key
+          and j.turn <> _turn_holds_slot()
+        order by j.group_key
+        limit 1
+      ) x
+    )
+    select l.key from line l limit n + 1);
+  if cardinality(keys) > n then
+    insert into group_sweep (queue_id, writer, group_key)
+    values (target.id, pg_current_xact_id()::text::bigint, keys[n + 1]);
+    keys := keys[1:n];
+  end if;
+  insert into passed_over (queue_id, group_key)
+  select target.id, g.key
+  from unnest(keys) g (key)
+  where case when (select * from _has_parked_jobs(target.id, g.key))
+    then _free_slots(target, g.key) > 0 or n is null and (
+      select l.held_until is not null from _group_limits(target, g.key, _now()) l) end;
+end
+$$;
+
 create or replace function _delete_moved_queues(
   queue_ids bigint[],
   copied bigint[],
@@ -630,6 +806,81 @@ begin
   delete from suspect s
   where s.ctid = any (array(
     select x.ctid from suspect x where x.job_id = any (ids) for update skip locked));
+end
+$$;
+
+create or replace function _enforce_group_limits(
+  target queue,
+  states group_state[],
+  started text[],
+  clock timestamptz,
+  out limits_moved_jobs boolean,
+  out backlog_hides_groups boolean
+)
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  held text[];
+  others text[];
+  free loose_end[];
+  key text;
+begin
+  limits_moved_jobs := false;
+  backlog_hides_groups := false;
+  -- test point: record group starts
+  with state as materialized (
+    select l.*, cardinality(array_positions(coalesce(started, '{}'), l.group_key)) as n,
+      cardinality(l.starts) as last,
+      l.started_at[cardinality(l.starts)] >= date_bin(
+        l.rate_interval / 100, clock, timestamptz '2000-01-01 00:00:00+00') as shared
+    from unnest(states) l
+  ), superseded as (
+    delete from group_throttle t
+    where t.ctid = any (array(
+      select x.ctid from group_throttle x
+      where x.ctid = any (array(select s.usage from state s where s.n > 0))
+      for update skip locked))
+  ), recorded as (
+    insert into group_throttle (queue_id, group_key, counted_until, started_at, starts)
+    select target.id, s.group_key,
+      greatest(clock + s.rate_interval, s.counted_until + interval '1 microsecond'),
+      case when s.shared then s.started_at[1:s.last - 1] || greatest(clock, s.started_at[s.last])
+        else s.started_at || clock end,
+      case when s.shared then s.starts[1:s.last - 1] || (s.starts[s.last] + s.n)
+        else s.starts || s.n end
+    from state s
+    where s.n > 0 and s.rate_limit is not null
+  )
+  select array_agg(s.group_key) filter (where s.allowance <= s.n),
+    array_agg(s.group_key) filter (where (s.allowance <= s.n) is not true)
+  into held, others
+  from state s
+  where s.n = 0 or s.slots > 1;
+
+  if others is not null then
+    select array_agg(_slot_item(target.id, g.key)) into free
+    from unnest(others) g (key)
+    where case when (select * from _has_parked_jobs(target.id, g.key))
+      then _free_slots(target, g.key) > 0 end;
+  end if;
+  foreach key in array coalesce(held, '{}') loop
+    if _hold_group(target, key, greatest(1000 / cardinality(held), 20)) then
+      limits_moved_jobs := true;
+      backlog_hides_groups := backlog_hides_groups or _has_queued_jobs(target.id, key, clock);
+    elsif key = any (started) then
+      -- The limits may have been lifted since the claim read them.
+      free := free || _slot_item(target.id, key);
+    end if;
+  end loop;
+  if free is not null and _unpark_group_jobs(free) > 0 then
+    limits_moved_jobs := true;
+  end if;
 end
 $$;
 
@@ -957,6 +1208,98 @@ as $$
       '(queue_id, seq)'),
     ('worker_report_pkey', 'worker_report', 'primary',
       '(instance)')
+$$;
+
+create or replace function _explain_group(target queue, subject job, clock timestamptz)
+returns table (reason text, detail text, blocking_job_id bigint, until timestamptz)
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  tail constant timestamptz := _queue_tail(target.id, clock);
+  limits record;
+  ahead bigint[];
+begin
+  return query
+  select 'blocked group',
+    format('dead job %s blocks the group until it is redriven, discarded or unblocked', d.id),
+    d.id, null::timestamptz
+  from dead_job d
+  where d.queue_id = target.id and d.group_key = subject.group_key and d.blocks
+  limit 1;
+
+  select * into limits from _group_limits(target, subject.group_key, clock);
+  if limits.paused_until is not null then
+    return query select 'group paused',
+      case limits.paused_until when 'infinity' then 'the group is paused until it is resumed'
+        else 'the group is paused' end,
+      null::bigint, nullif(limits.paused_until, 'infinity');
+  end if;
+  if limits.held_until is distinct from limits.paused_until then
+    return query select 'group rate limit',
+      format('the group has reached its rate limit of %s per %s',
+        limits.rate_limit, limits.rate_interval),
+      null::bigint, limits.held_until;
+  end if;
+  if limits.slots = unlimited() then
+    return;
+  end if;
+
+  ahead := array(
+    select m.id
+    from (
+      select j.id, j.lease_until is not null as leased, _has_started(j.token) as begun,
+        coalesce(j.resume_at, j.run_at) as due
+      from job j
+      where _queue_of(j.lane_id) = target.id
+        and j.group_key = subject.group_key
+        and j.turn = _turn_holds_slot()
+        and j.run_at >= tail
+        and (j.lease_until is not null or j.run_at > clock
+          or not _needs_evaluation(j.linked, j.children)
+          or not exists (select from _explain_links(j.id, j.waits_for, j.on_dead)))
+      union all
+      select first.id, false,
+        _has_started(first.token) and state.turn <> _turn_parked_group(), first.due
+      from (
+        values (_turn_queued(), tail), (_turn_unparked(), '-infinity'),
+          (_turn_parked_group(), '-infinity')
+      ) state (turn, since)
+      cross join lateral (
+        select x.id, x.token, x.due
+        from (
+          select j.*, coalesce(j.resume_at, j.run_at) as due
+          from job j
+          where _queue_of(j.lane_id) = target.id
+            and j.group_key = subject.group_key
+            and j.turn = state.turn
+            and j.turn <> _turn_holds_slot()
+            and coalesce(j.resume_at, j.run_at) between state.since and clock
+          order by due, j.id
+          limit limits.slots + 1000
+        ) x
+        where (x.turn <> _turn_queued() or x.run_at <= clock)
+          and (x.expires_at is null or x.expires_at > clock or target.dead_group = 'block')
+          and (not _needs_evaluation(x.linked, x.children)
+            or not exists (select from _explain_links(x.id, x.waits_for, x.on_dead)))
+        limit limits.slots
+      ) first
+    ) m
+    order by m.leased desc, m.begun desc, m.due, m.id
+    limit limits.slots);
+  if cardinality(ahead) = limits.slots and subject.id <> all (ahead) then
+    return query select 'group',
+      format('job %s is ahead in the group, and group_limit is %s%s', ahead[1], limits.slots,
+        case when subject.parent_id = any (ahead) and _is_in_wait(subject.parent_id)
+          then format('; its parent %s keeps a slot until its wait ends', subject.parent_id) end),
+      ahead[1], null::timestamptz;
+  end if;
+end
 $$;
 
 create or replace function _export_records(queue_ids bigint[])
@@ -1367,6 +1710,50 @@ begin
 end
 $$;
 
+create or replace function _group_can_start(target queue, key text, tail timestamptz)
+returns boolean
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock timestamptz := _now();
+  can_start boolean := false;
+begin
+  if target.group_limit < unlimited() and exists (
+      select from job h
+      where _queue_of(h.lane_id) = target.id
+        and h.group_key = key
+        and h.turn = _turn_holds_slot()
+        and h.run_at >= tail
+        and (h.lease_until is not null or h.run_at > clock)
+      offset target.group_limit - 1)
+    or exists (
+      select from dead_job d
+      where d.queue_id = target.id and d.group_key = key and d.blocks
+      offset 0)
+  then
+    return false;
+  end if;
+  perform _evaluate_group_heads(target, array[key]);
+  begin
+    if pg_try_advisory_xact_lock(_group_lock_key(target.id, key)) then
+      clock := _now();
+      can_start := '{}' <> _try_lock_ready(
+        (_next_in_groups(target, array[key], '{10}', tail, clock, null))[1:1], 1, clock);
+    end if;
+    -- Only a rollback releases the locks.
+    raise exception 'the test of the group has ended' using errcode = 'JQ004';
+  exception when sqlstate 'JQ004' then
+    return can_start;
+  end;
+end
+$$;
+
 create or replace function _import_external_ids()
 returns void
 language plpgsql
@@ -1632,6 +2019,52 @@ begin
         coalesce(_duration_option(request.options, 'dedup_offset'), '0'));
     end if;
   end if;
+end
+$$;
+
+create or replace function _insert_restored_job(ended done_job)
+returns text
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  suspended boolean := ended.restore_data ? 'had_prerequisites';
+  has_links constant boolean := exists (select from link l where l.job_id = ended.id);
+  restored job := _job_of_done(ended);
+  settings queue;
+begin
+  select * into settings from queue q where q.version = ended.settings;
+  -- Release 0003 kept the run time of a wait.
+  restored.run_at := _due_before_wait(restored.id, restored.run_at);
+  restored := _reenter_job(
+    restored, 'restore', _register_producer(restored.lane_id), settings.expires_in);
+  perform _reset_side_rows(array[ended.id], options => false);
+  perform _add_lane(restored.lane_id, restored.group_key is not null, has_links and suspended);
+  -- Release 0001 stored no restore_data.
+  if ended.restore_data is null then
+    restored.keep_done := settings.keep_done;
+  end if;
+  restored.waits_for := _failed_dependency(restored.id, restored.on_dead);
+  if has_links and ended.restore_data ? 'cause' then
+    suspended := restored.waits_for is not null;
+  end if;
+  if suspended then
+    restored.resume_at := restored.run_at;
+    restored.run_at := 'infinity';
+  end if;
+  insert into job overriding system value values (restored.*);
+  if has_links or ended.parent_id is not null
+    or exists (select from link l where l.on_id = ended.id and l.on_id > 0)
+  then
+    perform _restore_links(array[ended.id]);
+  end if;
+  perform _notify_if_idle(ended.queue_id);
+  return case when suspended then 'suspended' else 'restored' end;
 end
 $$;
 
@@ -1915,6 +2348,55 @@ begin
 end
 $$;
 
+create or replace function _lock_group_batch(
+  target queue,
+  group_key text,
+  tail timestamptz,
+  n integer
+)
+returns tid[]
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  slots integer;
+  batch tid[];
+  locked tid[];
+begin
+  select l.slots, least(n, l.allowance) into slots, n
+  from _group_limits(target, group_key, _now()) l;
+  target.group_limit := slots;
+  if n = 0 then
+    return '{}'::tid[];
+  end if;
+  -- The jobs after the first may be parked.
+  perform _unpark_group_jobs(
+    array_fill(_slot_item(target.id, group_key), array[least(n, 10000) - 1]));
+  batch := _next_in_groups(
+    target, array[group_key], null, tail, _now(),
+    least(n, 1000000) + coalesce(nullif(target.group_limit, unlimited()), 10) - 1);
+  if target.group_limit > 1 then
+    -- Leading jobs that cannot run yet do not block the remaining slots.
+    batch := batch[(
+      select min(u.idx)
+      from unnest(batch) with ordinality u (ctid, idx)
+      where u.ctid is not null):];
+  end if;
+  batch := batch[1:least(n, coalesce(array_position(batch, null) - 1, n))];
+  -- To preserve the order, end the batch at the first job that cannot be locked.
+  locked := _try_lock_ready(batch, n, _now());
+  return batch[1:coalesce((
+    select min(u.idx) - 1
+    from unnest(batch) with ordinality u (ctid, idx)
+    where u.ctid is distinct from locked[u.idx]), n)];
+end
+$$;
+
 create or replace function _move_to_dead(
   ids bigint[],
   reason text,
@@ -1937,7 +2419,6 @@ declare
   gone bigint[];
   versions bigint[];
   last_errors text[];
-  sought boolean[];
   flagged bigint[];
   hooked job[];
   letter_ids bigint[];
@@ -2001,7 +2482,6 @@ begin
     array_agg(r.id order by r.id),
     array_agg(r.settings),
     array_agg(r.error order by r.id),
-    array_agg(num_nonnulls(r.keep_done, r.dedup_key) > 0 order by r.id),
     array_agg(r.id) filter (where r.dlq_id is null and r.redrives is not null),
     array_agg(r.whole order by r.id) filter (where _failure_hook(r.id, r.redrives) is not null),
     array_agg(_cleanup_item(
@@ -2010,7 +2490,7 @@ begin
       filter (where r.dedup_key is not null or r.awaited),
     array(select l.id from letters l order by l.id),
     array(select l.old_id from letters l order by l.id)
-  into gone, versions, last_errors, sought, flagged, hooked, items, letter_ids, old_ids
+  into gone, versions, last_errors, flagged, hooked, items, letter_ids, old_ids
   from removed r;
   if hooked is not null and reason <> 'queue dropped' then
     perform _enqueue_follow_up(h, reason, last_errors[width_bucket(h.id, gone)])
@@ -2024,10 +2504,7 @@ begin
   end if;
   for i in 1..cardinality(letter_ids) loop
     perform _forward_side_rows(old_ids[i], letter_ids[i], replay => false);
-    -- get_result looks for a job with keep_done, and an external id for one with a dedup key.
-    if sought[width_bucket(old_ids[i], gone)] then
-      perform _link_dead_letter(old_ids[i], letter_ids[i], reason);
-    end if;
+    perform _link_dead_letter(old_ids[i], letter_ids[i], reason);
   end loop;
   perform _clean_up_jobs('dead', items, null, gone, errors => last_errors);
   if letter_ids <> '{}' then
@@ -2133,6 +2610,7 @@ as $$
 #variable_conflict use_variable
 declare
   existing record;
+  pending bigint[];
 begin
   loop
     select h.job_id, h.holder, _yields_external_ids(h.holder, depends_on) as yields
@@ -2150,6 +2628,12 @@ begin
       on conflict do nothing;
       exit when found;
     else
+      if pending is null then
+        pending := _pending_cancellations(existing.holder);
+        -- Each call cancels those jobs whose prerequisites have ended.
+        perform _apply_on_dead(pending) from unnest(pending);
+        continue when pending is not null;
+      end if;
       exit when existing.job_id = _no_job()
         or existing.holder is not null and existing.yields is not true;
       if existing.yields then
@@ -2180,6 +2664,133 @@ $$;
 
 comment on function _obtain_external_id is 'Private: reserves an external id and returns null, or returns the job that it names.';
 
+create or replace function _pending_cancellations(job_id bigint)
+returns bigint[]
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  ids bigint[] := array[job_id];
+  member record;
+begin
+  for i in 1..100 loop
+    select array_agg(k.on_id) filter (where k.is_live) as unfinished,
+      count(*) <= 1000 and bool_or(
+        (k.is_live or k.outcome <> 'acked') and coalesce(j.on_dead = 'cancel', not k.child)
+      ) as will_cancel
+    into member
+    from job j
+    cross join lateral (
+      select l.on_id, l.child, l.outcome,
+        l.outcome is null and exists (select from job o where o.id = l.on_id offset 0) as is_live
+      from link l
+      where l.job_id = j.id
+      limit 1001
+    ) k
+    where j.id = ids[i] and j.lease_until is null and (j.waits_for is null or _is_parked(j.turn));
+    exit when member.will_cancel is not true;
+    ids := ids || array(select unnest(member.unfinished) except select unnest(ids));
+    if i = cardinality(ids) then
+      return ids;
+    end if;
+  end loop;
+  return null;
+end
+$$;
+
+comment on function _pending_cancellations is 'Private: if on_dead will cancel a live job as soon as claims reach it, returns its id and those of its unfinished prerequisites, which are cancelled first. Otherwise returns null.';
+
+create or replace function _postpone_suspects(queue_id bigint, n integer, held integer)
+returns boolean
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+  ready record;
+  scanned integer := 0;
+  others integer := 0;
+  ids bigint[] := array[]::bigint[];
+  groups text[] := array[]::text[];
+  delays interval[] := array[]::interval[];
+  in_front integer;
+  ctids tid[] := array[]::tid[];
+  stamp timestamptz;
+begin
+  for ready in
+    select r.ctid, r.id, r.group_key, s.since
+    from (
+      select distinct l.id
+      from lane l
+      where l.id between _first_lane(queue_id) and _last_lane(queue_id)
+      order by l.id desc
+    ) lane
+    left join _watermark(lane.id) m on m.head <= clock
+    cross join lateral (
+      select j.ctid, j.id, j.group_key, j.attempt, j.turn
+      from job j
+      where j.lane_id = lane.id
+        and j.lane_id > 0
+        and (j.run_at, j.id) >= (coalesce(m.head, '-infinity'), coalesce(m.head_id, 0))
+        and j.run_at <= clock
+        and j.lease_until is null
+        and (j.expires_at is null or j.expires_at > clock)
+      order by j.run_at, j.id
+    ) r
+    left join lateral (
+      select i.since
+      from suspect i
+      where i.job_id = r.id
+        and i.attempt = r.attempt + 1
+        and i.max_held <= held
+        and (r.turn is null or r.turn = _turn_holds_slot())
+      offset 0
+    ) s on true
+  loop
+    if ready.since is not null then
+      ctids := ctids || ready.ctid;
+      ids := ids || ready.id;
+      delays := delays || coalesce(
+        case when ready.group_key is not null
+          then delays[array_position(groups, ready.group_key)] end,
+        _suspect_delay(clock - ready.since));
+      groups := groups || ready.group_key;
+    else
+      in_front := cardinality(ids);
+      others := others + case when ready.group_key = any (groups) then 0 else 1 end;
+    end if;
+    scanned := scanned + 1;
+    exit when others >= n or scanned = 1000;
+  end loop;
+  if scanned = 1000 then
+    in_front := cardinality(ids);
+  end if;
+
+  if in_front > 0 then
+    ctids := _try_lock_ready(ctids[1:in_front], in_front, clock);
+    stamp := _register_job_lanes(ids[1:in_front]);
+    update job j
+    set run_at = stamp + delays[array_position(ids, j.id)],
+      resume_at = case when j.group_key is not null then coalesce(j.resume_at, j.run_at) end
+    where j.ctid = any (ctids);
+    if found then
+      perform _record_progress(queue_id);
+    end if;
+  end if;
+  return in_front is not null;
+end
+$$;
+
 create or replace function _prepare_request(target queue, request job_request)
 returns job_request
 language plpgsql
@@ -2207,6 +2818,94 @@ begin
   return request;
 end
 $$;
+
+create or replace function _read_dead_letter(letter_id bigint)
+returns dead_job
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  letter constant jsonb := (select j.payload from job j where j.id = letter_id);
+  origin queue;
+  saved record;
+  dead dead_job;
+  detail text;
+  hint text;
+begin
+  origin := _find_queue(letter ->> 'queue');
+  if letter ? 'options' then
+    origin := _apply_job_options(origin, letter -> 'options');
+  end if;
+  select * into saved
+  from jsonb_to_record(letter -> 'restore_data') r (
+    priority integer, enqueued_at timestamptz, run_at timestamptz, token bigint, redrives integer,
+    on_dead text, keep_done interval, expires_in interval, max_attempts integer,
+    visibility_timeout interval, retry_backoff text, retry_factor double precision,
+    retry_delay interval, retry_max_delay interval, retry_jitter numrange);
+  dead.payload := letter -> 'payload';
+  dead.headers := nullif(letter -> 'headers', 'null');
+  dead.priority := coalesce(saved.priority, 0);
+  perform _check_job(origin, dead.payload, dead.headers, dead.priority, null, saved.enqueued_at);
+  perform _check_run_time(saved.run_at, null);
+  perform _check_run_options(
+    saved.max_attempts, saved.visibility_timeout, saved.expires_in, saved.retry_backoff,
+    saved.retry_factor, saved.retry_delay, saved.retry_max_delay, saved.retry_jitter);
+  perform _check_choice('on_dead', saved.on_dead, '{run,cancel,hold}');
+
+  if letter ? 'restore_data' and saved.expires_in is null and origin.expires_in is not null then
+    -- A job has no value of its own for "never", so it needs a version without an expiry.
+    select q.* into origin
+    from (select * from queue v where v.id = origin.id offset 0) q
+    order by q.expires_in is null desc, q.version desc
+    limit 1;
+  end if;
+  dead.id := _replayed_id(letter_id);
+  -- A higher epoch is that of another installation, from which the dead letter was imported.
+  dead.token := case
+    when dead.id is not null and saved.token >> 32 <= coalesce(pg_sequence_last_value('epoch'), 0)
+    then _set_started(saved.token, false) else 0 end;
+  dead.queue_id := origin.id;
+  dead.settings := origin.version;
+  dead.group_key := coalesce(
+    letter ->> 'group_key', case when _policy_serializes(origin.policy) then '' end);
+  dead.error := left(letter ->> 'error', 8192);
+  dead.enqueued_at := coalesce(saved.enqueued_at, _now());
+  dead.redrives := case when saved.redrives between 0 and 1e9 then saved.redrives end;
+  dead.run_at := greatest(saved.run_at, _now());
+  dead.reason := case when saved.run_at is null then 'failed' else 'parent died' end;
+  dead.on_dead := saved.on_dead;
+  dead.keep_done := case when letter ? 'restore_data'
+    then nullif(_duration_option(letter -> 'restore_data', 'keep_done', forever => true), '0')
+    else origin.keep_done end;
+  dead.expires_in := _fixed_interval(saved.expires_in);
+  dead.max_attempts := nullif(saved.max_attempts, origin.max_attempts);
+  dead.visibility_timeout :=
+    nullif(_fixed_interval(saved.visibility_timeout), origin.visibility_timeout);
+  dead.retry_backoff := nullif(saved.retry_backoff, origin.retry_backoff);
+  dead.retry_factor := nullif(saved.retry_factor, origin.retry_factor);
+  dead.retry_delay := nullif(_fixed_interval(saved.retry_delay), origin.retry_delay);
+  dead.retry_max_delay := nullif(_fixed_interval(saved.retry_max_delay),
+    _max_retry_delay(dead.retry_delay, null, origin));
+  dead.retry_jitter := nullif(saved.retry_jitter, origin.retry_jitter);
+  return dead;
+exception
+  when invalid_parameter_value or sqlstate 'JQ000' then
+    get stacked diagnostics detail = pg_exception_detail, hint = pg_exception_hint;
+    raise exception '%', sqlerrm
+      using errcode = sqlstate, hint = hint,
+        detail = concat_ws(': ', format('letter %s', letter_id), nullif(detail, ''));
+  when data_exception then
+    raise exception 'restore_data has an invalid value'
+      using errcode = '22023', detail = format('letter %s', letter_id);
+end
+$$;
+
+comment on function _read_dead_letter is 'Private: returns the dead job that a dead letter describes. Its id is that of _replayed_id.';
 
 create or replace function _record_fields(type text, out known text[], out required text[])
 language plpgsql
@@ -2289,6 +2988,11 @@ begin
         hint = 'Discard it, or enqueue its payload into another queue.';
   end if;
 
+  perform from job j
+  where letters <> '{}' and not dry_run
+    and j.id = any (array(select _linked_parent(u.id) from unnest(members) u (id)))
+  order by j.id
+  for key share;
   foreach letter_id in array letters loop
     select j.payload ->> 'queue', j.payload -> 'options' into queue, options
     from job j where j.id = letter_id;
@@ -2342,6 +3046,58 @@ begin
   from unnest(with_options, all_options) u (id, options);
 end
 $$;
+
+create or replace function _redrive_with_dependents(
+  action text,
+  filter jsonb,
+  ids bigint[],
+  dry_run boolean
+)
+returns table (job_id bigint, outcome text)
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  members constant bigint[] := _dead_tree_ids(ids, orphans => true);
+  member_jobs constant bigint[] := array(
+    select coalesce(_job_of_letter(u.id), u.id) from unnest(members) u (id));
+  returned bigint[];
+begin
+  perform from done_job d
+  where not dry_run and d.id = any ((select _cancelled_dependents(member_jobs))::bigint[])
+  order by d.id
+  for update;
+  for job_id, outcome in select * from _change_dead_batch(action, filter, ids, dry_run) loop
+    if outcome in ('redriven', 'replayed') then
+      returned := array_append(returned, member_jobs[array_position(members, job_id)]);
+    end if;
+    return next;
+  end loop;
+
+  foreach job_id in array _cancelled_dependents(returned) loop
+    select case
+      when not exists (select from queue q where q.id = d.queue_id and q.current offset 0)
+        then 'queue dropped'
+      when d.parent_id is not null and _linked_parent(d.id) is null then 'parent ended'
+      when dry_run then 'restored'
+      when exists (
+        select from link l, lateral (select from job j where j.id = l.on_id offset 0) p
+        where l.job_id = d.id)
+        then replace(restore_job(d.id), 'suspended', 'restored')
+    end
+    into outcome
+    from done_job d where d.id = job_id;
+    return next;
+  end loop;
+end
+$$;
+
+comment on function _redrive_with_dependents is 'Private: redrives or replays a batch as _change_dead_batch does, and restores the jobs that on_dead has cancelled because of its jobs.';
 
 create or replace function _reinsert_parents(parents job[])
 returns void
@@ -2421,6 +3177,139 @@ begin
   return coalesce(cardinality(ids), 0)::bigint;
 end
 $$;
+
+create or replace function _repair_job_links(queue_ids bigint[], n integer)
+returns bigint
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set enable_hashjoin = off
+set enable_mergejoin = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+  tombstones constant bigint[] := array(
+    select l.on_id from link l where l.job_id = _tombstone()
+    order by l.job_id, -l.on_id limit n);
+  pages constant bigint := pg_relation_size('link') / current_setting('block_size')::integer;
+  -- Ids can begin anywhere and have wide gaps, so a random number would not do.
+  start constant bigint := (
+    select l.job_id - 1
+    from link l tablesample system (100.0 * 10 / greatest(pages, 10))
+    where l.job_id > 0
+    order by random()
+    limit 1);
+  with_dead_jobs constant bigint[] := array(
+    select q.id from unnest(queue_ids) q (id)
+    where exists (
+      select from dead_job d
+      where d.queue_id = q.id and d.dead_at > clock - interval '1 day'
+      offset 0));
+  parents bigint[];
+  orphans bigint[];
+  gone bigint[];
+  awaited bigint[];
+begin
+  if cardinality(tombstones) > 0
+    and pg_try_advisory_lock(_link_lock_key()) and pg_advisory_unlock(_link_lock_key())
+  then
+    delete from link l where l.job_id = _tombstone() and l.on_id = any (tombstones);
+  end if;
+
+  with recursive waiting (id) as (
+    select x.job_id
+    from unnest(array[0::bigint, start]) s (id)
+    cross join lateral (
+      select l.job_id from link l where l.job_id > s.id order by l.job_id limit 1
+    ) x
+    union
+    select (select l.job_id from link l where l.job_id > w.id order by l.job_id limit 1)
+    from waiting w
+    where w.id is not null
+  )
+  select
+    array_agg(w.id) filter (where j.id is null and d.id is null),
+    array_agg(j.waits_for) filter (where j.turn = _turn_parked_dependency() and o.id is null),
+    array_agg(d.id) filter (where d.dead_at > clock - interval '1 day')
+  into gone, awaited, parents
+  from (select x.id from waiting x where x.id is not null limit n) w
+  left join lateral (
+    select x.id, x.turn, x.waits_for from job x where x.id = w.id offset 0
+  ) j on true
+  left join lateral (select x.id, x.dead_at from dead_job x where x.id = w.id offset 0) d on true
+  left join lateral (select x.id from job x where x.id = j.waits_for offset 0) o on true;
+
+  parents := parents || array(
+    select d.id
+    from unnest(with_dead_jobs) q (id)
+    cross join lateral (
+      select d.id, d.linked
+      from dead_job d
+      where d.queue_id = q.id and d.dead_at > clock - interval '1 day'
+      order by d.dead_at desc
+      limit least(n, 10::bigint * n / greatest(cardinality(with_dead_jobs), 1) + 1)
+    ) d
+    where d.linked);
+  orphans := _jobs_within_budget('orphans', array(
+    select j.id
+    from (select distinct unnest(parents)) d (id)
+    cross join lateral (
+      select x.on_id from link x where x.job_id = d.id and x.child and x.outcome is null offset 0
+    ) l
+    cross join lateral (
+      select x.id from job x where x.id = l.on_id for update skip locked
+    ) j
+    limit n));
+  if orphans is not null then
+    perform _dead_letter_jobs(orphans, 'parent died');
+  end if;
+  if gone is not null then
+    -- A separate statement, so that most sweeps take no lock on history.
+    perform _delete_links(array(
+      select g.id
+      from unnest(gone) g (id)
+      where not exists (select from _stored_job(g.id, clock) s where s.state <> 'acked' offset 0)
+        and not exists (
+          select from link l
+          where l.on_id = g.id and l.on_id > 0 and _is_letter_link(l.child, l.outcome)
+          offset 0)));
+  end if;
+  if awaited is not null then
+    awaited := array(
+      select a.id from unnest(awaited) a (id)
+      where a.id not in (select p.job_id from passed_over p where p.job_id is not null));
+    perform _unpark_dependents(awaited);
+  end if;
+  return (coalesce(cardinality(orphans), 0) + coalesce(cardinality(awaited), 0))::bigint;
+end
+$$;
+
+create or replace function _replayed_id(letter_id bigint)
+returns bigint
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  return coalesce(_job_of_letter(letter_id), (
+    select e.failed_job_id
+    from job j
+    cross join lateral (select x.failed_job_id from job_error x where x.job_id = j.id offset 0) e
+    where j.id = letter_id and to_jsonb(e.failed_job_id) = j.payload -> 'job_id'
+      and not exists (select from _stored_job(e.failed_job_id, '-infinity'))
+    limit 1));
+end
+$$;
+
+comment on function _replayed_id is 'Private: returns the id that the job of a dead letter had, or null if that is unknown.';
 
 create or replace function _requeue_parents(acked job[])
 returns job[]
@@ -2639,6 +3528,58 @@ begin
 end
 $$;
 
+create or replace function _restore_links(ids bigint[])
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_column
+declare
+  parent bigint;
+  children bigint[];
+begin
+  delete from link l where l.on_id = any (ids) and l.job_id = _tombstone();
+  update link l
+  set outcome = null, error = null
+  where l.on_id = any (ids) and l.on_id > 0 and not l.child;
+  update job j
+  set waits_for = coalesce((
+    select l.on_id from link l
+    where l.job_id = j.id and l.outcome <> 'acked' and l.on_id <> all (ids)
+      and coalesce(j.on_dead = 'cancel', not l.child)
+    limit 1), j.waits_for)
+  where j.id = any (array(
+    select x.id
+    from job x
+    where x.id = any (array(select l.job_id from link l where l.on_id = any (ids) and l.on_id > 0))
+      and x.waits_for = any (ids)
+      and _is_parked(x.turn) is not true
+      and x.on_dead is distinct from 'hold'
+    for no key update skip locked));
+  perform _unpark_dependents(ids);
+  for parent, children in
+    select j.parent_id, array_agg(j.id order by j.id)
+    from job j
+    where j.id = any (ids) and j.parent_id is not null
+    group by j.parent_id
+    order by j.parent_id
+  loop
+    continue when _rejoin_absent_parent(children, parent);
+    delete from link l
+    where l.job_id = parent and -l.on_id = any (array(select -c from unnest(children) c));
+    perform _attach_children(children, parent);
+  end loop;
+  perform _flag_linked(ids);
+  perform _park_dependents(array(
+    select l.job_id from link l where l.on_id = any (ids) and l.on_id > 0));
+end
+$$;
+
 create or replace function _retry_for_option(options jsonb)
 returns interval
 language plpgsql
@@ -2792,6 +3733,231 @@ end
 $$;
 
 comment on function _retry_window_findings is 'Private: returns doctor''s findings about jobs that died under the default retry settings.';
+
+create or replace function _scan_round_robin(
+  target queue,
+  n integer,
+  linked boolean,
+  limited boolean,
+  out candidates tid[],
+  out states group_state[],
+  out skipped_jobs integer,
+  out reached_target boolean
+)
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+  lane record;
+  front record;
+  rotating boolean;
+  wanted integer;
+  share integer;
+  groups text[];
+  locked text[] := array[]::text[];
+  within record;
+begin
+  candidates := array[]::tid[];
+  skipped_jobs := 0;
+  reached_target := false;
+  for lane in
+    select l.id, coalesce(m.head, '-infinity') as head, coalesce(m.head_id, 0) as head_id,
+      min(coalesce(m.tail, '-infinity')) over () as tail
+    from (
+      select distinct i.id from lane i
+      where i.id between _first_lane(target.id) and _last_lane(target.id)
+    ) l
+    left join _watermark(l.id) m on m.head <= clock
+    order by l.id desc
+  loop
+    foreach rotating in array array[true, false] loop
+      select count(*) as jobs,
+        array_agg(r.ctid) filter (where r.free and r.ctid <> all (candidates)) as free,
+        array_agg(r.group_key) filter (where not rotating and r.group_key is not null) as keys
+      into front
+      from (
+        select j.ctid, j.group_key, j.group_key is null
+          and (j.turn is null or not _needs_evaluation(j.linked, j.children)) as free
+        from job j
+        where j.lane_id = lane.id
+          and j.lane_id > 0
+          and (j.run_at, j.id) >= (lane.head, lane.head_id)
+          and j.run_at <= clock
+          and j.lease_until is null
+          and (j.expires_at is null or j.expires_at > clock)
+        order by j.run_at, j.id
+        limit case when rotating then n - cardinality(candidates) else 1000 end
+      ) r;
+      exit when front.jobs = 0;
+      if front.free is not null then
+        candidates := candidates || _try_lock_ready(front.free, n - cardinality(candidates), clock);
+      end if;
+      wanted := least(n - cardinality(candidates), 250 - cardinality(locked));
+      if rotating and wanted > 0 then
+        groups := _rotate_groups(target, lane.id, wanted, locked, lane.tail, clock);
+      else
+        skipped_jobs := skipped_jobs + coalesce(cardinality(front.keys), 0);
+        groups := array(
+          select k.key
+          from (
+            select u.key
+            from unnest(front.keys) with ordinality u (key, idx)
+            group by u.key
+            having u.key <> all (locked)
+            order by min(u.idx)
+            offset 0
+          ) k
+          where case when _first_in_groups(target, array[k.key], lane.tail, clock) <> '{}'
+            then pg_try_advisory_xact_lock(_group_lock_key(target.id, k.key)) end
+          limit wanted);
+      end if;
+      if linked then
+        perform _evaluate_group_heads(target, groups);
+      end if;
+      -- Read the tail under the group locks: a slot holder may be in a lane that was just added.
+      wanted := n - cardinality(candidates);
+      if limited then
+        -- Start with equal shares, so that the work is not n jobs for each of n groups.
+        share := greatest(wanted - 1, 0) / greatest(cardinality(groups), 1) + 1;
+        loop
+          within := _next_within_limits(
+            target, groups, array_fill(share, array[coalesce(cardinality(groups), 0)]),
+            _queue_tail(target.id, clock), _now());
+          exit when cardinality(within.candidates) not between share and wanted - 1;
+          share := 4 * share;
+        end loop;
+        candidates := candidates || within.candidates[1:wanted];
+        states := states || within.states;
+      else
+        candidates := candidates
+          || _interleave_groups(target, groups, wanted, _queue_tail(target.id, clock), _now());
+      end if;
+      perform _spend_locks(coalesce(cardinality(groups), 0));
+      locked := locked || groups;
+      reached_target := cardinality(candidates) >= n or cardinality(locked) >= 250;
+      if reached_target then
+        return;
+      end if;
+    end loop;
+  end loop;
+end
+$$;
+
+create or replace function _select_for_round(
+  target queue,
+  n integer,
+  linked boolean,
+  together boolean,
+  round integer,
+  inout use_round_robin boolean,
+  out free bigint[],
+  out candidates tid[],
+  out clock timestamptz,
+  out skipped_jobs integer,
+  out reached_target boolean,
+  out jobs_may_remain boolean,
+  out states group_state[],
+  out ids bigint[],
+  out keys text[]
+)
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  -- One statement, because most queues have none of these rows.
+  features constant text[] := array(
+    select o.name from queue_option o where o.queue_id = target.id and o.value <> '"fifo"'
+    union all
+    (select 'group_setting' from group_setting s where s.queue_id = target.id limit 1));
+  limited constant boolean := features && '{group_rate_limit,group_setting}';
+  front record;
+  within record;
+  several boolean := target.group_limit > 1;
+  shares integer[];
+  grouped tid[];
+  ungrouped bigint[];
+  tail timestamptz;
+begin
+  if use_round_robin or round = 1 and 'group_order' = any (features) then
+    use_round_robin := true;
+    front := _scan_round_robin(target, case when together then 1 else n end, linked, limited);
+    free := '{}';
+    candidates := front.candidates;
+    grouped := candidates;
+    states := front.states;
+    several := several or limited;
+    jobs_may_remain := true;
+    clock := _now();
+    tail := case when together then _queue_tail(target.id, clock) end;
+  else
+    clock := _now();
+    front := _scan_in_order(target, n, together, round, limited);
+    perform _spend_locks(cardinality(front.groups));
+    free := front.free;
+    -- Read the tail under the group locks: a slot holder may be in a lane that was just added.
+    tail := _queue_tail(target.id, clock);
+    jobs_may_remain := front.reached_target;
+    if cardinality(front.unevaluated) > 0 then
+      jobs_may_remain := _evaluate_deps(front.unevaluated[1:1000]) > 0 or jobs_may_remain;
+    end if;
+    if linked then
+      perform _evaluate_group_heads(target, front.groups);
+    end if;
+    -- test point: grouped claim clock
+    clock := _now();
+    if limited or several then
+      shares := case when front.reached_target then front.shares
+        else array_fill(n, array[cardinality(front.groups)]) end;
+      if limited then
+        within := _next_within_limits(target, front.groups, shares, tail, clock);
+        candidates := within.candidates;
+        several := within.several;
+        states := within.states;
+      else
+        candidates := _next_in_groups(target, front.groups, shares, tail, clock, null);
+      end if;
+    else
+      candidates := _first_in_groups(target, front.groups, tail, clock);
+    end if;
+    if round > 2 or several then
+      -- A widened scan or a group with several slots can yield more than n candidates.
+      grouped := candidates;
+      candidates := _order_candidates(free, candidates, not several);
+      ungrouped := free;
+      free := '{}';
+    end if;
+  end if;
+  if several and cardinality(grouped) > 1 then
+    -- test point: lock candidates in order
+    candidates := _try_lock_in_order(
+      candidates, grouped, case when together then 1 else n end, clock);
+  end if;
+  if together and cardinality(candidates) > 0 then
+    candidates := _choose_batch(target, candidates, ungrouped, n, tail, clock);
+    clock := _now();
+  end if;
+  if n > 1 and _max_bytes() is not null then
+    if cardinality(free) > 0 then
+      candidates := _order_candidates(free, candidates, not several);
+      free := '{}';
+    end if;
+    candidates := _candidates_within_bytes(_try_lock_ready(candidates, n, clock));
+  end if;
+  skipped_jobs := front.skipped_jobs;
+  reached_target := front.reached_target;
+  if states is not null then
+    select array_agg(j.id), array_agg(j.group_key) into ids, keys
+    from job j where j.ctid = any (candidates);
+  end if;
+end
+$$;
 
 create or replace function _step_failure_value(f step_failure)
 returns jsonb
@@ -3033,6 +4199,150 @@ $$;
 comment on function _sweep_step_failures is 'Private: checks up to n rows of step_failure, deletes those whose job is no longer stored, and returns whether more may be due.';
 
 comment on function _take_new_external_id is 'Private: assigns an external id that has no row to a new job id and returns that id. Otherwise returns null; the caller then uses _obtain_external_id.';
+
+create or replace function _try_lock_in_order(
+  candidates tid[],
+  grouped tid[],
+  n integer,
+  clock timestamptz
+)
+returns tid[]
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  locked tid[] := _try_lock_ready(candidates, n, clock);
+  candidate record;
+  blocked text[] := array[]::text[];
+  all_blocked boolean := false;
+begin
+  if locked = candidates[1:cardinality(locked)] then
+    return locked;
+  end if;
+  locked := '{}';
+  for candidate in
+    select u.ctid, j.group_key, j.id is null as has_changed
+    from unnest(candidates) u (ctid)
+    left join lateral (select x.id, x.group_key from job x where x.ctid = u.ctid offset 0) j on true
+  loop
+    if candidate.has_changed then
+      all_blocked := all_blocked or candidate.ctid = any (grouped);
+    elsif candidate.group_key is not null and (all_blocked or candidate.group_key = any (blocked))
+    then
+      continue;
+    elsif _try_lock_ready(array[candidate.ctid], 1, clock) = '{}' then
+      blocked := blocked || candidate.group_key;
+    else
+      locked := locked || candidate.ctid;
+      exit when cardinality(locked) = n;
+    end if;
+  end loop;
+  return locked;
+end
+$$;
+
+create or replace function _unwrap_dead_letter(letter_id bigint, members bigint[])
+returns bigint
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  dead dead_job := _read_dead_letter(letter_id);
+  keeps_id constant boolean := dead.id is not null;
+  ended record;
+begin
+  if _job_of_letter(letter_id) is not null then
+    delete from link l where l.job_id = letter_id and -l.on_id = -dead.id;
+    dead.linked := true;
+    dead.parent_id := _linked_parent(dead.id);
+    if dead.parent_id <> all (members)
+      and exists (select from dead_job d where d.id = dead.parent_id)
+    then
+      dead.parent_id := null;
+    end if;
+  end if;
+  if keeps_id then
+    perform _clear_side_rows(dead.id);
+  else
+    dead.id := _next_job_id();
+  end if;
+  dead.dead_at := _now();
+  dead.attempt := 0;
+  dead.blocks := false;
+  insert into dead_job values (dead.*);
+
+  delete from job j
+  where j.id = letter_id
+  returning j.linked or j.parent_id is not null or _pending_link_flags() is not null as linked,
+    _cleanup_item(j.id, j.lane_id, j.dedup_key, j.group_key, j.awaited) as item
+  into ended;
+  if ended.linked or (ended.item).job_id > 0 then
+    perform _clean_up_jobs('acked', array[ended.item], array[letter_id], array[letter_id]);
+  end if;
+  perform _forward_side_rows(letter_id, dead.id, replay => true);
+  if keeps_id then
+    -- The dead letter's errors would make get_result report the job as dead once it has ended.
+    perform _clear_side_rows(letter_id);
+  end if;
+  return dead.id;
+end
+$$;
+
+create or replace function _waiting_parent_findings()
+returns table (severity text, finding text, subject text, detail text, hint text)
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+begin
+  return query
+  select 'warning', 'child behind its parent', format('queue "%s"', q.name),
+    format('job %s cannot start, because its parent %s keeps a slot of their group during a wait',
+      c.id, c.parent_id),
+    'Give children another group, or use wait_for_children. To let them run now, signal the '
+    'parent, or raise the limit with set_group_limits.'
+  from queue q
+  cross join lateral (
+    select child.id, child.parent_id
+    from (
+      select j.id, j.group_key, j.linked, j.run_at from job j
+      where _queue_of(j.lane_id) = q.id and j.group_key is not null and j.turn = _turn_holds_slot()
+      limit 1000
+    ) p
+    cross join lateral (
+      select l.on_id from link l
+      where p.linked and p.run_at > clock and l.job_id = p.id and l.child and l.outcome is null
+      limit 100
+    ) l
+    cross join lateral (select j from job j where j.id = l.on_id offset 0) x
+    cross join lateral (select (x.j).*) child
+    where child.group_key = p.group_key and _queue_of(child.lane_id) = q.id
+      and exists (select from _explain_group(q, x.j, clock) e where e.reason = 'group'
+        and e.blocking_job_id = p.id and _is_in_wait(p.id))
+    limit 1
+  ) c
+  where q.current
+  order by q.name;
+end
+$$;
+
+comment on function _waiting_parent_findings is 'Private: returns doctor''s findings about parents whose waits keep their own children from a slot of the group.';
 
 create or replace function _yields_external_ids(job_id bigint, depends_on bigint[])
 returns boolean
@@ -3286,6 +4596,107 @@ Example:
   -- cancelled
 $comment$;
 
+create or replace function change_jobs(
+  action text,
+  filter jsonb,
+  cursor text default null,
+  n integer default 1000,
+  dry_run boolean default false,
+  cascade boolean default false
+)
+returns table (job_id bigint, outcome text, next_cursor text)
+language plpgsql
+volatile
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  selection jsonb;
+  new_run_at timestamptz;
+  max_id bigint;
+  ids bigint[];
+begin
+  perform _check_caller('change_jobs');
+  if action = 'reschedule' then
+    new_run_at := _filter_run_time(filter);
+    filter := filter - '{new_run_at,new_delay}'::text[];
+  end if;
+  selection := _action_filter(action, filter);
+  if num_nulls(n, dry_run, cascade) > 0 then
+    raise exception 'n, dry_run and cascade must not be null' using errcode = '22023';
+  elsif n < 1 then
+    raise exception 'n must be positive' using errcode = '22023', detail = format('n = %s', n);
+  elsif cascade and action not in ('cancel', 'redrive', 'replay') then
+    raise exception 'cascade requires the action "cancel", "redrive" or "replay"'
+      using errcode = '22023';
+  elsif cursor !~ '^[0-9]{1,18}:[0-9]{1,18}$' then
+    raise exception 'cursor is not valid'
+      using errcode = '22023', hint = 'Pass the next_cursor of the previous batch.';
+  end if;
+  max_id := coalesce(split_part(cursor, ':', 2)::bigint,
+    greatest((select max(j.id) from job j), (select max(d.id) from dead_job d)));
+  ids := array(
+    select m.job_id
+    from _matching_jobs(selection, split_part(cursor, ':', 1)::bigint, n) m
+    where m.job_id <= max_id
+    order by m.job_id
+    limit n);
+  return query
+  select id, coalesce(c.result, 'skipped'),
+    case when ids[n] < max_id then concat(ids[n], ':', max_id) end
+  from unnest(ids) u (id)
+  full join (
+    select * from _cancel_batch(selection, ids, dry_run, cascade) where action = 'cancel'
+    union all
+    select * from _change_live_batch(action, selection, ids, dry_run)
+    where action in ('promote', 'suspend', 'resume')
+    union all
+    select * from _reschedule_batch(selection, ids, dry_run, new_run_at) where action = 'reschedule'
+    union all
+    select * from _change_dead_batch(action, selection, ids, dry_run)
+    where action in ('redrive', 'replay', 'discard') and not cascade
+    union all
+    select * from _redrive_with_dependents(action, selection, ids, dry_run)
+    where action in ('redrive', 'replay') and cascade
+  ) c (id, result) using (id)
+  order by id;
+end
+$$;
+
+comment on function change_jobs is $comment$
+Applies an action to the next batch of the jobs that match a filter.
+
+Returns one row per job, in id order, including other members of a tree that is cancelled or
+redriven. The outcome is `skipped` if the job stopped matching before it was locked.
+
+To continue, commit and pass `next_cursor` as `cursor`, until it is null or there is no row. Jobs
+enqueued after the first batch are not selected.
+
+Arguments:
+  action: `cancel`, `promote`, `reschedule`, `suspend`, `resume`, `redrive`, `discard`, or `replay`
+    for dead letters.
+  filter: A JSON object as in `find_jobs`, which must not be empty. For `reschedule`, add the key
+    `new_run_at` or `new_delay`.
+  cursor: The `next_cursor` of the previous batch, or null for the first. The cursor `AFTER:LAST`
+    selects the ids above AFTER and up to LAST.
+  n: How many matching jobs to select, at least 1.
+  dry_run: Whether to return the rows without locking or changing any job.
+  cascade: Whether `cancel` includes descendants that do not match, and whether `redrive` and
+    `replay` restore the jobs that `on_dead` has cancelled as a result, also indirectly. Those get
+    the outcome `restored`. Other actions require false.
+
+Errors: JQ001, JQ003, JQ005, 22023.
+
+Example:
+  select job_id, outcome
+  from pgq_sql.change_jobs('cancel', '{"queue": "emails", "state": "ready"}');
+  -- 2 | cancelled
+$comment$;
+
 create or replace function claim_delay_ms(queue text, max_ms integer default 1000)
 returns integer
 language plpgsql
@@ -3474,6 +4885,7 @@ begin
   return query select * from _job_findings();
   return query select * from _retry_window_findings();
   return query select * from _group_findings();
+  return query select * from _waiting_parent_findings();
   return query select * from _worker_findings();
   return query select * from _schedule_findings();
 
@@ -4232,6 +5644,64 @@ Example:
   -- step | render | saved | "Hello"
 $comment$;
 
+create or replace function job_links(job_id bigint, n integer default 100)
+returns setof job_link
+language plpgsql
+stable
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  nodes bigint[] := array[job_id];
+  edges job_link[] := '{}'::job_link[];
+  edge job_link;
+begin
+  if job_id is null then
+    raise exception 'job_id must not be null' using errcode = '22023';
+  elsif (n between 1 and 1000) is not true then
+    raise exception 'n must be between 1 and 1000'
+      using errcode = '22023', detail = format('n = %s', n);
+  end if;
+  for i in 1..n loop
+    exit when i > cardinality(nodes) or cardinality(edges) = n;
+    for edge in
+      select e.job_id, e.on_id, case when e.child then 'child' else 'dependency' end
+      from (
+        (
+          select l.job_id, l.on_id, l.child, row_number() over (order by l.job_id) as rank
+          from link l
+          where l.on_id = nodes[i] and l.on_id > 0 and l.job_id <> _tombstone()
+            and not _is_letter_link(l.child, l.outcome)
+          order by l.job_id
+          limit n
+        )
+        union all
+        (
+          select l.job_id, l.on_id, l.child, row_number() over (order by -l.on_id)
+          from link l
+          where l.job_id = nodes[i] and l.job_id <> _tombstone()
+            and not _is_letter_link(l.child, l.outcome)
+          order by -l.on_id
+          limit n
+        )
+      ) e
+      where not array[e.job_id, e.on_id] && nodes[1:i - 1]
+      order by e.rank, e.job_id
+      limit n - cardinality(edges)
+    loop
+      edges := edges || edge;
+      nodes := nodes
+        || array(select u from unnest(array[edge.job_id, edge.waits_for]) u where u <> all (nodes));
+    end loop;
+  end loop;
+  return query select * from unnest(edges);
+end
+$$;
+
 comment on function publish is $comment$
 Adds one job to every queue that subscribes to a topic, in the caller's transaction.
 
@@ -4268,6 +5738,40 @@ Example:
   select pgq_sql.subscribe(pattern => 'orders.#', queue => 'emails');
   select pgq_sql.publish(topic => 'orders.eu.paid', payload => '{"order": 7}');
   -- 1
+$comment$;
+
+comment on function redrive_queue is $comment$
+Replays the ready dead letters of a dead-letter queue.
+
+Each job returns as after `redrive`, with its settings, steps and signals, and together with the
+other dead members of its tree. It also gets the signals that were sent to the dead letter, and goes
+to the end of its group. A job whose parent has ended continues without one. The other members of a
+tree stay if they are claimed or suspended, or if their queue cannot accept them.
+
+The job keeps its id. It can get a new one only if its dead letter was imported or enqueued by hand,
+or is from before release 0005 and the job had never failed.
+
+A dead letter from before release 0004 has only the job's payload, headers, group and `options`. Its
+job gets the current settings of the queue.
+
+The call is atomic. If a dead letter causes an error, the error's DETAIL names it. To select dead
+letters by a filter, use the action `replay` of `change_jobs`.
+
+Returns one row per dead letter: `ordinal` (from 1), `letter_id`, `queue` and `job_id`.
+
+Arguments:
+  dead_letter_queue: The queue that holds the dead letters.
+  n: How many to select, in run order. At least 0. Null means all.
+  dry_run: Whether to return the rows without changing anything. `job_id` is then null.
+
+Errors: JQ001, JQ007, 22023.
+
+Example:
+  select pgq_sql.create_queue('failures');
+  select pgq_sql.alter_queue('emails', dead_letter_queue => 'failures');
+  select pgq_sql.dead_letter_job(job_id => 2);
+  select ordinal, queue from pgq_sql.redrive_queue('failures');
+  -- 1 | emails
 $comment$;
 
 create or replace function reopen_step(job_id bigint, name text)
@@ -4442,9 +5946,10 @@ comment on function restore_job is $comment$
 Returns a cancelled job from `done_jobs` to its queue.
 
 The job has the same id, settings and dedup key, and no attempts used. The function returns
-`restored`, or `suspended` if the job had children or unmet dependencies. After `resume`, such a job
-waits for them again only if `on_dead` had cancelled it. If the job that failed is still dead or
-cancelled, the restored job is held, as with `on_dead => 'hold'`.
+`restored` or `suspended`. A job that `on_dead` has cancelled waits for its children and
+dependencies again. It is suspended while one of them is dead or cancelled, and continues when all
+have returned. Any other job that had children or unmet dependencies is suspended until `resume`,
+and does not wait for them.
 
 The job keeps a future run time, but not its progress or dedup window. Its expiry restarts, and it
 joins the end of its queue and group. Its parent and held dependents wait for it again.
@@ -4874,6 +6379,104 @@ Example:
     queues => '{emails}', worker => 'worker-1', n => 10, job_ids => '{1}', tokens => '{1}');
   -- {acked,claimed} | {1,2}
 $comment$;
+
+create or replace function sweep(n integer default 1000)
+returns table (task text, count bigint)
+language plpgsql
+volatile
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  per_queue constant boolean := n >= 1000;
+  max_queues constant integer := greatest(n, case when per_queue then 10000 else 100 end);
+  extra_rows constant bigint := case when per_queue then 100000::bigint - n else 0::bigint end;
+  renewed bigint := 0::bigint;
+  start bigint := 0::bigint;
+  queue_ids bigint[];
+  covers_all boolean;
+  target_id bigint;
+  stopped_at bigint;
+  swept record;
+  recovered bigint := 0::bigint;
+  exhausted bigint := 0::bigint;
+  late bigint := 0::bigint;
+  purged bigint := 0::bigint;
+  stranded bigint := 0::bigint;
+  dropped bigint := 0::bigint;
+  expired bigint := 0::bigint;
+  fired record;
+  history bigint;
+  next_start bigint;
+  unfinished boolean;
+  recorded boolean := true;
+begin
+  perform _begin_sweep('sweep', n);
+  begin
+    perform _record_sweep();
+    select c.last_value into start from sweep_cursor c;
+  exception when undefined_table or undefined_function then
+    -- A downgrade has committed since this call began. From here on, it would wait for the call.
+    recorded := false;
+  end;
+  queue_ids := _next_queues(abs(start), max_queues + 1::bigint);
+  covers_all := cardinality(queue_ids) <= max_queues;
+  queue_ids := queue_ids[1:max_queues];
+  foreach target_id in array queue_ids loop
+    swept := _sweep_whole_queue(target_id, n);
+    recovered := recovered + swept.recovered;
+    exhausted := exhausted + swept.exhausted;
+    late := late + swept.late;
+    purged := purged + swept.purged;
+    stranded := stranded + swept.stranded;
+    if not exists (select from queue q where q.id = target_id and q.current) then
+      dropped := dropped + _sweep_dropped_queue(target_id, (_budget_left('dropped')).n);
+    end if;
+    if stopped_at is null and _budget_is_spent() then
+      stopped_at := target_id;
+    end if;
+    if renewed < extra_rows then
+      renewed := renewed + _renew_budget();
+    end if;
+  end loop;
+  next_start := case
+    when stopped_at is not null then -stopped_at
+    when covers_all or target_id <= abs(start) then 0
+    when start < 0 then -target_id
+    else target_id end;
+
+  -- All queues share the index of expiry times, so each queue adds one batch of the oldest jobs.
+  renewed := 0::bigint;
+  for queues_left in reverse greatest(cardinality(queue_ids) - 1, 0)..0 loop
+    expired := expired + _expire_oldest_jobs(n);
+    exit when queues_left = 0 or renewed >= extra_rows or (_budget_left('expiry')).n > 0;
+    renewed := renewed + _renew_budget('expiry');
+    exit when (_budget_left('expiry')).n = 0;
+  end loop;
+  unfinished := true = any (array[
+    next_start <> 0, start < 0 and not covers_all, _budget_is_spent(), _sweep_side_rows(n)]);
+  stranded := stranded + _repair_job_links(queue_ids, n);
+  perform _sample_queues();
+  fired := _fire_due_schedules(n);
+  history := _sweep_history();
+  unfinished := unfinished or fired.unfinished or (_budget_left('history')).bytes <= 0;
+  if recorded then
+    perform setval('sweep_cursor', next_start);
+    if unfinished then
+      perform _record_sweep(unfinished => true);
+    end if;
+  end if;
+  return query values
+    ('recovered', recovered), ('exhausted', exhausted), ('late', late), ('expired', expired),
+    ('purged', purged), ('stranded', stranded), ('dropped', dropped), ('fired', fired.enqueued),
+    ('history', history);
+  return query select 'unfinished', n::bigint where unfinished and n > 0;
+end
+$$;
 
 create or replace function wait_for_children(
   job_id bigint,

@@ -12,3 +12,9 @@ ACTION_OUTCOMES: dict[JobAction, str] = {
     "replay": "replayed",
     "discard": "discarded",
 }
+
+RESTORED = "restored"
+"""The outcome of a cancelled dependent that returns with a redriven job."""
+
+CHANGED = (*ACTION_OUTCOMES.values(), RESTORED)
+"""The outcomes of jobs that an action has changed."""

@@ -79,8 +79,8 @@ begin
   end if;
 
   if in_front > 0 then
-    ctids := _try_lock_ready(ctids[:in_front], in_front, clock);
-    stamp := _register_job_lanes(ids[:in_front]);
+    ctids := _try_lock_ready(ctids[1:in_front], in_front, clock);
+    stamp := _register_job_lanes(ids[1:in_front]);
     update job j
     set run_at = stamp + delays[array_position(ids, j.id)],
       resume_at = case when j.group_key is not null then coalesce(j.resume_at, j.run_at) end

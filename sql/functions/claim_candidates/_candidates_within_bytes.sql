@@ -15,7 +15,7 @@ as $$
 declare
   max_bytes constant bigint := _max_bytes();
 begin
-  return ctids[:coalesce((
+  return ctids[1:coalesce((
     select x.idx
     from (
       select u.idx,

@@ -43,10 +43,10 @@ begin
       from unnest(batch) with ordinality u (ctid, idx)
       where u.ctid is not null):];
   end if;
-  batch := batch[:least(n, coalesce(array_position(batch, null) - 1, n))];
+  batch := batch[1:least(n, coalesce(array_position(batch, null) - 1, n))];
   -- To preserve the order, end the batch at the first job that cannot be locked.
   locked := _try_lock_ready(batch, n, _now());
-  return batch[:coalesce((
+  return batch[1:coalesce((
     select min(u.idx) - 1
     from unnest(batch) with ordinality u (ctid, idx)
     where u.ctid is distinct from locked[u.idx]), n)];

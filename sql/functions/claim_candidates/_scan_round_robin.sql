@@ -107,7 +107,7 @@ begin
           exit when cardinality(within.candidates) not between share and wanted - 1;
           share := 4 * share;
         end loop;
-        candidates := candidates || within.candidates[:wanted];
+        candidates := candidates || within.candidates[1:wanted];
         states := states || within.states;
       else
         candidates := candidates

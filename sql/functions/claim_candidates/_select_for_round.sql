@@ -75,7 +75,7 @@ begin
     tail := _queue_tail(target.id, clock);
     jobs_may_remain := front.reached_target;
     if cardinality(front.unevaluated) > 0 then
-      jobs_may_remain := _evaluate_deps(front.unevaluated[:1000]) > 0 or jobs_may_remain;
+      jobs_may_remain := _evaluate_deps(front.unevaluated[1:1000]) > 0 or jobs_may_remain;
     end if;
     if linked then
       perform _evaluate_group_heads(target, front.groups);

@@ -26,7 +26,7 @@ declare
   blocked text[] := array[]::text[];
   all_blocked boolean := false;
 begin
-  if locked = candidates[:cardinality(locked)] then
+  if locked = candidates[1:cardinality(locked)] then
     return locked;
   end if;
   locked := '{}';

@@ -2,8 +2,8 @@
 --
 -- Locks:  as _register_producer, _reset_side_rows and _restore_links.
 -- Raises: as _restore_links.
--- Notes:  A job that had prerequisites is suspended, because only _cancel_dependent keeps the links
---         to them. If one of those is still failed, the job is held until that one returns.
+-- Notes:  Only _cancel_dependent keeps the links to a job's prerequisites. Such a job waits for
+--         them again, and is held while one is failed. Any other job that had some is suspended.
 create or replace function _insert_restored_job(ended done_job)
 returns text
 language plpgsql
@@ -15,7 +15,7 @@ set enable_bitmapscan = off
 set jit = off
 as $$
 declare
-  suspended constant boolean := ended.restore_data ? 'had_prerequisites';
+  suspended boolean := ended.restore_data ? 'had_prerequisites';
   has_links constant boolean := exists (select from link l where l.job_id = ended.id);
   restored job := _job_of_done(ended);
   settings queue;
@@ -32,6 +32,9 @@ begin
     restored.keep_done := settings.keep_done;
   end if;
   restored.waits_for := _failed_dependency(restored.id, restored.on_dead);
+  if has_links and ended.restore_data ? 'cause' then
+    suspended := restored.waits_for is not null;
+  end if;
   if suspended then
     restored.resume_at := restored.run_at;
     restored.run_at := 'infinity';

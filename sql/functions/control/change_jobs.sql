@@ -39,8 +39,9 @@ begin
     raise exception 'n, dry_run and cascade must not be null' using errcode = '22023';
   elsif n < 1 then
     raise exception 'n must be positive' using errcode = '22023', detail = format('n = %s', n);
-  elsif cascade and action <> 'cancel' then
-    raise exception 'cascade requires the action "cancel"' using errcode = '22023';
+  elsif cascade and action not in ('cancel', 'redrive', 'replay') then
+    raise exception 'cascade requires the action "cancel", "redrive" or "replay"'
+      using errcode = '22023';
   elsif cursor !~ '^[0-9]{1,18}:[0-9]{1,18}$' then
     raise exception 'cursor is not valid'
       using errcode = '22023', hint = 'Pass the next_cursor of the previous batch.';
@@ -66,7 +67,10 @@ begin
     select * from _reschedule_batch(selection, ids, dry_run, new_run_at) where action = 'reschedule'
     union all
     select * from _change_dead_batch(action, selection, ids, dry_run)
-    where action in ('redrive', 'replay', 'discard')
+    where action in ('redrive', 'replay', 'discard') and not cascade
+    union all
+    select * from _redrive_with_dependents(action, selection, ids, dry_run)
+    where action in ('redrive', 'replay') and cascade
   ) c (id, result) using (id)
   order by id;
 end
@@ -90,7 +94,9 @@ Arguments:
     selects the ids above AFTER and up to LAST.
   n: How many matching jobs to select, at least 1.
   dry_run: Whether to return the rows without locking or changing any job.
-  cascade: Whether `cancel` includes descendants that do not match. Other actions require false.
+  cascade: Whether `cancel` includes descendants that do not match, and whether `redrive` and
+    `replay` restore the jobs that `on_dead` has cancelled as a result, also indirectly. Those get
+    the outcome `restored`. Other actions require false.
 
 Errors: JQ001, JQ003, JQ005, 22023.
 

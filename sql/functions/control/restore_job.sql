@@ -55,9 +55,10 @@ comment on function restore_job is $comment$
 Returns a cancelled job from `done_jobs` to its queue.
 
 The job has the same id, settings and dedup key, and no attempts used. The function returns
-`restored`, or `suspended` if the job had children or unmet dependencies. After `resume`, such a job
-waits for them again only if `on_dead` had cancelled it. If the job that failed is still dead or
-cancelled, the restored job is held, as with `on_dead => 'hold'`.
+`restored` or `suspended`. A job that `on_dead` has cancelled waits for its children and
+dependencies again. It is suspended while one of them is dead or cancelled, and continues when all
+have returned. Any other job that had children or unmet dependencies is suspended until `resume`,
+and does not wait for them.
 
 The job keeps a future run time, but not its progress or dedup window. Its expiry restarts, and it
 joins the end of its queue and group. Its parent and held dependents wait for it again.

@@ -1,5 +1,5 @@
--- _read_dead_letter: returns the dead job that a dead letter describes. Its id is null unless the
--- job has links.
+-- _read_dead_letter: returns the dead job that a dead letter describes. Its id is that of
+-- _replayed_id.
 --
 -- Locks:  none.
 -- Raises: JQ001 if the job's queue was dropped; JQ007 if the payload exceeds its current
@@ -52,7 +52,7 @@ begin
     order by q.expires_in is null desc, q.version desc
     limit 1;
   end if;
-  dead.id := _job_of_letter(letter_id);
+  dead.id := _replayed_id(letter_id);
   -- A higher epoch is that of another installation, from which the dead letter was imported.
   dead.token := case
     when dead.id is not null and saved.token >> 32 <= coalesce(pg_sequence_last_value('epoch'), 0)

@@ -1,7 +1,8 @@
 -- _redrive_jobs: returns locked dead jobs, and the jobs of locked dead letters, to their queues. It
 -- returns a row for each dead letter. In a dry run, job_id is null if the job would get a new id.
 --
--- Locks:  as _unwrap_dead_letter, _register_producer, _reset_side_rows and _restore_links.
+-- Locks:  the live parents FOR KEY SHARE, in id order; as _unwrap_dead_letter, _register_producer,
+--         _reset_side_rows and _restore_links.
 -- Raises: as _read_dead_letter; JQ001 if a job's queue was dropped; JQ003 if a job's parent has
 --         ended.
 -- Notes:  A dead letter first becomes a dead job, so that both return in the same state. A queue
@@ -44,6 +45,11 @@ begin
         hint = 'Discard it, or enqueue its payload into another queue.';
   end if;
 
+  perform from job j
+  where letters <> '{}' and not dry_run
+    and j.id = any (array(select _linked_parent(u.id) from unnest(members) u (id)))
+  order by j.id
+  for key share;
   foreach letter_id in array letters loop
     select j.payload ->> 'queue', j.payload -> 'options' into queue, options
     from job j where j.id = letter_id;

@@ -1,11 +1,10 @@
 -- _unwrap_dead_letter: replaces a locked dead letter with a row of dead_job, and returns its id.
 -- `members` has the ids of the jobs that are redriven together with it.
 --
--- Locks:  the job's live parent FOR KEY SHARE; as _clear_side_rows and _clean_up_jobs.
+-- Locks:  as _clear_side_rows and _clean_up_jobs. The caller has locked the job's live parent.
 -- Raises: as _read_dead_letter.
--- Notes:  A job with links gets its old id, so that its parent sees its children in the same order
---         and its dependents still wait for it. If its parent has ended or stays in dead_job, it
---         continues without one.
+-- Notes:  The job gets its old id if that is known. If its parent has ended or stays in dead_job,
+--         it continues without one.
 --         The dead letter leaves no history, and the job goes to the end of its group.
 create or replace function _unwrap_dead_letter(letter_id bigint, members bigint[])
 returns bigint
@@ -19,20 +18,21 @@ set jit = off
 as $$
 declare
   dead dead_job := _read_dead_letter(letter_id);
-  has_links constant boolean := dead.id is not null;
+  keeps_id constant boolean := dead.id is not null;
   ended record;
 begin
-  if has_links then
+  if _job_of_letter(letter_id) is not null then
     delete from link l where l.job_id = letter_id and -l.on_id = -dead.id;
-    perform _clear_side_rows(dead.id);
     dead.linked := true;
     dead.parent_id := _linked_parent(dead.id);
-    if dead.parent_id <> all (members) then
-      perform from job j where j.id = dead.parent_id for key share;
-      -- The lock may have waited for the parent's ack, which deletes the link.
-      dead.parent_id := case when not exists (select from dead_job d where d.id = dead.parent_id)
-        then _linked_parent(dead.id) end;
+    if dead.parent_id <> all (members)
+      and exists (select from dead_job d where d.id = dead.parent_id)
+    then
+      dead.parent_id := null;
     end if;
+  end if;
+  if keeps_id then
+    perform _clear_side_rows(dead.id);
   else
     dead.id := _next_job_id();
   end if;
@@ -50,7 +50,7 @@ begin
     perform _clean_up_jobs('acked', array[ended.item], array[letter_id], array[letter_id]);
   end if;
   perform _forward_side_rows(letter_id, dead.id, replay => true);
-  if has_links then
+  if keeps_id then
     -- The dead letter's errors would make get_result report the job as dead once it has ended.
     perform _clear_side_rows(letter_id);
   end if;

@@ -70,9 +70,11 @@ Replays the ready dead letters of a dead-letter queue.
 
 Each job returns as after `redrive`, with its settings, steps and signals, and together with the
 other dead members of its tree. It also gets the signals that were sent to the dead letter, and goes
-to the end of its group. It gets a new id, unless it has a parent, children, dependencies or
-dependents. A job whose parent has ended continues without one. The other members of a tree stay if
-they are claimed or suspended, or if their queue cannot accept them.
+to the end of its group. A job whose parent has ended continues without one. The other members of a
+tree stay if they are claimed or suspended, or if their queue cannot accept them.
+
+The job keeps its id. It can get a new one only if its dead letter was imported or enqueued by hand,
+or is from before release 0005 and the job had never failed.
 
 A dead letter from before release 0004 has only the job's payload, headers, group and `options`. Its
 job gets the current settings of the queue.

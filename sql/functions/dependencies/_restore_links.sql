@@ -2,7 +2,9 @@
 --
 -- Locks:  as _rejoin_absent_parent, _attach_children, _flag_linked and _unpark_dependents.
 -- Raises: JQ003 if the parent of a job has ended.
--- Notes:  A dependent that was held because one of these jobs died waits for it again.
+-- Notes:  A dependent that was held because one of these jobs died waits for it again. If
+--         restore_job has held it and it has another failed prerequisite, it stays held, because a
+--         claim would cancel it again.
 create or replace function _restore_links(ids bigint[])
 returns void
 language plpgsql
@@ -22,6 +24,20 @@ begin
   update link l
   set outcome = null, error = null
   where l.on_id = any (ids) and l.on_id > 0 and not l.child;
+  update job j
+  set waits_for = coalesce((
+    select l.on_id from link l
+    where l.job_id = j.id and l.outcome <> 'acked' and l.on_id <> all (ids)
+      and coalesce(j.on_dead = 'cancel', not l.child)
+    limit 1), j.waits_for)
+  where j.id = any (array(
+    select x.id
+    from job x
+    where x.id = any (array(select l.job_id from link l where l.on_id = any (ids) and l.on_id > 0))
+      and x.waits_for = any (ids)
+      and _is_parked(x.turn) is not true
+      and x.on_dead is distinct from 'hold'
+    for no key update skip locked));
   perform _unpark_dependents(ids);
   for parent, children in
     select j.parent_id, array_agg(j.id order by j.id)

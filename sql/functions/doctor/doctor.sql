@@ -22,6 +22,7 @@ begin
   return query select * from _job_findings();
   return query select * from _retry_window_findings();
   return query select * from _group_findings();
+  return query select * from _waiting_parent_findings();
   return query select * from _worker_findings();
   return query select * from _schedule_findings();
 

@@ -48,7 +48,7 @@ begin
           limit n
         )
       ) e
-      where not array[e.job_id, e.on_id] && nodes[:i - 1]
+      where not array[e.job_id, e.on_id] && nodes[1:i - 1]
       order by e.rank, e.job_id
       limit n - cardinality(edges)
     loop

@@ -30,7 +30,6 @@ declare
   gone bigint[];
   versions bigint[];
   last_errors text[];
-  sought boolean[];
   flagged bigint[];
   hooked job[];
   letter_ids bigint[];
@@ -94,7 +93,6 @@ begin
     array_agg(r.id order by r.id),
     array_agg(r.settings),
     array_agg(r.error order by r.id),
-    array_agg(num_nonnulls(r.keep_done, r.dedup_key) > 0 order by r.id),
     array_agg(r.id) filter (where r.dlq_id is null and r.redrives is not null),
     array_agg(r.whole order by r.id) filter (where _failure_hook(r.id, r.redrives) is not null),
     array_agg(_cleanup_item(
@@ -103,7 +101,7 @@ begin
       filter (where r.dedup_key is not null or r.awaited),
     array(select l.id from letters l order by l.id),
     array(select l.old_id from letters l order by l.id)
-  into gone, versions, last_errors, sought, flagged, hooked, items, letter_ids, old_ids
+  into gone, versions, last_errors, flagged, hooked, items, letter_ids, old_ids
   from removed r;
   if hooked is not null and reason <> 'queue dropped' then
     perform _enqueue_follow_up(h, reason, last_errors[width_bucket(h.id, gone)])
@@ -117,10 +115,7 @@ begin
   end if;
   for i in 1..cardinality(letter_ids) loop
     perform _forward_side_rows(old_ids[i], letter_ids[i], replay => false);
-    -- get_result looks for a job with keep_done, and an external id for one with a dedup key.
-    if sought[width_bucket(old_ids[i], gone)] then
-      perform _link_dead_letter(old_ids[i], letter_ids[i], reason);
-    end if;
+    perform _link_dead_letter(old_ids[i], letter_ids[i], reason);
   end loop;
   perform _clean_up_jobs('dead', items, null, gone, errors => last_errors);
   if letter_ids <> '{}' then

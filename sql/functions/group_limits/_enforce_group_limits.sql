@@ -54,9 +54,9 @@ begin
     insert into group_throttle (queue_id, group_key, counted_until, started_at, starts)
     select target.id, s.group_key,
       greatest(clock + s.rate_interval, s.counted_until + interval '1 microsecond'),
-      case when s.shared then s.started_at[:s.last - 1] || greatest(clock, s.started_at[s.last])
+      case when s.shared then s.started_at[1:s.last - 1] || greatest(clock, s.started_at[s.last])
         else s.started_at || clock end,
-      case when s.shared then s.starts[:s.last - 1] || (s.starts[s.last] + s.n)
+      case when s.shared then s.starts[1:s.last - 1] || (s.starts[s.last] + s.n)
         else s.starts || s.n end
     from state s
     where s.n > 0 and s.rate_limit is not null

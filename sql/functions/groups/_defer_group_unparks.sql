@@ -81,7 +81,7 @@ begin
   if cardinality(keys) > n then
     insert into group_sweep (queue_id, writer, group_key)
     values (target.id, pg_current_xact_id()::text::bigint, keys[n + 1]);
-    keys := keys[:n];
+    keys := keys[1:n];
   end if;
   insert into passed_over (queue_id, group_key)
   select target.id, g.key

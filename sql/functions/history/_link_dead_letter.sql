@@ -2,8 +2,9 @@
 --
 -- Locks:  none; the dead letter is new.
 -- Raises: nothing.
--- Notes:  get_result and _successor find the dead letter through that entry. A job that expired or
---         lost its parent may never have failed. Trims the history as _record_errors does.
+-- Notes:  get_result and _successor find the dead letter through that entry, and _replayed_id the
+--         job. A job that expired or lost its parent may never have failed. Trims the history as
+--         _record_errors does.
 create or replace function _link_dead_letter(old_id bigint, letter_id bigint, reason text)
 returns void
 language plpgsql

@@ -4,8 +4,7 @@
 -- Raises: nothing.
 -- Notes:  A job cannot run if it has no lease and expires before it is due, or if the lease of its
 --         last attempt has expired. It stays in table job until a sweep or claim ends it.
---         A job with a failed dependency can run until on_dead cancels it, because that dependency
---         may be redriven.
+--         Neither can a job that on_dead will cancel as soon as a claim reaches it.
 create or replace function _can_run(job_id bigint)
 returns boolean
 language plpgsql
@@ -20,7 +19,7 @@ declare
   clock constant timestamptz := _now();
   subject record;
 begin
-  select j.expires_at, j.lease_until, j.attempt, j.max_attempts, j.settings,
+  select j.expires_at, j.lease_until, j.attempt, j.max_attempts, j.settings, j.linked,
     -- A signal, or the end of a group's pause, can make a job due earlier.
     case when j.run_at >= j.expires_at and j.run_at < 'infinity'
       then _own_run_at(j) >= j.expires_at and not _is_in_wait(j.id) end as is_due_too_late
@@ -33,6 +32,8 @@ begin
   elsif subject.lease_until <= clock then
     return subject.attempt < coalesce(subject.max_attempts,
       (select q.max_attempts from queue q where q.version = subject.settings));
+  elsif subject.linked and _pending_cancellations(job_id) is not null then
+    return false;
   end if;
   return subject.is_due_too_late is not true;
 end

@@ -27,9 +27,14 @@ declare
   tombstones constant bigint[] := array(
     select l.on_id from link l where l.job_id = _tombstone()
     order by l.job_id, -l.on_id limit n);
+  pages constant bigint := pg_relation_size('link') / current_setting('block_size')::integer;
+  -- Ids can begin anywhere and have wide gaps, so a random number would not do.
   start constant bigint := (
-    select (random() * l.job_id)::bigint
-    from link l where l.job_id > 0 order by l.job_id desc limit 1);
+    select l.job_id - 1
+    from link l tablesample system (100.0 * 10 / greatest(pages, 10))
+    where l.job_id > 0
+    order by random()
+    limit 1);
   with_dead_jobs constant bigint[] := array(
     select q.id from unnest(queue_ids) q (id)
     where exists (

@@ -60,7 +60,7 @@ begin
   end;
   queue_ids := _next_queues(abs(start), max_queues + 1::bigint);
   covers_all := cardinality(queue_ids) <= max_queues;
-  queue_ids := queue_ids[:max_queues];
+  queue_ids := queue_ids[1:max_queues];
   foreach target_id in array queue_ids loop
     swept := _sweep_whole_queue(target_id, n);
     recovered := recovered + swept.recovered;

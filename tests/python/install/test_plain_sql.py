@@ -6,6 +6,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 import psycopg
 import pytest
+import sqlalchemy
 
 from pgq_sql._schema._versions import PACKAGE
 from support.install import plain_sql
@@ -43,6 +44,11 @@ def test_the_caller_keeps_its_transaction_and_settings(empty):
         assert column(empty, SETTINGS) == before
         assert value(empty, "select to_regclass('public.later') is not null")
     assert catalog.leftovers(empty) == {}
+
+
+def test_sqlalchemy_finds_no_parameter():
+    for script in (INSTALL, UPGRADE):
+        assert sqlalchemy.text(script.decode()).compile().params == {}
 
 
 def test_an_installation_sends_no_notices(empty):

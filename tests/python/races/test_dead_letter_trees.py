@@ -5,6 +5,8 @@ import pytest
 
 from harness.races.interleaving import Race
 from support.install.upgrade import column, value
+from support.postgres.servers import wait_for_lock
+from support.postgres.sql import Call
 from support.schema.injection import BLOCK, blocked_call, inject, wrap
 
 TREE = '{"queue": "parents", "children": [{"queue": "parts"}]}'
@@ -93,3 +95,28 @@ def test_a_child_is_replayed_without_a_parent_whose_ack_it_waited_for(stage):
     given = [*CHILD_WITH_LETTERS, "dead_letter_job(2)", "claim('q', 'w')"]
     replay, then = "job_id from redrive_queue('letters')", {"parent_id from jobs": None}
     stage.race(Race(given, "ack(1, 1)", replay, 2, [(2, "ready", 0, 0)], waits=True, then=then))
+
+
+@pytest.mark.parametrize(
+    "replay",
+    ["redrive_queue('parts.dead')", """change_jobs('replay', '{"queue": "parts.dead"}')"""],
+)
+def test_a_replay_locks_parents_in_the_order_of_a_batch(sessions, connect, conn, replay):
+    first, second = sessions
+    third = connect()
+    third.autocommit = True
+    first.execute("select purge_queue('parts.dead')")
+    first.execute("select enqueue_tree(%s) from generate_series(1, 3)", [TREE])
+    children = column(first, "select job_id from jobs where queue = 'parts' order by 1")
+    for index in (1, 2, 0):
+        first.execute("select dead_letter_job(%s)", [children[index]])
+    claims = first.execute("select job_id, token from claim('parents', 'w', 3) order by 1")
+    ids, tokens = map(list, zip(*claims, strict=True))
+    with first.transaction(force_rollback=True):
+        first.execute("select ack(%s, %s)", [ids[2], tokens[2]])
+        replayed = Call(second, f"select count(*) from {replay}")
+        wait_for_lock(conn, second.info.backend_pid)
+        query = "select count(*) from pgq_sql.ack_many(%s::bigint[], %s::bigint[])"
+        acked = Call(third, query, ids[:2], tokens[:2])
+        wait_for_lock(conn, third.info.backend_pid)
+    assert (replayed.end(), acked.end()) == (3, 2)

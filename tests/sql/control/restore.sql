@@ -66,10 +66,10 @@ select is(pg_temp.take(), '', 'the dependents do not run');
 select is(restore_job(pg_temp.id('first')), 'restored', 'a dependency is restored');
 select is(
   restore_job(pg_temp.id('dependent')),
-  'suspended', 'a dependent is restored as suspended');
+  'restored', 'a dependent that kept its links waits again');
 select is(pg_temp.take(), 'first', 'a held job waits for the restored job');
 select pg_temp.settle('ack', 'first');
-select is(pg_temp.take(), 'held', 'the held job then runs');
+select is(pg_temp.take(), 'held dependent', 'both then run');
 
 -- External ids, run-time limits and retention chosen by the ack.
 select create_queue('x', keep_done => '1 day');

@@ -117,8 +117,8 @@ select enqueue('then', '"old"', dedup_key => 'k', depends_on => array[:a, :b]);
 select dead_letter_job(:a);
 select is((enqueue('then', dedup_key => 'k')).outcome, 'existing', 'one dependency is live');
 select ack(job_id, token) from claim('first', 'w');
-select is((enqueue('then', dedup_key => 'k')).outcome, 'existing', 'on_dead has not applied yet');
 select redrive(array[:a]::bigint[]);
+select is((enqueue('then', dedup_key => 'k')).outcome, 'existing', 'the redrive came first');
 select ack(job_id, token) from claim('first', 'w');
 select is(pg_temp.take('then'), 'old', 'after a redrive, one job with the key runs');
 

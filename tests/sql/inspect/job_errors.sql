@@ -74,9 +74,9 @@ select is(pg_temp.history(:c), pg_temp.history(:c + 1), 'the old id finds them')
 select lives_ok(format('select _copy_errors(%s, %1$s)', :c + 1), 'a reused id does not fail the copy');
 select job_id as d from redrive_queue('dlq') \gset
 select is(pg_temp.history(:d), '1 w first, 2 w user 1 7', 'a replayed job has them too');
-select from enqueue('from', '2');
+select job_id as e from enqueue('from', '2') \gset
 select from claim('from', 'w', 2);
-select from dead_letter_many(array[:d + 1, :d], '{1,1}', '{user 333,user 22}');
+select from dead_letter_many(array[:e, :d], array(select token from jobs where job_id in (:d, :e) order by job_id desc), '{user 333,user 22}');
 select is(pg_temp.history(:c), '1 w first, 2 w user 1 7, 1 w user 22', 'a batch gives each job its error');
 
 select from enqueue_many('dlq', array['1', '[]', '{"queue": "from", "error": {}}']::jsonb[]);

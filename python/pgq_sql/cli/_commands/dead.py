@@ -49,6 +49,9 @@ def redrive(
         typer.Option(help="Replay this dead-letter queue into the jobs' original queues."),
     ] = None,
     n: Limit = None,
+    cascade: Annotated[
+        bool, typer.Option("--cascade", help="Also restore the jobs that their deaths cancelled.")
+    ] = False,
     dry_run: DryRun = False,
 ) -> Result:
     """Requeue dead jobs and reset their attempts.
@@ -57,16 +60,19 @@ def redrive(
     """
     ways = {"ids": dead_ids, "--letters": letters, A_FILTER: None if letters else job_filter}
     check_selection(ways, {"-n": n is not None})
-    if letters and job_filter:
-        selection = _letter_filter(letters, job_filter)
-        return change_matching(ctx, "replay", selection, dry_run=dry_run, n=n)
+    change = partial(change_matching, ctx, dry_run=dry_run, n=n, cascade=cascade)
+    if letters and (job_filter or cascade):
+        return change("replay", _letter_filter(letters, job_filter))
     if letters is not None:
         return _replay(ctx, letters, n, dry_run)
     client, queue = ctx.client, job_filter.get("queue")
     if job_filter:
         note_dead_letters(compatibility.dead_letters(client), queue, REPLAY_HINT)
-    if job_filter.keys() - {"queue"}:
-        return change_matching(ctx, "redrive", job_filter, dry_run=dry_run, n=n)
+    if cascade and dead_ids:
+        client.redrive(dead_ids, dry_run=True)  # raises if a job is not dead
+        return change("redrive", {"ids": dead_ids})
+    if cascade or job_filter.keys() - {"queue"}:
+        return change("redrive", job_filter)
     if queue is None:
         # The dry run of redrive does not examine parents, and its error names only the parent.
         outcomes = skipped.predict_redrive(client, dead_ids or [])

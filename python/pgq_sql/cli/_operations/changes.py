@@ -5,7 +5,7 @@ from collections import Counter
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from typing import Any, TypeVar
 
-from ..._sql_interface._action_outcomes import ACTION_OUTCOMES
+from ..._sql_interface._action_outcomes import ACTION_OUTCOMES, CHANGED
 from ...client import Client
 from ...client._internal import database_of
 from ...filters import JobFilter
@@ -154,9 +154,9 @@ def change_matching(
         note_pattern_option(job_filter, has_state_option=has_state_option)
     lines = []
     for outcome, count in counts.items():
-        result = outcome if outcome == success else f"left unchanged: {outcome}"
+        result = outcome if outcome in CHANGED else f"left unchanged: {outcome}"
         lines.append(f"{pluralize(count, 'job')} {'would be ' if dry_run else ''}{result}")
-    failures = counts.keys() - {success, "skipped", *NO_CHANGE_NEEDED.get(action, ())}
+    failures = counts.keys() - {*CHANGED, "skipped", *NO_CHANGE_NEEDED.get(action, ())}
     return Result(counts, lines, failed=bool(failures))
 
 

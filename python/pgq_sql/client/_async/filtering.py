@@ -77,8 +77,11 @@ class Filtering(BaseClient):
         """Apply an action to the next `n` matching jobs, and return the outcome for each.
 
         To continue, pass a result's `next_cursor` as `cursor`, until it is None or the list is
-        empty. With `cascade`, cancel includes descendants that do not match. The result includes
-        the jobs that were skipped: `changed` is false, and `outcome` is the reason.
+        empty. The result includes the jobs that were skipped: `changed` is false, and `outcome` is
+        the reason.
+
+        With `cascade`, cancel includes descendants that do not match. Redrive and replay then
+        restore the jobs that `on_dead` has cancelled as a result, which requires release 0005.
 
         The action reschedule requires either `run_at` or `delay`, and schema release 0003. The
         action replay selects dead letters, and requires release 0004.

@@ -8,7 +8,7 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import get_args
 
-from ..._sql_interface._action_outcomes import ACTION_OUTCOMES
+from ..._sql_interface._action_outcomes import CHANGED
 from ...words import State
 from ._format import jobs
 
@@ -18,14 +18,14 @@ Outcome = tuple[str, int | None]
 _NAMED = 10
 """The number of jobs that a message names."""
 
-_CHANGED = tuple(ACTION_OUTCOMES.values())
 _REASONS = {
-    **{state: f"currently {state}" for state in get_args(State) if state not in _CHANGED},
+    **{state: f"currently {state}" for state in get_args(State) if state not in CHANGED},
     "done": "already done",
     "already suspended": "already suspended",
     "already cancelled": "already cancelled",
     "has children": "its unfinished children must be cancelled with it",
     "parent ended": "the parent has ended",
+    "duplicate": "a newer job has its dedup key or external id",
     "queue dropped": "the queue was dropped",
     "too large": "the payload exceeds the max_payload of its queue",
     "invalid": "not a valid dead letter",
@@ -34,7 +34,7 @@ _REASONS = {
     "gone": "already ended",
 }
 _MESSAGES = {
-    **{outcome: f"{{jobs}} {outcome}." for outcome in _CHANGED},
+    **{outcome: f"{{jobs}} {outcome}." for outcome in CHANGED},
     **{outcome: f"{{jobs}} unchanged: {reason}{{ids}}." for outcome, reason in _REASONS.items()},
     "inserted": "{jobs} enqueued{ids}.",
     "existing": "No job enqueued: the dedup key or the queue's policy allows no second job{ids}.",
@@ -73,7 +73,7 @@ class Result:
 
 def unchanged_in(state: str) -> str:
     """Return the outcome for a job whose state does not allow an action."""
-    return f"already {state}" if state in _CHANGED else state
+    return f"already {state}" if state in CHANGED else state
 
 
 def summaries(outcomes: Iterable[Outcome], named: int = _NAMED) -> list[str]:

@@ -11,10 +11,11 @@ from starlette.exceptions import HTTPException
 from starlette.requests import Request
 
 from ..._db._conninfo import Connection
+from ..._sql_interface._action_outcomes import RESTORED
 from ..._sql_interface._catalog import FUNCTIONS
 from .._common._database import OLDEST_RELEASE
 from .._common._outcomes import Outcome, unchanged_in
-from .._common._queries import Row, client_of, select
+from .._common._queries import Row, client_of, has_release, select
 
 
 @dataclass(frozen=True)
@@ -82,8 +83,13 @@ _CHANGE = """{schema}.change_jobs(%(action)s::text, %(filter)s::jsonb || %(time)
 
 
 def change_jobs(request: Request, conn: Connection | None, **values: object) -> list[Row]:
-    """Call `change_jobs`. A dry run before the user has entered a time uses any time."""
+    """Call `change_jobs`. A dry run before the user has entered a time uses any time.
+
+    The dry run of a redrive includes the cancelled dependents, so that a page can offer them.
+    """
     time = {}
+    if values["action"] in ("redrive", "replay") and has_release(request, "0005"):
+        values["cascade"] = request.method != "POST" or "cascade" in request.state.form
     if JOB_ACTIONS[str(values["action"])].needs_time:
         time = entered_time(request) if request.method == "POST" else {"new_delay": "0"}
     columns = FUNCTIONS["change_jobs"].columns
@@ -157,7 +163,8 @@ def offered_for_job(request: Request, job: Row) -> dict[str, tuple[str, bool]]:
         outcomes = [outcome for outcome, _ in preview(request, name, job)]
         has_children |= "has children" in outcomes
         if count := outcomes.count(action.success):
-            found[name] = (name, bool(action.warning) or action.needs_time or count > 1)
+            has_others = count > 1 or RESTORED in outcomes
+            found[name] = (name, bool(action.warning) or action.needs_time or has_others)
     if has_children and job["parent_id"]:
         found["cancel-subtree"] = ("cancel with descendants", True)
     if "cancel tree" in allowed and job["state"] in LIVE and (has_children or job["parent_id"]):

@@ -9,6 +9,7 @@ from starlette.requests import Request
 from starlette.responses import Response
 
 from ..._db._conninfo import Connection
+from ..._sql_interface._action_outcomes import RESTORED
 from ...client._internal import database_of
 from ...errors import translated
 from .._common._format import jobs
@@ -35,6 +36,7 @@ def ask(
     notes: Sequence[str] = (),
     fields: Mapping[str, object] | None = None,
     needs_time: bool = False,
+    dependents: int = 0,
 ) -> Response:
     """Return a confirmation page. Without a `button`, it explains why there is nothing to do."""
     return render(
@@ -50,6 +52,7 @@ def ask(
         notes=notes,
         fields=fields or {},
         needs_time=needs_time,
+        dependents=dependents and jobs(dependents),
     )
 
 
@@ -66,7 +69,7 @@ def ask_about_jobs(
     """Return a confirmation page for the outcomes of a dry run."""
     action = JOB_ACTIONS[name]
     ids = [job_id for outcome, job_id in outcomes if outcome == action.success and job_id]
-    skipped = summaries(one for one in outcomes if one[0] != action.success)
+    skipped = summaries(one for one in outcomes if one[0] not in (action.success, RESTORED))
     fields = {"count": len(ids), "first_id": min(ids, default=0), "last_id": max(ids, default=0)}
     button = f"{name.capitalize()} {jobs(len(ids))}"
     return ask(
@@ -78,6 +81,7 @@ def ask_about_jobs(
         effect=effect or action.effect,
         warning=action.warning,
         needs_time=action.needs_time,
+        dependents=sum(outcome == RESTORED for outcome, _ in outcomes),
         notes=[*messages(skipped), *notes],
         fields={**fields, "confirmed": " ".join(map(str, ids)) if len(ids) <= _LISTED else ""},
     )

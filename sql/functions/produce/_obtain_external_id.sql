@@ -2,6 +2,7 @@
 --
 -- Locks:  the history row of a job that yields the id; a free external id. Waits for another
 --         transaction that has reserved the id. Call it before locking dedup keys and jobs.
+--         As _apply_on_dead, if the next claims would cancel the job that has the id.
 -- Raises: 40001 above READ COMMITTED if the id was taken or swept after the snapshot; the
 --         warning 01JQ1 if it names a job that on_dead has cancelled.
 -- Notes:  After reserving, the caller inserts the job and calls _assign_external_id.
@@ -24,6 +25,7 @@ as $$
 #variable_conflict use_variable
 declare
   existing record;
+  pending bigint[];
 begin
   loop
     select h.job_id, h.holder, _yields_external_ids(h.holder, depends_on) as yields
@@ -41,6 +43,12 @@ begin
       on conflict do nothing;
       exit when found;
     else
+      if pending is null then
+        pending := _pending_cancellations(existing.holder);
+        -- Each call cancels those jobs whose prerequisites have ended.
+        perform _apply_on_dead(pending) from unnest(pending);
+        continue when pending is not null;
+      end if;
       exit when existing.job_id = _no_job()
         or existing.holder is not null and existing.yields is not true;
       if existing.yields then

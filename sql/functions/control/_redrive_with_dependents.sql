@@ -1,0 +1,56 @@
+-- _redrive_with_dependents: redrives or replays a batch as _change_dead_batch does, and restores
+-- the jobs that on_dead has cancelled because of its jobs.
+--
+-- Locks:  the history rows, in id order; as _change_dead_batch and restore_job. None in a dry run.
+-- Raises: as _change_dead_batch.
+-- Notes:  A dependent stays cancelled unless one of its prerequisites has returned. So the jobs
+--         behind a duplicate are skipped. A dry run does not find duplicates.
+create or replace function _redrive_with_dependents(
+  action text,
+  filter jsonb,
+  ids bigint[],
+  dry_run boolean
+)
+returns table (job_id bigint, outcome text)
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  members constant bigint[] := _dead_tree_ids(ids, orphans => true);
+  member_jobs constant bigint[] := array(
+    select coalesce(_job_of_letter(u.id), u.id) from unnest(members) u (id));
+  returned bigint[];
+begin
+  perform from done_job d
+  where not dry_run and d.id = any ((select _cancelled_dependents(member_jobs))::bigint[])
+  order by d.id
+  for update;
+  for job_id, outcome in select * from _change_dead_batch(action, filter, ids, dry_run) loop
+    if outcome in ('redriven', 'replayed') then
+      returned := array_append(returned, member_jobs[array_position(members, job_id)]);
+    end if;
+    return next;
+  end loop;
+
+  foreach job_id in array _cancelled_dependents(returned) loop
+    select case
+      when not exists (select from queue q where q.id = d.queue_id and q.current offset 0)
+        then 'queue dropped'
+      when d.parent_id is not null and _linked_parent(d.id) is null then 'parent ended'
+      when dry_run then 'restored'
+      when exists (
+        select from link l, lateral (select from job j where j.id = l.on_id offset 0) p
+        where l.job_id = d.id)
+        then replace(restore_job(d.id), 'suspended', 'restored')
+    end
+    into outcome
+    from done_job d where d.id = job_id;
+    return next;
+  end loop;
+end
+$$;

@@ -1,0 +1,202 @@
+"""Jobs whose dependency has died: they absorb no new work, and can be resumed."""
+
+from datetime import timedelta
+from itertools import permutations
+
+import pytest
+
+from pgq_sql import InvalidArgument
+
+DIAMOND = {"a": "", "b": "a", "c": "a", "d": "bc"}
+
+
+def pipeline(client, graph=DIAMOND, **last):
+    """Enqueue a job for each name, which depends on the named ones. `last` is for the last job."""
+    ids = {}
+    for name, before in graph.items():
+        options = last if name == list(graph)[-1] else {}
+        depends_on = [ids[one] for one in before] or None
+        ids[name] = client.enqueue("q", name, depends_on=depends_on, **options).job_id
+    return ids
+
+
+def chain_of_children(client):
+    d = client.enqueue("q", "d", on_dead="cancel").job_id
+    b = client.enqueue("q", "b", on_dead="cancel", parent_id=d).job_id
+    return {"d": d, "b": b, "a": client.enqueue("q", "a", parent_id=b).job_id}
+
+
+def work(client):
+    """Ack every job that can run, and return the payloads in order."""
+    ran = ""
+    for _ in range(6):
+        for job in client.claim("q", "w", 10):
+            client.ack(job.job_id, job.token)
+            ran += job.payload
+    return ran
+
+
+def fail(client, ids):
+    client.dead_letter_job(ids["a"])
+    assert work(client) == ""
+    assert {client.get_job(ids[name]).state for name in ids if name != "a"} == {"cancelled"}
+
+
+def resume(client, job_id, action="redrive", **options):
+    changes = client.change_jobs(action, {"ids": [job_id]}, cascade=True, **options)
+    return {one.job_id: one.outcome for one in changes}
+
+
+@pytest.mark.parametrize("letters", [False, True])
+def test_one_call_resumes_a_pipeline(client, letters):
+    if letters:
+        client.create_queue("letters")
+        client.alter_queue("q", dead_letter_queue="letters")
+    ids = pipeline(client)
+    client.dead_letter_job(ids["a"])
+    assert work(client) == ""
+    start, action = (ids["d"] + 1, "replay") if letters else (ids["a"], "redrive")
+    expected = {ids[name]: "restored" for name in "bcd"}
+    expected[start] = "replayed" if letters else "redriven"
+    assert resume(client, start, action, dry_run=True) == expected
+    assert work(client) == ""
+    assert resume(client, start, action) == expected
+    assert work(client) == "abcd"
+
+
+def test_one_call_resumes_a_chain_of_children(client):
+    ids = chain_of_children(client)
+    fail(client, ids)
+    assert sorted(resume(client, ids["a"]).values()) == ["redriven", "restored", "restored"]
+    assert work(client) == "abd"
+
+
+@pytest.mark.parametrize("pause", [False, True])
+@pytest.mark.parametrize("build", [pipeline, chain_of_children])
+def test_the_calls_can_be_made_by_hand_in_any_order(client, build, pause):
+    for order in permutations("abcd" if build is pipeline else "abd"):
+        ids = build(client)
+        fail(client, ids)
+        ran = ""
+        for name in order:
+            if name == "a":
+                client.redrive([ids["a"]])
+            else:
+                client.restore_job(ids[name])
+            if pause:
+                client.sweep()
+                ran += work(client)
+        ran += work(client)
+        assert ran in (("abcd", "acbd") if build is pipeline else ("abd",)), order
+
+
+def test_a_dependent_of_two_dead_jobs_waits_for_both_redrives(client):
+    ids = pipeline(client, {"a": "", "b": "", "c": "ab", "d": "c"})
+    client.dead_letter_job(ids["b"])
+    client.dead_letter_job(ids["a"])
+    assert work(client) == ""
+    resume(client, ids["a"])
+    assert work(client) == "a"
+    resume(client, ids["b"])
+    assert work(client) == "bcd"
+
+
+def test_a_job_that_a_user_has_cancelled_is_not_restored(client):
+    client.alter_queue("q", keep_done=timedelta(hours=1))
+    ids = pipeline(client, {"a": "", "b": "a", "c": "a"})
+    client.cancel(ids["b"])
+    fail(client, ids)
+    assert resume(client, ids["a"]) == {ids["a"]: "redriven", ids["c"]: "restored"}
+    assert work(client) == "ac"
+
+
+def test_dependents_that_cannot_return_are_reported(client):
+    client.create_queue("other")
+    a = client.enqueue("q", "a").job_id
+    b = client.enqueue("q", "b", depends_on=[a], dedup_key="k").job_id
+    c = client.enqueue("q", "c", depends_on=[b]).job_id
+    d = client.enqueue("other", "d", depends_on=[a]).job_id
+    client.dead_letter_job(a)
+    assert (work(client), client.claim("other", "w")) == ("", [])
+    client.drop_queue("other")
+    client.enqueue("q", "n", dedup_key="k")
+    expected = {a: "redriven", b: "duplicate", c: "skipped", d: "queue dropped"}
+    assert resume(client, a) == expected
+    assert work(client) == "na"
+
+
+def test_cascade_needs_an_action_that_has_it(client):
+    with pytest.raises(InvalidArgument, match="cascade requires"):
+        resume(client, 1, "discard")
+
+
+KEYS = pytest.mark.parametrize("key", ["dedup_key", "external_id"])
+
+
+@KEYS
+@pytest.mark.parametrize("graph", [{"a": "", "d": "a"}, DIAMOND], ids=["direct", "indirect"])
+def test_a_job_that_will_be_cancelled_absorbs_no_new_work(client, graph, key):
+    first = pipeline(client, graph, **{key: "k"})
+    client.dead_letter_job(first["a"])
+    assert pipeline(client, graph, **{key: "k"})["d"] != first["d"]
+    assert work(client) == "".join(graph)
+
+
+@KEYS
+@pytest.mark.parametrize("why", ["live dependency", "run", "hold", "restored"])
+def test_a_job_that_may_still_run_keeps_its_key(client, key, why):
+    graph = {"a": "", "b": "", "d": "ab" if why == "live dependency" else "a"}
+    on_dead = why if why in ("run", "hold") else None
+    ids = pipeline(client, graph, on_dead=on_dead, **{key: "k"})
+    client.dead_letter_job(ids["a"])
+    if why == "restored":
+        work(client)
+        client.restore_job(ids["d"])
+    assert client.enqueue("q", **{key: "k"}).job_id == ids["d"]
+
+
+@pytest.mark.parametrize("first_id", [2, 10**15])
+def test_sweeps_reach_links_behind_many_waiting_jobs(client, conn, first_id):
+    def fan_out(queue, n):
+        head = client.enqueue(queue).job_id
+        client.enqueue_many(queue, [0] * n, depends_on=[head])
+        return head
+
+    def links():
+        return conn.execute("select count(*) from pgq_sql.link").fetchone()[0]
+
+    client.create_queue("later")
+    fan_out("later", 1)  # The ids have a gap after this job.
+    conn.execute(
+        "select setval(pg_get_serial_sequence('pgq_sql.job', 'id'), %s), setseed(0)", [first_id]
+    )
+    fan_out("later", 60)
+    client.dead_letter_job(fan_out("q", 30))
+    work(client)
+    conn.execute("delete from pgq_sql.done_job where true")
+    assert links() == 91
+    for _ in range(100):
+        conn.execute("select pgq_sql._repair_job_links('{}', 40)")
+    assert links() == 61
+
+
+def test_a_child_behind_its_waiting_parent_is_reported(client):
+    def findings():
+        return [one.detail for one in client.doctor() if one.finding == "child behind its parent"]
+
+    parent = client.enqueue("q", group_key="g").job_id
+    (job,) = client.claim("q", "w")
+    child = client.enqueue("q", group_key="g", parent_id=parent).job_id
+    assert findings() == []
+    client.wait_for(parent, job.token, "approval")
+    assert client.claim("q", "w") == []
+    assert findings() == [
+        f"job {child} cannot start, because its parent {parent} keeps a slot of their group"
+        " during a wait"
+    ]
+    reason = client.explain_job(child)[0]
+    assert (reason.reason, reason.blocking_job_id) == ("group", parent)
+    assert f"its parent {parent} keeps a slot until its wait ends" in reason.detail
+    client.set_group_limits("q", "g", group_limit=2)
+    assert [job.job_id for job in client.claim("q", "w")] == [child]
+    assert findings() == []

@@ -1,0 +1,86 @@
+"""A job that returns from a dead-letter queue has the id that its producer got."""
+
+from datetime import timedelta
+
+import pytest
+
+DAY = timedelta(days=1)
+
+
+@pytest.fixture(autouse=True)
+def queues(client):
+    client.create_queue("last")
+    client.create_queue("letters", dead_letter_queue="last")
+    client.alter_queue("q", dead_letter_queue="letters")
+
+
+def die(client, queue="q", error="failure"):
+    (job,) = client.claim(queue, "w")
+    client.dead_letter(job.job_id, job.token, error)
+    return job
+
+
+def replay(client, queue="letters"):
+    (letter,) = client.redrive_queue(queue)
+    return letter.job_id
+
+
+def test_the_id_leads_to_the_job_after_each_replay(client):
+    job_id = client.enqueue("q", keep_done=DAY, external_id="e").job_id
+    for error in ("first", "second"):
+        old = die(client, error=error)
+        assert client.get_result(job_id).error == error
+        assert replay(client) == job_id
+    assert client.signal(job_id, "approved") == "stored"
+    assert client.get_job_by_external_id("q", "e").job_id == job_id
+    assert [one.error for one in client.get_job_errors(job_id)] == ["first", "second"]
+    (job,) = client.claim("q", "w")
+    assert client.ack(job_id, old.token) == "lost"
+    client.ack(job_id, job.token, 42)
+    assert client.wait(job_id, 0) == 42
+
+
+def test_a_job_without_history_is_not_dead_after_it_has_succeeded(client):
+    job_id = client.enqueue("q").job_id
+    die(client)
+    replay(client)
+    (job,) = client.claim("q", "w")
+    client.ack(job_id, job.token)
+    assert client.get_result(job_id) is None
+
+
+def test_a_job_that_never_failed_keeps_its_id(client):
+    job_id = client.enqueue("q").job_id
+    client.dead_letter_job(job_id, None)
+    assert replay(client) == job_id
+
+
+def test_a_dead_letter_that_fails_often_and_dies_keeps_both_ids(client):
+    client.alter_queue("letters", max_attempts=25, retry_delay=timedelta(0))
+    job_id = client.enqueue("q").job_id
+    die(client)
+    for _ in range(25):
+        (letter,) = client.claim("letters", "w")
+        client.retry(letter.job_id, letter.token, "down")
+    assert replay(client, "last") == letter.job_id
+    assert replay(client) == job_id
+
+
+@pytest.mark.parametrize("state", ["live", "gone"])
+def test_an_id_in_a_payload_is_not_trusted(client, state):
+    client.create_queue("other")
+    other = client.enqueue("other").job_id
+    if state == "gone":
+        client.cancel(other)
+    forged = {"schema": "pgq_sql.dead-letter.v1", "queue": "q", "payload": 1, "job_id": other}
+    letter_id = client.enqueue("letters", forged).job_id
+    assert replay(client) > letter_id
+
+
+def test_an_imported_dead_letter_does_not_get_the_id_of_its_export(client):
+    job_id = client.enqueue("q").job_id
+    die(client)
+    lines = list(client.export_jobs(["letters"]))
+    client.purge_queue("letters")
+    client.import_jobs(lines)
+    assert replay(client) > job_id + 1
