@@ -13,9 +13,10 @@ from typing import TypeAlias
 
 from .._addon_support._task_registry import TaskRegistry, enqueue_hooks
 from ..client._internal import wait_hook
+from ..worker._inline import consists_of
 from ._calls import STALL_AFTER
 from ._drain import _async_calls, _calls
-from ._inline import Stalled
+from ._inline import OUTCOMES, Run, Stalled
 from ._skipping import Skipping
 
 POLL_INTERVAL = 0.005
@@ -36,7 +37,10 @@ def eager(
     statement it ends with the block, so `with eager(False):` leaves jobs in their queues.
 
     The jobs run through the task's client, and in the transaction of the enqueue if that is open.
-    A job that a handler enqueues runs after that handler. See `drain` for the other arguments.
+    A job that a handler enqueues runs after that handler. See `drain` for `with_scheduled`.
+
+    With `reraise=True`, the enqueue raises the first exception of a task after all jobs have run.
+    It ignores the retries of earlier jobs.
     """
     if not isinstance(enabled, bool):
         raise TypeError(f"enabled must be bool, not {type(enabled).__name__}; write eager()")
@@ -61,13 +65,16 @@ class _Eager:
             return
         while not _turn.take():
             time.sleep(POLL_INTERVAL)
+        runs: list[Run] = []
         with _turn.held({tasks: queues}) as drains:
             yield
             for one, names in drains:
-                options = self.skipping, self.reraise, conn, names
+                options = self.skipping, False, conn, names
                 with _calls(one._clients.sync, one, None, *options) as calls:
                     while calls.run_next():
                         pass
+                runs += calls.worker.runs
+        self._raise_first(runs)
 
     @asynccontextmanager
     async def async_around(
@@ -78,13 +85,23 @@ class _Eager:
             return
         while not _turn.take():
             await asyncio.sleep(POLL_INTERVAL)
+        runs: list[Run] = []
         with _turn.held({tasks: queues}) as drains:
             yield
             for one, names in drains:
-                options = self.skipping, self.reraise, conn, names
+                options = self.skipping, False, conn, names
                 async with _async_calls(one._clients.async_, one, None, *options) as calls:
                     while await calls.async_run_next():
                         pass
+                runs += calls.worker.runs
+        self._raise_first(runs)
+
+    def _raise_first(self, runs: list[Run]) -> None:
+        new = {run.job.job_id for run in runs if self.reraise and run.job.attempt == 1}
+        for run in runs:
+            error = run.exception if run.job.job_id in new else None
+            if error is not None and not consists_of(error, *OUTCOMES):
+                raise error
 
     def _leaves_jobs(self, tasks: TaskRegistry, queues: set[str]) -> bool:
         """Return whether the enqueue runs no job itself. An enclosing one is told to run them."""

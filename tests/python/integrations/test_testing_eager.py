@@ -13,7 +13,7 @@ import pytest
 import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
-from pgq_sql import JobFailed
+from pgq_sql import DeadLetter, JobFailed
 from pgq_sql.tasks import Tasks, current_job
 from pgq_sql.testing import Runaway, Stalled, _eager, drain, eager
 
@@ -156,6 +156,31 @@ def test_reraise(app, call):
         with pytest.raises(ValueError, match="no stock"):
             call(app.fail, "enqueue")
         assert call(app.note, "enqueue", 7).status() == "done"
+
+
+def test_reraise_ignores_the_retry_of_an_earlier_job(app, client, call):
+    with eager(reraise=True):
+        with pytest.raises(ValueError, match="no stock"):
+            call(app.fail, "enqueue")
+        client.promote(1)
+        call(app.note, "enqueue", 7)
+    assert sorted(app.seen) == [1, 2, 7]
+
+
+def test_reraise_follows_the_retries_and_the_follow_up_job(app, call):
+    hook = app.tasks.task("hook", queue="q")(lambda failure: app.seen.append(failure["task"]))
+    with eager(with_scheduled=True, reraise=True), pytest.raises(ValueError, match="no stock"):
+        call(app.fail.using(on_failure=hook), "enqueue")
+    assert app.seen == [1, 2, 3, "fail"]
+
+
+def test_reraise_ignores_an_outcome(app):
+    @app.task
+    def reject() -> None:
+        raise DeadLetter("no stock")
+
+    with eager(reraise=True):
+        assert reject.enqueue().status() == "dead"
 
 
 def test_a_lifespan_surrounds_each_drain_and_may_enqueue(client):
