@@ -14,6 +14,7 @@ from psycopg import sql
 from starlette.testclient import TestClient
 
 from pgq_sql import AsyncWorker, VersionMismatch
+from pgq_sql.testing import eager
 from support.install.install_methods import NEWEST
 from support.postgres.servers import ROOT, wait_until
 from support.worker.resources import WAIT_TIMEOUT, files, threads
@@ -215,6 +216,28 @@ class TestFlask:
 
         assert module.tasks.worker().run(until_idle=True).acked == (0 if fails else 2)
         assert mailed(shop) == ([] if fails else [1])
+
+    def test_eager_mode(self, module, shop):
+        @module.tasks.task(queue="emails", max_attempts=1)
+        def take_order(fails: bool) -> None:
+            module.db.session.add(new := module.Order(total=1))
+            module.db.session.flush()
+            module.send.enqueue(new.id)
+            if fails:
+                raise ConnectionError
+
+        module.app.testing = True
+        with eager(reraise=True):
+            assert module.app.test_client().post("/orders", json={"total": 1}).json == {"order": 1}
+            assert mailed(shop) == [1]
+            with module.app.app_context():
+                take_order.enqueue(fails=False)
+                with pytest.raises(ConnectionError):
+                    take_order.enqueue(fails=True)
+                module.db.session.commit()
+            take_order.using(autocommit=True).enqueue(fails=False)
+        assert (mailed(shop), count(shop, "orders")) == ([1, 2, 4], 3)
+        assert count(shop, "pgq_sql.jobs") == 0
 
     def test_a_request_that_does_not_commit_enqueues_nothing(self, module, shop):
         with module.app.test_request_context():
