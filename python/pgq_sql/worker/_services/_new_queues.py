@@ -22,7 +22,11 @@ def create_queues(
 ) -> None:
     """Create the missing queues of a worker. Only a missing queue requires a privilege."""
     names = [name for name in queues if not is_pattern(name)]
-    names += [one.queue for one in options.schedules]
+    for one in options.schedules:
+        names.append(one.queue)
+        match one.options:
+            case {"on_failure": {"queue": str(follow_up)}}:
+                names.append(follow_up)
     settings = options.tasks.queue_settings if options.tasks else {}
     defaults = options.tasks.queue_defaults if options.tasks else {}
     for name, arguments in creation_order(names, settings, defaults).items():
