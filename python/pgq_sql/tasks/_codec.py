@@ -170,7 +170,8 @@ class Codec:
             return TaskField(label, annotation)
         except TypeError as error:
             if key in self._required:
-                raise
+                advice = f"If a decorator supplies the argument, give {key} a default, such as None"
+                raise TypeError(f"{error}. {advice}") from error.__cause__
             if key in bound_keywords(self._function):
                 raise self._unexpected(key) from error
             hint = "Omit the argument, or give the parameter a type that converts to JSON."

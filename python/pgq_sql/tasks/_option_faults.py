@@ -19,6 +19,7 @@ _RULES: dict[str, tuple[Callable[[Any], object], str]] = {
     "queue": (re.compile(r"[\w.:/-]{1,100}", re.ASCII).fullmatch, "a valid queue name"),
     "max_attempts": (lambda count: count >= 1, "at least 1"),
     "priority": (lambda priority: -32768 <= priority <= 32767, "from -32768 to 32767"),
+    "retry_for": (lambda window: window.total_seconds() >= 1, "at least 1 second"),
     "retry_factor": (lambda factor: 1 <= factor <= 1000, "from 1 to 1000"),
     "retry_jitter": (lambda pair: 0 <= pair[0] <= pair[1] <= 10, "a range within 0 to 10"),
 }
@@ -29,6 +30,8 @@ def option_faults(task: str, options: Mapping[str, Any]) -> Iterator[str]:
     for name, value in options.items():
         if value is not None and (fault := _fault(name, value)):
             yield f"task {task} cannot be enqueued: {fault}"
+    if options.get("retry_for") and options.get("max_attempts") == 1:
+        yield f"task {task} cannot be enqueued: retry_for requires more than one attempt"
 
 
 def _fault(name: str, value: object) -> str | None:

@@ -165,7 +165,7 @@ class TaskJob(Generic[T]):
             return found.state if found else _moved_state(await client.get_result(self.job_id))
 
     def cancel(self, cascade: bool = False, *, conn: Joinable | None = None) -> Cancelled:
-        """Cancel the job, as `Client.cancel` does. This requires the admin capability.
+        """Cancel the job, as `Client.cancel` does.
 
         The call runs in the transaction of `conn`, or else of the tasks' default connection.
         """
@@ -337,10 +337,8 @@ class Task(Generic[P, R, T]):
             try:
                 client = self._producer(self._registry._clients.sync)
                 if self._children:
-                    root = client.enqueue_tree(self._tree(payload), conn=self._merged.get("conn"))[
-                        0
-                    ]
-                    return TaskJob(self, root.job_id, root.outcome)
+                    rows = client.enqueue_tree(self._tree(payload), conn=self._merged.get("conn"))
+                    return TaskJob(self, rows[0].job_id, rows[0].outcome)
                 row = client.enqueue(payload=payload, **self._options())
             except Exception:
                 with self._registry._enqueue_hints():  # too slow to enter for every job
@@ -354,9 +352,8 @@ class Task(Generic[P, R, T]):
             try:
                 client = self._producer(self._registry._clients.async_)
                 if self._children:
-                    rows = await client.enqueue_tree(
-                        self._tree(payload), conn=self._merged.get("conn")
-                    )
+                    tree = self._tree(payload)
+                    rows = await client.enqueue_tree(tree, conn=self._merged.get("conn"))
                     return TaskJob(self, rows[0].job_id, rows[0].outcome)
                 row = await client.enqueue(payload=payload, **self._options())
             except Exception:
@@ -372,9 +369,8 @@ class Task(Generic[P, R, T]):
         """
         with self._hook(is_async=False):
             with self._registry._enqueue_hints():
-                rows = self._producer(self._registry._clients.sync).enqueue_many(
-                    **self._batch(calls)
-                )
+                client = self._producer(self._registry._clients.sync)
+                rows = client.enqueue_many(**self._batch(calls))
             return [TaskJob(self, row.job_id, row.outcome) for row in rows]
 
     async def async_enqueue_many(self, calls: Iterable[Call]) -> list[TaskJob[T]]:
@@ -549,7 +545,8 @@ def _checked_hook(hook: object) -> AnyTask | None:
     if hook is None:
         return None
     if not isinstance(hook, Task):
-        raise TypeError(f"on_failure must be a task, not {type(hook).__name__}")
+        kind = f"{type(hook).__module__}.{type(hook).__name__}"
+        raise TypeError(f"on_failure must be a function decorated with @tasks.task(), not {kind}")
     try:
         _definition.signature(hook._consumer.handler).bind(failure=None)
     except TypeError:

@@ -67,6 +67,11 @@ def test_the_client_rejects_what_it_would_ignore(client, conn, refresh, using, o
     assert conn.execute("select count(*) from pgq_sql.schedules").fetchone() == (0,)
 
 
+def test_an_error_asks_for_a_prepared_call(client, refresh):
+    with pytest.raises(TypeError, match=r"write task\.prepare\("):
+        client.schedule("feed", refresh, every=DAY)
+
+
 def test_a_declaration_warns_until_the_worker_has_ended(tasks, refresh):
     def declare(name):
         with warnings.catch_warnings(record=True) as caught:

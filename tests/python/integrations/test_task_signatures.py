@@ -201,6 +201,14 @@ def test_a_decorator_injects_a_parameter_of_any_type(client, conn, tasks, annota
     assert (counts.acked, counts.dead, received) == (1, 1, [(DAY, conn, 2)])
 
 
+@pytest.mark.parametrize("annotation", [psycopg.Connection, "Missing"])
+def test_an_error_suggests_a_default_for_an_injected_parameter(annotation):
+    def close(session: annotation): ...
+
+    with pytest.raises(TypeError, match="give session a default"):
+        Tasks(Client()).task()(close).prepare()
+
+
 def test_an_optional_parameter_may_name_a_class_that_is_defined_after_the_first_call():
     module = {"tasks": Tasks(Client())}
     exec("@tasks.task()\ndef bill(day: 'Day | None' = None): ...\nbill.prepare()", module)
@@ -216,6 +224,7 @@ def test_an_optional_parameter_may_name_a_class_that_is_defined_after_the_first_
         ("retry_backoff", [True, 30, "expo"], ["fixed", None]),
         ("retry_jitter", [True, (0, 11), (2, 1)], [(0, 10), [1, 1]]),
         ("retry_delay", [60, -HOUR], [timedelta(0)]),
+        ("retry_for", [60, timedelta(0)], [HOUR]),
         ("retry_factor", ["2", 0.5, 1001], [1, 1000]),
         ("max_attempts", [0, "3"], [1]),
         ("priority", ["high", 32768, -32769], [32767, -32768]),
@@ -238,6 +247,13 @@ def test_an_option_warns_if_an_enqueue_would_reject_it(client, option, wrong, ri
             task.enqueue()
     for value in right:
         assert define(value).enqueue().outcome == "inserted"
+
+
+def test_retry_for_warns_if_no_retry_is_allowed(client):
+    with pytest.warns(UserWarning, match="retry_for requires"):
+        task = Tasks(client).task("f", queue="q", retry_for=HOUR, max_attempts=1)(lambda: None)
+    with pytest.raises(InvalidArgument, match="contradicts"):
+        task.enqueue()
 
 
 def test_no_queue_means_the_default(client, tasks):

@@ -227,9 +227,19 @@ def test_a_worker_serves_the_queue_of_a_hook(app):
     assert "urgent" in tasks.queues
 
 
+def test_a_worker_creates_the_queue_of_a_scheduled_hook(client, conn, app):
+    tasks, _, export, _ = app
+    client.drop_queue("hooks")
+    tasks.schedule(export.prepare(1), every=HOUR)
+    tasks.worker(["q"], create_queues=True).run(until_idle=True)
+    client.run_schedule("export")
+    fail(client)
+    assert [one["arguments"] for one in failures(conn)] == [{"row": 1}]
+
+
 def test_a_hook_that_cannot_work_is_rejected_at_the_definition(app):
     tasks, mark, export, _ = app
-    with pytest.raises(TypeError, match="on_failure must be a task, not function"):
+    with pytest.raises(TypeError, match=r"with @tasks\.task\(\), not builtins\.function"):
         tasks.task("a", on_failure=lambda _: None)(export.__wrapped__)
     with pytest.raises(TypeError, match="must have a parameter named failure"):
         export.using(on_failure=export)

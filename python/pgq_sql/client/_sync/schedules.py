@@ -64,6 +64,8 @@ class Scheduling(BaseClient):
             if given.pop("payload") is not _EMPTY:
                 raise InvalidArgument("a call and a payload cannot be combined")
             given = queue._scheduled(given)
+        elif hasattr(queue, "prepare"):
+            raise TypeError("queue must be a name or a call, not a task; write task.prepare(...)")
         changed: bool = self._value(conn, "schedule", **sql_arguments("schedule", given))
         return changed
 
