@@ -34,7 +34,7 @@ MANY = {
     "group_rate_limit": 4,
     "notify": False,
     "max_payload": 1000,
-    "dead_letter_queue": "-dead",
+    "dead_letter_queue": "dead",
 }
 OPTIONS = {"group_order": "round_robin", "max_backlog": 0, "group_rate_interval": "2 minutes"}
 

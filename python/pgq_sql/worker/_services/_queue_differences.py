@@ -62,8 +62,7 @@ def _compare(access: DatabaseAccess, session: Session, queue: str, declared: Que
         # All settings are passed, because retry_for chooses the retry settings that are omitted.
         flags = [_flag(*one) for one in _given(session, declared, name).items() if one[0] in _TYPES]
         schema = [] if access.client.schema == SCHEMA else [f"--schema={access.client.schema}"]
-        target = f"--queue={name}" if name.startswith("-") else name
-        return shlex.join(["pgq", verb, target, *flags, *schema])
+        return shlex.join(["pgq", verb, name, *flags, *schema])
 
     if not (actual := stored(queue)):
         return
