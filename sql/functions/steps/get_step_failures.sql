@@ -33,12 +33,12 @@ begin
     case when f.is_final then 'failed'
       when exists (
         select from job_step s
-        where s.job_id = f.job_id and s.depth = 0 and not s.is_signal and s.name = f.name
+        where s.job_id = f.job_id and s.depth = f.depth and not s.is_signal and s.name = f.name
         offset 0) then 'saved'
       else 'retrying' end,
     f.attempts, f.max_attempts, f.is_followed, f.exception, f.message, f.data, f.failed_at
   from step_failure f
-  where f.job_id = get_step_failures.job_id and f.depth = 0
+  where f.job_id = get_step_failures.job_id
     and exists (select from _stored_job(get_step_failures.job_id, _now()))
   order by f.failed_at, f.name;
 end
@@ -52,7 +52,7 @@ a step or wait began after the step had failed for good, so that a redrive keeps
 last four columns describe the last failed attempt.
 
 Arguments:
-  job_id: A live, dead or done job.
+  job_id: A live, dead or done job. A dead letter also has the failures of the job that died.
 
 Errors: 22023.
 

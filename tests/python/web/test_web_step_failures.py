@@ -66,6 +66,18 @@ def test_the_page_shows_each_failure_once_and_can_hide_data(database, client, jo
     assert REOPEN not in page
 
 
+def test_a_dead_letter_shows_the_failures_of_its_job(database, client, job):
+    client.create_queue("letters")
+    client.alter_queue("q", dead_letter_queue="letters")
+    client.dead_letter(1, job.token)
+    assert "step charge: saved, 1 of 3 attempts failed" in pgq(database, "job", "2").out
+    with opened(database) as web:
+        assert "/jobs/2/reopen?name=ship" in web.get("/jobs/2").text
+    pgq(database, "reopen", "2", "ship")
+    client.redrive_queue("letters")
+    assert client.get_step_failures(1) == []
+
+
 def test_a_done_job_offers_no_redrive(database, client, job):
     client.ack(1, job.token)
     with opened(database) as web:
