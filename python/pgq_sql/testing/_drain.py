@@ -46,12 +46,12 @@ class Drained:
 
     @property
     def released(self) -> int:
-        """The number of runs that raised `Snooze` or `PauseGroup`."""
+        """The number of runs that raised `Snooze` or `PauseGroup`, or will retry a step."""
         return self._count("released")
 
     @property
     def waiting(self) -> int:
-        """The number of runs that ended in `wait_for` or `sleep`."""
+        """The number of runs that ended in `wait_for`, `wait_for_children` or `sleep`."""
         return self._count("waiting")
 
     @property

@@ -16,9 +16,11 @@ class Note(models.Model):
 """
 
 TASKS = """
+from contextlib import nullcontext
 from datetime import timedelta
 
 from django.db import connection, transaction
+from pgq_sql import StepFailed
 from pgq_sql.django import tasks
 from pgq_sql.tasks import async_current_job, current_job
 
@@ -67,6 +69,16 @@ async def coroutine(fail):
     return await job.wait_for("go", HOUR)
 
 @tasks.task()
+def compensate(in_block: bool) -> None:
+    job, fail = current_job(), lambda: Note.objects.create(n=None).pk
+    job.step("before", lambda: Note.objects.create(n=0).pk)
+    try:
+        with transaction.atomic() if in_block else nullcontext():
+            job.step("fail", fail, conn=connection if in_block else None, max_attempts=2)
+    except StepFailed:
+        job.step("after", lambda: Note.objects.create(n=1).pk)
+
+@tasks.task()
 def wait_in_block() -> None:
     with transaction.atomic():
         current_job().wait_for("go")
@@ -78,7 +90,7 @@ from pgq_sql.django import client, tasks
 from pgq_sql.django.testing import async_drain, drain
 
 from .models import Note
-from .tasks import coroutine, finished, standard, typed, wait_in_block
+from .tasks import compensate, coroutine, finished, standard, typed, wait_in_block
 
 class Shared:
     def setUp(self):
@@ -119,6 +131,14 @@ class Shared:
             self.assertEqual(result.status, "FAILED")
         self.assertEqual(finished, ["FAILED"] * 2)
 
+    def test_a_step_with_its_own_attempts(self):
+        for in_block in (False, True):
+            compensate.enqueue(in_block)
+            drained = drain(with_scheduled=True, reraise=True)
+            self.assertEqual((drained.released, drained.acked), (1, 1))
+            self.assert_written_once()
+            Note.objects.all().delete()
+
     def test_wait_in_a_block_that_is_rolled_back(self):
         job = wait_in_block.enqueue()
         self.assertEqual(drain().waits, {job.job_id: "go"})
@@ -146,4 +166,4 @@ def test_steps(tmp_path, server, database):
     for name, text in {"models": MODELS, "tasks": TASKS, "tests": TESTS}.items():
         project.write(f"shop/{name}.py", text)
 
-    assert "Ran 9 tests" in project.manage("test", "shop.tests").stderr
+    assert "Ran 11 tests" in project.manage("test", "shop.tests").stderr

@@ -3,7 +3,7 @@
 import asyncio
 import threading
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import suppress
+from contextlib import nullcontext, suppress
 from decimal import Decimal
 from functools import partial
 
@@ -230,10 +230,7 @@ def test_a_failure_outlasts_the_transaction_of_conn(mode, client, conn, is_abort
     assert failures_of(client, job_id) == {"write": ("failed", 2)}
 
 
-ABORTED = pytest.mark.xfail(strict=True, reason="fail_step runs in the aborted transaction")
-
-
-@pytest.mark.parametrize("how", ["plain", "transactional", pytest.param("conn", marks=ABORTED)])
+@pytest.mark.parametrize("how", ["plain", "aborted", "transactional", "conn"])
 def test_a_drain_in_a_transaction_keeps_the_failures(client, database, how):
     calls = []
 
@@ -245,8 +242,8 @@ def test_a_drain_in_a_transaction_keeps_the_failures(client, database, how):
 
     def handle(job):
         try:
-            if how == "plain":
-                job.step("ship", ship, max_attempts=2)
+            if how in ("plain", "aborted"):
+                job.step("ship", partial(ship, own if how == "aborted" else None), max_attempts=2)
             elif how == "transactional":
                 job.transactional_step("ship", ship, max_attempts=2)
             else:
@@ -264,6 +261,21 @@ def test_a_drain_in_a_transaction_keeps_the_failures(client, database, how):
         assert outcomes(testing.drain(client, {"q": handle}, conn=own, limit=5)) == {"dead": 1}
         assert failures_of(client, job_id, conn=own) == {"ship": ("failed", 2)}
     assert calls == ["ship", "ship", "refund"]
+
+
+@pytest.mark.parametrize("in_savepoint", [False, True])
+def test_a_drain_in_a_transaction_redrives_a_failed_compensation(client, database, in_savepoint):
+    def handle(job):
+        with own.transaction() if in_savepoint else nullcontext():
+            with suppress(StepFailed):
+                job.step("ship", lambda: 1 / 0, max_attempts=1)
+            job.step("refund", lambda: 1 / 0, max_attempts=1)
+
+    with psycopg.connect(database) as own, own.transaction(force_rollback=True):
+        job_id = client.enqueue("q", conn=own).job_id
+        testing.drain(client, {"q": handle}, conn=own)
+        client.redrive([job_id], conn=own)
+        assert failures_of(client, job_id, conn=own) == {"ship": ("failed", 1)}
 
 
 @in_threads

@@ -6,7 +6,7 @@ from functools import partial
 import psycopg
 import pytest
 
-from pgq_sql import Client, testing
+from pgq_sql import BatchConsumer, Client, testing
 from pgq_sql.tasks import Tasks, current_job
 from support.worker.handlers import (
     HOUR,
@@ -169,16 +169,22 @@ def test_the_second_part_runs_although_the_children_end_before_the_ack(mode, cli
     assert [client.wait(job_id, 0) for job_id in jobs] == [[10, 20]] * 3
 
 
-COUNTED_AS_LOST = pytest.mark.xfail(strict=True, reason="the worker counts this ack as lost")
-
-
-@in_runners("threads")
-@pytest.mark.parametrize(
-    "how", ["return", "transaction", pytest.param("ack", marks=COUNTED_AS_LOST)]
-)
+@in_runners("threads", "processes", "drain")
+@pytest.mark.parametrize("how", ["return", "transaction", "ack"])
 def test_both_parts_count_as_acked(mode, client, how):
     client.enqueue("q", how)
     assert outcomes(mode.run(client, two_parts)) == {"acked": 2}
+
+
+@in_runners("threads")
+def test_an_ack_with_conn_counts_while_children_are_unfinished(mode, client):
+    def handle(job):
+        with connect() as own, own.transaction():
+            client.enqueue("parts", 1, parent_id=job.job_id, conn=own)
+            job.ack(conn=own)
+
+    client.enqueue("q")
+    assert outcomes(mode.run(client, handle)) == {"acked": 1}
 
 
 async def runs_once(job):
@@ -191,6 +197,9 @@ async def runs_once(job):
     finish_parts()
     if job.payload == "child_results":
         await resolved(job.child_results())
+    elif job.payload in ("get_result", "get_job"):
+        with Client() as client:
+            getattr(client, job.payload)(child_id)
     elif job.payload != "repr":
         with Client() as client:
             note(job.job_id, f"{client.wait(child_id, 0)} {job.children}")
@@ -198,11 +207,25 @@ async def runs_once(job):
 
 @without_children
 def test_a_handler_that_expects_no_second_part_runs_once(mode, client, conn):
-    kinds = ("repr", "child_results", "wait", "wait, then read")
+    kinds = ("repr", "child_results", "get_result", "get_job", "wait", "wait, then read")
     jobs = {how: client.enqueue("q", how).job_id for how in kinds}
     mode.run(client, runs_once)
     runs = {how: notes(conn, job_id).count("run") for how, job_id in jobs.items()}
     assert runs == dict.fromkeys(kinds, 1)
+
+
+@pytest.mark.parametrize("in_transaction", [False, True])
+def test_a_batch_handler_gets_no_second_part_for_ended_children(client, in_transaction):
+    def handle(batch):
+        if batch[0].children is None:
+            add(batch[0], [1])
+            finish_parts()
+        if in_transaction:
+            with batch.transaction():
+                pass
+
+    client.enqueue("q")
+    assert outcomes(testing.drain(client, {"q": BatchConsumer(handle)})) == {"acked": 1}
 
 
 def test_a_task_that_waits_for_the_result_of_its_child_runs_once(client):

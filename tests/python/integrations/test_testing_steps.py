@@ -9,12 +9,14 @@ from types import SimpleNamespace
 import psycopg
 import pytest
 import sqlalchemy as sa
+from sqlalchemy.ext.asyncio import create_async_engine
 from sqlalchemy.orm import Session
 
-from pgq_sql import AsyncClient, SignalTimeout
+from pgq_sql import AsyncClient, SignalTimeout, StepFailed
 from pgq_sql.testing import Stalled, _calls, async_drain, drain, drain_on_wait
 
 HOUR = timedelta(hours=1)
+INSERT = "insert into notes values (1)"
 
 
 @pytest.fixture(params=["committed", "psycopg", "connection", "session"])
@@ -91,7 +93,7 @@ def test_steps_survive_a_failure_of_the_handler(app, statement):
 
     def write(conn):
         calls.append("write")
-        conn.execute("insert into notes values (1)")
+        conn.execute(INSERT)
 
     def handle(job):
         job.step("call", lambda: calls.append("call"))
@@ -104,6 +106,36 @@ def test_steps_survive_a_failure_of_the_handler(app, statement):
     assert outcomes(app.drain(handle, with_scheduled=True)) == "retried acked"
     assert calls == ["call", "write"]
     assert app.execute("table notes").fetchall() == [(1,)]
+
+
+def test_a_step_whose_statement_fails_uses_its_own_attempts(app):
+    def handle(job):
+        job.transactional_step("write", lambda conn: conn.execute(INSERT).rowcount)
+        with suppress(StepFailed):
+            job.step("divide", partial(app.execute, "select 1 / 0"), max_attempts=2)
+
+    app.enqueue()
+    assert outcomes(app.drain(handle, with_scheduled=True, reraise=True)) == "released acked"
+    assert app.execute("table notes").fetchall() == [(1,)]
+
+
+@pytest.mark.usefixtures("client")
+def test_a_failed_statement_and_a_sleep_in_an_async_connection_of_sqlalchemy(database):
+    async def scenario():
+        async def handle(job):
+            with suppress(StepFailed):
+                await job.step("divide", partial(c.exec_driver_sql, "select 1 / 0"), max_attempts=2)
+            await job.sleep("nap", HOUR)
+
+        connect = partial(psycopg.AsyncConnection.connect, database)
+        engine = create_async_engine(
+            "postgresql+psycopg://", async_creator=connect, poolclass=sa.NullPool
+        )
+        async with AsyncClient(database) as own, engine.connect() as c:
+            await own.enqueue("q", 1, conn=c)
+            return await async_drain(own, {"q": handle}, with_scheduled=True, reraise=True, conn=c)
+
+    assert outcomes(asyncio.run(scenario())) == "released waiting acked"
 
 
 def test_a_wait_survives_a_rollback_of_the_handler(app):

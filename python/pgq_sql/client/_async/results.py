@@ -25,7 +25,10 @@ class ReadingResults(BaseClient):
         Requires schema release 0002.
         """
         rows = await self._rows(conn, "get_result", job_id=job_id)
-        return JobResult(*rows[0]) if rows else None
+        found = JobResult(*rows[0]) if rows else None
+        if found is None or found.state != "live":
+            report_ended([job_id])
+        return found
 
     async def job_moved_to(self, job_id: int, *, conn: AsyncJoinable | None = None) -> int | None:
         """Return the shard to which a job has moved with its queue, or None if it has not.
@@ -54,7 +57,6 @@ class ReadingResults(BaseClient):
                 if (shard := await reader.job_moved_to(job_id)) is not None:
                     moved = f"job {job_id} has moved to shard {shard} and has a new id there"
                     raise JobMoved(moved, job_id=job_id, shard=shard)
-        report_ended([job_id])
         return result_of(job_id, found)
 
     async def _result_reader(self, job_id: int) -> Self:

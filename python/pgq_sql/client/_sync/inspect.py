@@ -58,7 +58,10 @@ class Inspecting(BaseClient):
     def get_job(self, job_id: int, *, conn: Joinable | None = None) -> JobState | None:
         """Return a live, dead or done job, or None if it does not exist."""
         rows = self._rows(conn, "get_job", job_id=job_id)
-        return _job_state(rows[0]) if rows else None
+        found = _job_state(rows[0]) if rows else None
+        if found is None or found.state in ("done", "dead", "cancelled"):
+            report_ended([job_id])
+        return found
 
     def get_job_by_external_id(
         self, queue: str, external_id: str | UUID, *, conn: Joinable | None = None

@@ -74,9 +74,11 @@ class Transaction(Relay):
         for name in self._handler_savepoints[-1:]:
             self.execute(f"savepoint {name}")
 
-    async def async_keep_writes(self) -> None:
-        """Like `keep_writes`, for a coroutine."""
-        await self.run(self.keep_writes)
+    def begin_step(self) -> Callable[[], None]:
+        """Set a savepoint. Return a function that returns to it if a statement has failed."""
+        name = f"pgq_step_{next(_savepoint_numbers)}"
+        self.execute(f"savepoint {name}")
+        return lambda: self._roll_back_to(name) if self._has_failed() else None
 
     def _savepoint(self) -> None:
         name = f"pgq_handler_{next(_savepoint_numbers)}"

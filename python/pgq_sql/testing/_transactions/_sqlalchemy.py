@@ -118,6 +118,9 @@ class AsyncSqlAlchemyTransaction(AsyncTransaction):
     def fetch(self, text: str, values: Texts) -> Sequence[Any]:
         return self._run_sync(partial(self._sync.fetch, text, values))
 
+    def execute(self, statement: str) -> None:
+        self._run_sync(partial(self._sync.execute, statement))
+
     def begin_handler(self) -> EndHandler:
         # The handler asks for this in the event loop, where `_run_sync` cannot wait.
         self._driver = self._run_sync(self._sync.driver_connection)

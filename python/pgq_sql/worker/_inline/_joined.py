@@ -61,8 +61,13 @@ def repeat_own_calls(client: Client, job: HeldJob) -> None:
     state = job._state
     if state.progress is not None:
         client.heartbeat_many([job.job_id], [job.token], progresses=[state.progress])
-    for function, arguments in state.step_calls:
-        database_of(client).with_codec(str, str).call(None, function, arguments)
+    failures = client.get_step_failures(job.job_id) if state.step_calls else []
+    final = {one.name for one in failures if one.outcome == "failed"}
+    for n, (function, arguments) in enumerate(state.step_calls):
+        # begin_step would also mark a later failure that no rollback has undone.
+        later = (one.get("name") for _, one in state.step_calls[n:])
+        if function == "fail_step" or final.isdisjoint(later):
+            database_of(client).with_codec(str, str).call(None, function, arguments)
     if job._claim.is_acked and state.keep_done is not None:
         client.ack_and_keep(*job.key, state.keep_done)
     elif job._claim.is_acked:

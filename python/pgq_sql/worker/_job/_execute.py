@@ -100,8 +100,7 @@ def _handler_call(
     """
     work = batch_of(jobs) if isinstance(consumer, BatchConsumer) else jobs[0]
     current_work.set(work)
-    if work is jobs[0]:  # the handler may wait for a child before it reads `job.children`
-        end_observer.set(jobs[0]._state.saw_end)
+    end_observer.set(jobs[0]._state.ended_jobs.update)
     run = _run_blocking_handler if isinstance(jobs[0], RunningJob) else _run_async_handler
     return partial(run, consumer.handler, jobs), work
 
@@ -119,8 +118,8 @@ def _run_blocking_handler(handler: Any, jobs: Sequence[HeldJob], work: object) -
             if job._state.steps is not None:
                 run_blocking(job._state.steps.finish(job, error))
         del error  # its traceback refers to this frame
-    if jobs[0]._state.known_children is not None and work is jobs[0]:
-        run_blocking(_rerun_for_children(jobs[0], result))
+    if jobs[0]._state.known_children is not None and is_success(result):
+        run_blocking(waits_of(jobs[0]).rerun_for_children())
     return result
 
 
@@ -139,11 +138,6 @@ async def _run_async_handler(handler: Any, jobs: Sequence[HeldJob], work: object
             if job._state.steps is not None and not isinstance(error, GeneratorExit):
                 await job._state.steps.finish(job, error)
         del error
-    if jobs[0]._state.known_children is not None and work is jobs[0]:
-        await _rerun_for_children(jobs[0], result)
+    if jobs[0]._state.known_children is not None and is_success(result):
+        await waits_of(jobs[0]).rerun_for_children()
     return result
-
-
-async def _rerun_for_children(job: HeldJob, result: object) -> None:
-    if is_success(result):
-        await waits_of(job).rerun_for_children()

@@ -6,7 +6,7 @@ import logging
 import math
 import threading
 import time
-from collections.abc import Iterable, Sequence
+from collections.abc import Callable, Sequence
 from contextvars import ContextVar
 from dataclasses import dataclass, field, fields
 from datetime import timedelta
@@ -15,7 +15,6 @@ from typing import Any, NamedTuple, Protocol
 from ..._db import _fork
 from ..._db._socket_abort import AbortableConnection
 from ..._db._statements import JsonText
-from ...client._waiting import end_observer
 from ...errors import Closed, LeaseLost
 from ...models import Job
 from .._runtime._call_timeout import CallTimeout
@@ -89,8 +88,11 @@ class Savepoints(Protocol):
     def keep_writes(self) -> None:
         """Exempt the writes so far from the rollback of a failed handler."""
 
-    async def async_keep_writes(self) -> None:
-        """Like `keep_writes`, for a coroutine."""
+    def begin_step(self) -> Callable[[], None]:
+        """Set a savepoint. Return a function that returns to it if a statement has failed."""
+
+    async def run(self, function: Callable[[], Any]) -> Any:
+        """Call one of these functions from a coroutine."""
 
 
 class RunSteps(Protocol):
@@ -131,7 +133,7 @@ class HandlerState:
     """The calls that have recorded such failures, which a test repeats after its rollback."""
     known_children: int | None = None
     """`job.children` or 0, once the handler has read it."""
-    ended_jobs: frozenset[int] | set[int] = frozenset()
+    ended_jobs: set[int] = field(default_factory=set)
     """The jobs whose end the handler has seen."""
     restarted_attempts: bool = False
     ended: bool = False
@@ -140,13 +142,6 @@ class HandlerState:
     """Created by the first step or wait."""
     task: str = ""
     """The task name at the claim, under which the worker reports the job."""
-
-    def saw_end(self, job_ids: Iterable[int]) -> None:
-        """Add to `ended_jobs`. Most jobs never need the set."""
-        with _fork.lock:
-            if isinstance(self.ended_jobs, frozenset):
-                self.ended_jobs = set()
-            self.ended_jobs.update(job_ids)
 
 
 class ProgressSink(Protocol):
@@ -206,8 +201,8 @@ _children_slot = vars(Job)["children"]
 def _read_children(job: HeldJob) -> int | None:
     """The number of children if all have finished (see `child_results`), otherwise None."""
     children: int | None = _children_slot.__get__(job)
-    job._state.known_children = children or 0
-    end_observer.set(job._state.saw_end)
+    if not isinstance(current_work.get(None), tuple):  # a batch does not run again
+        job._state.known_children = children or 0
     return children
 
 

@@ -361,7 +361,7 @@ def batch_of(jobs: Sequence[Any]) -> Batch | AsyncBatch:
 
 
 def _seen(job: HeldJob, children: list[Child]) -> list[Child]:
-    job._state.saw_end(child.child_id for child in children if child.outcome)
+    job._state.ended_jobs.update(child.child_id for child in children if child.outcome)
     return children
 
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import inspect
+import time
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, replace
 from datetime import timedelta
@@ -137,6 +138,9 @@ def conclude(settlement: Settlement, response: str) -> str | None:
     Return None if a rejected renewal has already ended it.
     """
     job = settlement.job
+    is_checking_ack = response == "lost" and settlement.error == NOT_COMMITTED
+    if is_checking_ack and job._claim.expires_at > time.monotonic():
+        response = "gone"  # the lease lasts, so the ack has requeued the job for its children
     if not job._claim.apply(_REJECTIONS.get(response, END)):
         return job._claim.outcome
     if response == "acked":

@@ -17,7 +17,7 @@ from ..._db import _fork
 from ...errors import InvalidArgument, InvalidState, LeaseLost, LimitExceeded, PayloadTooLarge
 from .._job._ack import require_not_waiting
 from .._job._error_text import type_name
-from .._job._held_job import HeldJob, context_of, current_work, lease_lost
+from .._job._held_job import HeldJob, Savepoints, context_of, current_work, lease_lost
 from .._job._outcomes import StepFailed
 from .._job._sync_and_async import Stopped, resolved
 from .._runtime._log import log_job
@@ -138,10 +138,13 @@ class Steps:
                 await self._stop_for_shutdown(name, conn)
                 await self._follow_failures()
                 failure = None
+                recover = self._max_attempts and await self._in_test(lambda test: test.begin_step())
                 try:
                     with self._observed(name):
                         yield None
                 except Exception as raised:
+                    if recover:  # an aborted transaction could not record the failure
+                        await self._in_test(lambda _: recover())
                     if (failure := await self._use_attempt(name, conn, _error_of(raised))) is None:
                         raise
                 if failure is not None:
@@ -421,12 +424,13 @@ class Steps:
         await self._calls.retrying(lambda _: self._calls.call(conn, "save_step", **arguments))
 
     async def _keep_in_test(self) -> None:
-        if (savepoints := context_of(self._job).savepoints) is None:
-            return
-        if self._calls.blocking:
-            savepoints.keep_writes()
-        else:
-            await savepoints.async_keep_writes()
+        await self._in_test(lambda test: test.keep_writes())
+
+    async def _in_test(self, function: Callable[[Savepoints], Any]) -> Any:
+        """Call the function if the job runs in a test's transaction."""
+        if (test := context_of(self._job).savepoints) is None:
+            return None
+        return function(test) if self._calls.blocking else await test.run(partial(function, test))
 
     # Steps and waits
 
