@@ -18,6 +18,7 @@ as $$
 declare
   lease_until timestamptz;
 begin
+  perform _check_caller('reopen_step');
   if job_id is null then
     raise exception 'job_id must not be null' using errcode = '22023';
   end if;
