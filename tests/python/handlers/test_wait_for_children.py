@@ -6,7 +6,7 @@ from functools import partial
 import psycopg
 import pytest
 
-from pgq_sql import BatchConsumer, Client, testing
+from pgq_sql import BatchConsumer, Client, DeadLetter, testing
 from pgq_sql.tasks import Tasks, current_job
 from support.worker.handlers import (
     HOUR,
@@ -71,6 +71,28 @@ def test_the_job_waits_for_its_last_child(mode, client):
     finish_parts(1)
     assert outcomes(mode.run(client, stages)) == {}
     assert [one.outcome for one in client.child_results(job_id)] == ["acked", None]
+
+
+async def skips_a_wait(job):
+    with connect() as conn:
+        is_redriven = notes(conn, job.job_id)
+    if not is_redriven:
+        await resolved(job.wait_for_children("optional"))
+        note(job.job_id, "died")
+        raise DeadLetter("down")
+    await resolved(job.step("add", partial(add, job, [1])))
+    return [child.result for child in await resolved(job.wait_for_children())]
+
+
+@in_runners("threads", "loop")
+def test_a_replay_can_skip_a_named_wait(mode, client):
+    job_id = client.enqueue("q").job_id
+    assert outcomes(mode.run(client, skips_a_wait)) == {"dead": 1}
+    client.redrive([job_id])
+    assert outcomes(mode.run(client, skips_a_wait)) == {"released": 1}
+    finish_parts()
+    mode.run(client, skips_a_wait)
+    assert client.wait(job_id, 0) == [10]
 
 
 async def early_children(job):

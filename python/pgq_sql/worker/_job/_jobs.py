@@ -80,14 +80,15 @@ class RunningJob(HeldJob):
         client: Client = context_of(self).client
         return _seen(self, client.child_results(self.job_id, conn=open_connection(self)))
 
-    def wait_for_children(self) -> list[Child]:
+    def wait_for_children(self, name: str | None = None) -> list[Child]:
         """Return the job's children once all have ended, or at once if it has none.
 
         Until then, this releases the job like `wait_for`. Add the children in a step, so that a
-        replay does not add them again. A replay returns the same children, even if the handler has
-        added more since. Requires schema release 0005.
+        replay does not add them again. A replay returns the same children, with their current
+        outcomes. Calls without a `name` are matched by their order, so name each call that a
+        replay might skip or add. Requires schema release 0005.
         """
-        count = run_blocking(waits_of(self).wait_for_children())
+        count = run_blocking(waits_of(self).wait_for_children(name))
         return self.child_results()[:count]
 
     def step(
@@ -236,9 +237,9 @@ class AsyncRunningJob(HeldJob):
         client: AsyncClient = context_of(self).client
         return _seen(self, await client.child_results(self.job_id, conn=open_connection(self)))
 
-    async def wait_for_children(self) -> list[Child]:
+    async def wait_for_children(self, name: str | None = None) -> list[Child]:
         """Return the job's children once all have ended. See `RunningJob.wait_for_children`."""
-        count = await waits_of(self).wait_for_children()
+        count = await waits_of(self).wait_for_children(name)
         return (await self.child_results())[:count]
 
     @overload

@@ -24,7 +24,7 @@ When = timedelta | datetime | None
 
 
 FOR_CHILDREN = "wait for children"
-"""The name of a wait for children, without its number."""
+"""The name of a wait for children, without its number or the name that the handler gives."""
 
 
 class _Wait(NamedTuple):
@@ -73,12 +73,12 @@ class Waits(Steps):
             raise TypeError("duration must be timedelta or datetime, not NoneType")
         await self._wait(_Wait(name, [name], when, is_sleep=True))
 
-    async def wait_for_children(self) -> int:
+    async def wait_for_children(self, name: str | None) -> int:
         """Return the number of children once all have ended, or raise JobWaiting."""
         with self._state.lock:
-            self._state.waits_for_children += 1
-            name = f"{FOR_CHILDREN} {self._state.waits_for_children}"
-        return int((await self._wait(_Wait(name, None, None))).text)
+            self._state.waits_for_children += name is None
+            suffix = f" {self._state.waits_for_children}" if name is None else f": {name}"
+        return int((await self._wait(_Wait(FOR_CHILDREN + suffix, None, None))).text)
 
     async def rerun_for_children(self) -> None:
         """After the handler has returned, ack the job if it must run again for its children."""
