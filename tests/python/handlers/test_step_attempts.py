@@ -11,7 +11,7 @@ import psycopg
 import pytest
 from psycopg_pool import ConnectionPool
 
-from pgq_sql import Client, Consumer, Retry, StepFailed, Worker, testing
+from pgq_sql import Client, Consumer, DeadLetter, Retry, StepFailed, Worker, testing
 from support.worker.handlers import (
     HOUR,
     NOTE,
@@ -186,6 +186,47 @@ def test_concurrent_steps_count_separately_and_share_their_reruns(mode, client, 
         assert outcomes(mode.run(client, side_by_side)) == {"released": 2, "acked": 1}
         assert (sorted(notes(conn, job_id)), client.wait(job_id, 0)) == ([*"aabbbc"], [*"abc"])
         assert failures_of(client, job_id) == {"a": ("saved", 1), "b": ("saved", 2)}
+
+
+async def books(job):
+    cancelled = asyncio.Event()
+
+    async def hotel():
+        await cancelled.wait()
+        return flaky(job, "hotel", 1)
+
+    try:
+        await asyncio.gather(
+            step(job, "flight", 1, max_attempts=1), job.step("hotel", hotel, max_attempts=3)
+        )
+    except StepFailed as error:
+        await step(job, "cancel")
+        cancelled.set()
+        if job.payload == "DeadLetter":
+            raise DeadLetter("cancelled") from error
+        raise
+
+
+@in_runners("loop")
+@pytest.mark.parametrize("raised", ["StepFailed", "DeadLetter"])
+def test_a_step_that_is_left_running_does_not_keep_the_job_alive(mode, client, conn, raised):
+    job_id = client.enqueue("q", raised).job_id
+    assert outcomes(mode.run(client, books)) == {"dead": 1}
+    assert notes(conn, job_id) == ["flight", "cancel", "hotel"]
+    assert failures_of(client, job_id)["hotel"][1] == 1
+
+
+@in_runners("loop")
+def test_collected_steps_and_compensations_keep_their_attempts(mode, client, conn):
+    async def handle(job):
+        steps = step(job, "flight", 1, max_attempts=1), step(job, "hotel", 1, max_attempts=2)
+        failure, _ = await asyncio.gather(*steps, return_exceptions=True)
+        await asyncio.gather(step(job, "cancel", 1, max_attempts=2), return_exceptions=True)
+        raise failure
+
+    job_id = client.enqueue("q").job_id
+    assert outcomes(mode.run(client, handle)) == {"released": 2, "dead": 1}
+    assert notes(conn, job_id)[2:] == ["hotel", "cancel", "cancel"]
 
 
 async def writes(job):

@@ -18,7 +18,7 @@ from ...errors import InvalidArgument, InvalidState, LeaseLost, LimitExceeded, P
 from .._job._ack import require_not_waiting
 from .._job._error_text import type_name
 from .._job._held_job import HeldJob, Savepoints, context_of, current_work, lease_lost
-from .._job._outcomes import StepFailed
+from .._job._outcomes import DeadLetter, JobWaiting, StepFailed, consists_of
 from .._job._sync_and_async import Stopped, resolved
 from .._runtime._log import log_job
 from . import _step_attempts, _step_failures
@@ -96,6 +96,7 @@ class Steps:
     async def finish(self, error: BaseException | None) -> None:
         """Wait for the running steps, and withdraw the failures that have ended the handler."""
         state, job = self._state, self._job
+        state.is_dying = error is not None and consists_of(error, StepFailed, DeadLetter)
         while state.running and not job.lost:
             await self._calls.pause(TURN_INTERVAL)
         if error is None or not state.failures or job.lost or job._claim.outcome:
@@ -244,7 +245,7 @@ class Steps:
             await self._stop_handler(name, after_others=True)
 
     async def _stop_handler(self, name: str, *, after_others: bool) -> None:
-        """Raise JobWaiting, so that the worker releases the job."""
+        """Raise JobWaiting, so that the worker releases the job, unless it is already dying."""
         try:
             # A task group would cancel the running steps, so these end first.
             if after_others and not self._calls.blocking:
@@ -252,8 +253,8 @@ class Steps:
                 while self._state.running and not self._job.lost:
                     await self._calls.pause(TURN_INTERVAL)
         finally:
-            self._job._state.stopped_between_steps = True
-        require_not_waiting(self._job)
+            self._job._state.stopped_between_steps |= not self._state.is_dying
+        raise JobWaiting(f"job {self._job.job_id} stops at step {name!r}")
 
     @contextmanager
     def _observed(self, name: str) -> Iterator[None]:
