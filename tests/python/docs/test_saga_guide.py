@@ -1,11 +1,11 @@
-"""The saga of the guide to steps ships or refunds each order, wherever its worker crashes."""
+"""The sagas of the guides ship or refund each order, despite crashes and redrives."""
 
 from datetime import timedelta
 from types import SimpleNamespace
 
 import pytest
 
-from pgq_sql import AbandonLease, RunningJob
+from pgq_sql import AbandonLease, DeadLetter, RunningJob
 from pgq_sql.tasks import Tasks, current_job
 from pgq_sql.testing import drain
 from support.pages import code
@@ -70,3 +70,31 @@ def test_an_order_is_never_both_refunded_and_shipped(
     assert list(dict.fromkeys(effects)) == ["charge", last]
     assert len(effects) == 2 + (crashes == ["after effect"])
     assert job.status() == ("dead" if last == "refund" else None)
+
+
+@pytest.mark.parametrize("in_stock", [False, True])
+def test_a_redriven_child_does_not_ship_a_refunded_order(client, in_stock):
+    tasks, effects, reservations = Tasks(client), [], []
+
+    @tasks.task(name="reserve")
+    def reserve(order_id: int) -> None:
+        reservations.append(order_id)
+        if not in_stock and len(reservations) == 1:
+            raise DeadLetter("no stock")
+
+    app = {
+        "tasks": tasks,
+        "current_job": current_job,
+        "reserve": reserve,
+        "payments": SimpleNamespace(refund=lambda _: effects.append("refund")),
+        "warehouse": SimpleNamespace(ship=lambda _: effects.append("ship")),
+    }
+    exec(code("docs/howto/trees.md#Compensate for a failed child", "python"), app)
+    tasks.create_queues()
+    job = app["fulfil"].enqueue(7)
+    drain(client, tasks)
+    client.redrive(queue="default")
+    drain(client, tasks)
+
+    expected = (["ship"], 1, None) if in_stock else (["refund"], 2, "dead")
+    assert (effects, len(reservations), job.status()) == expected
