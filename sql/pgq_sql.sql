@@ -2740,6 +2740,7 @@ as $$
       ('child_counts', 'function', '{observer,admin}', '0001', 'custom'),
       ('queue_stats', 'function', '{observer,admin}', '0001', 'queue'),
       ('queue_metrics', 'function', '{worker,observer,admin}', '0004', 'custom'),
+      ('stall_metrics', 'function', '{worker,observer,admin}', '0005', 'custom'),
       ('retry_window', 'function', '{observer,admin}', '0003', 'queue'),
       ('test_routing', 'function', '{observer,admin}', '0001', 'custom'),
       ('doctor', 'function', '{observer,admin}', '0001', 'custom'),
@@ -23499,6 +23500,38 @@ return case when lease_until is null then last_error else (_expiry_errors(array[
 
 comment on function _retry_error is 'Private: returns the last error of a retrying job.';
 
+-- _running_jobs: returns the running jobs among the first n due jobs of each lane of a queue, and
+-- for how long they have run. That time is null if their start is unknown.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  The planner inlines this function, so the caller's settings apply.
+create or replace function _running_jobs(queue_id bigint, n integer, clock timestamptz)
+returns table (id bigint, token bigint, task text, duration interval)
+language sql
+stable
+as $$
+  select r.id, r.token, r.task, clock - r.started_at
+  from (
+    select distinct i.id from lane i
+    where i.id between _first_lane(queue_id) and _last_lane(queue_id)
+  ) l
+  left join _watermark(l.id) m on m.tail <= clock
+  cross join lateral (
+    select j.id, j.token, j.lease_until,
+      case when j.lease_until > clock then _tracked_task(j.headers -> 'task') end as task,
+      case when j.lease_until > clock then (select * from _attempt_start(j)) end as started_at
+    from job j
+    where j.lane_id = l.id and j.lane_id > 0
+      and j.run_at between coalesce(m.tail, '-infinity') and clock
+    order by j.run_at, j.id
+    limit n
+  ) r
+  where r.lease_until > clock
+$$;
+
+comment on function _running_jobs is 'Private: returns the running jobs among the first n due jobs of each lane of a queue, and for how long they have run. That time is null if their start is unknown.';
+
 -- _scan_dead_letters: reads up to `bound` live jobs of a dead-letter queue, latest first.
 --
 -- Locks:  none.
@@ -24551,7 +24584,8 @@ set jit = off
 as $$
 #variable_conflict use_column
 declare
-  this_minute constant timestamptz := date_bin('1 minute', _now(), 'epoch');
+  clock constant timestamptz := _now();
+  this_minute constant timestamptz := date_bin('1 minute', clock, 'epoch');
   minutes constant numeric := extract(epoch from period) / 60;
   first_id bigint := 1::bigint;
   last_id bigint := 9223372036854775807;
@@ -24582,6 +24616,11 @@ begin
         and r.queue_id between first_id and last_id
       offset 0
     ) m
+    union all
+    select q.id, r.task, 0, 0, 0, 0, true, 0, 0, 0, 0, date_part('epoch', r.duration)
+    from queue q
+    cross join lateral _running_jobs(q.id, least(bound, 1000), clock) r
+    where q.id between first_id and last_id and q.current
   ),
   tasks as (
     select f.queue_id, f.task, sum(f.running) as running,
@@ -24620,7 +24659,8 @@ are not running, so it includes `retrying`. A dead letter is a live job of its d
 
 `completed`, `failed`, `avg_run` and `max_run` come from `report_worker`, and cover the period.
 `failed` counts the attempts that a worker retried or dead-lettered, and omits expired leases. The
-times are those of handler calls. A batch is one call for each task in it.
+times are those of handler calls. A batch is one call for each task in it. `max_run` also includes
+the time for which the running jobs have run, for up to 1,000 jobs of each priority.
 
 Arguments:
   queue: The name of the queue. Null means all queues.
@@ -27938,6 +27978,9 @@ begin
       (subject.run_at = 'infinity' and _is_parked(subject.turn) is not true
           and subject.waits_for is null,
         'suspended', 'the job is suspended until it is resumed'),
+      (subject.lease_until is null and subject.headers ? 'task' and (select * from
+          _has_unknown_task(subject.id, subject.token, subject.last_error, subject.run_at, clock)),
+        'unknown task', 'the last worker that claimed the job does not know its task'),
       (subject.lease_until <= clock, 'lease expired',
         format('the lease of worker "%s" expired; a sweep will end the attempt', subject.worker))
   ) v (applies, reason, detail)
@@ -28005,6 +28048,7 @@ cancelled has the reason `failed dependency`.
 
 * `queue dropped`, `expired`: the job will not run, and a sweep will end it.
 * `paused`, `suspended`: the queue or the job must be resumed.
+* `unknown task`: the last worker that claimed the job does not know its task.
 * `lease expired`: a claim or sweep must recover the job.
 * `children`, `dependency`: a prerequisite is live.
 * `failed dependency`: a prerequisite failed, so `on_dead` holds or cancels the job.
@@ -28226,6 +28270,33 @@ Example:
   select group_key, jobs, reason from pgq_sql.largest_groups('emails');
   -- acme | 3 | group paused
 $comment$;
+
+-- _has_unknown_task: returns whether the last worker that claimed a job did not know its task.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  The job must have no lease. After a day, a worker retries the job instead of releasing
+--         it. A job that has reached a wait since then keeps its last error.
+--         The planner inlines this function, so the caller's settings apply.
+create or replace function _has_unknown_task(
+  id bigint,
+  last_token bigint,
+  last_error text,
+  run_at timestamptz,
+  clock timestamptz
+)
+returns setof boolean
+language sql
+stable
+as $$
+  select case
+    when last_token > 0 and (starts_with(last_error, 'unknown task ') or (
+      select a.unknown_task from attempt_start a where a.job_id = id and a.token = last_token))
+    then not exists (select from _pending_wait(id, run_at, clock) w where w.sets_run_time)
+    else false end
+$$;
+
+comment on function _has_unknown_task is 'Private: returns whether the last worker that claimed a job did not know its task.';
 
 -- _apply_storage: makes each table and sequence logged or unlogged, as _storage_classes requires.
 --
@@ -32474,6 +32545,55 @@ $$;
 
 comment on function _group_findings is 'Private: returns doctor''s findings about groups that are paused without end, or have more jobs than their rate allows in an hour.';
 
+-- _group_stall: returns one row if a backlog of a queue waits for the slots of groups. key is the
+-- group with most of these jobs.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  Only parked jobs count, because the others are ready and belong to the ordinary backlog.
+--         It reads both ends of each lane's parked and suspended jobs. Paused and exhausted groups
+--         have their own findings.
+--         The planner inlines this function, so the caller's settings apply.
+create or replace function _group_stall(target queue, clock timestamptz)
+returns table (key text, jobs bigint, duration interval)
+language sql
+stable
+as $$
+  select (array_agg(g.group_key order by g.jobs desc, g.group_key))[1], sum(g.jobs)::bigint,
+    clock - min(g.since)
+  from (
+    select min(o.value::integer) as max_backlog
+    from queue_option o where o.queue_id = (target).id and o.name = 'max_backlog'
+  ) o
+  cross join lateral (
+    select p.group_key, count(*) as jobs, min(p.resume_at) as since
+    from (
+      select distinct i.id from lane i
+      where i.id between _first_lane((target).id) and _last_lane((target).id)
+    ) l
+    cross join lateral (
+      (select j.id, j.turn, j.group_key, j.resume_at from job j
+      where j.lane_id = l.id and j.lane_id > 0 and j.run_at = 'infinity'
+      order by j.id
+      limit least(greatest(o.max_backlog, 1000), 100000))
+      union
+      (select j.id, j.turn, j.group_key, j.resume_at from job j
+      where j.lane_id = l.id and j.lane_id > 0 and j.run_at = 'infinity'
+      order by j.id desc
+      limit 1000)
+    ) p
+    where p.turn = _turn_parked_group()
+    group by p.group_key
+  ) g
+  where case when (select * from _has_group_limits((target).id))
+    then (select s.held_until is null from _group_limits(target, g.group_key, clock) s)
+    else true end
+  having sum(g.jobs) > min(o.max_backlog)
+    or sum(g.jobs) >= 100 and min(g.since) < clock - interval '5 minutes'
+$$;
+
+comment on function _group_stall is 'Private: returns one row if a backlog of a queue waits for the slots of groups. key is the group with most of these jobs.';
+
 -- _has_recent_claims: returns one row, which is true if a consumer has claimed from the queue since
 -- the given time, even one that does not call report_worker.
 --
@@ -32655,15 +32775,9 @@ begin
     left join _watermark(l.id) m on m.tail <= clock
     cross join lateral (
       select j.id, j.attempt, j.run_at, j.lease_until,
-        -- After a day, a worker retries the job instead of releasing it.
         case when j.token > 0 and j.lease_until is null and j.headers ? 'task'
-          and (starts_with(j.last_error, 'unknown task ') or (
-            select a.unknown_task from attempt_start a where a.job_id = j.id and a.token = j.token))
-          -- A job that has reached a wait since then keeps its last error.
-          then (
-            select left(j.headers ->> 'task', 200)
-            where not exists (
-              select from _pending_wait(j.id, j.run_at, clock) w where w.sets_run_time))
+          and (select * from _has_unknown_task(j.id, j.token, j.last_error, j.run_at, clock))
+          then left(j.headers ->> 'task', 200)
         end as task,
         -- enqueue_outbox sets this header and the largest max_attempts.
         j.max_attempts = 2147483647 and j.attempt >= 3 and j.headers ? 'queue' as undelivered
@@ -32713,7 +32827,8 @@ begin
     case when s.task is null
       then format('Check that the target is up and has the queue and grants. To read the error, '
         'run: select last_error from %I.get_job(%s);', current_schema(), min(s.id))
-      else 'Start a worker that imports the module of the task, or cancel the jobs.'
+      else 'Start a worker that imports the module of the task, or cancel the jobs. '
+        || _listing_hint(jsonb_build_object('queue', s.name, 'task', s.task))
     end
   from seen s
   where s.task is not null or s.undelivered
@@ -32735,6 +32850,61 @@ end
 $$;
 
 comment on function _job_findings is 'Private: returns doctor''s findings about blocked groups, failing outboxes, unknown tasks and failing jobs.';
+
+-- _listing_hint: returns the end of a hint, which lists the jobs that a finding concerns.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  The dashboard turns this filter into a link.
+create or replace function _listing_hint(filter jsonb)
+returns text
+language sql
+stable
+return format('To list the jobs, run: select * from %I.find_jobs(%L);', current_schema(), filter);
+
+comment on function _listing_hint is 'Private: returns the end of a hint, which lists the jobs that a finding concerns.';
+
+-- _long_running_jobs: returns the jobs of a queue that have run far longer than is usual, with one
+-- row for each task. usual is the task's mean run time, or null if too few runs were reported.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  Without a usual time, the limit is the job's max_run_time, or else an hour.
+--         The planner inlines this function, so the caller's settings apply.
+create or replace function _long_running_jobs(queue_id bigint, clock timestamptz)
+returns table (task text, ids bigint[], duration interval, usual interval)
+language sql
+stable
+as $$
+  select t.task, array_agg(j.id order by j.duration desc, j.id), max(j.duration), u.mean
+  from (
+    select r.task, array_agg(r.id) as ids, array_agg(r.token) as tokens,
+      array_agg(r.duration) as durations
+    from _running_jobs(queue_id, 1000, clock) r
+    where r.duration > interval '1 minute'
+    group by r.task
+  ) t
+  left join lateral (
+    select _seconds(sum(m.run_seconds) / sum(m.runs)) as mean,
+      _seconds(max(m.max_run_seconds)) as longest
+    from generate_series(0, 60) ago
+    cross join lateral (
+      select * from task_minute x
+      where x.minute = date_bin('1 minute', clock, 'epoch') - ago * interval '1 minute'
+        and x.queue_id = _long_running_jobs.queue_id and x.task = t.task collate "C"
+      offset 0
+    ) m
+    having sum(m.runs) >= 3
+  ) u on true
+  cross join lateral unnest(t.ids, t.tokens, t.durations) j (id, token, duration)
+  where j.duration > coalesce(
+    greatest(10 * u.mean, u.longest),
+    (select r.max_run_time from run_limit r where r.job_id = j.id and r.token = j.token),
+    interval '1 hour')
+  group by t.task, u.mean
+$$;
+
+comment on function _long_running_jobs is 'Private: returns the jobs of a queue that have run far longer than is usual, with one row for each task. usual is the task''s mean run time, or null if too few runs were reported.';
 
 -- _old_xid_age: returns the age from which a transaction id counts as holding back vacuum.
 --
@@ -33100,6 +33270,28 @@ $$;
 
 comment on function _retry_window_findings is 'Private: returns doctor''s findings about jobs that died under the default retry settings.';
 
+-- _skipping_schedules: returns the schedules that have skipped their last three ticks, and have not
+-- enqueued a job for a minute.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  The ticks since the last run are computed, because a schedule stores only its last skip.
+create or replace function _skipping_schedules(clock timestamptz)
+returns table (name text, queue text, last_job_id bigint, duration interval)
+language sql
+stable
+as $$
+  select s.name, s.queue, s.last_job_id, clock - r.since
+  from schedule s
+  cross join lateral (select coalesce(s.last_run_at, s.changed_at)) r (since)
+  where case when not s.paused and s.last_skip_at > r.since + interval '1 minute'
+    then s.last_skip_at >= _next_tick(s.times, s.every, s.timezone,
+      _next_tick(s.times, s.every, s.timezone, _next_tick(s.times, s.every, s.timezone, r.since)))
+    end
+$$;
+
+comment on function _skipping_schedules is 'Private: returns the schedules that have skipped their last three ticks, and have not enqueued a job for a minute.';
+
 -- _snapshot_findings: returns doctor's findings about transactions, standbys and slots that delay
 -- vacuum.
 --
@@ -33183,6 +33375,62 @@ end
 $$;
 
 comment on function _snapshot_findings is 'Private: returns doctor''s findings about transactions, standbys and slots that delay vacuum.';
+
+-- _stall_findings: returns doctor's findings about backlogs behind groups, long-running jobs and
+-- schedules that skip their ticks.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _stall_findings()
+returns table (severity text, finding text, subject text, detail text, hint text)
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+begin
+  return query
+  select 'warning', 'backlog behind group', format('queue "%s"', q.name),
+    format('%s or more jobs wait for a slot, the first for %s; most are in group "%s"',
+      g.jobs, date_trunc('second', g.duration), left(g.key, 200)) collate "default",
+    'Check the job that holds the group''s slot. Raise the group''s limit with set_group_limits, '
+      'or cancel jobs. ' || _listing_hint(jsonb_build_object('queue', q.name, 'group_key', g.key))
+  from queue q, _group_stall(q, clock) g
+  where q.current and not q.paused
+  order by q.name;
+
+  return query
+  select 'warning', 'long-running job', format('queue "%s"', q.name),
+    concat(format('job %s has run for %s', r.ids[1], date_trunc('second', r.duration)),
+      ', and ' || nullif(cardinality(r.ids) - 1, 0) || ' more for too long',
+      '; task "' || nullif(r.task, '') || '"',
+      '; a run usually takes ' || round(extract(epoch from r.usual), 3) || ' s'),
+    'If the handler is blocked, cancel the job or restart its worker. Set max_run_time to limit '
+      'later attempts. ' || _listing_hint(
+        jsonb_build_object('queue', q.name, 'state', 'running', 'ids', r.ids[:100]))
+  from queue q, _long_running_jobs(q.id, clock) r
+  where q.current
+  order by q.name, r.task;
+
+  return query
+  select 'warning', 'schedule skips ticks', format('schedule "%s"', s.name),
+    format('it has enqueued no job for %s, because %s', date_trunc('second', s.duration),
+      coalesce('its job ' || j.id || ' is unfinished', 'an earlier job was unfinished')),
+    'Finish or cancel that job, or give the schedule a longer interval. '
+      || _listing_hint(jsonb_strip_nulls(
+        jsonb_build_object('queue', s.queue, 'ids', nullif(array[j.id], '{null}'))))
+  from _skipping_schedules(clock) s
+  left join lateral (select x.id from job x where x.id = s.last_job_id offset 0) j on true
+  order by s.name;
+end
+$$;
+
+comment on function _stall_findings is 'Private: returns doctor''s findings about backlogs behind groups, long-running jobs and schedules that skip their ticks.';
 
 -- _waiting_groups: returns the keys of the groups whose jobs may be waiting for a pause or a rate.
 --
@@ -33350,6 +33598,7 @@ begin
   return query select * from _job_findings();
   return query select * from _retry_window_findings();
   return query select * from _group_findings();
+  return query select * from _stall_findings();
   return query select * from _worker_findings();
   return query select * from _schedule_findings();
 
@@ -33385,9 +33634,9 @@ Returns one row per problem of the installation, or none.
 `run: `, the rest of it is SQL for psql.
 
 It checks what holds back vacuum, backlogs, blocked and paused groups, failing jobs and outboxes,
-unknown tasks, workers, sweeps, schedules, indexes, storage, and the functions and privileges of the
-installation. It also reports transactions that the owner of the schema cannot see. Later versions
-may add findings.
+long-running jobs, unknown tasks, workers, sweeps, schedules, indexes, storage, and the functions
+and privileges of the installation. It also reports transactions that the owner of the schema cannot
+see. Later versions may add findings.
 
 Example:
   select severity, finding, subject, hint from pgq_sql.doctor() where severity <> 'info';
@@ -33488,6 +33737,76 @@ of `queue_stats` are null.
 Example:
   select ready, retrying, deaths from pgq_sql.queue_metrics() where queue = 'emails';
   -- 1 | 0 | 1
+$comment$;
+
+-- stall_metrics: returns how long each kind of stall has lasted in each queue.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  A worker may call it, so it must return no payload, key or error text. It looks for
+--         unknown tasks in the same jobs as _job_findings.
+create or replace function stall_metrics()
+returns table (queue text, kind text, duration interval)
+language plpgsql
+stable
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+begin
+  return query
+  with skipping as materialized (
+    select s.queue, max(s.duration) as duration from _skipping_schedules(clock) s group by s.queue
+  )
+  select q.name collate "default", k.kind, coalesce(k.duration, '0')
+  from queue q
+  left join skipping s on s.queue = q.name collate "C"
+  cross join lateral (
+    values
+      ('group', (select g.duration from _group_stall(q, clock) g where not q.paused)),
+      ('running', (select max(r.duration) from _long_running_jobs(q.id, clock) r)),
+      ('schedule', s.duration),
+      ('unknown_task', (
+        select clock - min(j.enqueued_at)
+        from (
+          select distinct i.id from lane i where i.id between _first_lane(q.id) and _last_lane(q.id)
+        ) l
+        left join _watermark(l.id) m on m.tail <= clock
+        cross join lateral (
+          values (coalesce(m.tail, '-infinity'), clock), (clock, '294276-01-01Z')
+        ) r (earliest, latest)
+        cross join lateral (
+          select * from job x
+          where x.lane_id = l.id and x.lane_id > 0 and x.run_at between r.earliest and r.latest
+          order by x.run_at, x.id
+          limit 250
+        ) j
+        where j.lease_until is null and j.headers ? 'task'
+          and (select * from _has_unknown_task(j.id, j.token, j.last_error, j.run_at, clock))))
+  ) k (kind, duration)
+  where q.current
+  order by q.name, k.kind;
+end
+$$;
+
+comment on function stall_metrics is $comment$
+Returns how long each kind of stall has lasted in each queue, for a metrics exporter.
+
+Each queue has a row for each `kind`. `duration` is 0 unless `doctor` reports that finding.
+
+* `group`: `backlog behind group`. The time for which the first job has been due.
+* `running`: `long-running job`. The longest time for which such a job has run.
+* `schedule`: `schedule skips ticks`. The longest time since such a schedule enqueued a job.
+* `unknown_task`: `unknown task`. The time since the oldest such job was enqueued.
+
+Example:
+  select duration from pgq_sql.stall_metrics() where queue = 'emails' and kind = 'group';
+  -- 00:00:00
 $comment$;
 
 -- _candidates_within_bytes: returns the jobs up to the one at which their size exceeds _max_bytes.

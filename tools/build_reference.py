@@ -100,8 +100,8 @@ TASKS = {
     "Change jobs": """cancel reschedule promote reprioritize suspend resume dead_letter_job
         release_dedup_key change_jobs""",
     "Handle dead and done jobs": "redrive redrive_queue discard_dead restore_job discard_done",
-    "Monitor": """doctor queue_stats task_stats queue_metrics queue_series list_workers
-        report_worker""",
+    "Monitor": """doctor queue_stats task_stats queue_metrics stall_metrics queue_series
+        list_workers report_worker""",
     "Run maintenance": "sweep sweep_queue reserve_sweep raise_epoch",
     "Export and import": "export_jobs import_jobs",
     "Manage the installation": """grant_access revoke_access set_storage repair schema_version

@@ -35,6 +35,44 @@ groups:
           summary: A ready job of queue {{ $labels.queue }} has waited for more than five minutes.
           description: "Workers are missing or too slow. Run: pgq doctor"
 
+      - alert: PgqGroupBacklog
+        expr: pgq_stall_seconds{kind="group"} > 0
+        for: 2m
+        labels:
+          severity: warning
+        annotations:
+          summary: Many jobs of queue {{ $labels.queue }} wait behind other jobs of their groups.
+          description: "Run: pgq groups largest {{ $labels.queue }}"
+
+      - alert: PgqLongRunningJob
+        expr: pgq_stall_seconds{kind="running"} > 0
+        for: 2m
+        labels:
+          severity: warning
+        annotations:
+          summary: A job of queue {{ $labels.queue }} has run far longer than its task usually does.
+          description: "Run: pgq jobs --queue {{ $labels.queue }} --state running"
+
+      - alert: PgqScheduleSkipping
+        expr: pgq_stall_seconds{kind="schedule"} > 0
+        for: 2m
+        labels:
+          severity: warning
+        annotations:
+          summary: A schedule of queue {{ $labels.queue }} keeps skipping its ticks.
+          description: "Run: pgq schedules"
+
+      # Unknown tasks are expected during a rolling deployment. A job does not count while it is
+      # claimed, and the range bridges these gaps.
+      - alert: PgqUnknownTask
+        expr: max_over_time(pgq_stall_seconds{kind="unknown_task"}[2m]) > 0
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: The workers of queue {{ $labels.queue }} do not know the task of some jobs.
+          description: "Run: pgq doctor"
+
       # A job is not retrying while it runs, and the range bridges these gaps.
       - alert: PgqJobsRetrying
         expr: max_over_time(pgq_retrying_attempts[5m]) >= 3

@@ -16,7 +16,7 @@ from prometheus_client.registry import Collector
 
 import pgq_sql  # its attributes import the worker on first use
 
-from . import Client, LetterCount, PgqError, QueueFigures, QueueState, Shard
+from . import Client, LetterCount, PgqError, QueueFigures, QueueState, Shard, Stall
 from ._addon_support._decorators import HandlerT, Work, jobs_of, wrap_handler
 from ._text._loggers import safe_logger
 from .client._views import all_stats
@@ -43,7 +43,7 @@ class QueueMetrics(Collector):
     omitted. On a router, `pgq_shard_up` is 0 for a shard whose queues are omitted.
 
     The role needs the `worker` or the `observer` capability. Before schema release 0004, it needs
-    `observer`, and the metrics of substates and deaths are omitted.
+    `observer`, and the metrics of substates and deaths are omitted. Stalls need release 0005.
     """
 
     def __init__(self, client: Client) -> None:
@@ -60,6 +60,7 @@ class QueueMetrics(Collector):
             *_dead_letters([]),
             *_substates([]),
             *_deaths([]),
+            _stalls([]),
             _shards_up([]),
         ]
 
@@ -71,6 +72,8 @@ class QueueMetrics(Collector):
                 queues = _all_figures(self._client.queue_metrics())
             except (VersionMismatch, NotAllowed):
                 queues = self._released_figures()
+            with suppress(VersionMismatch, NotAllowed):
+                queues.append(_stalls(self._client.stall_metrics()))
         except (psycopg.Error, PgqError) as error:
             self._outage.failed("metrics", error)
             return [_up(0)]
@@ -175,6 +178,15 @@ def _deaths(queues: list[QueueFigures]) -> list[Metric]:
         total.add_metric([one.queue], one.deaths)
         latest.add_metric([one.queue], one.last_death_at.timestamp() if one.last_death_at else 0)
     return [total, latest]
+
+
+def _stalls(stalls: list[Stall]) -> GaugeMetricFamily:
+    seconds = GaugeMetricFamily(
+        "pgq_stall_seconds", "Duration of the longest stall, or 0.", labels=["queue", "kind"]
+    )
+    for one in stalls:
+        seconds.add_metric([one.queue, one.kind], one.duration.total_seconds())
+    return seconds
 
 
 def _dead_letters(counts: list[LetterCount]) -> list[GaugeMetricFamily]:

@@ -583,6 +583,15 @@ class SeriesPoint:
 
 
 @dataclass(frozen=True, slots=True)
+class Stall:
+    """A row of `stall_metrics`. `duration` is 0 if the queue has no stall of this kind."""
+
+    queue: str
+    kind: str
+    duration: timedelta
+
+
+@dataclass(frozen=True, slots=True)
 class TaskStats:
     """A row of `task_stats`. A time is None if nothing was measured."""
 

@@ -1275,6 +1275,66 @@ begin
 end
 $$;
 
+create or replace function _group_stall(target queue, clock timestamptz)
+returns table (key text, jobs bigint, duration interval)
+language sql
+stable
+as $$
+  select (array_agg(g.group_key order by g.jobs desc, g.group_key))[1], sum(g.jobs)::bigint,
+    clock - min(g.since)
+  from (
+    select min(o.value::integer) as max_backlog
+    from queue_option o where o.queue_id = (target).id and o.name = 'max_backlog'
+  ) o
+  cross join lateral (
+    select p.group_key, count(*) as jobs, min(p.resume_at) as since
+    from (
+      select distinct i.id from lane i
+      where i.id between _first_lane((target).id) and _last_lane((target).id)
+    ) l
+    cross join lateral (
+      (select j.id, j.turn, j.group_key, j.resume_at from job j
+      where j.lane_id = l.id and j.lane_id > 0 and j.run_at = 'infinity'
+      order by j.id
+      limit least(greatest(o.max_backlog, 1000), 100000))
+      union
+      (select j.id, j.turn, j.group_key, j.resume_at from job j
+      where j.lane_id = l.id and j.lane_id > 0 and j.run_at = 'infinity'
+      order by j.id desc
+      limit 1000)
+    ) p
+    where p.turn = _turn_parked_group()
+    group by p.group_key
+  ) g
+  where case when (select * from _has_group_limits((target).id))
+    then (select s.held_until is null from _group_limits(target, g.group_key, clock) s)
+    else true end
+  having sum(g.jobs) > min(o.max_backlog)
+    or sum(g.jobs) >= 100 and min(g.since) < clock - interval '5 minutes'
+$$;
+
+comment on function _group_stall is 'Private: returns one row if a backlog of a queue waits for the slots of groups. key is the group with most of these jobs.';
+
+create or replace function _has_unknown_task(
+  id bigint,
+  last_token bigint,
+  last_error text,
+  run_at timestamptz,
+  clock timestamptz
+)
+returns setof boolean
+language sql
+stable
+as $$
+  select case
+    when last_token > 0 and (starts_with(last_error, 'unknown task ') or (
+      select a.unknown_task from attempt_start a where a.job_id = id and a.token = last_token))
+    then not exists (select from _pending_wait(id, run_at, clock) w where w.sets_run_time)
+    else false end
+$$;
+
+comment on function _has_unknown_task is 'Private: returns whether the last worker that claimed a job did not know its task.';
+
 create or replace function _import_external_ids()
 returns void
 language plpgsql
@@ -1734,6 +1794,7 @@ as $$
       ('child_counts', 'function', '{observer,admin}', '0001', 'custom'),
       ('queue_stats', 'function', '{observer,admin}', '0001', 'queue'),
       ('queue_metrics', 'function', '{worker,observer,admin}', '0004', 'custom'),
+      ('stall_metrics', 'function', '{worker,observer,admin}', '0005', 'custom'),
       ('retry_window', 'function', '{observer,admin}', '0003', 'queue'),
       ('test_routing', 'function', '{observer,admin}', '0001', 'custom'),
       ('doctor', 'function', '{observer,admin}', '0001', 'custom'),
@@ -1761,6 +1822,137 @@ as $$
       ('all_jobs', 'view', '{observer,admin}', '0001', 'all'),
       ('_now', 'function', '{observer,admin}', '0001', null)
   ) v (name, kind, capabilities, release, route)
+$$;
+
+create or replace function _job_findings()
+returns table (severity text, finding text, subject text, detail text, hint text)
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_column
+declare
+  clock constant timestamptz := _now();
+begin
+  return query
+  select 'warning', 'blocked group', format('queue "%s"', q.name),
+    case when w.jobs = 0 then '1000 or more dead jobs block their groups'
+      else format('%s%s jobs wait behind dead jobs that block their groups, such as job %s',
+        w.jobs, case when w.jobs = 1000 then ' or more' end, w.blocker)
+    end,
+    format('Call redrive or discard_dead for each dead job, or unblock_group. To list them, run: '
+      'select * from %I.blocked_groups() where queue = %L;', current_schema(), q.name)
+  from queue q
+  cross join lateral (
+    select array_agg(d.id) as ids, array_agg(d.group_key) as keys
+    from (
+      select x.id, x.group_key from dead_job x where x.queue_id = q.id and x.blocks limit 1000
+    ) d
+  ) b
+  cross join lateral (
+    select count(*) as jobs, min(s.id) as blocker
+    from (
+      select g.id
+      from (select min(u.id) as id, u.key from unnest(b.ids, b.keys) u (id, key) group by u.key) g
+      cross join lateral (
+        select from job j
+        where _queue_of(j.lane_id) = q.id and j.group_key = g.key and j.turn <> _turn_holds_slot()
+        union all
+        select from job j
+        where _queue_of(j.lane_id) = q.id and j.group_key = g.key and j.turn = _turn_holds_slot()
+          and j.lease_until is null
+        limit 1000
+      ) behind
+      limit 1000
+    ) s
+  ) w
+  where q.current and (w.jobs > 0 or cardinality(b.ids) = 1000)
+  order by q.name;
+
+  return query
+  with seen as materialized (
+    select l.id as lane_id, q.name, s.*
+    from (select distinct i.id from lane i) l
+    join queue q on q.id = _queue_of(l.id) and q.current
+    left join _watermark(l.id) m on m.tail <= clock
+    cross join lateral (
+      select j.id, j.attempt, j.run_at, j.lease_until,
+        case when j.token > 0 and j.lease_until is null and j.headers ? 'task'
+          and (select * from _has_unknown_task(j.id, j.token, j.last_error, j.run_at, clock))
+          then left(j.headers ->> 'task', 200)
+        end as task,
+        -- enqueue_outbox sets this header and the largest max_attempts.
+        j.max_attempts = 2147483647 and j.attempt >= 3 and j.headers ? 'queue' as undelivered
+      from (
+        (select r.id, r.last_error, r.headers, r.max_attempts, r.attempt, r.lease_until, r.token,
+          r.run_at
+        from job r
+        where r.lane_id = l.id
+          and r.lane_id > 0
+          and r.run_at between coalesce(m.tail, '-infinity') and clock
+        order by r.run_at, r.id
+        limit 250)
+        union all
+        (select r.id, r.last_error, r.headers, r.max_attempts, r.attempt, r.lease_until, r.token,
+          r.run_at
+        from job r
+        where r.lane_id = l.id and r.lane_id > 0 and r.run_at > clock and r.run_at < 'infinity'
+        order by r.run_at, r.id
+        limit 250)
+      ) j
+    ) s
+  ), attempted as (
+    select s.lane_id, s.id, s.attempt, s.lease_until from seen s where s.attempt > 0
+    union all
+    select backlog.lane_id, j.*
+    from (
+      select s.lane_id, max(s.run_at) as run_at from seen s where s.run_at <= clock
+      group by s.lane_id having count(*) = 250
+    ) backlog
+    cross join lateral (
+      select r.id, r.attempt, r.lease_until
+      from job r
+      where r.lane_id = backlog.lane_id and r.lane_id > 0
+        and r.run_at between backlog.run_at and clock
+      order by r.run_at desc, r.id desc
+      limit 100
+    ) j
+    where j.attempt > 0
+  )
+  (select 'warning', case when s.task is null then 'outbox fails' else 'unknown task' end,
+    format('queue "%s"', s.name),
+    case when s.task is null
+      then format('%s or more deliveries keep failing, such as job %s', count(*), min(s.id))
+      else format('a worker does not know the task "%s" of %s or more jobs, such as job %s',
+        s.task, count(*), min(s.id))
+    end,
+    case when s.task is null
+      then format('Check that the target is up and has the queue and grants. To read the error, '
+        'run: select last_error from %I.get_job(%s);', current_schema(), min(s.id))
+      else 'Start a worker that imports the module of the task, or cancel the jobs. '
+        || _listing_hint(jsonb_build_object('queue', s.name, 'task', s.task))
+    end
+  from seen s
+  where s.task is not null or s.undelivered
+  group by s.name, s.task
+  order by s.name, s.task)
+  union all
+  select * from _retry_findings(array(
+    select a.id from attempted a where a.attempt >= 3
+    union all
+    -- For jobs with fewer attempts, the finding needs only an example. A job that has failed can
+    -- have reached a wait since then.
+    select (
+      select u.id from unnest(l.ids) u (id) where _substate(u.id, clock) = 'retrying' limit 1)
+    from (
+      select array_agg(a.id order by a.id desc) as ids
+      from attempted a where a.lease_until is null group by a.lane_id
+    ) l));
+end
 $$;
 
 create or replace function _job_option_names()
@@ -1822,6 +2014,49 @@ begin
       select l.max_run_time from run_limit l where l.job_id = j.id and l.token = 0))), '{}')));
 end
 $$;
+
+create or replace function _listing_hint(filter jsonb)
+returns text
+language sql
+stable
+return format('To list the jobs, run: select * from %I.find_jobs(%L);', current_schema(), filter);
+
+comment on function _listing_hint is 'Private: returns the end of a hint, which lists the jobs that a finding concerns.';
+
+create or replace function _long_running_jobs(queue_id bigint, clock timestamptz)
+returns table (task text, ids bigint[], duration interval, usual interval)
+language sql
+stable
+as $$
+  select t.task, array_agg(j.id order by j.duration desc, j.id), max(j.duration), u.mean
+  from (
+    select r.task, array_agg(r.id) as ids, array_agg(r.token) as tokens,
+      array_agg(r.duration) as durations
+    from _running_jobs(queue_id, 1000, clock) r
+    where r.duration > interval '1 minute'
+    group by r.task
+  ) t
+  left join lateral (
+    select _seconds(sum(m.run_seconds) / sum(m.runs)) as mean,
+      _seconds(max(m.max_run_seconds)) as longest
+    from generate_series(0, 60) ago
+    cross join lateral (
+      select * from task_minute x
+      where x.minute = date_bin('1 minute', clock, 'epoch') - ago * interval '1 minute'
+        and x.queue_id = _long_running_jobs.queue_id and x.task = t.task collate "C"
+      offset 0
+    ) m
+    having sum(m.runs) >= 3
+  ) u on true
+  cross join lateral unnest(t.ids, t.tokens, t.durations) j (id, token, duration)
+  where j.duration > coalesce(
+    greatest(10 * u.mean, u.longest),
+    (select r.max_run_time from run_limit r where r.job_id = j.id and r.token = j.token),
+    interval '1 hour')
+  group by t.task, u.mean
+$$;
+
+comment on function _long_running_jobs is 'Private: returns the jobs of a queue that have run far longer than is usual, with one row for each task. usual is the task''s mean run time, or null if too few runs were reported.';
 
 create or replace function _move_to_dead(
   ids bigint[],
@@ -2638,6 +2873,99 @@ $$;
 
 comment on function _retry_window_findings is 'Private: returns doctor''s findings about jobs that died under the default retry settings.';
 
+create or replace function _running_jobs(queue_id bigint, n integer, clock timestamptz)
+returns table (id bigint, token bigint, task text, duration interval)
+language sql
+stable
+as $$
+  select r.id, r.token, r.task, clock - r.started_at
+  from (
+    select distinct i.id from lane i
+    where i.id between _first_lane(queue_id) and _last_lane(queue_id)
+  ) l
+  left join _watermark(l.id) m on m.tail <= clock
+  cross join lateral (
+    select j.id, j.token, j.lease_until,
+      case when j.lease_until > clock then _tracked_task(j.headers -> 'task') end as task,
+      case when j.lease_until > clock then (select * from _attempt_start(j)) end as started_at
+    from job j
+    where j.lane_id = l.id and j.lane_id > 0
+      and j.run_at between coalesce(m.tail, '-infinity') and clock
+    order by j.run_at, j.id
+    limit n
+  ) r
+  where r.lease_until > clock
+$$;
+
+comment on function _running_jobs is 'Private: returns the running jobs among the first n due jobs of each lane of a queue, and for how long they have run. That time is null if their start is unknown.';
+
+create or replace function _skipping_schedules(clock timestamptz)
+returns table (name text, queue text, last_job_id bigint, duration interval)
+language sql
+stable
+as $$
+  select s.name, s.queue, s.last_job_id, clock - r.since
+  from schedule s
+  cross join lateral (select coalesce(s.last_run_at, s.changed_at)) r (since)
+  where case when not s.paused and s.last_skip_at > r.since + interval '1 minute'
+    then s.last_skip_at >= _next_tick(s.times, s.every, s.timezone,
+      _next_tick(s.times, s.every, s.timezone, _next_tick(s.times, s.every, s.timezone, r.since)))
+    end
+$$;
+
+comment on function _skipping_schedules is 'Private: returns the schedules that have skipped their last three ticks, and have not enqueued a job for a minute.';
+
+create or replace function _stall_findings()
+returns table (severity text, finding text, subject text, detail text, hint text)
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+begin
+  return query
+  select 'warning', 'backlog behind group', format('queue "%s"', q.name),
+    format('%s or more jobs wait for a slot, the first for %s; most are in group "%s"',
+      g.jobs, date_trunc('second', g.duration), left(g.key, 200)) collate "default",
+    'Check the job that holds the group''s slot. Raise the group''s limit with set_group_limits, '
+      'or cancel jobs. ' || _listing_hint(jsonb_build_object('queue', q.name, 'group_key', g.key))
+  from queue q, _group_stall(q, clock) g
+  where q.current and not q.paused
+  order by q.name;
+
+  return query
+  select 'warning', 'long-running job', format('queue "%s"', q.name),
+    concat(format('job %s has run for %s', r.ids[1], date_trunc('second', r.duration)),
+      ', and ' || nullif(cardinality(r.ids) - 1, 0) || ' more for too long',
+      '; task "' || nullif(r.task, '') || '"',
+      '; a run usually takes ' || round(extract(epoch from r.usual), 3) || ' s'),
+    'If the handler is blocked, cancel the job or restart its worker. Set max_run_time to limit '
+      'later attempts. ' || _listing_hint(
+        jsonb_build_object('queue', q.name, 'state', 'running', 'ids', r.ids[:100]))
+  from queue q, _long_running_jobs(q.id, clock) r
+  where q.current
+  order by q.name, r.task;
+
+  return query
+  select 'warning', 'schedule skips ticks', format('schedule "%s"', s.name),
+    format('it has enqueued no job for %s, because %s', date_trunc('second', s.duration),
+      coalesce('its job ' || j.id || ' is unfinished', 'an earlier job was unfinished')),
+    'Finish or cancel that job, or give the schedule a longer interval. '
+      || _listing_hint(jsonb_strip_nulls(
+        jsonb_build_object('queue', s.queue, 'ids', nullif(array[j.id], '{null}'))))
+  from _skipping_schedules(clock) s
+  left join lateral (select x.id from job x where x.id = s.last_job_id offset 0) j on true
+  order by s.name;
+end
+$$;
+
+comment on function _stall_findings is 'Private: returns doctor''s findings about backlogs behind groups, long-running jobs and schedules that skip their ticks.';
+
 create or replace function _step_failure_value(f step_failure)
 returns jsonb
 language sql
@@ -3299,6 +3627,7 @@ begin
   return query select * from _job_findings();
   return query select * from _retry_window_findings();
   return query select * from _group_findings();
+  return query select * from _stall_findings();
   return query select * from _worker_findings();
   return query select * from _schedule_findings();
 
@@ -3326,6 +3655,21 @@ begin
   where s.name in ('autovacuum', 'track_counts') and s.setting = 'off';
 end
 $$;
+
+comment on function doctor is $comment$
+Returns one row per problem of the installation, or none.
+
+`severity` is `error`, `warning` or `info`, and `hint` suggests a remedy. If a hint contains
+`run: `, the rest of it is SQL for psql.
+
+It checks what holds back vacuum, backlogs, blocked and paused groups, failing jobs and outboxes,
+long-running jobs, unknown tasks, workers, sweeps, schedules, indexes, storage, and the functions
+and privileges of the installation. It also reports transactions that the owner of the schema cannot
+see. Later versions may add findings.
+
+Example:
+  select severity, finding, subject, hint from pgq_sql.doctor() where severity <> 'info';
+$comment$;
 
 create or replace function enqueue(
   queue text,
@@ -3784,6 +4128,163 @@ begin
       greatest(source.retry_delay, '1 minute')))).job_id;
 end
 $$;
+
+create or replace function explain_job(job_id bigint)
+returns table (reason text, detail text, blocking_job_id bigint, until timestamptz)
+language plpgsql
+stable
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+  subject job;
+  target queue;
+  due timestamptz;
+  wait record;
+  suspected boolean;
+  blocked boolean;
+begin
+  if job_id is null then
+    raise exception 'job_id must not be null' using errcode = '22023';
+  end if;
+  select * into subject from job j where j.id = explain_job.job_id;
+  if not found then
+    return query
+    select 'failed dependency',
+      'the job was cancelled because ' || split_part(d.restore_data ->> 'cause', e'\n', 1),
+      _cancelled_by(d.restore_data), null::timestamptz
+    from done_job d
+    where d.id = explain_job.job_id and d.keep_until > clock and d.restore_data ? 'cause';
+    return;
+  elsif subject.lease_until > clock then
+    return;
+  end if;
+  select * into target from queue q where q.id = _queue_of(subject.lane_id) and q.current;
+  due := coalesce(nullif(subject.run_at, 'infinity'), subject.resume_at);
+  if (select * from _is_postponed(target.id, subject.group_key, subject.run_at, subject.id)) then
+    -- Nobody chose this delay. _explain_group reports its cause.
+    due := null;
+  end if;
+  select * into wait from _pending_wait(subject.id, due, clock) where due > clock;
+  suspected := exists (
+    select from suspect s where s.job_id = subject.id and s.attempt = subject.attempt + 1);
+
+  return query
+  select v.reason, v.detail, null::bigint, null::timestamptz
+  from (
+    values
+      (target.id is null, 'queue dropped', 'the queue was dropped; a sweep will end the job'),
+      (subject.expires_at <= clock, 'expired', 'the job has expired; a sweep will dead-letter it'),
+      (target.paused, 'paused', format('queue "%s" is paused', target.name)),
+      (subject.run_at = 'infinity' and _is_parked(subject.turn) is not true
+          and subject.waits_for is null,
+        'suspended', 'the job is suspended until it is resumed'),
+      (subject.lease_until is null and subject.headers ? 'task' and (select * from
+          _has_unknown_task(subject.id, subject.token, subject.last_error, subject.run_at, clock)),
+        'unknown task', 'the last worker that claimed the job does not know its task'),
+      (subject.lease_until <= clock, 'lease expired',
+        format('the lease of worker "%s" expired; a sweep will end the attempt', subject.worker))
+  ) v (applies, reason, detail)
+  where v.applies
+  union all
+  select * from _explain_links(subject.id, subject.waits_for, subject.on_dead) l
+  where subject.waits_for is not null
+    or subject.turn is not null and _needs_evaluation(subject.linked, subject.children)
+      and not (l.reason = 'children' and _is_in_wait(subject.id))
+  union all
+  (
+    select 'wait',
+      case when w.sleep then format('the job sleeps in "%s"', w.name)
+        else format('"%s" waits for %s "%s"%s', w.name,
+          case when cardinality(w.signals) = 1 then 'the signal' else 'one of the signals' end,
+          array_to_string(w.signals, '", "'),
+          case when w.deadline is null then ' and has no deadline' else ' or its deadline' end)
+      end collate "default",
+      null, w.deadline
+    from _open_waits(subject.id) w
+    where wait.name is not null and not w.abandoned and (w.deadline <= clock) is not true
+      and _first_signal(subject.id, w.signals) is null
+    order by w.deadline, w.name
+    limit 100
+  )
+  union all
+  select
+    case when suspected then 'suspect' when subject.attempt > 0 then 'backoff' else 'scheduled' end,
+    case
+      when suspected then 'the job is postponed to keep it apart from others whose leases expired'
+      when subject.attempt > 0 then format('the retry of attempt %s is not due', subject.attempt)
+      else 'the job is not due'
+    end,
+    null, due
+  where due > clock and wait.sets_run_time is not true
+  union all
+  select * from _explain_group(target, subject, clock) where subject.group_key is not null
+  union all
+  select * from _explain_limits(target, clock)
+  where coalesce(target.max_running, target.rate_limit) is not null;
+  blocked := found;
+
+  return query
+  select 'no live worker', format('no live worker reports that it serves queue "%s"', target.name),
+    null::bigint, null::timestamptz
+  where target.id is not null and not exists (
+    select from workers w where w.state = 'live' and _serves_queue(w.queues, target.name));
+
+  if blocked then
+    return;
+  elsif subject.run_at = 'infinity' then
+    return query select 'ready', 'the job will rejoin the queue at the next claim or sweep',
+      null::bigint, null::timestamptz;
+  else
+    return query select * from _explain_backlog(subject, clock);
+  end if;
+end
+$$;
+
+comment on function explain_job is $comment$
+Returns the reasons why a job is not running, most important first.
+
+Returns no rows if the job is running, has ended or does not exist. A job that `on_dead` has
+cancelled has the reason `failed dependency`.
+
+* `queue dropped`, `expired`: the job will not run, and a sweep will end it.
+* `paused`, `suspended`: the queue or the job must be resumed.
+* `unknown task`: the last worker that claimed the job does not know its task.
+* `lease expired`: a claim or sweep must recover the job.
+* `children`, `dependency`: a prerequisite is live.
+* `failed dependency`: a prerequisite failed, so `on_dead` holds or cancels the job.
+* `unchecked`: the latest 1,000 prerequisites have ended, and a claim must check the rest.
+* `wait`: the job sleeps or awaits a signal. Each of up to 100 open waits has a row.
+* `scheduled`, `backoff`: the first attempt or a retry is not due.
+* `suspect`: a claim postponed the job because its leases keep expiring.
+* `blocked group`: a dead job blocks the group.
+* `group paused`, `group rate limit`: the group is paused or has reached its rate.
+* `group`: other jobs hold the group's slots or get them first.
+* `max running`, `rate limit`: the queue has reached that limit.
+* `no live worker`: no worker that calls `report_worker` serves the queue.
+* `backlog`, `ready`: a claim could take the job. With `backlog`, other due jobs precede it.
+
+The function does not see uncommitted claims or row locks. It skips at most 1,000 suspended or
+dependent jobs to find the first job of a group.
+
+`detail` is for display. `blocking_job_id` is a job that this one waits for, and `until` is when the
+reason ends. Either can be null.
+
+Arguments:
+  job_id: The job to explain.
+
+Errors: 22023.
+
+Example:
+  select pgq_sql.pause_queue('emails');
+  select reason, detail from pgq_sql.explain_job(job_id => 2) limit 1;
+  -- paused | queue "emails" is paused
+$comment$;
 
 create or replace function fail_step(
   job_id bigint,
@@ -4698,6 +5199,180 @@ Example:
   select array_agg(outcome), array_agg(job_id) from pgq_sql.settle_and_claim(
     queues => '{emails}', worker => 'worker-1', n => 10, job_ids => '{1}', tokens => '{1}');
   -- {acked,claimed} | {1,2}
+$comment$;
+
+create or replace function stall_metrics()
+returns table (queue text, kind text, duration interval)
+language plpgsql
+stable
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+begin
+  return query
+  with skipping as materialized (
+    select s.queue, max(s.duration) as duration from _skipping_schedules(clock) s group by s.queue
+  )
+  select q.name collate "default", k.kind, coalesce(k.duration, '0')
+  from queue q
+  left join skipping s on s.queue = q.name collate "C"
+  cross join lateral (
+    values
+      ('group', (select g.duration from _group_stall(q, clock) g where not q.paused)),
+      ('running', (select max(r.duration) from _long_running_jobs(q.id, clock) r)),
+      ('schedule', s.duration),
+      ('unknown_task', (
+        select clock - min(j.enqueued_at)
+        from (
+          select distinct i.id from lane i where i.id between _first_lane(q.id) and _last_lane(q.id)
+        ) l
+        left join _watermark(l.id) m on m.tail <= clock
+        cross join lateral (
+          values (coalesce(m.tail, '-infinity'), clock), (clock, '294276-01-01Z')
+        ) r (earliest, latest)
+        cross join lateral (
+          select * from job x
+          where x.lane_id = l.id and x.lane_id > 0 and x.run_at between r.earliest and r.latest
+          order by x.run_at, x.id
+          limit 250
+        ) j
+        where j.lease_until is null and j.headers ? 'task'
+          and (select * from _has_unknown_task(j.id, j.token, j.last_error, j.run_at, clock))))
+  ) k (kind, duration)
+  where q.current
+  order by q.name, k.kind;
+end
+$$;
+
+comment on function stall_metrics is $comment$
+Returns how long each kind of stall has lasted in each queue, for a metrics exporter.
+
+Each queue has a row for each `kind`. `duration` is 0 unless `doctor` reports that finding.
+
+* `group`: `backlog behind group`. The time for which the first job has been due.
+* `running`: `long-running job`. The longest time for which such a job has run.
+* `schedule`: `schedule skips ticks`. The longest time since such a schedule enqueued a job.
+* `unknown_task`: `unknown task`. The time since the oldest such job was enqueued.
+
+Example:
+  select duration from pgq_sql.stall_metrics() where queue = 'emails' and kind = 'group';
+  -- 00:00:00
+$comment$;
+
+create or replace function task_stats(
+  queue text default null,
+  period interval default '1 hour',
+  bound integer default 1000
+)
+returns setof task_state
+language plpgsql
+stable
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_column
+declare
+  clock constant timestamptz := _now();
+  this_minute constant timestamptz := date_bin('1 minute', clock, 'epoch');
+  minutes constant numeric := extract(epoch from period) / 60;
+  first_id bigint := 1::bigint;
+  last_id bigint := 9223372036854775807;
+begin
+  if (minutes between 1 and 60 and minutes % 1 = 0) is not true then
+    raise exception 'period must be whole minutes from 1 minute to 1 hour'
+      using errcode = '22023', detail = format('period = %s', period);
+  end if;
+  perform _check_bound(bound);
+  if task_stats.queue is not null then
+    first_id := (_find_queue(task_stats.queue)).id;
+    last_id := first_id;
+  end if;
+  return query
+  with figures as (
+    select q.id as queue_id, s.task collate "C" as task, s.queued, s.running, s.retrying, s.dead,
+      s.exact, 0 as completed, 0 as failed, 0 as runs, 0 as ran, null as max_run
+    from queue q
+    cross join lateral _stored_by_task(q.id, q.name, bound) s
+    where q.id between first_id and last_id and q.current
+    union all
+    select m.queue_id, m.task, 0, 0, 0, 0, true, m.completed, m.failed, m.runs, m.run_seconds,
+      case when m.runs > 0 then m.max_run_seconds end
+    from generate_series(0, minutes::integer - 1) g (age)
+    cross join lateral (
+      select * from task_minute r
+      where r.minute = this_minute - g.age * interval '1 minute'
+        and r.queue_id between first_id and last_id
+      offset 0
+    ) m
+    union all
+    select q.id, r.task, 0, 0, 0, 0, true, 0, 0, 0, 0, date_part('epoch', r.duration)
+    from queue q
+    cross join lateral _running_jobs(q.id, least(bound, 1000), clock) r
+    where q.id between first_id and last_id and q.current
+  ),
+  tasks as (
+    select f.queue_id, f.task, sum(f.running) as running,
+      -- A retrying job can have been found beyond the bound.
+      greatest(sum(f.queued), sum(f.retrying)) as queued,
+      sum(f.retrying) as retrying, sum(f.dead) as dead, sum(f.completed) as completed,
+      sum(f.failed) as failed, sum(f.runs) as runs, sum(f.ran) as ran, max(f.max_run) as max_run,
+      bool_and(bool_and(f.exact)) over (partition by f.queue_id) as exact,
+      row_number() over (
+        partition by f.queue_id
+        order by f.task = '', sum(f.retrying + f.dead + f.failed) desc,
+          sum(f.queued + f.running + f.completed) desc, f.task) as position
+    from figures f
+    group by f.queue_id, f.task
+  )
+  select q.name::text, case when t.position <= _max_tasks() then nullif(t.task, '') end,
+    sum(t.queued)::bigint, sum(t.running)::bigint, sum(t.retrying)::bigint, sum(t.dead)::bigint,
+    bool_and(t.exact), sum(t.completed)::bigint, sum(t.failed)::bigint,
+    _seconds(sum(t.ran) / nullif(sum(t.runs), 0)), _seconds(max(t.max_run))
+  from tasks t
+  cross join lateral (select v.name from queue v where v.id = t.queue_id and v.current offset 0) q
+  group by 1, 2
+  order by 1, 2;
+end
+$$;
+
+comment on function task_stats is $comment$
+Returns the job counts and the recent activity of each task, ordered by queue and task.
+
+A job's task is its header `task`. Each queue has rows for up to 200 tasks, those with the most
+failures and then the most jobs. One row with a null `task` sums its other jobs, including those
+whose task name is missing or has more than 200 characters.
+
+`queued`, `running`, `retrying` and `dead` count the stored jobs. `queued` counts all live jobs that
+are not running, so it includes `retrying`. A dead letter is a live job of its dead-letter queue.
+
+`completed`, `failed`, `avg_run` and `max_run` come from `report_worker`, and cover the period.
+`failed` counts the attempts that a worker retried or dead-lettered, and omits expired leases. The
+times are those of handler calls. A batch is one call for each task in it. `max_run` also includes
+the time for which the running jobs have run, for up to 1,000 jobs of each priority.
+
+Arguments:
+  queue: The name of the queue. Null means all queues.
+  period: The time that the reported figures cover, which ends with the current minute. Whole
+    minutes, from 1 minute to 1 hour.
+  bound: How many jobs to read, as in `queue_stats`. At least 1. At this limit, `exact` is false in
+    the rows of the queue, their counts of stored jobs are lower bounds, and tasks can be missing.
+
+Errors: JQ001, 22023.
+
+Example:
+  select pgq_sql.enqueue('emails', headers => '{"task": "send"}');
+  select queued, dead from pgq_sql.task_stats('emails') where task = 'send';
+  -- 1 | 0
 $comment$;
 
 create or replace function wait_for_children(

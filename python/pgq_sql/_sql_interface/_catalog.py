@@ -298,6 +298,7 @@ FUNCTIONS = {
         ("job_id", "name"), ()),
     "signal_by_external_id": Function("0003", "queue", {"queue": "text", "external_id": "text",
         "name": "text", "value": "jsonb"}, ("queue", "external_id", "name"), ("job_id", "outcome")),
+    "stall_metrics": Function("0005", "custom", {}, (), ("queue", "kind", "duration")),
     "subscribe": Function("0001", "custom", {"pattern": "text", "queue": "text"}, ("pattern",
         "queue"), ()),
     "suspend": Function("0001", "job", {"job_id": "bigint"}, ("job_id",), ()),

@@ -96,6 +96,7 @@ _CUSTOM: dict[str, Route] = {
     "list_workers": Merge("order by r.worker, r.first_seen_at", queue="queue"),
     "sweep": Merge("group by r.task order by min(r.ordinality)", "r.task, sum(r.count)::bigint"),
     "queue_metrics": Merge('order by r.queue collate "C", r.dropped'),
+    "stall_metrics": Merge('order by r.queue collate "C", r.kind'),
     "task_stats": Merge('order by r.queue collate "C", r.task collate "C"', queue="queue"),
     "test_routing": Merge('order by r.queue collate "C", r.pattern collate "C"'),
     "list_jobs": Body("page", "queue"),

@@ -64,15 +64,9 @@ begin
     left join _watermark(l.id) m on m.tail <= clock
     cross join lateral (
       select j.id, j.attempt, j.run_at, j.lease_until,
-        -- After a day, a worker retries the job instead of releasing it.
         case when j.token > 0 and j.lease_until is null and j.headers ? 'task'
-          and (starts_with(j.last_error, 'unknown task ') or (
-            select a.unknown_task from attempt_start a where a.job_id = j.id and a.token = j.token))
-          -- A job that has reached a wait since then keeps its last error.
-          then (
-            select left(j.headers ->> 'task', 200)
-            where not exists (
-              select from _pending_wait(j.id, j.run_at, clock) w where w.sets_run_time))
+          and (select * from _has_unknown_task(j.id, j.token, j.last_error, j.run_at, clock))
+          then left(j.headers ->> 'task', 200)
         end as task,
         -- enqueue_outbox sets this header and the largest max_attempts.
         j.max_attempts = 2147483647 and j.attempt >= 3 and j.headers ? 'queue' as undelivered
@@ -122,7 +116,8 @@ begin
     case when s.task is null
       then format('Check that the target is up and has the queue and grants. To read the error, '
         'run: select last_error from %I.get_job(%s);', current_schema(), min(s.id))
-      else 'Start a worker that imports the module of the task, or cancel the jobs.'
+      else 'Start a worker that imports the module of the task, or cancel the jobs. '
+        || _listing_hint(jsonb_build_object('queue', s.name, 'task', s.task))
     end
   from seen s
   where s.task is not null or s.undelivered

@@ -136,6 +136,7 @@ as $$
       ('child_counts', 'function', '{observer,admin}', '0001', 'custom'),
       ('queue_stats', 'function', '{observer,admin}', '0001', 'queue'),
       ('queue_metrics', 'function', '{worker,observer,admin}', '0004', 'custom'),
+      ('stall_metrics', 'function', '{worker,observer,admin}', '0005', 'custom'),
       ('retry_window', 'function', '{observer,admin}', '0003', 'queue'),
       ('test_routing', 'function', '{observer,admin}', '0001', 'custom'),
       ('doctor', 'function', '{observer,admin}', '0001', 'custom'),

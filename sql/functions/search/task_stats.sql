@@ -19,7 +19,8 @@ set jit = off
 as $$
 #variable_conflict use_column
 declare
-  this_minute constant timestamptz := date_bin('1 minute', _now(), 'epoch');
+  clock constant timestamptz := _now();
+  this_minute constant timestamptz := date_bin('1 minute', clock, 'epoch');
   minutes constant numeric := extract(epoch from period) / 60;
   first_id bigint := 1::bigint;
   last_id bigint := 9223372036854775807;
@@ -50,6 +51,11 @@ begin
         and r.queue_id between first_id and last_id
       offset 0
     ) m
+    union all
+    select q.id, r.task, 0, 0, 0, 0, true, 0, 0, 0, 0, date_part('epoch', r.duration)
+    from queue q
+    cross join lateral _running_jobs(q.id, least(bound, 1000), clock) r
+    where q.id between first_id and last_id and q.current
   ),
   tasks as (
     select f.queue_id, f.task, sum(f.running) as running,
@@ -88,7 +94,8 @@ are not running, so it includes `retrying`. A dead letter is a live job of its d
 
 `completed`, `failed`, `avg_run` and `max_run` come from `report_worker`, and cover the period.
 `failed` counts the attempts that a worker retried or dead-lettered, and omits expired leases. The
-times are those of handler calls. A batch is one call for each task in it.
+times are those of handler calls. A batch is one call for each task in it. `max_run` also includes
+the time for which the running jobs have run, for up to 1,000 jobs of each priority.
 
 Arguments:
   queue: The name of the queue. Null means all queues.

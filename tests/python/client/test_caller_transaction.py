@@ -248,6 +248,7 @@ def call_every_method(call, role, forever):
     record("count_substates", "q")
     record("count_retrying_by_error")
     record("queue_metrics")
+    record("stall_metrics")
     record("alter_queue", "q", dead_group="block")
     record("enqueue_many", "q", [1, 2, 3], group_keys=[SPECIAL, SPECIAL, None])
     (job, _) = record("claim", "q", "me", 5)

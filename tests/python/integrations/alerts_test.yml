@@ -11,6 +11,10 @@ tests:
       - {series: 'pgq_paused{queue="q"}', values: 0x36}
       - {series: 'pgq_oldest_ready_seconds{queue="q"}', values: 3x10 310 3x24}
       - {series: 'pgq_retrying_attempts{queue="q"}', values: 1x10 2 3 0 2x22}
+      - {series: 'pgq_stall_seconds{queue="q",kind="group"}', values: 0x10 310 0x24}
+      - {series: 'pgq_stall_seconds{queue="q",kind="running"}', values: 0x10 70 0x24}
+      - {series: 'pgq_stall_seconds{queue="q",kind="schedule"}', values: 0x10 70 0x24}
+      - {series: 'pgq_stall_seconds{queue="q",kind="unknown_task"}', values: 0x10 5+60x4 0x20}
       - {series: 'pgq_dead_total{queue="q"}', values: 20000x36}
       - {series: 'pgq_last_dead_timestamp_seconds{queue="q"}', values: -3600+0x36}
       - {series: 'pgq_dead_letters{queue="q",dead_letter_queue="d"}', values: 0x10 1 1 0x23}
@@ -118,3 +122,23 @@ tests:
         eval_time: 3m
         exp_samples: [{labels: '{alertname="PgqLeasesLost",outcome="lost"}', value: 1}]
       - {expr: *firing, eval_time: 14m, exp_samples: []}
+
+  - name: each kind of stall has its alert, which ends with it
+    interval: 1m
+    input_series:
+      - *up
+      - {series: 'pgq_stall_seconds{queue="a",kind="group"}', values: 0 300+60x4 0x15}
+      - {series: 'pgq_stall_seconds{queue="b",kind="running"}', values: 0 60+60x4 0x15}
+      - {series: 'pgq_stall_seconds{queue="c",kind="schedule"}', values: 0 60+60x4 0x15}
+      - {series: 'pgq_stall_seconds{queue="d",kind="unknown_task"}', values: 0 5+60x4 0 365+60x5 0x8}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 3m
+        exp_samples:
+          - {labels: '{alertname="PgqGroupBacklog",queue="a",kind="group"}', value: 1}
+          - {labels: '{alertname="PgqLongRunningJob",queue="b",kind="running"}', value: 1}
+          - {labels: '{alertname="PgqScheduleSkipping",queue="c",kind="schedule"}', value: 1}
+      - expr: *firing
+        eval_time: 11m
+        exp_samples: [{labels: '{alertname="PgqUnknownTask",queue="d",kind="unknown_task"}', value: 1}]
+      - {expr: *firing, eval_time: 16m, exp_samples: []}

@@ -85,6 +85,8 @@ class TestQueues:
         assert after is not None
         assert before < late < after
         assert samples.pop("pgq_last_dead_timestamp_seconds{queue=q}") > 0
+        stalls = [samples.pop(name) for name in list(samples) if name.startswith("pgq_stall")]
+        assert stalls == [0] * 8
         assert samples == {
             "pgq_up": 1,
             **{
@@ -141,7 +143,7 @@ class TestQueues:
         monkeypatch.setattr(client._database, "_own_rows", send)
         samples = scraped(registry(QueueMetrics(client)))
         assert len([name for name in samples if "paused" in name]) == 21
-        assert send.call_count == 2  # the other one asks whether the server is a router
+        assert send.call_count == 3  # the others read the stalls and ask for shards
 
     def test_observer_role_can_scrape(self, as_role, conn):
         observer = as_role("observer").info
@@ -149,7 +151,7 @@ class TestQueues:
         with Client(dsn) as client:
             assert scraped(registry(QueueMetrics(client)))["pgq_up"] == 1
             # A role can have only the privileges that an earlier release needed.
-            for name in "queue_metrics", "count_dead_letters":
+            for name in "stall_metrics", "queue_metrics", "count_dead_letters":
                 conn.execute(f"revoke all on routine pgq_sql.{name} from {observer.user}")
                 assert scraped(registry(QueueMetrics(client)))["pgq_up"] == 1
 

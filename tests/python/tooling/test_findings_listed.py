@@ -36,6 +36,9 @@ PROVOKED_BY = {
     "python/router/test_router_topics.py": ("outdated subscriptions",),
     "python/schema/test_doctor.py": ("long transaction", "cannot see transactions"),
     "python/schema/test_doctor_jobs.py": ("blocked group", "outbox fails", "unknown task"),
+    "python/schema/test_stalls.py": (
+        *("backlog behind group", "long-running job", "schedule skips ticks"),
+    ),
     "python/schema/test_retry_for.py": ("short retry window",),
     "python/schema/test_excess_privileges.py": ("excess privileges",),
     "python/worker/test_declarations.py": (

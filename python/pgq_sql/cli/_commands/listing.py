@@ -182,7 +182,7 @@ def _print_jobs(
 
 
 def _print_pages(ctx: Invocation, layout: Table, pages: Iterable[_Page]) -> None:
-    """Print jobs. The columns `task` and `substate` appear from the first page that needs them."""
+    """Print jobs. `task`, `substate` and `running for` appear from the first page with one."""
     names = list(layout.names)
 
     def columns(page: _Page) -> tuple[str, ...]:
@@ -191,11 +191,14 @@ def _print_pages(ctx: Invocation, layout: Table, pages: Iterable[_Page]) -> None
             names.insert(names.index("queue") + 1, "task")
         if "substate" not in names and substates:
             names.insert(names.index("state") + 1, "substate")
+        if "running for" not in names and any(job.state == "running" for job in found):
+            names.insert(names.index("worker"), "running for")
         return tuple(names)
 
     def rows(page: _Page, shown: Sequence[str]) -> list[list[object]]:
         found, substates = page
         waiting = compatibility.waits_without_deadline(ctx.client, found)
+        running = compatibility.running_times(ctx.client, found)
 
         def run_time(job: JobState) -> object:
             if job.job_id in waiting:
@@ -205,6 +208,7 @@ def _print_pages(ctx: Invocation, layout: Table, pages: Iterable[_Page]) -> None
             return job.run_at
 
         cells = _CELLS | {"run at": run_time, "substate": lambda job: substates.get(job.job_id)}
+        cells["running for"] = lambda job: running.get(job.job_id)
         return [[cells.get(name, attrgetter(name))(job) for name in shown] for job in found]
 
     for shown, part in groupby(pages, columns):

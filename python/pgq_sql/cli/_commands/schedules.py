@@ -81,12 +81,20 @@ def _list(client: Client) -> Result:
             *(row["name"], row["queue"], *[task] * has_tasks),
             row["cron"] or f"every {format_duration(row['every'])}",
             *(row["timezone"], row["next_run_at"], row["last_run_at"], row["last_job_id"]),
-            "paused" if row["paused"] else truncate(row["last_error"] or ""),
+            _note(row),
         )
         for row, task in zip(found, tasks, strict=True)
     )
     optional = ("last job", "time zone", "last run")
     return Result(found, Table(names, rows, if_empty=NO_SCHEDULES, optional=optional))
+
+
+def _note(row: dict[str, Any]) -> str:
+    if row["paused"]:
+        return "paused"
+    ran, skipped = row["last_run_at"], row["last_skip_at"]
+    is_skipping = skipped and (ran is None or skipped > ran)
+    return truncate(row["last_error"] or ("skipping ticks" if is_skipping else ""))
 
 
 def _read_schedules(client: Client) -> list[dict[str, Any]]:

@@ -133,6 +133,19 @@ def started_at(client: Client, job_id: int) -> datetime | None:
     return _if_available(lambda: client.get_started_at(job_id), None)
 
 
+def running_times(client: Client, jobs: Iterable[JobState]) -> dict[int, timedelta | None]:
+    """Return for how long the running jobs have run, by id. None means that this is unknown."""
+    ids = [job.job_id for job in jobs if job.state == "running"]
+    query = (
+        "select id, date_trunc('second', clock_timestamp() - {schema}.get_started_at(id))"
+        " from unnest(%(ids)s::bigint[]) id"
+    )
+    if not ids:
+        return {}
+    rows: list[Any] = _if_available(lambda: database_of(client).query(query, ids=ids), [])
+    return dict(rows)
+
+
 def keep_dead(client: Client, job_id: int) -> timedelta | None:
     """Return a job's own keep_dead, if it has one."""
     return _if_available(lambda: client.get_keep_dead(job_id), None)

@@ -6,7 +6,7 @@ from collections.abc import Mapping, Sequence
 from datetime import timedelta
 
 from ..._db._caller_transaction import AsyncJoinable
-from ...models import QueueFigures, SeriesPoint, TaskStats, WorkerState
+from ...models import QueueFigures, SeriesPoint, Stall, TaskStats, WorkerState
 from .base import BaseClient
 
 
@@ -22,6 +22,10 @@ class Monitoring(BaseClient):
     async def queue_metrics(self, *, conn: AsyncJoinable | None = None) -> list[QueueFigures]:
         """Return the figures of all queues for a metrics exporter. Requires schema release 0004."""
         return [QueueFigures(*row) for row in await self._rows(conn, "queue_metrics")]
+
+    async def stall_metrics(self, *, conn: AsyncJoinable | None = None) -> list[Stall]:
+        """Return how long each kind of stall has lasted. Requires schema release 0005."""
+        return [Stall(*row) for row in await self._rows(conn, "stall_metrics")]
 
     async def queue_series(
         self,

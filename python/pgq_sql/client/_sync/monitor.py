@@ -6,7 +6,7 @@ from collections.abc import Mapping, Sequence
 from datetime import timedelta
 
 from ..._db._caller_transaction import Joinable
-from ...models import QueueFigures, SeriesPoint, TaskStats, WorkerState
+from ...models import QueueFigures, SeriesPoint, Stall, TaskStats, WorkerState
 from .base import BaseClient
 
 
@@ -22,6 +22,10 @@ class Monitoring(BaseClient):
     def queue_metrics(self, *, conn: Joinable | None = None) -> list[QueueFigures]:
         """Return the figures of all queues for a metrics exporter. Requires schema release 0004."""
         return [QueueFigures(*row) for row in self._rows(conn, "queue_metrics")]
+
+    def stall_metrics(self, *, conn: Joinable | None = None) -> list[Stall]:
+        """Return how long each kind of stall has lasted. Requires schema release 0005."""
+        return [Stall(*row) for row in self._rows(conn, "stall_metrics")]
 
     def queue_series(
         self,

@@ -49,7 +49,12 @@ def activity(request: Request, queue: str | None = None) -> Row:
     per = f"per {show(step).removeprefix('1 ')}"
     charts = [
         chart("Throughput", completed, f"jobs in {show(length)}", completed=f"completed {per}"),
-        chart("Backlog", backlog, "at the last sample", backlog="ready jobs"),
+        chart(
+            "Backlog",
+            backlog,
+            "ready at the last sample, without waiting jobs",
+            backlog="ready jobs",
+        ),
         chart("Latency", wait, "latest mean wait", avg_wait="mean wait", avg_run="mean run"),
         chart("Failures", failed, f"in {show(length)}", retried="retried", dead=f"dead {per}"),
     ]

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from contextlib import suppress
-from dataclasses import replace
+from functools import partial
 from typing import get_args
 
 from starlette.requests import Request
@@ -31,6 +31,7 @@ from .._common._queries import (
 from .._common._render import render
 from .._groups import _groups
 from ._charts import activity
+from ._findings import jobs_link, without_hidden
 
 OVERVIEW_QUEUES = 10
 
@@ -47,6 +48,10 @@ _LATER_RUNS = """case when next_run_at is not null and last_error is null then a
   select run_at from {schema}.next_runs(
     cron => cron, every => every, timezone => timezone, n => 2, after => next_run_at)
 ) end as later"""
+_SKIPPED = """case when not paused and last_skip_at > coalesce(last_run_at, '-infinity')
+  then last_skip_at end as skipped_at"""
+_STORED_JOB = """case when last_job_id is not null
+  then (select job_id from {schema}.get_job(last_job_id)) end as stored_job_id"""
 _SCHEDULE_TASK = f"""case jsonb_typeof(headers -> 'task')
   when 'string' then left(headers ->> 'task', {MAX_SHOWN + 1})
 end as task"""
@@ -78,15 +83,14 @@ def _schedule_error(request: Request, error: str) -> str:
 
 def overview(request: Request) -> Response:
     """Show the charts of all queues, the findings of `doctor` and the first queues."""
-    findings = [
-        replace(found, detail=_schedule_error(request, found.detail))
-        if found.finding == "schedule fails"
-        else found
-        for found in client_of(request).doctor()
-    ]
+    findings = client_of(request).doctor()
+    if request.state.hide_payloads:
+        findings = list(map(without_hidden, findings))
     findings.sort(key=lambda finding: _SEVERITIES.index(finding.severity))
     values = activity(request) | _queue_page(request, OVERVIEW_QUEUES)
-    return render(request, "overview", findings=findings, **values)
+    return render(
+        request, "overview", findings=findings, link=partial(jobs_link, request), **values
+    )
 
 
 def queues(request: Request) -> Response:
@@ -123,7 +127,7 @@ def schedules(request: Request) -> Response:
     task = "null::text as task" if request.state.hide_payloads else _SCHEDULE_TASK
     rows = select(
         request,
-        [*_SCHEDULE.split(", "), _LATER_RUNS, task],
+        [*_SCHEDULE.split(", "), _LATER_RUNS, _SKIPPED, _STORED_JOB, task],
         "{schema}.schedules where name > %(after)s::text order by name limit %(n)s::integer",
         after=request.query_params.get("after", ""),
         n=PAGE + 1,

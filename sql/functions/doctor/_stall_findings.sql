@@ -1,0 +1,53 @@
+-- _stall_findings: returns doctor's findings about backlogs behind groups, long-running jobs and
+-- schedules that skip their ticks.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _stall_findings()
+returns table (severity text, finding text, subject text, detail text, hint text)
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+begin
+  return query
+  select 'warning', 'backlog behind group', format('queue "%s"', q.name),
+    format('%s or more jobs wait for a slot, the first for %s; most are in group "%s"',
+      g.jobs, date_trunc('second', g.duration), left(g.key, 200)) collate "default",
+    'Check the job that holds the group''s slot. Raise the group''s limit with set_group_limits, '
+      'or cancel jobs. ' || _listing_hint(jsonb_build_object('queue', q.name, 'group_key', g.key))
+  from queue q, _group_stall(q, clock) g
+  where q.current and not q.paused
+  order by q.name;
+
+  return query
+  select 'warning', 'long-running job', format('queue "%s"', q.name),
+    concat(format('job %s has run for %s', r.ids[1], date_trunc('second', r.duration)),
+      ', and ' || nullif(cardinality(r.ids) - 1, 0) || ' more for too long',
+      '; task "' || nullif(r.task, '') || '"',
+      '; a run usually takes ' || round(extract(epoch from r.usual), 3) || ' s'),
+    'If the handler is blocked, cancel the job or restart its worker. Set max_run_time to limit '
+      'later attempts. ' || _listing_hint(
+        jsonb_build_object('queue', q.name, 'state', 'running', 'ids', r.ids[:100]))
+  from queue q, _long_running_jobs(q.id, clock) r
+  where q.current
+  order by q.name, r.task;
+
+  return query
+  select 'warning', 'schedule skips ticks', format('schedule "%s"', s.name),
+    format('it has enqueued no job for %s, because %s', date_trunc('second', s.duration),
+      coalesce('its job ' || j.id || ' is unfinished', 'an earlier job was unfinished')),
+    'Finish or cancel that job, or give the schedule a longer interval. '
+      || _listing_hint(jsonb_strip_nulls(
+        jsonb_build_object('queue', s.queue, 'ids', nullif(array[j.id], '{null}'))))
+  from _skipping_schedules(clock) s
+  left join lateral (select x.id from job x where x.id = s.last_job_id offset 0) j on true
+  order by s.name;
+end
+$$;
