@@ -23500,13 +23500,18 @@ return case when lease_until is null then last_error else (_expiry_errors(array[
 
 comment on function _retry_error is 'Private: returns the last error of a retrying job.';
 
--- _running_jobs: returns the running jobs among the first n due jobs of each lane of a queue, and
--- for how long they have run. That time is null if their start is unknown.
+-- _running_jobs: returns the running jobs among the first n jobs of each lane of a queue that were
+-- due at due_by, and for how long they have run. That time is null if their start is unknown.
 --
 -- Locks:  none.
 -- Raises: nothing.
 -- Notes:  The planner inlines this function, so the caller's settings apply.
-create or replace function _running_jobs(queue_id bigint, n integer, clock timestamptz)
+create or replace function _running_jobs(
+  queue_id bigint,
+  n integer,
+  due_by timestamptz,
+  clock timestamptz
+)
 returns table (id bigint, token bigint, task text, duration interval)
 language sql
 stable
@@ -23523,14 +23528,14 @@ as $$
       case when j.lease_until > clock then (select * from _attempt_start(j)) end as started_at
     from job j
     where j.lane_id = l.id and j.lane_id > 0
-      and j.run_at between coalesce(m.tail, '-infinity') and clock
+      and j.run_at between coalesce(m.tail, '-infinity') and due_by
     order by j.run_at, j.id
     limit n
   ) r
   where r.lease_until > clock
 $$;
 
-comment on function _running_jobs is 'Private: returns the running jobs among the first n due jobs of each lane of a queue, and for how long they have run. That time is null if their start is unknown.';
+comment on function _running_jobs is 'Private: returns the running jobs among the first n jobs of each lane of a queue that were due at due_by, and for how long they have run. That time is null if their start is unknown.';
 
 -- _scan_dead_letters: reads up to `bound` live jobs of a dead-letter queue, latest first.
 --
@@ -24619,7 +24624,7 @@ begin
     union all
     select q.id, r.task, 0, 0, 0, 0, true, 0, 0, 0, 0, date_part('epoch', r.duration)
     from queue q
-    cross join lateral _running_jobs(q.id, least(bound, 1000), clock) r
+    cross join lateral _running_jobs(q.id, least(bound, 1000), clock, clock) r
     where q.id between first_id and last_id and q.current
   ),
   tasks as (
@@ -27978,8 +27983,8 @@ begin
       (subject.run_at = 'infinity' and _is_parked(subject.turn) is not true
           and subject.waits_for is null,
         'suspended', 'the job is suspended until it is resumed'),
-      (subject.lease_until is null and subject.headers ? 'task' and (select * from
-          _has_unknown_task(subject.id, subject.token, subject.last_error, subject.run_at, clock)),
+      (due > clock and wait.name is null and subject.headers ? 'task' and (select * from
+          _has_unknown_task(subject.id, subject.token, subject.last_error, due, clock)),
         'unknown task', 'the last worker that claimed the job does not know its task'),
       (subject.lease_until <= clock, 'lease expired',
         format('the lease of worker "%s" expired; a sweep will end the attempt', subject.worker))
@@ -28048,7 +28053,7 @@ cancelled has the reason `failed dependency`.
 
 * `queue dropped`, `expired`: the job will not run, and a sweep will end it.
 * `paused`, `suspended`: the queue or the job must be resumed.
-* `unknown task`: the last worker that claimed the job does not know its task.
+* `unknown task`: the job is not due, because the last worker to claim it does not know its task.
 * `lease expired`: a claim or sweep must recover the job.
 * `children`, `dependency`: a prerequisite is live.
 * `failed dependency`: a prerequisite failed, so `on_dead` holds or cancels the job.
@@ -32880,7 +32885,7 @@ as $$
   from (
     select r.task, array_agg(r.id) as ids, array_agg(r.token) as tokens,
       array_agg(r.duration) as durations
-    from _running_jobs(queue_id, 1000, clock) r
+    from _running_jobs(queue_id, 250, clock - interval '1 minute', clock) r
     where r.duration > interval '1 minute'
     group by r.task
   ) t
@@ -33276,6 +33281,7 @@ comment on function _retry_window_findings is 'Private: returns doctor''s findin
 -- Locks:  none.
 -- Raises: nothing.
 -- Notes:  The ticks since the last run are computed, because a schedule stores only its last skip.
+--         The planner inlines this function, so the caller's settings apply.
 create or replace function _skipping_schedules(clock timestamptz)
 returns table (name text, queue text, last_job_id bigint, duration interval)
 language sql
@@ -33423,9 +33429,11 @@ begin
       coalesce('its job ' || j.id || ' is unfinished', 'an earlier job was unfinished')),
     'Finish or cancel that job, or give the schedule a longer interval. '
       || _listing_hint(jsonb_strip_nulls(
-        jsonb_build_object('queue', s.queue, 'ids', nullif(array[j.id], '{null}'))))
+        jsonb_build_object('queue', s.queue, 'ids', j.ids)))
   from _skipping_schedules(clock) s
-  left join lateral (select x.id from job x where x.id = s.last_job_id offset 0) j on true
+  left join lateral (
+    select x.id, array[x.id] as ids from job x where x.id = s.last_job_id offset 0
+  ) j on true
   order by s.name;
 end
 $$;

@@ -4,6 +4,7 @@
 -- Locks:  none.
 -- Raises: nothing.
 -- Notes:  The ticks since the last run are computed, because a schedule stores only its last skip.
+--         The planner inlines this function, so the caller's settings apply.
 create or replace function _skipping_schedules(clock timestamptz)
 returns table (name text, queue text, last_job_id bigint, duration interval)
 language sql

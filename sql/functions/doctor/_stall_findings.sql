@@ -45,9 +45,11 @@ begin
       coalesce('its job ' || j.id || ' is unfinished', 'an earlier job was unfinished')),
     'Finish or cancel that job, or give the schedule a longer interval. '
       || _listing_hint(jsonb_strip_nulls(
-        jsonb_build_object('queue', s.queue, 'ids', nullif(array[j.id], '{null}'))))
+        jsonb_build_object('queue', s.queue, 'ids', j.ids)))
   from _skipping_schedules(clock) s
-  left join lateral (select x.id from job x where x.id = s.last_job_id offset 0) j on true
+  left join lateral (
+    select x.id, array[x.id] as ids from job x where x.id = s.last_job_id offset 0
+  ) j on true
   order by s.name;
 end
 $$;

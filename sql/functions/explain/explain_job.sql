@@ -59,8 +59,8 @@ begin
       (subject.run_at = 'infinity' and _is_parked(subject.turn) is not true
           and subject.waits_for is null,
         'suspended', 'the job is suspended until it is resumed'),
-      (subject.lease_until is null and subject.headers ? 'task' and (select * from
-          _has_unknown_task(subject.id, subject.token, subject.last_error, subject.run_at, clock)),
+      (due > clock and wait.name is null and subject.headers ? 'task' and (select * from
+          _has_unknown_task(subject.id, subject.token, subject.last_error, due, clock)),
         'unknown task', 'the last worker that claimed the job does not know its task'),
       (subject.lease_until <= clock, 'lease expired',
         format('the lease of worker "%s" expired; a sweep will end the attempt', subject.worker))
@@ -129,7 +129,7 @@ cancelled has the reason `failed dependency`.
 
 * `queue dropped`, `expired`: the job will not run, and a sweep will end it.
 * `paused`, `suspended`: the queue or the job must be resumed.
-* `unknown task`: the last worker that claimed the job does not know its task.
+* `unknown task`: the job is not due, because the last worker to claim it does not know its task.
 * `lease expired`: a claim or sweep must recover the job.
 * `children`, `dependency`: a prerequisite is live.
 * `failed dependency`: a prerequisite failed, so `on_dead` holds or cancels the job.

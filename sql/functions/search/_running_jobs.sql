@@ -1,10 +1,15 @@
--- _running_jobs: returns the running jobs among the first n due jobs of each lane of a queue, and
--- for how long they have run. That time is null if their start is unknown.
+-- _running_jobs: returns the running jobs among the first n jobs of each lane of a queue that were
+-- due at due_by, and for how long they have run. That time is null if their start is unknown.
 --
 -- Locks:  none.
 -- Raises: nothing.
 -- Notes:  The planner inlines this function, so the caller's settings apply.
-create or replace function _running_jobs(queue_id bigint, n integer, clock timestamptz)
+create or replace function _running_jobs(
+  queue_id bigint,
+  n integer,
+  due_by timestamptz,
+  clock timestamptz
+)
 returns table (id bigint, token bigint, task text, duration interval)
 language sql
 stable
@@ -21,7 +26,7 @@ as $$
       case when j.lease_until > clock then (select * from _attempt_start(j)) end as started_at
     from job j
     where j.lane_id = l.id and j.lane_id > 0
-      and j.run_at between coalesce(m.tail, '-infinity') and clock
+      and j.run_at between coalesce(m.tail, '-infinity') and due_by
     order by j.run_at, j.id
     limit n
   ) r

@@ -54,7 +54,7 @@ begin
     union all
     select q.id, r.task, 0, 0, 0, 0, true, 0, 0, 0, 0, date_part('epoch', r.duration)
     from queue q
-    cross join lateral _running_jobs(q.id, least(bound, 1000), clock) r
+    cross join lateral _running_jobs(q.id, least(bound, 1000), clock, clock) r
     where q.id between first_id and last_id and q.current
   ),
   tasks as (

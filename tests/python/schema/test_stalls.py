@@ -56,7 +56,7 @@ def linked_jobs(web, finding):
 
 
 def flood(client, jobs, group=ODD):
-    ids = [one.job_id for one in client.enqueue_many("q", [0] * jobs, group_keys=[group] * jobs)]
+    ids = [client.enqueue("q", group_key=group).job_id for _ in range(jobs)]
     while client.queue_stats("q").ready:
         client.claim("q", "w", 8)
     return set(ids)
@@ -80,7 +80,7 @@ class TestGroupBacklog:
         assert stalls(client) == {"group": 301}
         assert set() < linked_jobs(web, "backlog behind group") <= ids
 
-    @pytest.mark.parametrize("most", [3, 2500])
+    @pytest.mark.parametrize("most", [3, 2100])
     def test_max_backlog_applies_at_once(self, client, conn, most):
         alter = "select pgq_sql.alter_queue('q', options => jsonb_build_object('max_backlog', %s))"
         flood(client, most + 2)

@@ -55,7 +55,8 @@ select is(pg_temp.found('q'), 'backlog, backlog above threshold, no live worker,
   'a paused group does not hide other jobs');
 select resume_group('q', 'a');
 select is(pg_temp.why('a1'), 'ready', 'the group is resumed');
-select is(pg_temp.found('q'), 'backlog, backlog above threshold, no live worker', 'for doctor too');
+select is(pg_temp.found('q'),
+  'backlog, backlog above threshold, backlog behind group, no live worker', 'for doctor too');
 
 -- A paused group whose jobs are not due, and a worker with a long job.
 select create_queue('idle'), pause_group('idle', 'empty'), pause_group('idle', 'g');
