@@ -150,7 +150,6 @@ class TestLongRunningJob:
     def test_lists_show_the_time(self, client, at, web, database):
         at(-7260)
         client.enqueue("q")
-        assert "running for" not in pgq(database, "jobs").out.lower()
         client.claim("q", "w")
         listed = pgq(database, "jobs", "--state", "running").out
         assert re.search(r"(?is)running for.* 2 ?h", listed)

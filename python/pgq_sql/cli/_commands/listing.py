@@ -76,8 +76,9 @@ def jobs(
         ctx.reject("with --count", "newest")
         total = ctx.client.count_matching(with_stored_pattern(ctx.client, job_filter), bound=bound)
         return Result({"count": total}, str(total))
+    times = ("run at", "running for") if job_filter.get("state") == "running" else ("run at",)
     layout = Table(
-        ("id", "queue", "state", "priority", "attempt", "run at", "worker", "error", "payload"),
+        ("id", "queue", "state", "priority", "attempt", *times, "worker", "error", "payload"),
         if_empty="no matching jobs",
         optional=("priority", "worker", "attempt", "run at"),
     )
@@ -182,7 +183,7 @@ def _print_jobs(
 
 
 def _print_pages(ctx: Invocation, layout: Table, pages: Iterable[_Page]) -> None:
-    """Print jobs. `task`, `substate` and `running for` appear from the first page with one."""
+    """Print jobs. The columns `task` and `substate` appear from the first page that needs them."""
     names = list(layout.names)
 
     def columns(page: _Page) -> tuple[str, ...]:
@@ -191,14 +192,12 @@ def _print_pages(ctx: Invocation, layout: Table, pages: Iterable[_Page]) -> None
             names.insert(names.index("queue") + 1, "task")
         if "substate" not in names and substates:
             names.insert(names.index("state") + 1, "substate")
-        if "running for" not in names and any(job.state == "running" for job in found):
-            names.insert(names.index("worker"), "running for")
         return tuple(names)
 
     def rows(page: _Page, shown: Sequence[str]) -> list[list[object]]:
         found, substates = page
         waiting = compatibility.waits_without_deadline(ctx.client, found)
-        running = compatibility.running_times(ctx.client, found)
+        running = compatibility.running_times(ctx.client, found) if "running for" in shown else {}
 
         def run_time(job: JobState) -> object:
             if job.job_id in waiting:

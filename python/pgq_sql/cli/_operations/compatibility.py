@@ -134,14 +134,12 @@ def started_at(client: Client, job_id: int) -> datetime | None:
 
 
 def running_times(client: Client, jobs: Iterable[JobState]) -> dict[int, timedelta | None]:
-    """Return for how long the running jobs have run, by id. None means that this is unknown."""
-    ids = [job.job_id for job in jobs if job.state == "running"]
+    """Return for how long these running jobs have run, by id. None means that this is unknown."""
+    ids = [job.job_id for job in jobs]
     query = (
         "select id, date_trunc('second', clock_timestamp() - {schema}.get_started_at(id))"
         " from unnest(%(ids)s::bigint[]) id"
     )
-    if not ids:
-        return {}
     rows: list[Any] = _if_available(lambda: database_of(client).query(query, ids=ids), [])
     return dict(rows)
 
