@@ -4191,9 +4191,6 @@ begin
       (subject.run_at = 'infinity' and _is_parked(subject.turn) is not true
           and subject.waits_for is null,
         'suspended', 'the job is suspended until it is resumed'),
-      (due > clock and wait.name is null and subject.headers ? 'task' and (select * from
-          _has_unknown_task(subject.id, subject.token, subject.last_error, due, clock)),
-        'unknown task', 'the last worker that claimed the job does not know its task'),
       (subject.lease_until <= clock, 'lease expired',
         format('the lease of worker "%s" expired; a sweep will end the attempt', subject.worker))
   ) v (applies, reason, detail)
@@ -4236,6 +4233,14 @@ begin
   where coalesce(target.max_running, target.rate_limit) is not null;
   blocked := found;
 
+  -- An error can precede a wait that has ended, so it counts only during the backoff.
+  return query
+  select 'unknown task', 'the last worker that claimed the job does not know its task',
+    null::bigint, null::timestamptz
+  where subject.lease_until is null and subject.headers ? 'task' and wait.name is null
+    and (select * from _has_unknown_task(
+      subject.id, subject.token, case when due > clock then subject.last_error end, due, clock));
+
   return query
   select 'no live worker', format('no live worker reports that it serves queue "%s"', target.name),
     null::bigint, null::timestamptz
@@ -4261,7 +4266,6 @@ cancelled has the reason `failed dependency`.
 
 * `queue dropped`, `expired`: the job will not run, and a sweep will end it.
 * `paused`, `suspended`: the queue or the job must be resumed.
-* `unknown task`: the job is not due, because the last worker to claim it does not know its task.
 * `lease expired`: a claim or sweep must recover the job.
 * `children`, `dependency`: a prerequisite is live.
 * `failed dependency`: a prerequisite failed, so `on_dead` holds or cancels the job.
@@ -4273,6 +4277,7 @@ cancelled has the reason `failed dependency`.
 * `group paused`, `group rate limit`: the group is paused or has reached its rate.
 * `group`: other jobs hold the group's slots or get them first.
 * `max running`, `rate limit`: the queue has reached that limit.
+* `unknown task`: the last worker that claimed the job does not know its task.
 * `no live worker`: no worker that calls `report_worker` serves the queue.
 * `backlog`, `ready`: a claim could take the job. With `backlog`, other due jobs precede it.
 

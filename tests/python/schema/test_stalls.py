@@ -206,7 +206,7 @@ def test_unknown_task(client, at, web, database):
     at(30)
     assert "unknown task" not in reasons()
     tasks.worker().run(until_idle=True)
-    assert reasons()[:2] == ["unknown task", "scheduled"]
+    assert reasons()[:2] == ["scheduled", "unknown task"]
     assert "does not know its task" in pgq(database, "job", str(job_id)).out
     assert stalls(client) == {"unknown_task": 30}
     assert linked_jobs(web, "unknown task") == {job_id}
@@ -214,6 +214,7 @@ def test_unknown_task(client, at, web, database):
         assert "removed" not in hiding.get("/").text
 
     client.promote(job_id)
+    assert (reasons()[0], reasons()[-1]) == ("unknown task", "ready")
     (job,) = client.claim("q", "newer")
     client.release(job.job_id, job.token)
     assert "unknown task" not in reasons()
