@@ -76,8 +76,9 @@ def jobs(
         ctx.reject("with --count", "newest")
         total = ctx.client.count_matching(with_stored_pattern(ctx.client, job_filter), bound=bound)
         return Result({"count": total}, str(total))
+    times = ("run at", "running for") if job_filter.get("state") == "running" else ("run at",)
     layout = Table(
-        ("id", "queue", "state", "priority", "attempt", "run at", "worker", "error", "payload"),
+        ("id", "queue", "state", "priority", "attempt", *times, "worker", "error", "payload"),
         if_empty="no matching jobs",
         optional=("priority", "worker", "attempt", "run at"),
     )
@@ -196,6 +197,7 @@ def _print_pages(ctx: Invocation, layout: Table, pages: Iterable[_Page]) -> None
     def rows(page: _Page, shown: Sequence[str]) -> list[list[object]]:
         found, substates = page
         waiting = compatibility.waits_without_deadline(ctx.client, found)
+        running = compatibility.running_times(ctx.client, found) if "running for" in shown else {}
 
         def run_time(job: JobState) -> object:
             if job.job_id in waiting:
@@ -205,6 +207,7 @@ def _print_pages(ctx: Invocation, layout: Table, pages: Iterable[_Page]) -> None
             return job.run_at
 
         cells = _CELLS | {"run at": run_time, "substate": lambda job: substates.get(job.job_id)}
+        cells["running for"] = lambda job: running.get(job.job_id)
         return [[cells.get(name, attrgetter(name))(job) for name in shown] for job in found]
 
     for shown, part in groupby(pages, columns):
