@@ -1506,6 +1506,19 @@ comment on column queue_option.queue_id is 'Id of the queue.';
 comment on column queue_option.name is 'Name of the option.';
 comment on column queue_option.value is 'Value of the option.';
 
+-- queue_pause: the end of a queue's pause, if it has one.
+--
+-- Only a queue whose column `paused` is true reads this table, so other claims do no extra work.
+-- The pause is over at its end. A later sweep deletes the row and resets the column.
+create table queue_pause (
+  queue_id bigint primary key,
+  until timestamptz not null
+);
+
+comment on table queue_pause is 'Pauses of queues that have an end. Written by pause_queue_until.';
+comment on column queue_pause.queue_id is 'Id of the queue.';
+comment on column queue_pause.until is 'End of the pause.';
+
 -- given_retry_limit: the versions of queue settings whose retry_max_delay was given as 5 minutes.
 --
 -- Table queue stores the default as the same value, but only a given limit shortens retry_delay.
@@ -1789,7 +1802,8 @@ comment on sequence sweep_cursor is 'Where the next sweep starts. Written by swe
 -- The role is text: a dump with a regrole column cannot be restored where the role does not exist.
 create table access_grant (
   role text not null,
-  capability text not null check (capability in ('producer', 'worker', 'observer', 'admin')),
+  capability text not null check (
+    capability in ('producer', 'worker', 'observer', 'control', 'admin')),
   role_oid oid,
   table_oid oid,
   prior_grants text[] not null default '{}',
@@ -1800,7 +1814,7 @@ comment on table access_grant is
   'Capabilities given to roles. Written by grant_access and revoke_access, applied by '
   '_apply_grants.';
 comment on column access_grant.role is 'Name of the role, quoted as an identifier where necessary.';
-comment on column access_grant.capability is 'producer, worker, observer or admin.';
+comment on column access_grant.capability is 'producer, worker, observer, control or admin.';
 comment on column access_grant.role_oid is
   'Distinguishes the role from a later role of the same name.';
 comment on column access_grant.table_oid is
@@ -2663,7 +2677,7 @@ as $$
       ('begin_step', 'function', '{worker}', '0005', 'worker'),
       ('wait_for_children', 'function', '{worker}', '0005', 'worker'),
       ('rerun_for_children', 'function', '{worker}', '0005', 'worker'),
-      ('reopen_step', 'function', '{admin}', '0005', 'job'),
+      ('reopen_step', 'function', '{control,admin}', '0005', 'job'),
       ('get_step_failures', 'function', '{worker,observer,admin}', '0005', 'job'),
       ('get_steps', 'function', '{worker,observer,admin}', '0003', 'job'),
       ('get_waits', 'function', '{worker,observer,admin}', '0004', 'job'),
@@ -2684,8 +2698,9 @@ as $$
       ('raise_epoch', 'function', '{admin}', '0002', 'shard'),
       ('create_queue', 'function', '{admin}', '0001', 'custom'),
       ('alter_queue', 'function', '{admin}', '0001', 'custom'),
-      ('pause_queue', 'function', '{admin}', '0001', 'queue'),
-      ('resume_queue', 'function', '{admin}', '0001', 'queue'),
+      ('pause_queue', 'function', '{control,admin}', '0001', 'queue'),
+      ('pause_queue_until', 'function', '{control,admin}', '0005', 'queue'),
+      ('resume_queue', 'function', '{control,admin}', '0001', 'queue'),
       ('purge_queue', 'function', '{admin}', '0001', 'queue'),
       ('drop_queue', 'function', '{admin}', '0001', 'custom'),
       ('export_jobs', 'function', '{admin}', '0002', 'custom'),
@@ -2693,25 +2708,25 @@ as $$
       ('subscribe', 'function', '{admin}', '0001', 'custom'),
       ('unsubscribe', 'function', '{admin}', '0001', 'custom'),
       ('set_remote_subscriptions', 'function', '{admin}', '0003', 'shard'),
-      ('cancel', 'function', '{admin}', '0001', 'job'),
-      ('cancel_tree', 'function', '{admin}', '0001', 'job'),
-      ('restore_job', 'function', '{admin}', '0002', 'job'),
-      ('dead_letter_job', 'function', '{admin}', '0002', 'job'),
-      ('discard_done', 'function', '{admin}', '0002', 'job'),
-      ('release_dedup_key', 'function', '{admin}', '0002', 'queue'),
-      ('promote', 'function', '{admin}', '0001', 'job'),
-      ('suspend', 'function', '{admin}', '0001', 'job'),
-      ('resume', 'function', '{admin}', '0001', 'job'),
-      ('pause_children', 'function', '{admin}', '0001', 'job'),
-      ('resume_children', 'function', '{admin}', '0001', 'job'),
-      ('reschedule', 'function', '{admin}', '0003', 'job'),
-      ('reprioritize', 'function', '{admin}', '0001', 'job'),
-      ('redrive', 'function', '{admin}', '0001', 'custom'),
+      ('cancel', 'function', '{control,admin}', '0001', 'job'),
+      ('cancel_tree', 'function', '{control,admin}', '0001', 'job'),
+      ('restore_job', 'function', '{control,admin}', '0002', 'job'),
+      ('dead_letter_job', 'function', '{control,admin}', '0002', 'job'),
+      ('discard_done', 'function', '{control,admin}', '0002', 'job'),
+      ('release_dedup_key', 'function', '{control,admin}', '0002', 'queue'),
+      ('promote', 'function', '{control,admin}', '0001', 'job'),
+      ('suspend', 'function', '{control,admin}', '0001', 'job'),
+      ('resume', 'function', '{control,admin}', '0001', 'job'),
+      ('pause_children', 'function', '{control,admin}', '0001', 'job'),
+      ('resume_children', 'function', '{control,admin}', '0001', 'job'),
+      ('reschedule', 'function', '{control,admin}', '0003', 'job'),
+      ('reprioritize', 'function', '{control,admin}', '0001', 'job'),
+      ('redrive', 'function', '{control,admin}', '0001', 'custom'),
       ('redrive_queue', 'function', '{admin}', '0001', 'custom'),
-      ('discard_dead', 'function', '{admin}', '0001', 'custom'),
-      ('unblock_group', 'function', '{admin}', '0001', 'queue'),
-      ('pause_group', 'function', '{worker,admin}', '0003', 'queue'),
-      ('resume_group', 'function', '{admin}', '0003', 'queue'),
+      ('discard_dead', 'function', '{control,admin}', '0001', 'custom'),
+      ('unblock_group', 'function', '{control,admin}', '0001', 'queue'),
+      ('pause_group', 'function', '{worker,control,admin}', '0003', 'queue'),
+      ('resume_group', 'function', '{control,admin}', '0003', 'queue'),
       ('set_group_limits', 'function', '{admin}', '0003', 'queue'),
       ('group_settings', 'view', '{observer,admin}', '0003', 'all'),
       ('unlimited', 'function', '{producer,worker,observer,admin}', '0003', 'local'),
@@ -2733,7 +2748,7 @@ as $$
       ('find_jobs', 'function', '{observer,admin}', '0002', 'custom'),
       ('count_matching', 'function', '{observer,admin}', '0002', 'custom'),
       ('count_matching_by_error', 'function', '{observer,admin}', '0003', 'custom'),
-      ('change_jobs', 'function', '{admin}', '0002', 'custom'),
+      ('change_jobs', 'function', '{control,admin}', '0002', 'custom'),
       ('count_substates', 'function', '{observer,admin}', '0004', 'custom'),
       ('count_retrying_by_error', 'function', '{observer,admin}', '0004', 'custom'),
       ('count_jobs', 'function', '{observer,admin}', '0001', 'custom'),
@@ -2746,9 +2761,9 @@ as $$
       ('list_workers', 'function', '{observer,admin}', '0002', 'custom'),
       ('queue_series', 'function', '{observer,admin}', '0002', 'custom'),
       ('task_stats', 'function', '{observer,admin}', '0004', 'custom'),
-      ('schema_version', 'function', '{producer,worker,observer,admin}', '0001', 'local'),
-      ('min_client_version', 'function', '{producer,worker,observer,admin}', '0002', 'local'),
-      ('shard_number', 'function', '{producer,worker,observer,admin}', '0002', 'local'),
+      ('schema_version', 'function', '{producer,worker,observer,control,admin}', '0001', 'local'),
+      ('min_client_version', 'function', '{producer,worker,observer,control,admin}', '0002', 'local'),
+      ('shard_number', 'function', '{producer,worker,observer,control,admin}', '0002', 'local'),
       ('repair', 'function', '{owner}', '0004', 'custom'),
       ('set_storage', 'function', '{owner}', '0002', 'shard'),
       ('set_shard', 'function', '{owner}', '0002', 'shard'),
@@ -2770,6 +2785,40 @@ as $$
 $$;
 
 comment on function _interface is 'Private: returns one row for each public function and view, and one for _now.';
+
+-- _check_bulk_caller: rejects a caller that has the capability control, but not admin.
+--
+-- Locks:  none.
+-- Raises: 42501.
+-- Notes:  A function that both may execute calls this unless its arguments name single jobs. A
+--         caller with neither capability has come through an application's own SECURITY DEFINER
+--         function. current_user is the owner here.
+create or replace function _check_bulk_caller()
+returns void
+language plpgsql
+stable
+set search_path from current
+as $$
+declare
+  caller constant name := coalesce(nullif(current_setting('role'), 'none')::name, session_user);
+begin
+  if pg_has_role(caller, current_user, 'usage') then
+    return;
+  end if;
+  if (
+    select bool_or(r.capability = 'control') and not bool_or(r.capability = 'admin')
+    from _role_capabilities() r
+    where pg_has_role(caller, r.grantee, 'usage'))
+  then
+    raise exception 'permission denied to change jobs in bulk'
+      using errcode = '42501',
+        detail = format('role "%s" has the capability control, but not admin', caller),
+        hint = 'Select the jobs by id, dedup key or external id.';
+  end if;
+end
+$$;
+
+comment on function _check_bulk_caller is 'Private: rejects a caller that has the capability control, but not admin.';
 
 -- _check_caller: rejects a caller that can execute a function only because it is open to PUBLIC.
 --
@@ -4246,6 +4295,7 @@ comment on function _check_queue_name is 'Private: rejects an invalid or reserve
 -- Raises: 22023 if the name is null; JQ001 if the queue does not exist.
 -- Notes:  The collation is explicit because an argument carries that of the caller's column.
 --         enqueue and claim read the queue in their own statements and call this for the error.
+--         `paused` is false if the pause has reached its end.
 create or replace function _find_queue(queue text)
 returns queue
 language plpgsql
@@ -4256,7 +4306,10 @@ declare
   found_queue queue;
 begin
   select * into found_queue from queue q where q.name = _find_queue.queue collate "C" and q.current;
-  if found then
+  if not found_queue.paused then
+    return found_queue;
+  elsif found then
+    found_queue.paused := _is_paused(found_queue.id, true);
     return found_queue;
   end if;
   if queue is null then
@@ -4292,6 +4345,73 @@ $$;
 
 comment on function _has_given_retry_limit is 'Private: returns whether the retry_max_delay of a version of queue settings was given as 5 minutes, which is also the default.';
 
+-- _pause_end: returns the end of the pause of a queue whose column `paused` is true. It may have
+-- passed, and is infinity if the pause has no end.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _pause_end(queue_id bigint)
+returns timestamptz
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  return coalesce(
+    (select p.until from queue_pause p where p.queue_id = _pause_end.queue_id), 'infinity');
+end
+$$;
+
+comment on function _pause_end is 'Private: returns the end of the pause of a queue whose column `paused` is true. It may have passed, and is infinity if the pause has no end.';
+
+-- _letter_settings: returns the _job_settings of the job in a dead letter, and those of them that
+-- are its own. `origin` is any version of the job's queue.
+--
+-- Locks:  none.
+-- Raises: a data exception if restore_data has an invalid value.
+-- Notes:  A dead letter from release 0004 does not list the job's own settings. They are taken to
+--         be those that differ from the queue's at the time of the enqueue.
+create or replace function _letter_settings(
+  letter jsonb,
+  origin queue,
+  out applied jsonb,
+  out own jsonb
+)
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  saved constant jsonb := letter -> 'restore_data';
+  inherited jsonb;
+begin
+  applied := _job_settings(origin, '{"keep_done": null, "expires_in": null}' || saved);
+  if not saved ? 'own' then
+    select _job_settings(v.whole, jsonb_build_object('retry_delay', applied -> 'retry_delay'))
+      || jsonb_build_object('retry_delay', (v.whole).retry_delay)
+    into inherited
+    from (select q as whole from queue q where q.id = origin.id offset 0) v
+    order by case when (v.whole).created_at <= (saved ->> 'enqueued_at')::timestamptz
+      then (v.whole).created_at end desc nulls last, (v.whole).created_at
+    limit 1;
+  end if;
+  select coalesce(jsonb_object_agg(e.key, e.value), '{}') into own
+  from jsonb_each(applied) e
+  where case e.key when 'keep_done' then letter -> 'options' ? e.key
+    else coalesce(saved -> 'own' ? e.key, e.value not in ('null', inherited -> e.key)) end;
+end
+$$;
+
+comment on function _letter_settings is 'Private: returns the _job_settings of the job in a dead letter, and those of them that are its own. `origin` is any version of the job''s queue.';
+
 -- _lock_queue_table: serializes transactions that create, alter or drop queues.
 --
 -- Locks:  table queue until the transaction ends. Readers are not blocked.
@@ -4314,6 +4434,36 @@ end
 $$;
 
 comment on function _lock_queue_table is 'Private: serializes transactions that create, alter or drop queues.';
+
+-- _outdated_versions: returns the queue versions whose _job_settings are not the current ones.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  An empty array stands for all queues.
+create or replace function _outdated_versions(queue_ids bigint[])
+returns bigint[]
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  return array(
+    select v.version
+    from queue q
+    cross join lateral (
+      select o.version from queue o
+      where o.id = q.id and not o.current and _job_settings(o) <> _job_settings(q)
+      offset 0
+    ) v
+    where q.current and (queue_ids = '{}' or q.id = any (queue_ids)));
+end
+$$;
+
+comment on function _outdated_versions is 'Private: returns the queue versions whose _job_settings are not the current ones.';
 
 -- _policy_frees_key_on_claim: returns whether a queue policy frees a key when its job is claimed.
 --
@@ -4372,6 +4522,39 @@ $$;
 
 comment on function _queue_ids is 'Private: returns the ids of the current queue and of the dropped queues that have a name.';
 
+-- _reconfigured_letter: returns the payload of a dead letter after its job has got the current
+-- settings of its queue. Returns null if nothing changes, or if the job cannot be replayed.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  Without restore_data, the job gets the current settings when it is replayed.
+create or replace function _reconfigured_letter(letter jsonb)
+returns jsonb
+language plpgsql
+stable
+set search_path from current
+as $$
+declare
+  origin queue;
+  saved record;
+  wanted jsonb;
+begin
+  if jsonb_typeof(letter -> 'restore_data') is distinct from 'object' then
+    return null;
+  end if;
+  origin := _find_queue(letter ->> 'queue');
+  saved := _letter_settings(letter, origin);
+  wanted := _job_settings(origin, saved.own);
+  return case when wanted <> saved.applied then jsonb_set(letter, '{restore_data}',
+    jsonb_strip_nulls(letter -> 'restore_data' || wanted || jsonb_build_object(
+      'own', array(select jsonb_object_keys(saved.own - 'keep_done'))))) end;
+exception when data_exception or sqlstate 'JQ001' then
+  return null;
+end
+$$;
+
+comment on function _reconfigured_letter is 'Private: returns the payload of a dead letter after its job has got the current settings of its queue. Returns null if nothing changes, or if the job cannot be replayed.';
+
 -- _try_lock_queue_table: takes the lock of _lock_queue_table if it is free, and returns whether it
 -- did.
 --
@@ -4413,6 +4596,45 @@ return coalesce(own_max_delay, case
   then coalesce(own_delay, settings.retry_delay) else settings.retry_max_delay end);
 
 comment on function _max_retry_delay is 'Private: returns the limit on retry delays, given the retry_delay and retry_max_delay of a job, which may be null, and the settings of its queue.';
+
+-- _is_paused: returns whether a queue is paused now, given its id and its column `paused`.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _is_paused(queue_id bigint, paused boolean)
+returns boolean
+language sql
+volatile
+return paused and _pause_end(queue_id) > _now();
+
+comment on function _is_paused is 'Private: returns whether a queue is paused now, given its id and its column `paused`.';
+
+-- _job_settings: returns the settings that apply to a job, given its queue version and an object
+-- with its own values.
+--
+-- Locks:  none.
+-- Raises: a data exception if an own value does not have the type of its setting.
+create or replace function _job_settings(settings queue, own jsonb default '{}')
+returns jsonb
+language sql
+stable
+set search_path from current
+as $$
+  select jsonb_build_object(
+    'keep_done', nullif(s.keep_done, '0'),
+    'expires_in', s.expires_in,
+    'max_attempts', s.max_attempts,
+    'visibility_timeout', s.visibility_timeout,
+    'retry_backoff', s.retry_backoff,
+    'retry_factor', s.retry_factor::numeric,
+    'retry_delay', s.retry_delay,
+    'retry_max_delay',
+      _max_retry_delay(s.retry_delay, (own ->> 'retry_max_delay')::interval, settings),
+    'retry_jitter', s.retry_jitter)
+  from jsonb_populate_record(settings, own) s
+$$;
+
+comment on function _job_settings is 'Private: returns the settings that apply to a job, given its queue version and an object with its own values.';
 
 -- _epoch_lock_key: returns the key of the advisory lock that protects a change of the epoch.
 --
@@ -5310,6 +5532,7 @@ declare
     "ids": ["array"],
     "parent_id": ["number"],
     "external_id": ["string"],
+    "dedup_key": ["string"],
     "task": ["string"],
     "group_key": ["string"],
     "worker": ["string"],
@@ -5333,7 +5556,7 @@ begin
     elsif not types -> key ? jsonb_typeof(value) then
       raise exception 'filter key % must not be a JSON %', key, jsonb_typeof(value)
         using errcode = '22023', hint = format('Valid types are: %s.', types -> key);
-    elsif key in ('error_has', 'state', 'task') and value in ('""', '[]') then
+    elsif key in ('dedup_key', 'error_has', 'state', 'task') and value in ('""', '[]') then
       raise exception 'filter key % must not be empty', key using errcode = '22023';
     elsif key = 'ids' and jsonb_array_length(value) > 1000 then
       raise exception 'filter key ids must not have more than 1000 elements'
@@ -5686,6 +5909,36 @@ end
 $$;
 
 comment on function _check_run_time is 'Private: rejects a run_at or delay that is out of range. Null is accepted.';
+
+-- _checked_pause_end: validates the arguments for the end of a pause, and returns that end.
+--
+-- Locks:  none.
+-- Raises: 22023.
+create or replace function _checked_pause_end(
+  until timestamptz,
+  duration interval,
+  clock timestamptz
+)
+returns timestamptz
+language plpgsql
+stable
+set search_path from current
+as $$
+begin
+  perform _check_duration('duration', duration);
+  if until is not null and duration is not null then
+    raise exception 'until and duration cannot both be given' using errcode = '22023';
+  elsif until <> 'infinity' and not _is_valid_run_at(until, clock) then
+    raise exception 'until is out of range'
+      using errcode = '22023',
+        detail = format('until = %s', until),
+        hint = 'It must be infinity, or a finite time at most 9007199254740 ms from now.';
+  end if;
+  return coalesce(until, clock + _fixed_interval(duration), 'infinity');
+end
+$$;
+
+comment on function _checked_pause_end is 'Private: validates the arguments for the end of a pause, and returns that end.';
 
 -- _checked_request: validates the run options, keys and links of a job, and returns the request
 -- with _fixed_interval applied to its run options.
@@ -9446,6 +9699,31 @@ end;
 
 comment on function _keep_key_until is 'Private: returns sweep_at for a key without a window that job_id takes. It is null unless the row is to outlive the job; see table dedup.';
 
+-- _key_holders: returns the jobs that hold a dedup key in these queues, or in all if none is given.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _key_holders(key text, queue_ids bigint[])
+returns bigint[]
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  return array(
+    select k.job_id
+    from unnest(coalesce(
+      nullif(queue_ids, '{}'), array(select q.id from queue q where q.current))) u (id)
+    cross join lateral _key_row(u.id, key) k);
+end
+$$;
+
+comment on function _key_holders is 'Private: returns the jobs that hold a dedup key in these queues, or in all if none is given.';
+
 -- _key_row: returns the row of a dedup key, if there is one.
 --
 -- Locks:  none.
@@ -12033,16 +12311,7 @@ declare
   clock constant timestamptz := _now();
 begin
   perform _require_group_key(pause_group.group_key);
-  perform _check_duration('duration', duration);
-  if until is not null and duration is not null then
-    raise exception 'until and duration cannot both be given' using errcode = '22023';
-  elsif until <> 'infinity' and not _is_valid_run_at(until, clock) then
-    raise exception 'until is out of range'
-      using errcode = '22023',
-        detail = format('until = %s', until),
-        hint = 'It must be infinity, or a finite time at most 9007199254740 ms from now.';
-  end if;
-  until := coalesce(until, clock + _fixed_interval(duration), 'infinity');
+  until := _checked_pause_end(until, duration, clock);
   insert into group_setting as s (queue_id, group_key, paused_until)
   select target.id, pause_group.group_key, until
   where until > clock
@@ -12697,6 +12966,8 @@ begin
     limit n for update skip locked));
   delete from queue_option d where d.ctid = any (array(
     select x.ctid from queue_option x where x.queue_id = queue_id limit n for update skip locked));
+  delete from queue_pause d where d.ctid = any (array(
+    select x.ctid from queue_pause x where x.queue_id = queue_id for update skip locked));
   delete from custom_lease d where d.ctid = any (array(
     select x.ctid from custom_lease x where x.queue_id = queue_id limit n for update skip locked));
   delete from throttle d where d.ctid = any (array(
@@ -12975,6 +13246,7 @@ comment on function _keep_links_for_replay is 'Private: links new dead letters t
 --         building a value needs more stack than parsing it.
 -- Notes:  restore_data has the settings that applied to the job, including those of its queue,
 --         because an import changes the ids of queue versions. _read_dead_letter reads them.
+--         `own` names those that the job has set itself; for keep_done, `options` shows that.
 create or replace function _letter_payload(j job, reason text, error text, dead_at timestamptz)
 returns jsonb
 language plpgsql
@@ -13009,6 +13281,15 @@ begin
       'token', j.token,
       'redrives', j.redrives,
       'on_dead', j.on_dead,
+      'own', array_remove(array[
+        case when j.expires_in is not null then 'expires_in' end,
+        case when j.max_attempts is not null then 'max_attempts' end,
+        case when j.visibility_timeout is not null then 'visibility_timeout' end,
+        case when j.retry_backoff is not null then 'retry_backoff' end,
+        case when j.retry_factor is not null then 'retry_factor' end,
+        case when j.retry_delay is not null then 'retry_delay' end,
+        case when j.retry_max_delay is not null then 'retry_max_delay' end,
+        case when j.retry_jitter is not null then 'retry_jitter' end], null),
       'keep_done', j.keep_done,
       'expires_in', coalesce(j.expires_in, origin.expires_in),
       'max_attempts', coalesce(j.max_attempts, origin.max_attempts),
@@ -16439,7 +16720,8 @@ select
   q.dead_group,
   q.notify,
   q.max_payload,
-  q.paused,
+  q.paused and not exists (
+    select from queue_pause p where p.queue_id = q.id and p.until <= _now()) as paused,
   q.created_at
 from queue q
 left join queue d on d.id = q.dead_letter_queue_id and d.current
@@ -20892,7 +21174,8 @@ comment on function _purge_dead_range is 'Private: deletes up to n jobs without 
 -- Raises: JQ001 if the job's queue was dropped; JQ007 if the payload exceeds its current
 --         max_payload; 22023 for invalid values. DETAIL names the dead letter.
 -- Notes:  Any producer can enqueue a job that looks like a dead letter, so all values are checked.
---         The job gets the queue's current version, and its own values where that version differs.
+--         The job gets a version that has its inherited settings, so that they do not become its
+--         own. Otherwise it gets the current version, and its own values where that differs.
 --         A dead letter from before release 0004 has no restore_data, and gets the current values.
 create or replace function _read_dead_letter(letter_id bigint)
 returns dead_job
@@ -20908,6 +21191,8 @@ declare
   letter constant jsonb := (select j.payload from job j where j.id = letter_id);
   origin queue;
   saved record;
+  had record;
+  matching queue;
   dead dead_job;
   detail text;
   hint text;
@@ -20932,7 +21217,20 @@ begin
     saved.retry_factor, saved.retry_delay, saved.retry_max_delay, saved.retry_jitter);
   perform _check_choice('on_dead', saved.on_dead, '{run,cancel,hold}');
 
-  if letter ? 'restore_data' and saved.expires_in is null and origin.expires_in is not null then
+  if letter ? 'restore_data' then
+    had := _letter_settings(letter, origin);
+    select v.* into matching
+    from (
+      select * from queue q where q.id = origin.id order by q.current desc, q.version desc offset 0
+    ) v
+    where _job_settings(v, had.own) = had.applied
+    limit 1;
+  end if;
+  if matching.id is not null then
+    -- An own value is stored even if it equals the queue's.
+    origin := jsonb_populate_record(matching, (
+      select coalesce(jsonb_object_agg(k, null), '{}') from jsonb_object_keys(had.own) k));
+  elsif letter ? 'restore_data' and saved.expires_in is null and origin.expires_in is not null then
     -- A job has no value of its own for "never", so it needs a version without an expiry.
     select q.* into origin
     from (select * from queue v where v.id = origin.id offset 0) q
@@ -20957,7 +21255,7 @@ begin
   dead.keep_done := case when letter ? 'restore_data'
     then nullif(_duration_option(letter -> 'restore_data', 'keep_done', forever => true), '0')
     else origin.keep_done end;
-  dead.expires_in := _fixed_interval(saved.expires_in);
+  dead.expires_in := nullif(_fixed_interval(saved.expires_in), origin.expires_in);
   dead.max_attempts := nullif(saved.max_attempts, origin.max_attempts);
   dead.visibility_timeout :=
     nullif(_fixed_interval(saved.visibility_timeout), origin.visibility_timeout);
@@ -21399,6 +21697,7 @@ declare
   items loose_end[];
 begin
   perform _check_caller('discard_dead');
+  perform _check_bulk_caller() where dead_ids is null;
   with removed as (
     delete from dead_job d where d.id = any (ids) returning d.queue_id, d.group_key, d.blocks
   )
@@ -21416,6 +21715,8 @@ comment on function discard_dead is $comment$
 Permanently deletes dead jobs.
 
 Pass exactly one of `dead_ids` and `queue`. The call is atomic. Returns the number deleted.
+
+A role with `control` but not `admin` must pass `dead_ids`.
 
 Arguments:
   dead_ids: The jobs to delete. Each must be dead.
@@ -21457,6 +21758,7 @@ declare
   ids bigint[];
 begin
   perform _check_caller('redrive');
+  perform _check_bulk_caller() where dead_ids is null;
   if dry_run is null then
     raise exception 'dry_run must not be null' using errcode = '22023';
   end if;
@@ -21487,6 +21789,8 @@ from dead-letter queues. A job that died with its parent before its run time kee
 The call is atomic.
 
 Returns one row per job: `ordinal` (from 1), `job_id` and the outcome `redriven`.
+
+A role with `control` but not `admin` must pass `dead_ids`.
 
 Arguments:
   dead_ids: The jobs to redrive. Each must be dead.
@@ -22113,7 +22417,7 @@ defaults are those of `create_queue`.
 
 Existing jobs keep the settings that they were enqueued with. Changes to `notify`, `keep_dead`,
 `dead_letter_queue`, `group_order`, `max_run_time` and the concurrency and rate limits also apply to
-existing jobs.
+existing jobs. The action `reconfigure` of `change_jobs` gives them the other current settings.
 
 Arguments:
   queue: The name of the queue.
@@ -22380,7 +22684,6 @@ $comment$;
 --
 -- Locks:  as _lock_queue_table.
 -- Raises: JQ001 no such queue; 22023 for null.
--- Notes:  The pause survives restarts. A claim statement that began earlier may still return jobs.
 create or replace function pause_queue(queue text)
 returns boolean
 language plpgsql
@@ -22388,21 +22691,17 @@ volatile
 security definer
 set search_path from current
 as $$
-declare
-  target queue;
 begin
   perform _check_caller('pause_queue');
-  perform _lock_queue_table();
-  target := _find_queue(queue);
-  update queue q set paused = true where q.version = target.version and not q.paused;
-  return found;
+  return pause_queue_until(queue);
 end
 $$;
 
 comment on function pause_queue is $comment$
 Pauses a queue, so that claims return no jobs until `resume_queue`.
 
-Running jobs and `enqueue` are not affected. Returns false if the queue was already paused.
+Running jobs and `enqueue` are not affected. Returns false if the queue was already paused
+without an end. For a pause that ends by itself, call `pause_queue_until`.
 
 Arguments:
   queue: The name of the queue.
@@ -22411,6 +22710,65 @@ Errors: JQ001, 22023.
 
 Example:
   select pgq_sql.pause_queue('emails');
+  -- t
+$comment$;
+
+-- pause_queue_until: stops claims from a queue, until a time or until resume_queue.
+--
+-- Locks:  as _lock_queue_table.
+-- Raises: JQ001 no such queue; 22023 for invalid arguments.
+-- Notes:  The pause survives restarts. A claim statement that began earlier may still return jobs.
+--         It never shortens a pause, so idle consumers need no notification.
+create or replace function pause_queue_until(
+  queue text,
+  until timestamptz default null,
+  duration interval default null
+)
+returns boolean
+language plpgsql
+volatile
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_variable
+declare
+  target queue;
+begin
+  perform _check_caller('pause_queue_until');
+  perform _lock_queue_table();
+  target := _find_queue(queue);
+  until := _checked_pause_end(until, duration, _now());
+  if until <= greatest(_now(), case when target.paused then _pause_end(target.id) end) then
+    return false;
+  end if;
+  update queue q set paused = true where q.version = target.version;
+  delete from queue_pause p where p.queue_id = target.id;
+  insert into queue_pause select target.id, until where until < 'infinity';
+  return true;
+end
+$$;
+
+comment on function pause_queue_until is $comment$
+Pauses a queue until a time or for a duration.
+
+Pass at most one of `until` and `duration`. Without either, the call equals `pause_queue`. It never
+shortens an existing pause. `resume_queue` ends the pause early, and `next_run_at` returns its end.
+
+Returns false if the queue was already paused for at least as long, or if `until` has passed.
+
+Arguments:
+  queue: The name of the queue.
+  until: When the pause ends: at most 9007199254740 ms from now, or `infinity`.
+  duration: How long the pause lasts, 0 to 9007199254740 ms.
+
+Errors: JQ001, 22023.
+
+Example:
+  select pgq_sql.pause_queue_until('emails', duration => '30 min');
   -- t
 $comment$;
 
@@ -22458,6 +22816,10 @@ language plpgsql
 volatile
 security definer
 set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
 as $$
 declare
   target queue;
@@ -22466,7 +22828,8 @@ begin
   perform _lock_queue_table();
   target := _find_queue(queue);
   update queue q set paused = false where q.version = target.version and q.paused;
-  if not found then
+  delete from queue_pause p where p.queue_id = target.id;
+  if not target.paused then
     return false;
   end if;
   perform _notify_if_idle(target.id);
@@ -23369,6 +23732,18 @@ begin
     end loop;
     return;
   end if;
+  if filter ? 'dedup_key' and 'job' = any (sources) then
+    for job_id, job_state in
+      select s.job_id, s.job_state
+      from _scan_jobs(filter,
+        _key_holders(filter ->> 'dedup_key', _queue_ids(filter ->> 'queue')), sources => '{job}') s
+      where s.matches and direction * s.job_id > direction * last_id
+    loop
+      ahead := ahead || job_id;
+      return next;
+    end loop;
+    sources := array_remove(sources, 'job');
+  end if;
   while n is null
     or wanted > (select count(*) from unnest(ahead) i where direction * i <= direction * last_id)
   loop
@@ -23553,7 +23928,8 @@ comment on function _scan_dead_letters is 'Private: reads up to `bound` live job
 --         order. A null n sets no limit. `sources` overrides _filter_sources.
 --         The direction in which jobs follow `after` is that of _filter_direction.
 --         Jobs that do not match are returned too, so that the caller knows how far the scan got.
---         The private key `also_state` is a second condition like `state`.
+--         The private key `also_state` is a second condition like `state`. `outdated` selects
+--         the jobs that _reconfigure_batch would change.
 --         A name has several queue ids if the queue was dropped and created again.
 --         The branches of `stored` have no WHERE clause, which would keep the planner from merging
 --         their primary keys. It resolves the conditions on `source` separately for each table.
@@ -23589,6 +23965,11 @@ declare
   error_has constant text := filter ->> 'error_has';
   only_ids constant bigint[] := _jobs_with_external_id(filter ->> 'external_id');
   listed_ids constant bigint[] := _filter_ids(filter);
+  only_key constant text := filter ->> 'dedup_key';
+  holders constant bigint[] :=
+    case when only_key is not null then _key_holders(only_key, queue_ids) end;
+  outdated constant bigint[] :=
+    case when filter ? 'outdated' then _outdated_versions(queue_ids) end;
   only_parent constant bigint := (filter ->> 'parent_id')::bigint;
   only_pattern constant text := filter ->> 'error_pattern';
   only_reason constant text := filter ->> 'reason';
@@ -23609,18 +23990,19 @@ begin
         else 'ready'
       end as state,
       j.worker, j.payload, j.headers, j.last_error, j.group_key, j.enqueued_at, j.parent_id,
-      null as reason, j.lease_until, _may_have_substate(j, clock) as may_have_substate
+      null as reason, j.lease_until, _may_have_substate(j, clock) as may_have_substate,
+      j.dedup_key, j.settings
     from job j
     union all
     select 'dead_job', d.id, d.queue_id, null, true, 'dead',
       d.worker, d.payload, d.headers, d.error, d.group_key, d.enqueued_at, d.parent_id, d.reason,
-      null, false
+      null, false, d.dedup_key, d.settings
     from dead_job d
     union all
     select d.source, d.id, d.queue_id, null, d.keep_until > clock,
       case d.outcome when 'acked' then 'done' else d.outcome end,
       d.worker, d.payload, d.headers, d.last_error, d.group_key, d.enqueued_at, d.parent_id, null,
-      null, false
+      null, false, d.dedup_key, d.settings
     from (
       select 'done_job' as source, * from done_job
       union all
@@ -23666,6 +24048,8 @@ begin
         or s.payload ->> 'schema' = 'pgq_sql.dead-letter.v1'
           and strpos(s.payload ->> 'error', error_has) > 0)
       and (only_ids is null or s.id = any (only_ids))
+      and (only_key is null
+        or s.dedup_key = only_key collate "C" and (s.source <> 'job' or s.id = any (holders)))
       and (listed_ids is null or s.id = any (listed_ids))
       and (only_parent is null or s.parent_id = only_parent)
       and (only_task is null or only_task = coalesce(s.headers -> 'task',
@@ -23678,7 +24062,10 @@ begin
         when s.source = 'job' and _is_dead_letter(s.payload) then s.payload ->> 'reason'
         else s.reason
       end)
-      -- This comes last, because it costs the most.
+      -- These come last, because they cost the most.
+      and (outdated is null or s.settings = any (outdated)
+        or s.source = 'job' and _is_dead_letter(s.payload)
+          and _reconfigured_letter(s.payload) is not null)
       and (only_pattern is null or case
         when s.source = 'dead_job' then only_pattern = coalesce(_error_pattern(s.last_error), '')
         when states ? 'retrying' and s.may_have_substate and _substate(s.id, clock) = 'retrying'
@@ -24457,6 +24844,7 @@ A job matches if it meets every key of the filter. Unknown keys and null values 
 
 - `queue`, `group_key`, `worker`, `parent_id`, `external_id`: The job has this value.
 - `state`: One state or an array of states, including the substates of `count_substates`.
+- `dedup_key`: The live job holds this key, or the dead, done or cancelled job had it.
 - `ids`: An array of at most 1,000 job ids.
 - `task`: The header of that name, or a dead letter's original one.
 - `payload_has`, `headers_has`: JSON that the payload or the headers contain, tested with `@>`.
@@ -25394,7 +25782,7 @@ begin
   if role is null or capability is null then
     raise exception 'role and capability must not be null' using errcode = '22023';
   end if;
-  perform _check_choice('capability', capability, '{producer,worker,observer,admin}');
+  perform _check_choice('capability', capability, '{producer,worker,observer,control,admin}');
   if not exists (select from pg_roles r where r.rolname = role) then
     raise exception 'no such role'
       using errcode = '22023',
@@ -25621,7 +26009,8 @@ After you rename a role, grant again: a dump without privileges identifies roles
 
 Arguments:
   role: An existing role other than the owner. The name is case-sensitive.
-  capability: `producer` (enqueue), `worker` (claim, settle, sweep), `observer` (inspect) or `admin`
+  capability: `producer` (enqueue), `worker` (claim, settle, sweep), `observer` (inspect),
+    `control` (change single jobs; pause and resume groups and queues) or `admin`
     (manage queues, jobs and dead letters; sweep; inspect).
 
 Errors: 22023; 25001 above READ COMMITTED.
@@ -25670,7 +26059,7 @@ The role also loses a direct grant of the capability's views, unless it can read
 
 Arguments:
   role: An existing role other than the owner. The name is case-sensitive.
-  capability: `producer`, `worker`, `observer` or `admin`.
+  capability: `producer`, `worker`, `observer`, `control` or `admin`.
 
 Errors: 22023; 25001 above READ COMMITTED.
 
@@ -25726,15 +26115,17 @@ as $$
     from granted g
     cross join _capability_privileges() p
     -- An upgrade can start at any release, and no role has the objects of later ones yet. Only the
-    -- objects of the first release are therefore required.
+    -- objects of the capability's first release are therefore required.
     where p.capability <> 'owner'
-      and p.name not in (select i.name from _interface() i where i.release <> '0001')
+      and p.name not in (
+        select i.name from _interface() i
+        where i.release > case p.capability when 'control' then '0005' else '0001' end)
     group by g.grantee, p.capability
     having bool_and(p.privilege || p.object = any (g.privileges))
   )
   select h.grantee, h.capability
   from held h
-  where h.capability <> 'observer' or (h.grantee, 'admin') not in (table held)
+  where h.capability not in ('observer', 'control') or (h.grantee, 'admin') not in (table held)
 $$;
 
 comment on function _unrecorded_capabilities is 'Private: returns the capabilities of roles that have no row in access_grant but hold all privileges of a capability.';
@@ -25809,7 +26200,7 @@ $$;
 comment on function _excess_privileges is 'Private: returns the privileges that exceed a role''s capabilities and the read privileges that a DBA may grant.';
 
 -- _action_filter: validates an action and its filter. Returns the filter, restricted to the states
--- that the action applies to, and for a replay to dead letters.
+-- that the action applies to, for replay to dead letters, and for reconfigure to outdated jobs.
 --
 -- Locks:  none.
 -- Raises: as _check_job_filter; 22023 for an unknown action, an empty filter or another state.
@@ -25826,6 +26217,7 @@ declare
     "reschedule": ["ready", "scheduled", "waiting", "suspended"],
     "suspend": ["ready", "scheduled", "waiting"],
     "resume": ["suspended"],
+    "reconfigure": ["ready", "scheduled", "waiting", "suspended", "running", "dead"],
     "redrive": ["dead"],
     "replay": ["ready"],
     "discard": ["dead"]
@@ -25854,6 +26246,9 @@ begin
         where k.value is not null)
       || coalesce(filter -> 'payload_has', '{}'));
   end if;
+  if action = 'reconfigure' then
+    filter := filter || '{"outdated": true}';
+  end if;
   if action = 'promote' and filter -> 'state' ? 'retrying' then
     filter := filter || '{"also_state": "scheduled"}';
   end if;
@@ -25861,7 +26256,7 @@ begin
 end
 $$;
 
-comment on function _action_filter is 'Private: validates an action and its filter. Returns the filter, restricted to the states that the action applies to, and for a replay to dead letters.';
+comment on function _action_filter is 'Private: validates an action and its filter. Returns the filter, restricted to the states that the action applies to, for replay to dead letters, and for reconfigure to outdated jobs.';
 
 -- _cancel_batch: cancels those of the given jobs that still match a filter, with their descendants.
 --
@@ -26316,6 +26711,71 @@ $$;
 
 comment on function _new_run_time is 'Private: validates the arguments of reschedule and returns the time that they specify.';
 
+-- _reconfigure_batch: gives those of the given jobs that still match a filter the current settings
+-- of their queue.
+--
+-- Locks:  rows of dead_job in id order, and then as _lock_jobs; none in a dry run.
+-- Raises: nothing.
+-- Notes:  A job stores the keep_done that applies, so only a value other than its queue's is known
+--         to be its own. A changed expires_in counts from now at the earliest, so that no job
+--         expires at once. An expired job stays expired, because a watermark may have passed it.
+create or replace function _reconfigure_batch(filter jsonb, ids bigint[], dry_run boolean)
+returns table (job_id bigint, outcome text)
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock timestamptz;
+begin
+  if not dry_run then
+    perform _apply_job_replacement(id) from unnest(ids) id;
+    perform from dead_job d where d.id = any (ids) order by d.id for update;
+    perform _lock_jobs(ids, descendants => false);
+    ids := _still_matching(filter, ids);
+    clock := _now();
+    -- The start of an attempt is otherwise calculated from the visibility timeout.
+    perform _record_start(j.id, j.token, s.started_at)
+    from job j, _attempt_start(j) s
+    where j.id = any (ids) and j.lease_until is not null;
+
+    update job j
+    set payload = coalesce(
+        case when _is_dead_letter(j.payload) then _reconfigured_letter(j.payload) end, j.payload),
+      (settings, keep_done, expires_at) = (
+        select coalesce(q.version, j.settings),
+          case when j.keep_done is not distinct from o.keep_done and q.current then q.keep_done
+            else j.keep_done end,
+          case when j.expires_in is null and o.expires_in is distinct from q.expires_in
+            and q.current and (j.expires_at <= clock) is not true
+          then greatest(_due_before_wait(j.id, coalesce(j.resume_at, j.run_at)), clock)
+            + q.expires_in
+          else j.expires_at end
+        from queue o
+        left join lateral (select * from queue v where v.id = o.id and v.current offset 0) q on true
+        where o.version = j.settings)
+    where j.id = any (ids);
+
+    update dead_job d
+    set (settings, keep_done) = (
+      select q.version,
+        case when d.keep_done is not distinct from o.keep_done then q.keep_done else d.keep_done end
+      from queue o
+      cross join lateral (
+        select * from queue v where v.id = o.id order by v.current desc, v.version desc limit 1) q
+      where o.version = d.settings)
+    where d.id = any (ids);
+  end if;
+  return query select unnest(ids), 'reconfigured';
+end
+$$;
+
+comment on function _reconfigure_batch is 'Private: gives those of the given jobs that still match a filter the current settings of their queue.';
+
 -- _reschedule_batch: reschedules those of the given jobs that still match a filter.
 --
 -- Locks:  as _lock_jobs and reschedule; none in a dry run.
@@ -26583,7 +27043,8 @@ $comment$;
 
 -- change_jobs: applies an action to the next batch of the jobs that match a filter.
 --
--- Locks:  as _cancel_batch, _change_live_batch, _reschedule_batch or _change_dead_batch.
+-- Locks:  as _cancel_batch, _change_live_batch, _reschedule_batch, _reconfigure_batch or
+--         _change_dead_batch.
 -- Raises: as _action_filter, _filter_run_time and _change_dead_batch; 22023 for other invalid
 --         arguments.
 -- Notes:  A cursor holds the last id of its batch and the highest id at the time of the first
@@ -26630,6 +27091,11 @@ begin
   end if;
   max_id := coalesce(split_part(cursor, ':', 2)::bigint,
     greatest((select max(j.id) from job j), (select max(d.id) from dead_job d)));
+  if not filter ?| '{ids,dedup_key,external_id}'
+    and (max_id - split_part(cursor, ':', 1)::bigint <= 1) is not true
+  then
+    perform _check_bulk_caller();
+  end if;
   ids := array(
     select m.job_id
     from _matching_jobs(selection, split_part(cursor, ':', 1)::bigint, n) m
@@ -26648,6 +27114,8 @@ begin
     union all
     select * from _reschedule_batch(selection, ids, dry_run, new_run_at) where action = 'reschedule'
     union all
+    select * from _reconfigure_batch(selection, ids, dry_run) where action = 'reconfigure'
+    union all
     select * from _change_dead_batch(action, selection, ids, dry_run)
     where action in ('redrive', 'replay', 'discard')
   ) c (id, result) using (id)
@@ -26664,9 +27132,15 @@ redriven. The outcome is `skipped` if the job stopped matching before it was loc
 To continue, commit and pass `next_cursor` as `cursor`, until it is null or there is no row. Jobs
 enqueued after the first batch are not selected.
 
+`reconfigure` gives live jobs, dead jobs and the jobs in dead letters the current settings of their
+queue, and keeps their own settings. It selects only jobs that have older settings.
+
+A role with `control` but not `admin` needs a filter with `ids`, `dedup_key` or `external_id`, or a
+cursor that selects one id.
+
 Arguments:
-  action: `cancel`, `promote`, `reschedule`, `suspend`, `resume`, `redrive`, `discard`, or `replay`
-    for dead letters.
+  action: `cancel`, `promote`, `reschedule`, `suspend`, `resume`, `redrive`, `discard`,
+    `reconfigure`, or `replay` for dead letters.
   filter: A JSON object as in `find_jobs`, which must not be empty. For `reschedule`, add the key
     `new_run_at` or `new_delay`.
   cursor: The `next_cursor` of the previous batch, or null for the first. The cursor `AFTER:LAST`
@@ -27934,7 +28408,7 @@ begin
     values
       (target.id is null, 'queue dropped', 'the queue was dropped; a sweep will end the job'),
       (subject.expires_at <= clock, 'expired', 'the job has expired; a sweep will dead-letter it'),
-      (target.paused, 'paused', format('queue "%s" is paused', target.name)),
+      (_is_paused(target.id, target.paused), 'paused', format('queue "%s" is paused', target.name)),
       (subject.run_at = 'infinity' and _is_parked(subject.turn) is not true
           and subject.waits_for is null,
         'suspended', 'the job is suspended until it is resumed'),
@@ -28408,6 +28882,8 @@ as $$
       '(minute, queue_id, xact)'),
     ('queue_option_pkey', 'queue_option', 'primary',
       '(queue_id, name)'),
+    ('queue_pause_pkey', 'queue_pause', 'primary',
+      '(queue_id)'),
     ('remote_subscription_pkey', 'remote_subscription', 'primary',
       '(shard, pattern)'),
     ('remote_subscription_words', 'remote_subscription', 'plain',
@@ -28746,7 +29222,7 @@ as $$
           'schedule_option', 'subscription', 'access_grant', 'routine', 'alembic_version',
           'queue_minute', 'worker_report', 'job_id_seq', 'epoch', 'timeline', 'last_sweep',
           'sweep_cursor', 'group_sweep', 'starts_known_from', 'group_setting', 'pruned_pause',
-          'death_count', 'given_retry_limit', 'task_minute']),
+          'death_count', 'given_retry_limit', 'task_minute', 'queue_pause']),
         ('unlogged', array['import_line', 'import_id'])
     ) v (class, relations)
     union all
@@ -29319,7 +29795,8 @@ comment on function _check_import is 'Private: checks that the records of an imp
 -- _check_move: returns the ids of queues that can be moved to another shard together.
 --
 -- Locks:  as _lock_queue_table.
--- Raises: as _find_queue; JQ004 if the move would separate a queue from a dead-letter queue.
+-- Raises: as _find_queue; JQ004 if the move would separate a queue from a dead-letter queue,
+--         or if a pause has an end, which the move's own pause would replace.
 -- Notes:  pgq router move calls the private functions of this folder as the owner of the schema.
 --         Later releases must keep them, because an older package may run the move.
 create or replace function _check_move(queues text[])
@@ -29334,6 +29811,10 @@ declare
 begin
   perform _lock_queue_table();
   ids := array(select (_find_queue(u.name)).id from unnest(queues) u (name));
+  if exists (select from queue_pause p where p.queue_id = any (ids) and p.until > _now()) then
+    raise exception 'cannot move a queue during a pause that has an end'
+      using errcode = 'JQ004', hint = 'Resume the queue, or pause it without an end.';
+  end if;
   select format('queue "%s" has used the dead-letter queue "%s"', q.name, d.name) into split
   from queue q
   join queue d on d.id = q.dead_letter_queue_id and d.current
@@ -29414,7 +29895,7 @@ begin
       q := jsonb_populate_record(q, given);
       perform _check_queue_name(given ->> 'queue');
       perform _check_queue_options(given -> 'options');
-      perform (given ->> 'retry_limit_given')::boolean;
+      perform (given ->> 'retry_limit_given')::boolean, (given ->> 'paused_until')::timestamptz;
       -- The id belongs to the source. Here it may name a queue with other groups.
       q.id := null;
       perform _apply_queue_settings(q, q, null, '{}');
@@ -29696,6 +30177,9 @@ begin
     select coalesce(jsonb_object_agg(o.name, o.value), '{}')
     from queue_option o
     where o.queue_id = q.id and q.current),
+    'paused', _is_paused(q.id, q.paused),
+    'paused_until', case when q.current and _is_paused(q.id, q.paused)
+      then nullif(_pause_end(q.id), 'infinity') end,
     'retry_limit_given', nullif(_has_given_retry_limit(q.version), false)))::text
   from unnest(described) n (id), lateral (select * from queue v where v.id = n.id offset 0) q
   order by q.version;
@@ -30226,7 +30710,8 @@ begin
   perform _lock_queue_table();
   for source in
     select distinct on (r.id) l.line, r.id, r.policy, q.id as target_id, q.policy as target_policy,
-      r.current, l.fields -> 'options' as options
+      r.current, l.fields -> 'options' as options,
+      (l.fields ->> 'paused_until')::timestamptz as until
     from import_line l
     cross join jsonb_populate_record(null::queue, l.fields) r
     left join lateral (
@@ -30246,6 +30731,8 @@ begin
       'queue');
     if source.current and source.target_id is null then
       perform _set_queue_options(_imported_id(source.id, 'queue'), source.options, '{}');
+      insert into queue_pause
+      select _imported_id(source.id, 'queue'), source.until where source.until < 'infinity';
     end if;
   end loop;
 
@@ -30530,7 +31017,7 @@ begin
   if not found then
     raise exception 'unknown record type "%"', left(type, 200) using errcode = '22023';
   elsif type = 'queue' then
-    known := known || '{retry_limit_given}'::text[];  -- a row of given_retry_limit
+    known := known || '{retry_limit_given,paused_until}'::text[];  -- rows of other tables
   elsif type = 'step' then
     known := known || '{signals,sleep,abandoned}'::text[];  -- the columns of job_wait
   end if;
@@ -31973,7 +32460,8 @@ comment on function _sweep_queue is 'Private: sweeps a queue''s lanes, dead jobs
 -- _sweep_whole_queue: runs the steps that sweep and sweep_queue share for one queue, and returns
 -- the counts of _sweep_queue.
 --
--- Locks:  as _remove_drained_lanes, _advance_watermarks and _sweep_queue.
+-- Locks:  as _remove_drained_lanes, _advance_watermarks and _sweep_queue; tries table queue if the
+--         queue's pause has reached its end.
 -- Raises: nothing.
 create or replace function _sweep_whole_queue(
   queue_id bigint,
@@ -31987,8 +32475,22 @@ create or replace function _sweep_whole_queue(
 language plpgsql
 volatile
 set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
 as $$
 begin
+  if _pause_end(queue_id) <= _now() then
+    if _try_lock_queue_table() then
+      with ended as (
+        delete from queue_pause p
+        where p.queue_id = _sweep_whole_queue.queue_id and p.until <= _now()
+        returning p.queue_id
+      )
+      update queue q set paused = false where q.id = (select e.queue_id from ended e) and q.current;
+    end if;
+  end if;
   perform _restore_queue_lanes(queue_id);
   perform _spend_budget('lanes', _remove_drained_lanes(queue_id, (_budget_left('lanes')).n));
   perform _advance_watermarks(queue_id);
@@ -32934,7 +33436,7 @@ begin
 
   return query
   with late as materialized (
-    select q.id, q.name, q.paused, due.*
+    select q.id, q.name, _is_paused(q.id, q.paused) as paused, due.*
     from queue q
     cross join lateral (
       select min(x.lease_until) as lease_until, sum(x.ready)::bigint as ready,
@@ -33034,7 +33536,8 @@ begin
     group by 1
   ) f
   cross join lateral (
-    select v.name from queue v where v.id = f.queue_id and v.current and not v.paused offset 0) q
+    select v.name from queue v
+    where v.id = f.queue_id and v.current and not _is_paused(v.id, v.paused) offset 0) q
   cross join lateral (
     select coalesce(sum(m.completed), 0) as completed, sum(m.retried) as retried
     from generate_series(0, 14) ago
@@ -33282,7 +33785,7 @@ begin
     cross join lateral (
       select interval '1 minute' + case when q.rate_limit is null then '0' else q.rate_interval end
     ) p (grace)
-    where q.current and not q.paused and b.waited > p.grace
+    where q.current and not _is_paused(q.id, q.paused) and b.waited > p.grace
   )
   (select 'warning', 'no live worker', format('queue "%s"', d.name),
     format('a job has been ready for %s', date_trunc('second', d.waited)),
@@ -34927,7 +35430,7 @@ tick, or until a job is due and `rate_limit` and `max_running` allow it to start
 special cases:
 
 * 50 if that time has passed.
-* `max_ms` if the queue is empty or paused, or all its jobs are blocked.
+* `max_ms` if the queue is empty or paused without an end, or all its jobs are blocked.
 * 1 if this session's claim stopped at a limit on its work, so that the next claim reaches further.
 
 Arguments:
@@ -34966,6 +35469,9 @@ declare
   target constant queue := _find_queue(queue);
   clock constant timestamptz := _now();
 begin
+  if target.paused then
+    return nullif(_pause_end(target.id), 'infinity');
+  end if;
   return least(_next_due(target), (
     select min(first_job.run_at)
     from lane l
@@ -34985,7 +35491,6 @@ begin
       limit 1
     ) first_job
     where l.id between _first_lane(target.id) and _last_lane(target.id)
-      and not target.paused
       and case when first_job.run_at < clock + interval '50 years' then true
         else not exists (
           select from _open_waits(first_job.id) w
@@ -34997,7 +35502,9 @@ $$;
 comment on function next_run_at is $comment$
 Returns when a queue's next unclaimed job or schedule tick is due.
 
-The time is in the past if a job is ready. It is null if nothing is pending or the queue is paused.
+The time is in the past if a job is ready. It is null if nothing is pending. For a paused queue, it
+is the end of the pause, or null if that has none.
+
 A job that waits for a signal without a deadline does not count, nor do jobs of its priority that
 are scheduled more than 100 years after its wait began.
 
@@ -35071,7 +35578,8 @@ begin
        ) oldest
        where l.id between _first_lane(q.id) and _last_lane(q.id)),
       (select s.due_at from schedule s
-       where s.queue = q.name and s.due_at < 'infinity' and not q.paused
+       where s.queue = q.name and s.due_at < 'infinity'
+         and (not q.paused or _pause_end(q.id) < 'infinity')
        order by s.due_at limit 1),
       (select d.dead_at + least(q.keep_dead, '2000 years') from dead_job d
        where d.queue_id = q.id and not d.blocks
@@ -35953,7 +36461,8 @@ declare
   run_time interval;
   taken integer;
 begin
-  select q.id, q.version, q.visibility_timeout, q.max_attempts, q.paused,
+  select q.id, q.version, q.visibility_timeout, q.max_attempts,
+    q.paused and _pause_end(q.id) > clock as paused,
     coalesce(q.max_running, q.rate_limit) is not null as limited,
     exists (
       select from lane l

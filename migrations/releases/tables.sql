@@ -621,6 +621,11 @@ create table queue_option (
   primary key (queue_id, name)
 );
 
+create table queue_pause (
+  queue_id bigint primary key,
+  until timestamptz not null
+);
+
 create table given_retry_limit (
   version bigint primary key
 );
@@ -742,7 +747,8 @@ create sequence sweep_cursor minvalue -9223372036854775807 start 0;
 
 create table access_grant (
   role text not null,
-  capability text not null check (capability in ('producer', 'worker', 'observer', 'admin')),
+  capability text not null check (
+    capability in ('producer', 'worker', 'observer', 'control', 'admin')),
   role_oid oid,
   table_oid oid,
   prior_grants text[] not null default '{}',

@@ -23,6 +23,9 @@ class JobFilter(TypedDict, total=False):
 
     With release 0004, `state` also accepts the substates of `count_substates`. If it includes
     "retrying", `error_pattern` also selects the jobs that `count_retrying_by_error` counts.
+
+    `dedup_key` requires release 0005. It selects the live job that holds the key, and the dead,
+    done and cancelled jobs that had it.
     """
 
     queue: str
@@ -30,6 +33,7 @@ class JobFilter(TypedDict, total=False):
     ids: list[int]
     parent_id: int
     external_id: str | UUID
+    dedup_key: str
     task: str
     payload_has: object
     headers_has: object

@@ -6,12 +6,20 @@ from typing import Literal, TypeAlias
 
 # Arguments.
 Backoff: TypeAlias = Literal["fixed", "linear", "exponential"]
-Capability: TypeAlias = Literal["producer", "worker", "observer", "admin"]
+Capability: TypeAlias = Literal["producer", "worker", "observer", "control", "admin"]
 DeadGroup: TypeAlias = Literal["skip", "block"]
 DedupMode: TypeAlias = Literal["ignore", "replace", "debounce"]
 GroupOrder: TypeAlias = Literal["fifo", "round_robin"]
 JobAction: TypeAlias = Literal[
-    "cancel", "promote", "reschedule", "suspend", "resume", "redrive", "replay", "discard"
+    "cancel",
+    "promote",
+    "reschedule",
+    "suspend",
+    "resume",
+    "redrive",
+    "replay",
+    "discard",
+    "reconfigure",
 ]
 Misfire: TypeAlias = Literal["skip", "one", "all"]
 Overlap: TypeAlias = Literal["allow", "skip"]

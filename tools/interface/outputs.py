@@ -67,6 +67,7 @@ suspend READY
 suspend --queue new
 resume-jobs READY
 resume-jobs --queue new
+reconfigure --queue new
 promote READY
 promote --queue new
 reschedule READY --delay 0

@@ -2,7 +2,8 @@
 
 do $$
 begin
-  perform _lock_for_migration('{{job, comment}, {access_grant, share row exclusive},
+  perform _lock_for_migration('{{queues, view}, {job, comment}, {access_grant, access exclusive},
+    {queue_pause, share row exclusive},
     {failure_hook, share row exclusive}, {step_failure, share row exclusive}}');
 end $$;
 
@@ -19,6 +20,15 @@ begin
   if exists (select from schedule_option o where o.options ? 'on_failure') then
     raise exception 'cannot downgrade while a schedule has the option on_failure'
       using errcode = 'JQ004', hint = 'Remove the option or the schedule.';
+  end if;
+  if exists (select from _role_capabilities() r where r.capability = 'control') then
+    raise exception 'cannot downgrade while a role has the capability control'
+      using errcode = 'JQ004', hint = 'Remove it with revoke_access.';
+  end if;
+  if exists (select from queue_pause) then
+    raise exception 'cannot downgrade while the pause of a queue has an end'
+      using errcode = 'JQ004',
+        hint = 'Call resume_queue or pause_queue. If the pause is over, call sweep.';
   end if;
   -- Without such jobs, the downgrade needs no lock on the tables of dead and done jobs.
   if not exists (select from failure_hook) and not exists (select from step_failure) then
@@ -40,8 +50,12 @@ begin
   end if;
 end $$;
 
+delete from access_grant where capability = 'control';
+alter table access_grant drop constraint access_grant_capability_check,
+  add check (capability in ('producer', 'worker', 'observer', 'admin'));
+
 delete from failure_hook where true;
 delete from step_failure where true;
 
 -- At the next downgrade.
-drop table if exists failure_hook, step_failure;
+drop table if exists failure_hook, step_failure, queue_pause;

@@ -2,8 +2,12 @@
 
 do $$
 begin
-  perform _lock_for_migration('{{job, comment}, {access_grant, share row exclusive}}');
+  perform _lock_for_migration('{{queues, view}, {job, comment},
+    {access_grant, access exclusive}}');
 end $$;
+
+alter table access_grant drop constraint access_grant_capability_check,
+  add check (capability in ('producer', 'worker', 'observer', 'control', 'admin'));
 
 -- A downgrade keeps the new tables for running calls, so they may exist.
 create table if not exists failure_hook (
@@ -33,6 +37,12 @@ create table if not exists step_failure (
 create index if not exists step_failure_sweep on step_failure (sweep_at);
 delete from step_failure where true;
 
+create table if not exists queue_pause (
+  queue_id bigint primary key,
+  until timestamptz not null
+);
+delete from queue_pause where true;
+
 -- A role that could dump the schema before the upgrade can dump it afterwards.
 do $$
 declare
@@ -40,7 +50,7 @@ declare
 begin
   for statement in
     select format(
-      'grant select on failure_hook, step_failure to %s',
+      'grant select on failure_hook, step_failure, queue_pause to %s',
       case x.grantee when 0 then 'public' else x.grantee::regrole::text end)
     from pg_class c
     cross join lateral aclexplode(c.relacl) x

@@ -11,4 +11,5 @@ ACTION_OUTCOMES: dict[JobAction, str] = {
     "redrive": "redriven",
     "replay": "replayed",
     "discard": "discarded",
+    "reconfigure": "reconfigured",
 }

@@ -198,6 +198,8 @@ FUNCTIONS = {
     "pause_group": Function("0003", "queue", {"queue": "text", "group_key": "text",
         "until": "timestamptz", "duration": "interval"}, ("queue", "group_key"), ()),
     "pause_queue": Function("0001", "queue", {"queue": "text"}, ("queue",), ()),
+    "pause_queue_until": Function("0005", "queue", {"queue": "text", "until": "timestamptz",
+        "duration": "interval"}, ("queue",), ()),
     "pause_schedule": Function("0001", "custom", {"name": "text"}, ("name",), ()),
     "poll_queues": Function("0002", "worker", {"queues": "text[]"}, ("queues",), ("ordinal",
         "queue", "due_in")),

@@ -36,6 +36,7 @@ COMMANDS = {
         ("Jobs", "enqueue", "enqueue"),
         ("Jobs", "signals", "signal"),
         ("Jobs", "control", "cancel promote reschedule suspend resume-jobs release-key"),
+        ("Jobs", "control", "reconfigure"),
         ("Dead and done jobs", "listing", "dead"),
         ("Dead and done jobs", "dead", "redrive reopen discard"),
         ("Dead and done jobs", "control", "dead-letter restore discard-done"),

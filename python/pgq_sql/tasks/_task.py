@@ -165,11 +165,11 @@ class TaskJob(Generic[T]):
             return found.state if found else _moved_state(await client.get_result(self.job_id))
 
     def cancel(self, cascade: bool = False, *, conn: Joinable | None = None) -> Cancelled:
-        """Cancel the job, as `Client.cancel` does. This requires the admin capability.
+        """Cancel the job, as `Client.cancel` does. This requires the control or admin capability.
 
         The call runs in the transaction of `conn`, or else of the tasks' default connection.
         """
-        with requires("admin"):
+        with requires("control"):
             return self._clients.joined(self._clients.sync).cancel(self.job_id, cascade, conn=conn)
 
     async def async_cancel(
@@ -177,7 +177,7 @@ class TaskJob(Generic[T]):
     ) -> Cancelled:
         """The asyncio version of `cancel`."""
         client = self._clients.joined(self._clients.async_)
-        with requires("admin"):
+        with requires("control"):
             return await client.cancel(self.job_id, cascade, conn=conn)
 
     def signal(self, name: str, value: object = None, *, conn: Joinable | None = None) -> Signalled:

@@ -23,6 +23,13 @@ ACTIONS = [
         "resume_queue",
         partial(_settings.set_queue_paused, paused=False),
     ),
+    Action(
+        "pause queue until",
+        "/queue/pause-until",
+        "pause_queue_until",
+        _settings.pause,
+        _settings.ask_pause,
+    ),
     Action("change limits", "/queue/limits", "alter_queue", _settings.limits, _settings.ask_limits),
     Action(
         "pause group", "/group/pause", "pause_group", _group_actions.pause, _group_actions.ask_pause

@@ -13,7 +13,7 @@ begin
   if role is null or capability is null then
     raise exception 'role and capability must not be null' using errcode = '22023';
   end if;
-  perform _check_choice('capability', capability, '{producer,worker,observer,admin}');
+  perform _check_choice('capability', capability, '{producer,worker,observer,control,admin}');
   if not exists (select from pg_roles r where r.rolname = role) then
     raise exception 'no such role'
       using errcode = '22023',

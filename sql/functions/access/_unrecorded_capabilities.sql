@@ -24,13 +24,15 @@ as $$
     from granted g
     cross join _capability_privileges() p
     -- An upgrade can start at any release, and no role has the objects of later ones yet. Only the
-    -- objects of the first release are therefore required.
+    -- objects of the capability's first release are therefore required.
     where p.capability <> 'owner'
-      and p.name not in (select i.name from _interface() i where i.release <> '0001')
+      and p.name not in (
+        select i.name from _interface() i
+        where i.release > case p.capability when 'control' then '0005' else '0001' end)
     group by g.grantee, p.capability
     having bool_and(p.privilege || p.object = any (g.privileges))
   )
   select h.grantee, h.capability
   from held h
-  where h.capability <> 'observer' or (h.grantee, 'admin') not in (table held)
+  where h.capability not in ('observer', 'control') or (h.grantee, 'admin') not in (table held)
 $$;

@@ -44,7 +44,8 @@ After you rename a role, grant again: a dump without privileges identifies roles
 
 Arguments:
   role: An existing role other than the owner. The name is case-sensitive.
-  capability: `producer` (enqueue), `worker` (claim, settle, sweep), `observer` (inspect) or `admin`
+  capability: `producer` (enqueue), `worker` (claim, settle, sweep), `observer` (inspect),
+    `control` (change single jobs; pause and resume groups and queues) or `admin`
     (manage queues, jobs and dead letters; sweep; inspect).
 
 Errors: 22023; 25001 above READ COMMITTED.

@@ -37,7 +37,7 @@ The role also loses a direct grant of the capability's views, unless it can read
 
 Arguments:
   role: An existing role other than the owner. The name is case-sensitive.
-  capability: `producer`, `worker`, `observer` or `admin`.
+  capability: `producer`, `worker`, `observer`, `control` or `admin`.
 
 Errors: 22023; 25001 above READ COMMITTED.
 

@@ -21,6 +21,7 @@ declare
     "ids": ["array"],
     "parent_id": ["number"],
     "external_id": ["string"],
+    "dedup_key": ["string"],
     "task": ["string"],
     "group_key": ["string"],
     "worker": ["string"],
@@ -44,7 +45,7 @@ begin
     elsif not types -> key ? jsonb_typeof(value) then
       raise exception 'filter key % must not be a JSON %', key, jsonb_typeof(value)
         using errcode = '22023', hint = format('Valid types are: %s.', types -> key);
-    elsif key in ('error_has', 'state', 'task') and value in ('""', '[]') then
+    elsif key in ('dedup_key', 'error_has', 'state', 'task') and value in ('""', '[]') then
       raise exception 'filter key % must not be empty', key using errcode = '22023';
     elsif key = 'ids' and jsonb_array_length(value) > 1000 then
       raise exception 'filter key ids must not have more than 1000 elements'

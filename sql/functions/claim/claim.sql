@@ -33,7 +33,8 @@ declare
   run_time interval;
   taken integer;
 begin
-  select q.id, q.version, q.visibility_timeout, q.max_attempts, q.paused,
+  select q.id, q.version, q.visibility_timeout, q.max_attempts,
+    q.paused and _pause_end(q.id) > clock as paused,
     coalesce(q.max_running, q.rate_limit) is not null as limited,
     exists (
       select from lane l

@@ -1,5 +1,5 @@
 -- _action_filter: validates an action and its filter. Returns the filter, restricted to the states
--- that the action applies to, and for a replay to dead letters.
+-- that the action applies to, for replay to dead letters, and for reconfigure to outdated jobs.
 --
 -- Locks:  none.
 -- Raises: as _check_job_filter; 22023 for an unknown action, an empty filter or another state.
@@ -16,6 +16,7 @@ declare
     "reschedule": ["ready", "scheduled", "waiting", "suspended"],
     "suspend": ["ready", "scheduled", "waiting"],
     "resume": ["suspended"],
+    "reconfigure": ["ready", "scheduled", "waiting", "suspended", "running", "dead"],
     "redrive": ["dead"],
     "replay": ["ready"],
     "discard": ["dead"]
@@ -43,6 +44,9 @@ begin
         ) k (name, value)
         where k.value is not null)
       || coalesce(filter -> 'payload_has', '{}'));
+  end if;
+  if action = 'reconfigure' then
+    filter := filter || '{"outdated": true}';
   end if;
   if action = 'promote' and filter -> 'state' ? 'retrying' then
     filter := filter || '{"also_state": "scheduled"}';

@@ -1,6 +1,7 @@
 -- change_jobs: applies an action to the next batch of the jobs that match a filter.
 --
--- Locks:  as _cancel_batch, _change_live_batch, _reschedule_batch or _change_dead_batch.
+-- Locks:  as _cancel_batch, _change_live_batch, _reschedule_batch, _reconfigure_batch or
+--         _change_dead_batch.
 -- Raises: as _action_filter, _filter_run_time and _change_dead_batch; 22023 for other invalid
 --         arguments.
 -- Notes:  A cursor holds the last id of its batch and the highest id at the time of the first
@@ -47,6 +48,11 @@ begin
   end if;
   max_id := coalesce(split_part(cursor, ':', 2)::bigint,
     greatest((select max(j.id) from job j), (select max(d.id) from dead_job d)));
+  if not filter ?| '{ids,dedup_key,external_id}'
+    and (max_id - split_part(cursor, ':', 1)::bigint <= 1) is not true
+  then
+    perform _check_bulk_caller();
+  end if;
   ids := array(
     select m.job_id
     from _matching_jobs(selection, split_part(cursor, ':', 1)::bigint, n) m
@@ -65,6 +71,8 @@ begin
     union all
     select * from _reschedule_batch(selection, ids, dry_run, new_run_at) where action = 'reschedule'
     union all
+    select * from _reconfigure_batch(selection, ids, dry_run) where action = 'reconfigure'
+    union all
     select * from _change_dead_batch(action, selection, ids, dry_run)
     where action in ('redrive', 'replay', 'discard')
   ) c (id, result) using (id)
@@ -81,9 +89,15 @@ redriven. The outcome is `skipped` if the job stopped matching before it was loc
 To continue, commit and pass `next_cursor` as `cursor`, until it is null or there is no row. Jobs
 enqueued after the first batch are not selected.
 
+`reconfigure` gives live jobs, dead jobs and the jobs in dead letters the current settings of their
+queue, and keeps their own settings. It selects only jobs that have older settings.
+
+A role with `control` but not `admin` needs a filter with `ids`, `dedup_key` or `external_id`, or a
+cursor that selects one id.
+
 Arguments:
-  action: `cancel`, `promote`, `reschedule`, `suspend`, `resume`, `redrive`, `discard`, or `replay`
-    for dead letters.
+  action: `cancel`, `promote`, `reschedule`, `suspend`, `resume`, `redrive`, `discard`,
+    `reconfigure`, or `replay` for dead letters.
   filter: A JSON object as in `find_jobs`, which must not be empty. For `reschedule`, add the key
     `new_run_at` or `new_delay`.
   cursor: The `next_cursor` of the previous batch, or null for the first. The cursor `AFTER:LAST`

@@ -5,7 +5,8 @@
 -- Raises: JQ001 if the job's queue was dropped; JQ007 if the payload exceeds its current
 --         max_payload; 22023 for invalid values. DETAIL names the dead letter.
 -- Notes:  Any producer can enqueue a job that looks like a dead letter, so all values are checked.
---         The job gets the queue's current version, and its own values where that version differs.
+--         The job gets a version that has its inherited settings, so that they do not become its
+--         own. Otherwise it gets the current version, and its own values where that differs.
 --         A dead letter from before release 0004 has no restore_data, and gets the current values.
 create or replace function _read_dead_letter(letter_id bigint)
 returns dead_job
@@ -21,6 +22,8 @@ declare
   letter constant jsonb := (select j.payload from job j where j.id = letter_id);
   origin queue;
   saved record;
+  had record;
+  matching queue;
   dead dead_job;
   detail text;
   hint text;
@@ -45,7 +48,20 @@ begin
     saved.retry_factor, saved.retry_delay, saved.retry_max_delay, saved.retry_jitter);
   perform _check_choice('on_dead', saved.on_dead, '{run,cancel,hold}');
 
-  if letter ? 'restore_data' and saved.expires_in is null and origin.expires_in is not null then
+  if letter ? 'restore_data' then
+    had := _letter_settings(letter, origin);
+    select v.* into matching
+    from (
+      select * from queue q where q.id = origin.id order by q.current desc, q.version desc offset 0
+    ) v
+    where _job_settings(v, had.own) = had.applied
+    limit 1;
+  end if;
+  if matching.id is not null then
+    -- An own value is stored even if it equals the queue's.
+    origin := jsonb_populate_record(matching, (
+      select coalesce(jsonb_object_agg(k, null), '{}') from jsonb_object_keys(had.own) k));
+  elsif letter ? 'restore_data' and saved.expires_in is null and origin.expires_in is not null then
     -- A job has no value of its own for "never", so it needs a version without an expiry.
     select q.* into origin
     from (select * from queue v where v.id = origin.id offset 0) q
@@ -70,7 +86,7 @@ begin
   dead.keep_done := case when letter ? 'restore_data'
     then nullif(_duration_option(letter -> 'restore_data', 'keep_done', forever => true), '0')
     else origin.keep_done end;
-  dead.expires_in := _fixed_interval(saved.expires_in);
+  dead.expires_in := nullif(_fixed_interval(saved.expires_in), origin.expires_in);
   dead.max_attempts := nullif(saved.max_attempts, origin.max_attempts);
   dead.visibility_timeout :=
     nullif(_fixed_interval(saved.visibility_timeout), origin.visibility_timeout);

@@ -22,6 +22,7 @@ declare
   items loose_end[];
 begin
   perform _check_caller('discard_dead');
+  perform _check_bulk_caller() where dead_ids is null;
   with removed as (
     delete from dead_job d where d.id = any (ids) returning d.queue_id, d.group_key, d.blocks
   )
@@ -39,6 +40,8 @@ comment on function discard_dead is $comment$
 Permanently deletes dead jobs.
 
 Pass exactly one of `dead_ids` and `queue`. The call is atomic. Returns the number deleted.
+
+A role with `control` but not `admin` must pass `dead_ids`.
 
 Arguments:
   dead_ids: The jobs to delete. Each must be dead.

@@ -26,6 +26,7 @@ declare
   ids bigint[];
 begin
   perform _check_caller('redrive');
+  perform _check_bulk_caller() where dead_ids is null;
   if dry_run is null then
     raise exception 'dry_run must not be null' using errcode = '22023';
   end if;
@@ -56,6 +57,8 @@ from dead-letter queues. A job that died with its parent before its run time kee
 The call is atomic.
 
 Returns one row per job: `ordinal` (from 1), `job_id` and the outcome `redriven`.
+
+A role with `control` but not `admin` must pass `dead_ids`.
 
 Arguments:
   dead_ids: The jobs to redrive. Each must be dead.

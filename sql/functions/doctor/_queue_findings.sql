@@ -46,7 +46,7 @@ begin
 
   return query
   with late as materialized (
-    select q.id, q.name, q.paused, due.*
+    select q.id, q.name, _is_paused(q.id, q.paused) as paused, due.*
     from queue q
     cross join lateral (
       select min(x.lease_until) as lease_until, sum(x.ready)::bigint as ready,

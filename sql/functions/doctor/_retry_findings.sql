@@ -40,7 +40,8 @@ begin
     group by 1
   ) f
   cross join lateral (
-    select v.name from queue v where v.id = f.queue_id and v.current and not v.paused offset 0) q
+    select v.name from queue v
+    where v.id = f.queue_id and v.current and not _is_paused(v.id, v.paused) offset 0) q
   cross join lateral (
     select coalesce(sum(m.completed), 0) as completed, sum(m.retried) as retried
     from generate_series(0, 14) ago

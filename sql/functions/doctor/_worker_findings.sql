@@ -42,7 +42,7 @@ begin
     cross join lateral (
       select interval '1 minute' + case when q.rate_limit is null then '0' else q.rate_interval end
     ) p (grace)
-    where q.current and not q.paused and b.waited > p.grace
+    where q.current and not _is_paused(q.id, q.paused) and b.waited > p.grace
   )
   (select 'warning', 'no live worker', format('queue "%s"', d.name),
     format('a job has been ready for %s', date_trunc('second', d.waited)),

@@ -55,7 +55,7 @@ begin
     values
       (target.id is null, 'queue dropped', 'the queue was dropped; a sweep will end the job'),
       (subject.expires_at <= clock, 'expired', 'the job has expired; a sweep will dead-letter it'),
-      (target.paused, 'paused', format('queue "%s" is paused', target.name)),
+      (_is_paused(target.id, target.paused), 'paused', format('queue "%s" is paused', target.name)),
       (subject.run_at = 'infinity' and _is_parked(subject.turn) is not true
           and subject.waits_for is null,
         'suspended', 'the job is suspended until it is resumed'),

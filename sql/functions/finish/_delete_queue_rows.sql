@@ -35,6 +35,8 @@ begin
     limit n for update skip locked));
   delete from queue_option d where d.ctid = any (array(
     select x.ctid from queue_option x where x.queue_id = queue_id limit n for update skip locked));
+  delete from queue_pause d where d.ctid = any (array(
+    select x.ctid from queue_pause x where x.queue_id = queue_id for update skip locked));
   delete from custom_lease d where d.ctid = any (array(
     select x.ctid from custom_lease x where x.queue_id = queue_id limit n for update skip locked));
   delete from throttle d where d.ctid = any (array(

@@ -5,6 +5,7 @@
 --         building a value needs more stack than parsing it.
 -- Notes:  restore_data has the settings that applied to the job, including those of its queue,
 --         because an import changes the ids of queue versions. _read_dead_letter reads them.
+--         `own` names those that the job has set itself; for keep_done, `options` shows that.
 create or replace function _letter_payload(j job, reason text, error text, dead_at timestamptz)
 returns jsonb
 language plpgsql
@@ -39,6 +40,15 @@ begin
       'token', j.token,
       'redrives', j.redrives,
       'on_dead', j.on_dead,
+      'own', array_remove(array[
+        case when j.expires_in is not null then 'expires_in' end,
+        case when j.max_attempts is not null then 'max_attempts' end,
+        case when j.visibility_timeout is not null then 'visibility_timeout' end,
+        case when j.retry_backoff is not null then 'retry_backoff' end,
+        case when j.retry_factor is not null then 'retry_factor' end,
+        case when j.retry_delay is not null then 'retry_delay' end,
+        case when j.retry_max_delay is not null then 'retry_max_delay' end,
+        case when j.retry_jitter is not null then 'retry_jitter' end], null),
       'keep_done', j.keep_done,
       'expires_in', coalesce(j.expires_in, origin.expires_in),
       'max_attempts', coalesce(j.max_attempts, origin.max_attempts),

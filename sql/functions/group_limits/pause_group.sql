@@ -22,16 +22,7 @@ declare
   clock constant timestamptz := _now();
 begin
   perform _require_group_key(pause_group.group_key);
-  perform _check_duration('duration', duration);
-  if until is not null and duration is not null then
-    raise exception 'until and duration cannot both be given' using errcode = '22023';
-  elsif until <> 'infinity' and not _is_valid_run_at(until, clock) then
-    raise exception 'until is out of range'
-      using errcode = '22023',
-        detail = format('until = %s', until),
-        hint = 'It must be infinity, or a finite time at most 9007199254740 ms from now.';
-  end if;
-  until := coalesce(until, clock + _fixed_interval(duration), 'infinity');
+  until := _checked_pause_end(until, duration, clock);
   insert into group_setting as s (queue_id, group_key, paused_until)
   select target.id, pause_group.group_key, until
   where until > clock

@@ -41,7 +41,7 @@ tick, or until a job is due and `rate_limit` and `max_running` allow it to start
 special cases:
 
 * 50 if that time has passed.
-* `max_ms` if the queue is empty or paused, or all its jobs are blocked.
+* `max_ms` if the queue is empty or paused without an end, or all its jobs are blocked.
 * 1 if this session's claim stopped at a limit on its work, so that the next claim reaches further.
 
 Arguments:

@@ -20,6 +20,9 @@ declare
   target constant queue := _find_queue(queue);
   clock constant timestamptz := _now();
 begin
+  if target.paused then
+    return nullif(_pause_end(target.id), 'infinity');
+  end if;
   return least(_next_due(target), (
     select min(first_job.run_at)
     from lane l
@@ -39,7 +42,6 @@ begin
       limit 1
     ) first_job
     where l.id between _first_lane(target.id) and _last_lane(target.id)
-      and not target.paused
       and case when first_job.run_at < clock + interval '50 years' then true
         else not exists (
           select from _open_waits(first_job.id) w
@@ -51,7 +53,9 @@ $$;
 comment on function next_run_at is $comment$
 Returns when a queue's next unclaimed job or schedule tick is due.
 
-The time is in the past if a job is ready. It is null if nothing is pending or the queue is paused.
+The time is in the past if a job is ready. It is null if nothing is pending. For a paused queue, it
+is the end of the pause, or null if that has none.
+
 A job that waits for a signal without a deadline does not count, nor do jobs of its priority that
 are scheduled more than 100 years after its wait began.
 

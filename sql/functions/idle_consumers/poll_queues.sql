@@ -59,7 +59,8 @@ begin
        ) oldest
        where l.id between _first_lane(q.id) and _last_lane(q.id)),
       (select s.due_at from schedule s
-       where s.queue = q.name and s.due_at < 'infinity' and not q.paused
+       where s.queue = q.name and s.due_at < 'infinity'
+         and (not q.paused or _pause_end(q.id) < 'infinity')
        order by s.due_at limit 1),
       (select d.dead_at + least(q.keep_dead, '2000 years') from dead_job d
        where d.queue_id = q.id and not d.blocks

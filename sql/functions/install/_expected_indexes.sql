@@ -135,6 +135,8 @@ as $$
       '(minute, queue_id, xact)'),
     ('queue_option_pkey', 'queue_option', 'primary',
       '(queue_id, name)'),
+    ('queue_pause_pkey', 'queue_pause', 'primary',
+      '(queue_id)'),
     ('remote_subscription_pkey', 'remote_subscription', 'primary',
       '(shard, pattern)'),
     ('remote_subscription_words', 'remote_subscription', 'plain',

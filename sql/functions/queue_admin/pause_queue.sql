@@ -2,7 +2,6 @@
 --
 -- Locks:  as _lock_queue_table.
 -- Raises: JQ001 no such queue; 22023 for null.
--- Notes:  The pause survives restarts. A claim statement that began earlier may still return jobs.
 create or replace function pause_queue(queue text)
 returns boolean
 language plpgsql
@@ -10,21 +9,17 @@ volatile
 security definer
 set search_path from current
 as $$
-declare
-  target queue;
 begin
   perform _check_caller('pause_queue');
-  perform _lock_queue_table();
-  target := _find_queue(queue);
-  update queue q set paused = true where q.version = target.version and not q.paused;
-  return found;
+  return pause_queue_until(queue);
 end
 $$;
 
 comment on function pause_queue is $comment$
 Pauses a queue, so that claims return no jobs until `resume_queue`.
 
-Running jobs and `enqueue` are not affected. Returns false if the queue was already paused.
+Running jobs and `enqueue` are not affected. Returns false if the queue was already paused
+without an end. For a pause that ends by itself, call `pause_queue_until`.
 
 Arguments:
   queue: The name of the queue.

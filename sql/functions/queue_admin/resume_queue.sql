@@ -8,6 +8,10 @@ language plpgsql
 volatile
 security definer
 set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
 as $$
 declare
   target queue;
@@ -16,7 +20,8 @@ begin
   perform _lock_queue_table();
   target := _find_queue(queue);
   update queue q set paused = false where q.version = target.version and q.paused;
-  if not found then
+  delete from queue_pause p where p.queue_id = target.id;
+  if not target.paused then
     return false;
   end if;
   perform _notify_if_idle(target.id);

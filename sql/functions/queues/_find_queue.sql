@@ -4,6 +4,7 @@
 -- Raises: 22023 if the name is null; JQ001 if the queue does not exist.
 -- Notes:  The collation is explicit because an argument carries that of the caller's column.
 --         enqueue and claim read the queue in their own statements and call this for the error.
+--         `paused` is false if the pause has reached its end.
 create or replace function _find_queue(queue text)
 returns queue
 language plpgsql
@@ -14,7 +15,10 @@ declare
   found_queue queue;
 begin
   select * into found_queue from queue q where q.name = _find_queue.queue collate "C" and q.current;
-  if found then
+  if not found_queue.paused then
+    return found_queue;
+  elsif found then
+    found_queue.paused := _is_paused(found_queue.id, true);
     return found_queue;
   end if;
   if queue is null then

@@ -52,6 +52,18 @@ begin
     end loop;
     return;
   end if;
+  if filter ? 'dedup_key' and 'job' = any (sources) then
+    for job_id, job_state in
+      select s.job_id, s.job_state
+      from _scan_jobs(filter,
+        _key_holders(filter ->> 'dedup_key', _queue_ids(filter ->> 'queue')), sources => '{job}') s
+      where s.matches and direction * s.job_id > direction * last_id
+    loop
+      ahead := ahead || job_id;
+      return next;
+    end loop;
+    sources := array_remove(sources, 'job');
+  end if;
   while n is null
     or wanted > (select count(*) from unnest(ahead) i where direction * i <= direction * last_id)
   loop

@@ -7,7 +7,8 @@
 --         order. A null n sets no limit. `sources` overrides _filter_sources.
 --         The direction in which jobs follow `after` is that of _filter_direction.
 --         Jobs that do not match are returned too, so that the caller knows how far the scan got.
---         The private key `also_state` is a second condition like `state`.
+--         The private key `also_state` is a second condition like `state`. `outdated` selects
+--         the jobs that _reconfigure_batch would change.
 --         A name has several queue ids if the queue was dropped and created again.
 --         The branches of `stored` have no WHERE clause, which would keep the planner from merging
 --         their primary keys. It resolves the conditions on `source` separately for each table.
@@ -43,6 +44,11 @@ declare
   error_has constant text := filter ->> 'error_has';
   only_ids constant bigint[] := _jobs_with_external_id(filter ->> 'external_id');
   listed_ids constant bigint[] := _filter_ids(filter);
+  only_key constant text := filter ->> 'dedup_key';
+  holders constant bigint[] :=
+    case when only_key is not null then _key_holders(only_key, queue_ids) end;
+  outdated constant bigint[] :=
+    case when filter ? 'outdated' then _outdated_versions(queue_ids) end;
   only_parent constant bigint := (filter ->> 'parent_id')::bigint;
   only_pattern constant text := filter ->> 'error_pattern';
   only_reason constant text := filter ->> 'reason';
@@ -63,18 +69,19 @@ begin
         else 'ready'
       end as state,
       j.worker, j.payload, j.headers, j.last_error, j.group_key, j.enqueued_at, j.parent_id,
-      null as reason, j.lease_until, _may_have_substate(j, clock) as may_have_substate
+      null as reason, j.lease_until, _may_have_substate(j, clock) as may_have_substate,
+      j.dedup_key, j.settings
     from job j
     union all
     select 'dead_job', d.id, d.queue_id, null, true, 'dead',
       d.worker, d.payload, d.headers, d.error, d.group_key, d.enqueued_at, d.parent_id, d.reason,
-      null, false
+      null, false, d.dedup_key, d.settings
     from dead_job d
     union all
     select d.source, d.id, d.queue_id, null, d.keep_until > clock,
       case d.outcome when 'acked' then 'done' else d.outcome end,
       d.worker, d.payload, d.headers, d.last_error, d.group_key, d.enqueued_at, d.parent_id, null,
-      null, false
+      null, false, d.dedup_key, d.settings
     from (
       select 'done_job' as source, * from done_job
       union all
@@ -120,6 +127,8 @@ begin
         or s.payload ->> 'schema' = 'pgq_sql.dead-letter.v1'
           and strpos(s.payload ->> 'error', error_has) > 0)
       and (only_ids is null or s.id = any (only_ids))
+      and (only_key is null
+        or s.dedup_key = only_key collate "C" and (s.source <> 'job' or s.id = any (holders)))
       and (listed_ids is null or s.id = any (listed_ids))
       and (only_parent is null or s.parent_id = only_parent)
       and (only_task is null or only_task = coalesce(s.headers -> 'task',
@@ -132,7 +141,10 @@ begin
         when s.source = 'job' and _is_dead_letter(s.payload) then s.payload ->> 'reason'
         else s.reason
       end)
-      -- This comes last, because it costs the most.
+      -- These come last, because they cost the most.
+      and (outdated is null or s.settings = any (outdated)
+        or s.source = 'job' and _is_dead_letter(s.payload)
+          and _reconfigured_letter(s.payload) is not null)
       and (only_pattern is null or case
         when s.source = 'dead_job' then only_pattern = coalesce(_error_pattern(s.last_error), '')
         when states ? 'retrying' and s.may_have_substate and _substate(s.id, clock) = 'retrying'

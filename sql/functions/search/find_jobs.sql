@@ -30,6 +30,7 @@ A job matches if it meets every key of the filter. Unknown keys and null values 
 
 - `queue`, `group_key`, `worker`, `parent_id`, `external_id`: The job has this value.
 - `state`: One state or an array of states, including the substates of `count_substates`.
+- `dedup_key`: The live job holds this key, or the dead, done or cancelled job had it.
 - `ids`: An array of at most 1,000 job ids.
 - `task`: The header of that name, or a dead letter's original one.
 - `payload_has`, `headers_has`: JSON that the payload or the headers contain, tested with `@>`.

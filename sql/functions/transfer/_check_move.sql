@@ -1,7 +1,8 @@
 -- _check_move: returns the ids of queues that can be moved to another shard together.
 --
 -- Locks:  as _lock_queue_table.
--- Raises: as _find_queue; JQ004 if the move would separate a queue from a dead-letter queue.
+-- Raises: as _find_queue; JQ004 if the move would separate a queue from a dead-letter queue,
+--         or if a pause has an end, which the move's own pause would replace.
 -- Notes:  pgq router move calls the private functions of this folder as the owner of the schema.
 --         Later releases must keep them, because an older package may run the move.
 create or replace function _check_move(queues text[])
@@ -16,6 +17,10 @@ declare
 begin
   perform _lock_queue_table();
   ids := array(select (_find_queue(u.name)).id from unnest(queues) u (name));
+  if exists (select from queue_pause p where p.queue_id = any (ids) and p.until > _now()) then
+    raise exception 'cannot move a queue during a pause that has an end'
+      using errcode = 'JQ004', hint = 'Resume the queue, or pause it without an end.';
+  end if;
   select format('queue "%s" has used the dead-letter queue "%s"', q.name, d.name) into split
   from queue q
   join queue d on d.id = q.dead_letter_queue_id and d.current

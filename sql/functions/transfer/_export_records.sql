@@ -60,6 +60,9 @@ begin
     select coalesce(jsonb_object_agg(o.name, o.value), '{}')
     from queue_option o
     where o.queue_id = q.id and q.current),
+    'paused', _is_paused(q.id, q.paused),
+    'paused_until', case when q.current and _is_paused(q.id, q.paused)
+      then nullif(_pause_end(q.id), 'infinity') end,
     'retry_limit_given', nullif(_has_given_retry_limit(q.version), false)))::text
   from unnest(described) n (id), lateral (select * from queue v where v.id = n.id offset 0) q
   order by q.version;

@@ -17,7 +17,8 @@ begin
   perform _lock_queue_table();
   for source in
     select distinct on (r.id) l.line, r.id, r.policy, q.id as target_id, q.policy as target_policy,
-      r.current, l.fields -> 'options' as options
+      r.current, l.fields -> 'options' as options,
+      (l.fields ->> 'paused_until')::timestamptz as until
     from import_line l
     cross join jsonb_populate_record(null::queue, l.fields) r
     left join lateral (
@@ -37,6 +38,8 @@ begin
       'queue');
     if source.current and source.target_id is null then
       perform _set_queue_options(_imported_id(source.id, 'queue'), source.options, '{}');
+      insert into queue_pause
+      select _imported_id(source.id, 'queue'), source.until where source.until < 'infinity';
     end if;
   end loop;
 

@@ -40,7 +40,7 @@ begin
   if not found then
     raise exception 'unknown record type "%"', left(type, 200) using errcode = '22023';
   elsif type = 'queue' then
-    known := known || '{retry_limit_given}'::text[];  -- a row of given_retry_limit
+    known := known || '{retry_limit_given,paused_until}'::text[];  -- rows of other tables
   elsif type = 'step' then
     known := known || '{signals,sleep,abandoned}'::text[];  -- the columns of job_wait
   end if;

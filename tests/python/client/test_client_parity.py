@@ -31,7 +31,7 @@ def methods():
 
 
 def test_every_function_is_a_method_and_the_reverse():
-    assert sorted(methods()) == sorted(FUNCTIONS)
+    assert sorted(methods()) == sorted(FUNCTIONS.keys() - {"pause_queue_until"})
 
 
 def test_arguments_have_the_same_names():
@@ -40,6 +40,7 @@ def test_arguments_have_the_same_names():
     functions["enqueue_many"] += {*JOB_OPTIONS, "items"} - {"external_id"}
     functions["publish"] += set(JOB_OPTIONS) - {"attempt", "last_error", "child_results"}
     functions["schedule"] += ["keep_dead", "keep_done", "max_run_time", "retry_for"]
+    functions["pause_queue"] = functions.pop("pause_queue_until")
     functions["change_jobs"] += ["run_at", "delay"]
     for function in ("create_queue", "alter_queue"):
         functions[function] += ["max_run_time", "group_rate_limit", "group_rate_interval"]

@@ -9,7 +9,7 @@ from ..._sql_interface._action_outcomes import ACTION_OUTCOMES
 from ...filters import JobFilter
 from ...words import JobAction
 from .._command import Invocation, Result, command
-from .._input.filters import A_FILTER, Filter, FilterWithoutState, check_selection
+from .._input.filters import A_FILTER, Filter, FilterWithoutState, capability_for, check_selection
 from .._input.options import DryRun, Queue, Yes, duration_option, id_argument, timestamp_option
 from .._operations.changes import (
     NO_CHANGE_NEEDED,
@@ -24,7 +24,7 @@ OptionalIds = Annotated[list[int] | None, id_argument("Job ids.")]
 Cascade = Annotated[bool, typer.Option("--cascade", help="Also cancel their descendants.")]
 
 
-@command("admin")
+@command("control")
 def cancel(
     ctx: Invocation,
     job_ids: OptionalIds = None,
@@ -42,7 +42,7 @@ def cancel(
     return _change(ctx, "cancel", job_ids, job_filter, dry_run, yes=yes, **options)
 
 
-@command("admin")
+@command("control")
 def promote(
     ctx: Invocation, job_ids: OptionalIds = None, *, job_filter: Filter, dry_run: DryRun = False
 ) -> Result:
@@ -53,7 +53,7 @@ def promote(
     return _change(ctx, "promote", job_ids, job_filter, dry_run)
 
 
-@command("admin")
+@command("control")
 def reschedule(
     ctx: Invocation,
     job_ids: OptionalIds = None,
@@ -72,7 +72,7 @@ def reschedule(
     return _change(ctx, "reschedule", job_ids, job_filter, dry_run, run_at=run_at, delay=delay)
 
 
-@command("admin")
+@command("control")
 def suspend(
     ctx: Invocation, job_ids: OptionalIds = None, *, job_filter: Filter, dry_run: DryRun = False
 ) -> Result:
@@ -83,7 +83,7 @@ def suspend(
     return _change(ctx, "suspend", job_ids, job_filter, dry_run)
 
 
-@command("admin")
+@command("control")
 def resume_jobs(
     ctx: Invocation,
     job_ids: OptionalIds = None,
@@ -98,6 +98,17 @@ def resume_jobs(
     return _change(ctx, "resume", job_ids, job_filter, dry_run)
 
 
+@command("control")
+def reconfigure(ctx: Invocation, *, job_filter: Filter, dry_run: DryRun = False) -> Result:
+    """Give jobs their queue's current settings.
+
+    This applies to live jobs, dead jobs and dead letters. Their own settings stay.
+    """
+    if not job_filter:
+        raise typer.BadParameter(f"specify {A_FILTER}")
+    return _change(ctx, "reconfigure", None, job_filter, dry_run)
+
+
 def _change(
     ctx: Invocation,
     action: JobAction,
@@ -110,6 +121,7 @@ def _change(
 ) -> Result:
     """Apply an action to ids or a filter. `options` are further arguments of the client method."""
     check_selection({"ids": job_ids, A_FILTER: job_filter}, {"--dry-run": dry_run})
+    ctx.capability = capability_for(job_filter)
     if not job_ids:
         return change_matching(ctx, action, job_filter, dry_run=dry_run, confirmed=yes, **options)
     results = call_for_each(ctx.client, action, job_ids, **options)
@@ -127,7 +139,7 @@ def _outcomes(results: Mapping[int, str], *successes: str) -> Result:
     )
 
 
-@command("admin")
+@command("control")
 def restore(ctx: Invocation, job_ids: JobIds) -> Result:
     """Return cancelled jobs to their queues.
 
@@ -136,7 +148,7 @@ def restore(ctx: Invocation, job_ids: JobIds) -> Result:
     return _outcomes(call_for_each(ctx.client, "restore_job", job_ids), "restored", "suspended")
 
 
-@command("admin")
+@command("control")
 def dead_letter(
     ctx: Invocation,
     job_ids: JobIds,
@@ -149,7 +161,7 @@ def dead_letter(
     return _outcomes(call_for_each(ctx.client, "dead_letter_job", job_ids, error=error), "dead")
 
 
-@command("admin")
+@command("control")
 def discard_done(ctx: Invocation, job_ids: JobIds) -> Result:
     """Permanently delete done or cancelled jobs.
 
@@ -158,7 +170,7 @@ def discard_done(ctx: Invocation, job_ids: JobIds) -> Result:
     return _outcomes(call_for_each(ctx.client, "discard_done", job_ids), "discarded")
 
 
-@command("admin")
+@command("control")
 def release_key(
     ctx: Invocation,
     queue: Queue,

@@ -12,7 +12,7 @@ from ...client._internal import database_of
 from ...filters import JobFilter
 from ...models import Letter, Outcome
 from .._command import Invocation, Result, command
-from .._input.filters import A_FILTER, FilterWithoutState, check_selection
+from .._input.filters import A_FILTER, FilterWithoutState, capability_for, check_selection
 from .._input.options import DryRun, Queue, Yes, confirm, id_argument, integer_option
 from .._operations import compatibility, skipped
 from .._operations.changes import change_matching
@@ -57,6 +57,8 @@ def redrive(
     """
     ways = {"ids": dead_ids, "--letters": letters, A_FILTER: None if letters else job_filter}
     check_selection(ways, {"-n": n is not None})
+    if job_filter or not letters:
+        ctx.capability = capability_for(job_filter)
     if letters and job_filter:
         selection = _letter_filter(letters, job_filter)
         return change_matching(ctx, "replay", selection, dry_run=dry_run, n=n)
@@ -146,6 +148,7 @@ def discard(
     check_selection(
         {"ids": dead_ids, A_FILTER: job_filter}, {"-n": n is not None, "--dry-run": dry_run}
     )
+    ctx.capability = capability_for(job_filter)
     queue = job_filter.get("queue")
     in_batches = dry_run or job_filter.keys() - {"queue"}
     if queue is not None and not in_batches:
@@ -203,7 +206,7 @@ def _in_batches(
     return [replace(item, ordinal=number) for number, item in enumerate(results, 1)]
 
 
-@command("admin")
+@command("control")
 def unblock(
     ctx: Invocation,
     queue: Queue,
@@ -219,7 +222,7 @@ def unblock(
     return Result({"queue": queue, "group_key": group, "unblocked": count}, text, failed=not count)
 
 
-@command("admin")
+@command("control")
 def reopen(
     ctx: Invocation,
     job_id: Annotated[int, id_argument("Job id.")],

@@ -1,6 +1,5 @@
 """The commands of `pgq groups`."""
 
-from datetime import UTC, datetime, timedelta
 from typing import Annotated, Any
 
 import typer
@@ -16,11 +15,10 @@ from .._input.options import (
     Reset,
     duration_option,
     integer_option,
-    interval_option,
     limit_option,
     names_to_reset,
-    timestamp_option,
 )
+from .._input.pauses import Duration, Until, check_end
 from .._output.messages import print_note
 from .._output.tables import Table
 from .._output.values import escape, format_cell, format_limit
@@ -106,21 +104,16 @@ def _list(client: Client, queue: str | None) -> Result:
 
 
 @group.command()
-@command("worker")
+@command("control")
 def pause(
     ctx: Invocation,
     queue: Queue,
     key: Key,
-    until: Annotated[datetime | None, timestamp_option("End of the pause.")] = None,
-    duration: Annotated[
-        timedelta | None, interval_option("Length of the pause, instead of --until.")
-    ] = None,
+    until: Until = None,
+    duration: Duration = None,
 ) -> Result:
     """Pause a group, by default until it is resumed. An existing pause is never shortened."""
-    if until:
-        ctx.reject("with --until", "duration")
-        if until <= datetime.now(UTC):
-            raise typer.BadParameter(f"{until.isoformat()} has passed", param_hint="--until")
+    check_end(until, duration)
     changed = ctx.client.pause_group(queue, key, until=until, duration=duration)
     if not changed:
         status = "was already paused for at least as long"
@@ -132,7 +125,7 @@ def pause(
 
 
 @group.command()
-@command("admin")
+@command("control")
 def resume(ctx: Invocation, queue: Queue, key: Key) -> Result:
     """End the pause of a group. For a group that a dead job blocks, see unblock."""
     changed = ctx.client.resume_group(queue, key)

@@ -12,11 +12,12 @@ from ...models import Swept
 from .._command import Invocation, Result, command
 from .._connection import warn_of_missing_shards
 from .._input.options import Queue, Yes, confirm, integer_option
+from .._input.pauses import Duration, Until, check_end
 from .._operations.changes import call_for_each, changes
 from .._operations.compatibility import UNFINISHED, sweep_is_unfinished
 from .._output.messages import NO_QUEUES, print_note, progress, warn
 from .._output.tables import Table
-from .._output.values import pluralize
+from .._output.values import format_cell, pluralize
 from .._queue_names import queue_names
 
 SWEEP_BATCH = 1000
@@ -64,19 +65,36 @@ def purge(ctx: Invocation, queue: Names, yes: Yes = False) -> Result:
     )
 
 
-@command("admin")
-def pause(ctx: Invocation, queue: NamesOrAll = None, everything: All = False) -> Result:
+@command("control")
+def pause(
+    ctx: Invocation,
+    queue: NamesOrAll = None,
+    everything: All = False,
+    until: Until = None,
+    duration: Duration = None,
+) -> Result:
     """Pause queues, so that claims return no jobs.
 
-    Running jobs and enqueue are not affected.
+    Running jobs and enqueue are not affected. An existing pause is never shortened.
     """
+    check_end(until, duration)
     names, is_complete = _select(ctx, queue, everything)
-    changed = _change_queues(ctx.client, "pause_queue", names, for_jobs="suspend")
-    result = changes("queue", changed, "paused", "was already paused")
+    changed = _change_queues(
+        ctx.client, "pause_queue", names, for_jobs="suspend", until=until, duration=duration
+    )
+    end = (
+        f" for {format_cell(duration)}"
+        if duration
+        else f" until {format_cell(until)}"
+        if until
+        else ""
+    )
+    otherwise = "was already paused for at least as long" if end else "was already paused"
+    result = changes("queue", changed, f"paused{end}", otherwise)
     return replace(result, failed=not is_complete)
 
 
-@command("admin")
+@command("control")
 def resume(ctx: Invocation, queue: NamesOrAll = None, everything: All = False) -> Result:
     """Resume paused queues.
 
@@ -102,10 +120,12 @@ def _select(ctx: Invocation, names: list[str] | None, everything: bool) -> tuple
     return names, not missing
 
 
-def _change_queues(client: Client, method: str, names: list[str], for_jobs: str) -> dict[str, bool]:
+def _change_queues(
+    client: Client, method: str, names: list[str], for_jobs: str, **options: object
+) -> dict[str, bool]:
     """Suggest the command `for_jobs` if a queue is missing and the names look like job ids."""
     try:
-        return call_for_each(client, method, names)
+        return call_for_each(client, method, names, **options)
     except QueueNotFound as error:
         if all(name.isdecimal() for name in names):
             hint = f"For job ids, use: pgq {for_jobs} {' '.join(names)}"

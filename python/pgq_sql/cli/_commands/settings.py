@@ -25,7 +25,7 @@ from .._input.options import (
     names_to_reset,
 )
 from .._operations import compatibility
-from .._output.messages import NO_QUEUES
+from .._output.messages import NO_QUEUES, print_note
 from .._output.tables import Table
 from .._output.values import format_limit
 
@@ -79,6 +79,8 @@ LIMIT_DEFAULTS = {
     "dead_group": "skip",
 }
 """The settings that hold jobs back. The table has those that differ from this in some queue."""
+_COPIED_TO_JOBS = ("max_attempts", "visibility_timeout", "retry_", "expires_in", "keep_done")
+"""The prefixes of the settings that a job keeps from the time of its enqueue."""
 
 
 @command("admin")
@@ -103,10 +105,17 @@ def alter(
 ) -> Result:
     """Change the settings of a queue.
 
-    Existing jobs keep their retry and expiry settings.
+    Existing jobs keep their retry and expiry settings, unless you run reconfigure.
     """
     names = names_to_reset(reset, SETTINGS, settings)
     changed = ctx.client.alter_queue(queue, reset=names, **_arguments(**settings))
+    # The search can read the whole queue, so a change of limits does without it.
+    if any(name.startswith(_COPIED_TO_JOBS) for name in (*settings, *names)):
+        for name in compatibility.queues_to_reconfigure(ctx.client, queue):
+            print_note(
+                f'Jobs in "{name}" have older settings. To give them the current ones, run:'
+                f" pgq reconfigure --queue {name}"
+            )
     status = "altered" if changed else "already has these settings"
     return _with_retry_window(ctx, queue, {"queue": queue, "changed": changed}, status)
 

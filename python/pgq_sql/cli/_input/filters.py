@@ -45,6 +45,7 @@ FILTER_OPTIONS: dict[str, object] = {
     ],
     "parent_id": Annotated[int | None, integer_option("Select the children of this job.")],
     "external_id": Annotated[str | None, typer.Option(help="Select jobs by their external id.")],
+    "dedup_key": Annotated[str | None, typer.Option(help="Select jobs by their dedup key.")],
     "task": Annotated[str | None, typer.Option(help="Select the jobs with this task name.")],
     "payload_has": Annotated[Any, _containing(_not_null, "payloads")],
     "headers_has": Annotated[Any, _containing(json_object, "headers")],
@@ -67,6 +68,12 @@ Filter = Annotated[JobFilter, OptionGroup(FILTER_OPTIONS)]
 FilterWithoutState = Annotated[JobFilter, OptionGroup(FILTER_OPTIONS).without("state")]
 
 A_FILTER = "a filter such as --queue"
+
+
+def capability_for(job_filter: JobFilter) -> str:
+    """Return the capability for a change of the jobs that match a filter, or else of listed ids."""
+    names_jobs = not job_filter or job_filter.keys() & {"ids", "dedup_key", "external_id"}
+    return "control" if names_jobs else "admin"
 
 
 def check_selection(ways: Mapping[str, object], not_with_ids: Mapping[str, bool]) -> None:

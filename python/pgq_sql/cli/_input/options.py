@@ -96,7 +96,9 @@ Role = Annotated[str, typer.Argument(metavar="ROLE", help="An existing database 
 Capabilities = Annotated[
     list[str],
     typer.Argument(
-        parser=one_of(Capability), metavar="CAPABILITY", help="producer, worker, observer or admin."
+        parser=one_of(Capability),
+        metavar="CAPABILITY",
+        help="producer, worker, observer, control or admin.",
     ),
 ]
 DryRun = Annotated[bool, typer.Option("--dry-run", help="Report the result but change nothing.")]

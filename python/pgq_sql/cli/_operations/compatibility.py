@@ -14,6 +14,7 @@ from psycopg.errors import UndefinedFunction, UndefinedTable
 from ...client import Client, _views
 from ...client._internal import database_of
 from ...errors import NotAllowed, VersionMismatch
+from ...filters import JobFilter
 from ...models import (
     FailedAttempt,
     JobState,
@@ -47,6 +48,19 @@ def _if_available(read: Callable[[], T], otherwise: T) -> T:
 def dead_letters(client: Client) -> list[LetterCount]:
     """Count the dead letters of each queue."""
     return _if_available(client.count_dead_letters, [])
+
+
+def queues_to_reconfigure(client: Client, queue: str) -> list[str]:
+    """Return the queue and its dead-letter queue, each if it has jobs with older settings."""
+    if client.schema_version() < "0005":
+        return []
+    query = "select dead_letter_queue from {schema}.queues where queue = %(queue)s::text"
+    filters: list[JobFilter] = [{"queue": queue}]
+    for (letters,) in database_of(client).query(query, queue=queue):
+        filters += [{"queue": letters, "payload_has": {"queue": queue}}] if letters else []
+    return [
+        one["queue"] for one in filters if client.change_jobs("reconfigure", one, n=1, dry_run=True)
+    ]
 
 
 def retry_window(client: Client, queue: str) -> RetryWindow | None:

@@ -116,9 +116,24 @@ class Controlling(BaseClient):
         )
         return changed
 
-    async def pause_queue(self, queue: str, *, conn: AsyncJoinable | None = None) -> bool:
-        """Pause a queue, so that claims return no jobs. Return False if it was already paused."""
-        changed: bool = await self._value(conn, "pause_queue", queue=queue)
+    async def pause_queue(
+        self,
+        queue: str,
+        *,
+        until: datetime | None = None,
+        duration: timedelta | None = None,
+        conn: AsyncJoinable | None = None,
+    ) -> bool:
+        """Pause a queue until a time, for a duration, or without either until `resume_queue`.
+
+        Claims then return no jobs. A pause is never shortened. Returns False if the queue was
+        already paused for at least as long, or `until` has passed. `until` and `duration` require
+        schema release 0005.
+        """
+        function = "pause_queue" if until is None and duration is None else "pause_queue_until"
+        changed: bool = await self._value(
+            conn, function, queue=queue, until=until, duration=duration
+        )
         return changed
 
     async def resume_queue(self, queue: str, *, conn: AsyncJoinable | None = None) -> bool:

@@ -81,7 +81,8 @@ class Filtering(BaseClient):
         the jobs that were skipped: `changed` is false, and `outcome` is the reason.
 
         The action reschedule requires either `run_at` or `delay`, and schema release 0003. The
-        action replay selects dead letters, and requires release 0004.
+        action replay selects dead letters, and requires release 0004. The action reconfigure gives
+        jobs their queue's current settings, and requires release 0005.
         """
         rows = self._rows(
             conn,

@@ -23,8 +23,8 @@ from ...client._internal import Source, database_of, queue_transaction
 OLDEST_RELEASE = "0002"
 MAX_TIMEOUT = 86_400
 
-_ADMIN_FUNCTION = "pause_queue"
-"""A role that may call this function has the admin capability."""
+_CONTROL_FUNCTION = "pause_queue"
+"""A role that may call this function has the control or admin capability."""
 
 _CALLABLE = """\
 select p.proname::text from pg_catalog.pg_proc p
@@ -91,10 +91,10 @@ def check_access(client: Client, functions: Iterable[str], read_only: bool) -> A
             f' but schema "{client.schema}" is at {release}',
             hint="Run `pgq migrate` to upgrade it.",
         )
-    names = [_ADMIN_FUNCTION, *functions]
+    names = [_CONTROL_FUNCTION, *functions]
     rows = database_of(client).query(_CALLABLE, schema=client.schema, functions=names)
     found = frozenset(name for (name,) in rows)
-    return Access(release, found, _ADMIN_FUNCTION in found and not read_only)
+    return Access(release, found, _CONTROL_FUNCTION in found and not read_only)
 
 
 def describe(error: errors.PgqError | psycopg.Error, queues: Iterable[str] = ()) -> tuple[int, str]:

@@ -63,6 +63,13 @@ JOB_ACTIONS = {
         " own settings and its tree.",
         release="0004",
     ),
+    "reconfigure": JobAction(
+        "reconfigured",
+        (*LIVE, "dead"),
+        "A job that has older settings gets the current settings of its queue, as does the job in"
+        " a dead letter. Its own settings stay.",
+        release="0005",
+    ),
     "cancel": JobAction(
         "cancelled",
         LIVE,

@@ -3,10 +3,8 @@
 from __future__ import annotations
 
 from collections.abc import Callable
-from datetime import UTC, datetime
 from typing import Any
 
-from starlette.exceptions import HTTPException
 from starlette.requests import Request
 from starlette.responses import Response
 
@@ -17,6 +15,7 @@ from .._common._queries import Row, client_of, integer, select
 from .._common._render import render, url
 from .._forms._confirmation import ask
 from .._forms._limit_forms import Field, edits, saved, show_form
+from .._forms._pause_form import entered_end
 from ._groups import find_group, named
 
 _LIMITS = {
@@ -39,7 +38,6 @@ _LIMITS = {
 }
 _PAUSE = """{schema}.pause_group(%(queue)s::text, %(group_key)s::text,
   %(until)s::timestamptz, %(duration)s::interval) changed"""
-_POSITIVE = "(select) one where %(span)s::interval > '0'"
 
 
 def _origin(request: Request) -> tuple[str, Row]:
@@ -74,29 +72,16 @@ def _confirm(request: Request, group: Row, details: Row, **texts: Any) -> Respon
 
 def ask_pause(request: Request) -> Response:
     """Show the form for the end of a pause."""
-    return render(request, "pause", live=False, group=find_group(request), back=_back(request))
-
-
-def _end(text: str) -> datetime:
-    try:
-        until = datetime.fromisoformat(text)
-    except ValueError:
-        raise HTTPException(400, "Until must be a time such as 2030-01-31T12:00.") from None
-    until = until if until.tzinfo else until.replace(tzinfo=UTC)
-    if until <= datetime.now(UTC):
-        raise HTTPException(400, f"Until must be in the future, but {until} has passed.")
-    return until
+    group = find_group(request)
+    subject = {"queue": group["queue"], "group": group["group_key"]}
+    return render(request, "pause", live=False, kind="group", subject=subject, back=_back(request))
 
 
 def pause(request: Request) -> Result:
     """Pause a group until a time, for a duration, or until it is resumed."""
-    result, (queue, key), form = _result(request), named(request), request.state.form
-    given = {name: text for name in ("until", "duration") if (text := form.get(name, "").strip())}
-    if "duration" in given and not select(request, ["true"], _POSITIVE, span=given["duration"]):
-        raise HTTPException(400, "The duration must be greater than 0.")
-    until = _end(given["until"]) if "until" in given else None
-    values = {"queue": queue, "group_key": key, "until": until, "duration": given.get("duration")}
-    (row,) = select(request, ["changed"], _PAUSE, None, **values)
+    result, (queue, key) = _result(request), named(request)
+    given, end = entered_end(request)
+    (row,) = select(request, ["changed"], _PAUSE, None, queue=queue, group_key=key, **end)
     return result([("group paused" if row["changed"] else "pause not extended", None)], **given)
 
 

@@ -39,6 +39,7 @@ KEYS = {
     "older_than": Key("older_than", "time since the enqueue, such as 2h"),
     "newer_than": Key("newer_than", "time since the enqueue, such as 15min"),
     "external_id": Key("external_id", "id that the producer gave"),
+    "dedup_key": Key("dedup_key", "key of a unique job"),
     "ids": Key("ids", "job ids, such as 12,15"),
     "parent_id": Key("parent", "id of the parent job"),
     "reason": Key("reason", "why the job died, such as expired"),

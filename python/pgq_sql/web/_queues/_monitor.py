@@ -110,6 +110,7 @@ def queue(request: Request) -> Response:
         request,
         "queue",
         queue=stats,
+        pause_end=stats.paused and client_of(request).next_run_at(name),
         counts=_counts.of_queues(request, [stats], name)[name],
         settings=settings,
         letters=_dead_letters(request, name).get(name),

@@ -10,8 +10,9 @@ from starlette.responses import Response
 
 from .._common._outcomes import Outcome, Result
 from .._common._queries import client_of, has_release, queue_settings, select
-from .._common._render import url
+from .._common._render import render, url
 from .._forms._limit_forms import Field, edits, saved, show_form
+from .._forms._pause_form import entered_end
 
 _INTERVAL = "Such as 10 seconds or 1 hour. Empty means 1 second."
 _LIMITS = {
@@ -43,6 +44,8 @@ _ALTER = """{schema}.alter_queue(%(queue)s::text, max_running => %(max_running)s
   rate_limit => %(rate_limit)s::integer, rate_interval => %(rate_interval)s::interval,
   group_limit => %(group_limit)s::integer, reset => %(reset)s::text[],
   options => %(options)s::jsonb) changed"""
+_PAUSE = """{schema}.pause_queue_until(
+  %(queue)s::text, %(until)s::timestamptz, %(duration)s::interval) changed"""
 
 
 def _switched(changed: bool) -> list[Outcome]:
@@ -55,6 +58,20 @@ def set_queue_paused(request: Request, paused: bool) -> Result:
     client, name = client_of(request), request.query_params.get("name", "")
     changed = (client.pause_queue if paused else client.resume_queue)(name)
     return Result({"queue": name}, _switched(changed), "/queue", {"name": name})
+
+
+def ask_pause(request: Request) -> Response:
+    """Show the form for the end of a pause."""
+    name = request.query_params.get("name", "")
+    back = url(request, "/queue", name=name)
+    return render(request, "pause", live=False, kind="queue", subject={"queue": name}, back=back)
+
+
+def pause(request: Request) -> Result:
+    """Pause a queue until a time, for a duration, or until it is resumed."""
+    name, (given, end) = request.query_params.get("name", ""), entered_end(request)
+    (row,) = select(request, ["changed"], _PAUSE, None, queue=name, **end)
+    return Result({"queue": name, **given}, _switched(row["changed"]), "/queue", {"name": name})
 
 
 def set_schedule_paused(request: Request, paused: bool) -> Result:

@@ -1,0 +1,9 @@
+-- _is_paused: returns whether a queue is paused now, given its id and its column `paused`.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _is_paused(queue_id bigint, paused boolean)
+returns boolean
+language sql
+volatile
+return paused and _pause_end(queue_id) > _now();
