@@ -98,6 +98,7 @@ def call_every_method(call, role, forever):
     record("create_queue", "kept", **every_setting, keep_done=forever, keep_dead=timedelta(1))
     record("alter_queue", "kept", keep_dead=forever, notify=False, max_payload=10_000)
     record("alter_queue", "kept", reset=["max_attempts", "notify"], dead_letter_queue="dead")
+    record("pause_queue", "kept", duration=timedelta(hours=1))
     record("pause_queue", "kept")
     record("resume_queue", "kept")
     options = {

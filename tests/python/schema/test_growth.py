@@ -170,6 +170,7 @@ CALLS = {
         "alter_queue('plain', group_limit => 2)",
     ],
     "pause_queue": "pause_queue('q')",
+    "pause_queue_until": "pause_queue_until('q', duration => '1 hour')",
     "resume_queue": "resume_queue('q')",
     "purge_queue": "purge_queue('plain')",
     "drop_queue": "drop_queue('plain', true)",

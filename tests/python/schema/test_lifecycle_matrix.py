@@ -17,7 +17,8 @@ OTHER_FUNCTIONS = {
     "repeat an operation for a tree or group": "pause_children resume_children heartbeat_many",
     "reinsert a parent as its ack does": "wait_for_children rerun_for_children",
     "are called by features": "create_queue promote heartbeat unblock_group discard_dead",
-    "change no job": "alter_queue pause_queue resume_queue subscribe unsubscribe schedule"
+    "change no job": "alter_queue pause_queue pause_queue_until resume_queue subscribe"
+    " unsubscribe schedule"
     " set_remote_subscriptions declare_schedules unschedule pause_schedule resume_schedule"
     " grant_access revoke_access set_shard set_storage raise_epoch reserve_sweep report_worker"
     " poll_queues wait_begin wait_end require_lease claim_delay_ms repair",
