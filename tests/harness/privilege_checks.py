@@ -13,7 +13,7 @@ from support.postgres.sql import scalar
 from support.schema.catalog import read
 from support.schema.schema_lint import SCHEMA
 
-CAPABILITIES = ("producer", "worker", "observer", "admin")
+CAPABILITIES = ("producer", "worker", "observer", "control", "admin")
 
 DENIED = {"42501"}
 DENIED_ON_VIEW = {"42501", "55000"}

@@ -28,6 +28,7 @@ declare
   selection jsonb;
   new_run_at timestamptz;
   max_id bigint;
+  only_id jsonb := '{}'::jsonb;
   ids bigint[];
 begin
   perform _check_caller('change_jobs');
@@ -48,14 +49,15 @@ begin
   end if;
   max_id := coalesce(split_part(cursor, ':', 2)::bigint,
     greatest((select max(j.id) from job j), (select max(d.id) from dead_job d)));
-  if not filter ?| '{ids,dedup_key,external_id}'
-    and (max_id - split_part(cursor, ':', 1)::bigint <= 1) is not true
-  then
+  if max_id - split_part(cursor, ':', 1)::bigint <= 1 then
+    -- If that job does not match, the search would continue beyond the range.
+    only_id := jsonb_build_object('ids', array[max_id]);
+  elsif not filter ?| '{ids,dedup_key,external_id}' then
     perform _check_bulk_caller();
   end if;
   ids := array(
     select m.job_id
-    from _matching_jobs(selection, split_part(cursor, ':', 1)::bigint, n) m
+    from _matching_jobs(only_id || selection, split_part(cursor, ':', 1)::bigint, n) m
     where m.job_id <= max_id
     order by m.job_id
     limit n);

@@ -5,5 +5,5 @@
 create or replace function _is_paused(queue_id bigint, paused boolean)
 returns boolean
 language sql
-volatile
+stable
 return paused and _pause_end(queue_id) > _now();

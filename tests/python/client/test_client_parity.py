@@ -72,9 +72,10 @@ def test_results_have_the_columns_of_their_function():
             return tuple(field.name for field in dataclasses.fields(hint))
         return next(filter(None, map(fields, get_args(hint))), ())
 
-    found = {name: fields(hints_of(name)["return"]) for name in FUNCTIONS}
+    found = {name: fields(hints_of(name)["return"]) for name in methods()}
     # These methods convert the rows.
     found["import_jobs"] = ("item", "count")
+    found["pause_queue_until"] = found["pause_queue"]
     found["next_runs"] = ("run_at",)
     found["settle_and_claim"] = ("outcome", "ordinal", *fields(Job))
     assert found == {name: function.columns for name, function in FUNCTIONS.items()}

@@ -213,7 +213,7 @@ def test_role_without_capabilities_has_no_access(as_role, conn):
         unprivileged.execute("select * from pgq_sql.jobs")
 
 
-@pytest.mark.parametrize("capability", ["producer", "worker", "observer", "admin"])
+@pytest.mark.parametrize("capability", ["producer", "worker", "observer", "control", "admin"])
 def test_capability_grants_exactly_its_objects(capability, as_role, conn):
     granted = conn.execute(
         "select kind, name from pgq_sql._capabilities() c where c.capability = %s order by 1, 2",

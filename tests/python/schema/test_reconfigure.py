@@ -8,8 +8,11 @@ from starlette.testclient import TestClient
 from pgq_sql.web import create_app
 from support.commands.cli import pgq, pgq_json
 from support.integrations.web import submit
+from support.postgres.sql import scalar
 
 HOUR = timedelta(hours=1)
+READ = """select sum(pg_stat_get_xact_tuples_returned(oid)) from pg_class
+    where relname in ('job', 'job_pkey', 'job_claim')"""
 SETTINGS = "select max_attempts, retry_delay from pgq_sql.jobs where queue = 'q' order by job_id"
 
 
@@ -95,6 +98,13 @@ def test_dead_letters(client, conn, lists_own_settings, replay_first):
     client.alter_queue("q", max_attempts=30)
     reconfigure(client)
     assert conn.execute(SETTINGS).fetchall() == [(30, HOUR), (2, HOUR)]
+
+
+def test_a_range_of_one_id_reads_no_later_jobs(client, conn):
+    client.enqueue_many("q", [1] * 2000)
+    with conn.transaction():
+        assert reconfigure(client, cursor="0:1", dry_run=True, conn=conn) == []
+        assert scalar(conn, READ) < 50
 
 
 def test_invalid_dead_letters_are_not_selected(client):

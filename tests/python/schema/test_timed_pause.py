@@ -60,9 +60,7 @@ def test_a_waiting_worker_continues_at_the_end(client, conn):
     client.enqueue("q")
     client.pause_queue("q", duration=timedelta(seconds=1))
     end = scalar(conn, "select until from pgq_sql.queue_pause")
-    worker = Worker(
-        client, {"q": lambda _: started.append(datetime.now(UTC))}, poll_interval=HOUR
-    )
+    worker = Worker(client, {"q": lambda _: started.append(datetime.now(UTC))}, poll_interval=HOUR)
     with running(worker):
         wait_until(lambda: started)
     assert started[0] >= end

@@ -377,7 +377,7 @@ def capability_mismatches(conn):
         where (kind, name) not in (select e.kind, e.name from existing e)
         union all
         select format('%%s: unknown capability %%s', name, capability) from matrix
-        where capability not in ('producer', 'worker', 'observer', 'admin', 'owner')
+        where capability not in ('producer', 'worker', 'observer', 'control', 'admin', 'owner')
         union all
         select format('%%s: owner-only but also in a capability', name) from matrix
         group by name having bool_or(capability = 'owner') and count(*) > 1
