@@ -271,7 +271,7 @@ KINDS: dict[str, Callable[[str], Iterator[Edit]]] = {
 }
 DECLARED = ("definer", "path", "grant")
 """Kinds that are visible in the catalog, so detecting them needs no call of the function."""
-ALL_CAPABILITIES = "producer,worker,observer,admin"
+ALL_CAPABILITIES = "producer,worker,observer,control,admin"
 
 
 def about(kind: str) -> str:
