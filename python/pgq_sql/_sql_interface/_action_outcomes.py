@@ -11,6 +11,7 @@ ACTION_OUTCOMES: dict[JobAction, str] = {
     "redrive": "redriven",
     "replay": "replayed",
     "discard": "discarded",
+    "reconfigure": "reconfigured",
 }
 
 RESTORED = "restored"

@@ -169,7 +169,7 @@ class TaskJob(Generic[T]):
 
         The call runs in the transaction of `conn`, or else of the tasks' default connection.
         """
-        with requires("admin"):
+        with requires("control"):
             return self._clients.joined(self._clients.sync).cancel(self.job_id, cascade, conn=conn)
 
     async def async_cancel(
@@ -177,7 +177,7 @@ class TaskJob(Generic[T]):
     ) -> Cancelled:
         """The asyncio version of `cancel`."""
         client = self._clients.joined(self._clients.async_)
-        with requires("admin"):
+        with requires("control"):
             return await client.cancel(self.job_id, cascade, conn=conn)
 
     def signal(self, name: str, value: object = None, *, conn: Joinable | None = None) -> Signalled:

@@ -23,7 +23,7 @@ begin
     'Check the job that holds the group''s slot. Raise the group''s limit with set_group_limits, '
       'or cancel jobs. ' || _listing_hint(jsonb_build_object('queue', q.name, 'group_key', g.key))
   from queue q, _group_stall(q, clock) g
-  where q.current and not q.paused
+  where q.current and not _is_paused(q.id, q.paused)
   order by q.name;
 
   return query

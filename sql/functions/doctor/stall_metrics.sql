@@ -27,7 +27,8 @@ begin
   left join skipping s on s.queue = q.name collate "C"
   cross join lateral (
     values
-      ('group', (select g.duration from _group_stall(q, clock) g where not q.paused)),
+      ('group', (
+        select g.duration from _group_stall(q, clock) g where not _is_paused(q.id, q.paused))),
       ('running', (select max(r.duration) from _long_running_jobs(q.id, clock) r)),
       ('schedule', s.duration),
       ('unknown_task', (

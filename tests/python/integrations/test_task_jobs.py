@@ -92,7 +92,7 @@ def test_errors_name_the_capability(client, as_role, call):
     info = as_role("producer").info
     with Client(psycopg.conninfo.make_conninfo(info.dsn, password=info.password)) as producer:
         job = Tasks(producer).task(queue="q")(order).enqueue()
-        for method, capability in {"status": "observer", "cancel": "admin"}.items():
+        for method, capability in {"status": "observer", "cancel": "control"}.items():
             with pytest.raises(NotAllowed) as error:
                 call(job, method)
             assert capability in error.value.hint

@@ -84,7 +84,8 @@ class Filtering(BaseClient):
         restore the jobs that `on_dead` has cancelled as a result, which requires release 0005.
 
         The action reschedule requires either `run_at` or `delay`, and schema release 0003. The
-        action replay selects dead letters, and requires release 0004.
+        action replay selects dead letters, and requires release 0004. The action reconfigure gives
+        jobs their queue's current settings, and requires release 0005.
         """
         rows = await self._rows(
             conn,
