@@ -2735,6 +2735,7 @@ as $$
       ('count_matching_by_error', 'function', '{observer,admin}', '0003', 'custom'),
       ('change_jobs', 'function', '{admin}', '0002', 'custom'),
       ('count_substates', 'function', '{observer,admin}', '0004', 'custom'),
+      ('estimate_jobs', 'function', '{observer,admin}', '0005', 'custom'),
       ('count_retrying_by_error', 'function', '{observer,admin}', '0004', 'custom'),
       ('count_jobs', 'function', '{observer,admin}', '0001', 'custom'),
       ('child_counts', 'function', '{observer,admin}', '0001', 'custom'),
@@ -23240,7 +23241,7 @@ begin
     cross join _scan_dead_letters(q.id, bound) l
     where l.origin is not null and coalesce(target.name, q.name) in (l.origin, q.name)
   )
-  select d.name, d.letters_in, d.reason, _error_pattern(d.error), count(*), min(d.dead_at),
+  select d.name, d.letters_in, d.reason, _error_group(d.error), count(*), min(d.dead_at),
     max(d.dead_at), max(d.id), bool_and(d.exact)
   from dead d
   where filter - 'queue' = '{}' or d.id in (
@@ -23314,6 +23315,24 @@ return case
 end;
 
 comment on function _filter_sources is 'Private: returns the tables that can hold jobs in the states that a filter selects.';
+
+-- _live_state: returns the state of a live job, as in the view jobs.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _live_state(j job, clock timestamptz)
+returns text
+language sql
+immutable
+return case
+  when j.lease_until > clock then 'running'
+  when _is_parked(j.turn) then 'waiting'
+  when j.run_at = 'infinity' then 'suspended'
+  when j.run_at > clock then 'scheduled'
+  else 'ready'
+end;
+
+comment on function _live_state is 'Private: returns the state of a live job, as in the view jobs.';
 
 -- _matching_jobs: returns the jobs after an id that match a filter, in no particular order. The
 -- result includes the first n by id, and can include others. A null n returns all.
@@ -23591,6 +23610,7 @@ declare
   listed_ids constant bigint[] := _filter_ids(filter);
   only_parent constant bigint := (filter ->> 'parent_id')::bigint;
   only_pattern constant text := filter ->> 'error_pattern';
+  by_address constant boolean := strpos(only_pattern, '<1 address>') > 0;
   only_reason constant text := filter ->> 'reason';
   only_task constant jsonb := filter -> 'task';
   only_group constant text := filter ->> 'group_key';
@@ -23601,26 +23621,21 @@ begin
   return query
   with stored as not materialized (
     select 'job' as source, j.id, _queue_of(j.lane_id) as queue_id, j.lane_id, true as visible,
-      case
-        when j.lease_until > clock then 'running'
-        when _is_parked(j.turn) then 'waiting'
-        when j.run_at = 'infinity' then 'suspended'
-        when j.run_at > clock then 'scheduled'
-        else 'ready'
-      end as state,
+      _live_state(j, clock) as state,
       j.worker, j.payload, j.headers, j.last_error, j.group_key, j.enqueued_at, j.parent_id,
-      null as reason, j.lease_until, _may_have_substate(j, clock) as may_have_substate
+      null as reason, j.lease_until, _may_have_substate(j, clock) as may_have_substate,
+      j.attempt
     from job j
     union all
     select 'dead_job', d.id, d.queue_id, null, true, 'dead',
       d.worker, d.payload, d.headers, d.error, d.group_key, d.enqueued_at, d.parent_id, d.reason,
-      null, false
+      null, false, null
     from dead_job d
     union all
     select d.source, d.id, d.queue_id, null, d.keep_until > clock,
       case d.outcome when 'acked' then 'done' else d.outcome end,
       d.worker, d.payload, d.headers, d.last_error, d.group_key, d.enqueued_at, d.parent_id, null,
-      null, false
+      null, false, null
     from (
       select 'done_job' as source, * from done_job
       union all
@@ -23655,9 +23670,9 @@ begin
     s.visible
       and (queue_name is null or s.queue_id = any (queue_ids))
       and (states is null or states ? s.state
-        or by_substate and s.may_have_substate and (states ? _substate(s.id, clock)) is true)
+        or by_substate and s.may_have_substate and (states ? u.substate) is true)
       and (also_states is null or also_states ? s.state
-        or s.may_have_substate and (also_states ? _substate(s.id, clock)) is true)
+        or s.may_have_substate and (also_states ? u.substate) is true)
       and (only_worker is null or s.worker = only_worker)
       and (only_group is null or s.group_key = only_group collate "C")
       and (older_than is null or clock - s.enqueued_at >= older_than)
@@ -23679,16 +23694,27 @@ begin
         else s.reason
       end)
       -- This comes last, because it costs the most.
-      and (only_pattern is null or case
-        when s.source = 'dead_job' then only_pattern = coalesce(_error_pattern(s.last_error), '')
-        when states ? 'retrying' and s.may_have_substate and _substate(s.id, clock) = 'retrying'
-          then only_pattern
-            = coalesce(_error_pattern(_retry_error(s.id, s.lease_until, s.last_error)), '')
-        when s.source = 'job' and _is_dead_letter(s.payload)
-          then only_pattern = coalesce(_error_pattern(s.payload ->> 'error'), '')
-        else false
-      end)
-  from scanned s;
+      and (only_pattern is null or (
+        select only_pattern = coalesce(
+          case when by_address then _error_group(e.error) else _error_pattern(e.error) end, '')
+        from (
+          select case
+            when s.source = 'dead_job' then coalesce(s.last_error, '')
+            when states ? 'retrying' and s.may_have_substate and u.substate = 'retrying'
+              then coalesce(_retry_error(s.id, s.lease_until, s.last_error), '')
+            when s.source = 'job' and _is_dead_letter(s.payload)
+              then coalesce(s.payload ->> 'error', '')
+          end
+          offset 0
+        ) e (error)
+        where e.error is not null) is true)
+  from scanned s
+  -- The common case avoids the call, as in _scan_substates.
+  cross join lateral (
+    select case when s.attempt > 0 and s.lease_until is null
+      and not exists (select from job_step t where t.job_id = s.id and t.depth = 0 offset 0)
+    then 'retrying' else _substate(s.id, clock) end
+  ) u (substate);
 end
 $$;
 
@@ -23771,7 +23797,11 @@ begin
   return query
   select x.*
   from (
-    select _queue_of(j.lane_id), j.id, _substate(j.id, clock) as substate
+    select _queue_of(j.lane_id), j.id,
+      -- This is the common case of _substate, whose call costs several times more.
+      case when j.attempt > 0 and j.lease_until is null
+        and not exists (select from job_step s where s.job_id = j.id and s.depth = 0 offset 0)
+      then 'retrying' else _substate(j.id, clock) end as substate
     from job j
     where j.id = any (ids) and _may_have_substate(j, clock)
       and _queue_of(j.lane_id) = any (queue_ids)
@@ -24065,8 +24095,9 @@ comment on function count_dead_by_error is $comment$
 Counts dead jobs by their last error, most frequent first.
 
 Returns one row for each `origin`, `reason` and `pattern`. `origin` is the queue in which the jobs
-died. `pattern` is the message of the last error, with `#` for ids and numbers, and `job_id` is an
-example. Rows with a `dead_letter_queue` count the dead letters there.
+died. `pattern` is the message of the last error, with `#` for ids and numbers and `<1 address>` for
+an e-mail address. `job_id` is an example. Rows with a `dead_letter_queue` count the dead letters
+there.
 
 Arguments:
   queue: An origin or a dead-letter queue. Null means all queues.
@@ -24330,7 +24361,7 @@ begin
     g.job_id, g.max_attempt, g.next_run_at, g.queue_id <> all (inexact)
   from (
     select _queue_of(j.lane_id) as queue_id,
-      _error_pattern(_retry_error(j.id, j.lease_until, j.last_error)) as pattern, count(*) as count,
+      _error_group(_retry_error(j.id, j.lease_until, j.last_error)) as pattern, count(*) as count,
       max(j.id) as job_id, max(j.attempt) as max_attempt,
       min(coalesce(_lease_end(j), j.run_at)) as next_run_at
     from job j
@@ -24423,6 +24454,91 @@ Example:
   select pgq_sql.retry(job_id => 1, token => 1, error => 'timeout');
   select retrying, sleeping, exact from pgq_sql.count_substates('emails');
   -- 1 | 0 | t
+$comment$;
+
+-- estimate_jobs: estimates the numbers of jobs from about 100 pages of each table.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  It reads one page of every `step`. Unlike TABLESAMPLE, this cannot miss a long run of
+--         similar jobs. A hash chooses the page, so that all callers read the same ones.
+create or replace function estimate_jobs(history boolean default false)
+returns table (
+  queue text, task text, group_key text, state text, substate text, jobs bigint, large boolean
+)
+language plpgsql
+stable
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set jit = off
+as $$
+#variable_conflict use_column
+declare
+  clock constant timestamptz := _now();
+  letter_queues constant bigint[] := array(select distinct q.dead_letter_queue_id from queue q);
+begin
+  return query
+  with sizes as (
+    select t.name, max(s.pages) as pages, div(sum(s.pages), 100)::bigint + 1 as step,
+      sum(sum(s.pages)) over () as total
+    from unnest('{job,dead_job,done_job}'::text[]) t (name)
+    left join pg_partition_tree(t.name) p on true,
+      lateral (select pg_relation_size(coalesce(p.relid, t.name::regclass))
+        / current_setting('block_size')::integer) s (pages)
+    where t.name <> 'done_job' or estimate_jobs.history
+    group by t.name
+  ), sampled as (
+    select x.queue_id, _tracked_task(x.task) as task, x.group_key, x.state, x.substate,
+      sum(s.step)::bigint as jobs, s.name = 'done_job' as history
+    from sizes s, generate_series(0, case when s.total > 1000 then s.pages end, s.step) g,
+      lateral (select g + (hashint8(g) & 2147483647) % s.step) p (page),
+      lateral (
+        select format('(%s,0)', page)::tid, format('(%s,0)', page + 1)::tid offset 0) r (low, high),
+      lateral (
+        select _queue_of(j.lane_id), _task_of(j, _queue_of(j.lane_id) = any (letter_queues)),
+          j.group_key, _live_state(j, clock),
+          case when _may_have_substate(j, clock) then _substate(j.id, clock) end
+        from job j where s.name = 'job' and j.ctid > low and j.ctid < high
+        union all
+        select d.queue_id, d.headers -> 'task', d.group_key, 'dead', null
+        from dead_job d where s.name = 'dead_job' and d.ctid > low and d.ctid < high
+        union all
+        select d.queue_id, d.headers -> 'task', d.group_key, replace(outcome, 'acked', 'done'), null
+        from done_job d
+        where s.name = 'done_job' and d.ctid > low and d.ctid < high and d.keep_until > clock
+        offset 0
+      ) x (queue_id, task, group_key, state, substate)
+    group by 1, 2, 3, 4, 5, 7
+  ), parts as (
+    select s.*, sum(s.jobs) over (partition by s.queue_id, s.history) as size from sampled s
+  )
+  select q.name::text, nullif(p.task, ''), p.group_key collate "default",
+    case when p.state = 'ready' and p.group_key is not null and (
+      select l.held_until is not null from _group_limits(q, p.group_key, clock) l)
+    then 'waiting' else p.state end,
+    p.substate, p.jobs, sum(p.jobs) over (order by p.history, p.size, p.queue_id) > 150000
+  from parts p
+  join queue q on q.id = p.queue_id and q.current;
+end
+$$;
+
+comment on function estimate_jobs is $comment$
+Estimates the numbers of jobs by queue, task, group, state and substate, at a constant cost.
+
+It reads about 100 pages each of live jobs, dead jobs and history, so it can miss a kind of job that
+is below 1% of its table. It returns no rows if these tables have at most 1,000 pages together.
+
+`large` is false for the smallest queues, up to 150,000 jobs in total, which are cheap enough to
+count exactly. A queue's history is ranked separately, after the other jobs of all queues.
+
+Arguments:
+  history: Whether to include done and cancelled jobs. Null means false.
+
+Example:
+  select count(*) from pgq_sql.estimate_jobs();
+  -- 0
 $comment$;
 
 -- find_jobs: returns a page of the jobs that match a filter, in id order.
@@ -24658,6 +24774,23 @@ return nullif(rtrim(left(regexp_replace(
   '#', 'g'), 200), E' \t' || chr(13)), '');
 
 comment on function _error_pattern is 'Private: returns the message of an error, with # in place of ids and numbers.';
+
+-- _error_group: returns the pattern of an error, with <1 address> in place of e-mail addresses.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  No result of _error_pattern has a digit. A filter with such a pattern, which releases
+--         before 0005 returned, can therefore be recognized and select the same jobs as then.
+create or replace function _error_group(error text)
+returns text
+language sql
+immutable
+return case when strpos(error collate "C", '@') = 0 then _error_pattern(error)
+  else replace(_error_pattern(regexp_replace(_error_message(error) collate "C",
+    '(?:[[:alpha:]]+'')?[^][:space:]<>(){},;:="''/@[]+@(?:(?:[^[:space:][:punct:]]|-)+[.])+'
+      '[[:alpha:]]{2,}', chr(1), 'g')), chr(1), '<1 address>') end;
+
+comment on function _error_group is 'Private: returns the pattern of an error, with <1 address> in place of e-mail addresses.';
 
 -- _add_to_series: adds figures to a queue's time series. Their keys are columns of queue_minute.
 --
@@ -27351,7 +27484,7 @@ $comment$;
 -- Notes:  No index orders groups by size. It visits 1,000 groups of job_line and of job_place, and
 --         adds the 100 most frequent groups of two samples. About 500 pages of the table show a
 --         large group wherever its key and its jobs sort. The ends of the lanes show a parked
---         backlog even if other queues fill the table.
+--         backlog even if other queues fill the table. A table of about 100,000 jobs is read whole.
 create or replace function _candidate_groups(queue_id bigint, tail timestamptz)
 returns table (keys text[], complete boolean)
 language plpgsql
@@ -27410,7 +27543,9 @@ begin
       union all
       (
         select j.group_key, count(*), 0
-        from job j tablesample system (100.0 * 500 / greatest(pages, 500)) repeatable (0)
+        from job j
+          tablesample system (case when pages <= 8000 then 100 else 100.0 * 500 / pages end)
+          repeatable (0)
         where _queue_of(j.lane_id) = queue_id and j.group_key is not null
         group by 1 order by 2 desc, 1
         limit 100

@@ -96,7 +96,8 @@ TASKS = {
     "Read one job": """get_job get_job_by_external_id get_result get_progress get_job_errors
         get_started_at get_keep_dead get_external_ids explain_job""",
     "List and count jobs": """list_jobs find_jobs count_jobs count_matching count_matching_by_error
-        count_substates count_retrying_by_error count_dead_by_error count_dead_letters""",
+        count_substates count_retrying_by_error count_dead_by_error count_dead_letters
+        estimate_jobs""",
     "Change jobs": """cancel reschedule promote reprioritize suspend resume dead_letter_job
         release_dedup_key change_jobs""",
     "Handle dead and done jobs": "redrive redrive_queue discard_dead restore_job discard_done",

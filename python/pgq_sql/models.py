@@ -16,6 +16,7 @@ from .words import (
     Signalled,
     State,
     StepRetried,
+    Substate,
     Waited,
     WaitedForAny,
     WaitedForChildren,
@@ -353,6 +354,19 @@ class SubstateCount:
     sleeping: int
     awaiting_signal: int
     exact: bool
+
+
+@dataclass(frozen=True, slots=True)
+class JobEstimate:
+    """The estimated number of jobs that have the same queue, task, group, state and substate."""
+
+    queue: str
+    task: str | None
+    group_key: str | None
+    state: State
+    substate: Substate | None
+    jobs: int
+    large: bool
 
 
 @dataclass(frozen=True, slots=True)

@@ -259,6 +259,98 @@ $$;
 
 comment on function _apply_retry_for is 'Private: returns a request with the retry settings that its option retry_for chooses.';
 
+create or replace function _candidate_groups(queue_id bigint, tail timestamptz)
+returns table (keys text[], complete boolean)
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  most constant integer := 1000;
+  pages constant bigint := pg_relation_size('job') / current_setting('block_size')::integer;
+begin
+  with recursive line (key, idx) as (
+    select '' collate "C", 0
+    union all
+    select x.group_key, l.idx + 1
+    from line l
+    cross join lateral (
+      select j.group_key from job j
+      where _queue_of(j.lane_id) = queue_id and j.group_key > l.key
+        and j.turn <> _turn_holds_slot()
+      order by j.group_key
+      limit 1
+    ) x
+    where l.idx <= most
+  ), holding (key, idx) as (
+    select '' collate "C", 0
+    union all
+    select x.group_key, h.idx + 1
+    from holding h
+    cross join lateral (
+      select j.group_key from job j
+      where _queue_of(j.lane_id) = queue_id and j.group_key > h.key
+        and j.turn = _turn_holds_slot() and j.run_at >= tail
+      order by j.group_key
+      limit 1
+    ) x
+    where h.idx <= most
+  )
+  select array_agg(v.key), max(v.idx) <= most into keys, complete
+  from (select * from line union all select * from holding) v
+  where v.idx > 0;
+  if keys is null then
+    return query select '{}'::text[], true;
+    return;
+  end if;
+
+  return query
+  select array_agg(g.key collate "default" order by g.sampled desc, g.at_end desc, g.key), complete
+  from (
+    select c.key, sum(c.sampled) as sampled, sum(c.at_end) as at_end
+    from (
+      select u.key collate "C", 0, 0 from unnest(keys) u (key)
+      union all
+      (
+        select j.group_key, count(*), 0
+        from job j
+          tablesample system (case when pages <= 8000 then 100 else 100.0 * 500 / pages end)
+          repeatable (0)
+        where _queue_of(j.lane_id) = queue_id and j.group_key is not null
+        group by 1 order by 2 desc, 1
+        limit 100
+      )
+      union all
+      (
+        select e.group_key, 0, count(*)
+        from (
+          select last.group_key
+          from (
+            select distinct i.id from lane i
+            where i.id between _first_lane(queue_id) and _last_lane(queue_id)
+          ) l
+          cross join lateral (
+            select j.group_key from job j
+            where j.lane_id = l.id and j.lane_id > 0 and j.run_at >= tail
+            order by j.run_at desc, j.id desc
+            limit most
+          ) last
+          limit 10 * most
+        ) e
+        where e.group_key is not null
+        group by 1 order by 3 desc, 1
+        limit 100
+      )
+    ) c (key, sampled, at_end)
+    group by c.key
+  ) g;
+end
+$$;
+
 create or replace function _check_import()
 returns void
 language plpgsql
@@ -499,6 +591,70 @@ begin
 end
 $$;
 
+create or replace function _count_by_error(filter jsonb, bound integer)
+returns table (
+  origin text,
+  dead_letter_queue text,
+  reason text,
+  pattern text,
+  count bigint,
+  first_dead_at timestamptz,
+  last_dead_at timestamptz,
+  job_id bigint,
+  exact boolean
+)
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  target queue;
+  origin_ids bigint[];
+  letter_queue_ids bigint[];
+begin
+  perform _check_job_filter(filter);
+  perform _check_bound(bound);
+  if not filter ? 'queue' then
+    select array_agg(distinct v.id),
+      array_agg(distinct v.dead_letter_queue_id) filter (where v.current)
+    into origin_ids, letter_queue_ids
+    from queue v;
+  else
+    target := _find_queue(filter ->> 'queue');
+    origin_ids := _queue_ids(target.name);
+    letter_queue_ids := array[target.dead_letter_queue_id, (
+      select target.id from queue o
+      where o.dead_letter_queue_id = target.id and o.current limit 1)];
+  end if;
+  return query
+  with dead as (
+    select q.name, null as letters_in, d.*, count(*) over (partition by q.id) < bound as exact
+    from (select distinct v.id, v.name from queue v where v.id = any (origin_ids)) q
+    cross join lateral (
+      select x.id, x.reason, x.error, x.dead_at
+      from dead_job x where x.queue_id = q.id order by x.dead_at desc limit bound
+    ) d
+    union all
+    select l.origin, q.name, l.id, l.reason, l.error, l.dead_at, l.exact
+    from (select v.id, v.name from queue v where v.id = any (letter_queue_ids) and v.current) q
+    cross join _scan_dead_letters(q.id, bound) l
+    where l.origin is not null and coalesce(target.name, q.name) in (l.origin, q.name)
+  )
+  select d.name, d.letters_in, d.reason, _error_group(d.error), count(*), min(d.dead_at),
+    max(d.dead_at), max(d.id), bool_and(d.exact)
+  from dead d
+  where filter - 'queue' = '{}' or d.id in (
+    select s.job_id from _scan_jobs(filter - 'queue', array(select x.id from dead x)) s
+    where s.matches)
+  group by 1, 2, 3, 4
+  order by 5 desc, 8 desc;
+end
+$$;
+
 create or replace function _delete_side_rows(ids bigint[])
 returns void
 language plpgsql
@@ -693,6 +849,17 @@ end
 $$;
 
 comment on function _enqueue_follow_up is 'Private: enqueues the job that the option on_failure of a job describes. The caller has just moved that job to dead_job or to a dead-letter queue.';
+
+create or replace function _error_group(error text)
+returns text
+language sql
+immutable
+return case when strpos(error collate "C", '@') = 0 then _error_pattern(error)
+  else replace(_error_pattern(regexp_replace(_error_message(error) collate "C",
+    '(?:[[:alpha:]]+'')?[^][:space:]<>(){},;:="''/@[]+@(?:(?:[^[:space:][:punct:]]|-)+[.])+'
+      '[[:alpha:]]{2,}', chr(1), 'g')), chr(1), '<1 address>') end;
+
+comment on function _error_group is 'Private: returns the pattern of an error, with <1 address> in place of e-mail addresses.';
 
 create or replace function _expected_indexes()
 returns table (index_name text, table_name text, kind text, definition text)
@@ -1729,6 +1896,7 @@ as $$
       ('count_matching_by_error', 'function', '{observer,admin}', '0003', 'custom'),
       ('change_jobs', 'function', '{admin}', '0002', 'custom'),
       ('count_substates', 'function', '{observer,admin}', '0004', 'custom'),
+      ('estimate_jobs', 'function', '{observer,admin}', '0005', 'custom'),
       ('count_retrying_by_error', 'function', '{observer,admin}', '0004', 'custom'),
       ('count_jobs', 'function', '{observer,admin}', '0001', 'custom'),
       ('child_counts', 'function', '{observer,admin}', '0001', 'custom'),
@@ -1822,6 +1990,20 @@ begin
       select l.max_run_time from run_limit l where l.job_id = j.id and l.token = 0))), '{}')));
 end
 $$;
+
+create or replace function _live_state(j job, clock timestamptz)
+returns text
+language sql
+immutable
+return case
+  when j.lease_until > clock then 'running'
+  when _is_parked(j.turn) then 'waiting'
+  when j.run_at = 'infinity' then 'suspended'
+  when j.run_at > clock then 'scheduled'
+  else 'ready'
+end;
+
+comment on function _live_state is 'Private: returns the state of a live job, as in the view jobs.';
 
 create or replace function _move_to_dead(
   ids bigint[],
@@ -2638,6 +2820,229 @@ $$;
 
 comment on function _retry_window_findings is 'Private: returns doctor''s findings about jobs that died under the default retry settings.';
 
+create or replace function _scan_jobs(
+  filter jsonb,
+  ids bigint[] default null,
+  after bigint default null,
+  n integer default null,
+  sources text[] default null
+)
+returns table (job_id bigint, job_state text, matches boolean)
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set enable_sort = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+  above constant bigint := case _filter_direction(filter) when 1 then after end;
+  below constant bigint := case _filter_direction(filter) when -1 then after end;
+  queue_name constant text := filter ->> 'queue';
+  queue_ids constant bigint[] := _queue_ids(queue_name);
+  only_sources constant text[] := coalesce(sources, _filter_sources(filter));
+  states constant jsonb := nullif(filter -> 'state', 'null');
+  also_states constant jsonb := nullif(filter -> 'also_state', 'null');
+  by_substate constant boolean := states ?| _substate_names();
+  payload_has constant jsonb := filter -> 'payload_has';
+  headers_has constant jsonb := filter -> 'headers_has';
+  error_has constant text := filter ->> 'error_has';
+  only_ids constant bigint[] := _jobs_with_external_id(filter ->> 'external_id');
+  listed_ids constant bigint[] := _filter_ids(filter);
+  only_parent constant bigint := (filter ->> 'parent_id')::bigint;
+  only_pattern constant text := filter ->> 'error_pattern';
+  by_address constant boolean := strpos(only_pattern, '<1 address>') > 0;
+  only_reason constant text := filter ->> 'reason';
+  only_task constant jsonb := filter -> 'task';
+  only_group constant text := filter ->> 'group_key';
+  only_worker constant text := filter ->> 'worker';
+  older_than constant interval := _fixed_interval((filter ->> 'older_than')::interval);
+  newer_than constant interval := _fixed_interval((filter ->> 'newer_than')::interval);
+begin
+  return query
+  with stored as not materialized (
+    select 'job' as source, j.id, _queue_of(j.lane_id) as queue_id, j.lane_id, true as visible,
+      _live_state(j, clock) as state,
+      j.worker, j.payload, j.headers, j.last_error, j.group_key, j.enqueued_at, j.parent_id,
+      null as reason, j.lease_until, _may_have_substate(j, clock) as may_have_substate,
+      j.attempt
+    from job j
+    union all
+    select 'dead_job', d.id, d.queue_id, null, true, 'dead',
+      d.worker, d.payload, d.headers, d.error, d.group_key, d.enqueued_at, d.parent_id, d.reason,
+      null, false, null
+    from dead_job d
+    union all
+    select d.source, d.id, d.queue_id, null, d.keep_until > clock,
+      case d.outcome when 'acked' then 'done' else d.outcome end,
+      d.worker, d.payload, d.headers, d.last_error, d.group_key, d.enqueued_at, d.parent_id, null,
+      null, false, null
+    from (
+      select 'done_job' as source, * from done_job
+      union all
+      select 'done_job_legacy', * from done_job_legacy
+    ) d
+  ),
+  selected as not materialized (
+    select s.* from stored s where s.source = any (only_sources)
+  ),
+  scanned as (
+    select s.* from selected s where ids is not null and s.id = any (ids)
+    union all
+    (select s.* from selected s where above is not null and s.id > above order by s.id limit n)
+    union all
+    (select s.* from selected s where below is not null and s.id < below order by s.id desc limit n)
+    union all
+    (select x.*
+      from unnest(queue_ids) q (id)
+      cross join lateral (
+        select s.* from selected s
+        where case s.source
+          when 'job' then
+            s.lane_id between _first_lane(q.id) and _last_lane(q.id) and s.lane_id > 0
+          else s.queue_id = q.id
+        end
+        offset 0
+      ) x
+      where after is null and ids is null
+      limit n)
+  )
+  select s.id, s.state,
+    s.visible
+      and (queue_name is null or s.queue_id = any (queue_ids))
+      and (states is null or states ? s.state
+        or by_substate and s.may_have_substate and (states ? u.substate) is true)
+      and (also_states is null or also_states ? s.state
+        or s.may_have_substate and (also_states ? u.substate) is true)
+      and (only_worker is null or s.worker = only_worker)
+      and (only_group is null or s.group_key = only_group collate "C")
+      and (older_than is null or clock - s.enqueued_at >= older_than)
+      and (newer_than is null or clock - s.enqueued_at < newer_than)
+      and (error_has is null or strpos(s.last_error, error_has) > 0
+        or s.payload ->> 'schema' = 'pgq_sql.dead-letter.v1'
+          and strpos(s.payload ->> 'error', error_has) > 0)
+      and (only_ids is null or s.id = any (only_ids))
+      and (listed_ids is null or s.id = any (listed_ids))
+      and (only_parent is null or s.parent_id = only_parent)
+      and (only_task is null or only_task = coalesce(s.headers -> 'task',
+        case s.payload ->> 'schema'
+          when 'pgq_sql.dead-letter.v1' then s.payload -> 'headers' -> 'task'
+        end))
+      and (headers_has is null or s.headers @> headers_has)
+      and (payload_has is null or s.payload @> payload_has)
+      and (only_reason is null or only_reason = case
+        when s.source = 'job' and _is_dead_letter(s.payload) then s.payload ->> 'reason'
+        else s.reason
+      end)
+      -- This comes last, because it costs the most.
+      and (only_pattern is null or (
+        select only_pattern = coalesce(
+          case when by_address then _error_group(e.error) else _error_pattern(e.error) end, '')
+        from (
+          select case
+            when s.source = 'dead_job' then coalesce(s.last_error, '')
+            when states ? 'retrying' and s.may_have_substate and u.substate = 'retrying'
+              then coalesce(_retry_error(s.id, s.lease_until, s.last_error), '')
+            when s.source = 'job' and _is_dead_letter(s.payload)
+              then coalesce(s.payload ->> 'error', '')
+          end
+          offset 0
+        ) e (error)
+        where e.error is not null) is true)
+  from scanned s
+  -- The common case avoids the call, as in _scan_substates.
+  cross join lateral (
+    select case when s.attempt > 0 and s.lease_until is null
+      and not exists (select from job_step t where t.job_id = s.id and t.depth = 0 offset 0)
+    then 'retrying' else _substate(s.id, clock) end
+  ) u (substate);
+end
+$$;
+
+create or replace function _scan_substates(queue_ids bigint[], bound integer, waits boolean)
+returns table (queue_id bigint, job_id bigint, substate text)
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+  ids bigint[];
+  long_queues bigint[];
+begin
+  with scanned as (
+    select q.id as queue_id, x.total, x.ids || last.ids as ids
+    from unnest(queue_ids) q (id)
+    cross join lateral (
+      select distinct i.id from lane i where i.id between _first_lane(q.id) and _last_lane(q.id)
+    ) l
+    left join _watermark(l.id) m on m.tail <= clock
+    cross join lateral (
+      values (coalesce(m.tail, '-infinity'), clock + interval '1 microsecond'),
+        (clock + interval '1 microsecond', 'infinity')
+    ) r (earliest, before)
+    cross join lateral (
+      select count(*) as total, array_agg(s.id) filter (where s.candidate) as ids
+      from (
+        select j.id, _may_have_substate(j, clock) as candidate
+        from job j
+        where j.lane_id = l.id and j.lane_id > 0 and j.run_at >= r.earliest and j.run_at < r.before
+        order by j.run_at, j.id
+        limit bound
+      ) s
+    ) x
+    cross join lateral (
+      select array_agg(s.id) filter (where s.candidate) as ids
+      from (
+        select j.id, _may_have_substate(j, clock) as candidate
+        from job j
+        where j.lane_id = l.id and j.lane_id > 0 and j.run_at >= r.earliest and j.run_at < r.before
+          and x.total = bound and r.earliest <= clock
+        order by j.run_at desc, j.id desc
+        limit least(bound, 100)
+      ) s
+    ) last
+  )
+  select array(select unnest(s.ids) from scanned s),
+    array(select distinct s.queue_id from scanned s where s.total = bound)
+  into ids, long_queues;
+
+  if long_queues <> '{}' then
+    ids := ids || array(
+      select e.job_id from job_error e where e.sweep_at is not null
+      order by e.sweep_at limit bound);
+    if waits then
+      ids := ids || array(
+        select s.job_id from job_step s where s.sweep_at is not null
+        order by s.sweep_at limit bound);
+    end if;
+    return query select q.id, null::bigint, null from unnest(long_queues) q (id);
+  end if;
+
+  return query
+  select x.*
+  from (
+    select _queue_of(j.lane_id), j.id,
+      -- This is the common case of _substate, whose call costs several times more.
+      case when j.attempt > 0 and j.lease_until is null
+        and not exists (select from job_step s where s.job_id = j.id and s.depth = 0 offset 0)
+      then 'retrying' else _substate(j.id, clock) end as substate
+    from job j
+    where j.id = any (ids) and _may_have_substate(j, clock)
+      and _queue_of(j.lane_id) = any (queue_ids)
+    offset 0
+  ) x
+  where x.substate is not null;
+end
+$$;
+
 create or replace function _step_failure_value(f step_failure)
 returns jsonb
 language sql
@@ -3139,6 +3544,91 @@ begin
   end if;
 
   return least((_next_claim(_find_queue(queue))).delay_ms, max_ms)::integer;
+end
+$$;
+
+comment on function count_dead_by_error is $comment$
+Counts dead jobs by their last error, most frequent first.
+
+Returns one row for each `origin`, `reason` and `pattern`. `origin` is the queue in which the jobs
+died. `pattern` is the message of the last error, with `#` for ids and numbers and `<1 address>` for
+an e-mail address. `job_id` is an example. Rows with a `dead_letter_queue` count the dead letters
+there.
+
+Arguments:
+  queue: An origin or a dead-letter queue. Null means all queues.
+  bound: How many of the latest dead jobs of each queue, and jobs of each dead-letter queue, to
+    read. At least 1. At this limit, `count` is a lower bound and `exact` is false.
+
+Errors: JQ001, 22023.
+
+Example:
+  select pgq_sql.dead_letter_job(job_id => 2, error => 'no user 42');
+  select origin, count from pgq_sql.count_dead_by_error('emails') where pattern = 'no user #';
+  -- emails | 1
+$comment$;
+
+create or replace function count_retrying_by_error(
+  filter jsonb default '{}',
+  bound integer default 1000
+)
+returns table (
+  queue text,
+  pattern text,
+  count bigint,
+  example text,
+  job_id bigint,
+  max_attempt integer,
+  next_run_at timestamptz,
+  exact boolean
+)
+language plpgsql
+stable
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  queue_ids bigint[];
+  ids bigint[];
+  inexact bigint[];
+begin
+  perform _check_job_filter(filter);
+  perform _check_bound(bound);
+  if filter ? 'queue' then
+    queue_ids := _queue_ids(filter ->> 'queue');
+  else
+    queue_ids := array(select q.id from queue q where q.current);
+  end if;
+  select coalesce(array_agg(s.job_id) filter (where s.substate = 'retrying'), '{}'),
+    coalesce(array_agg(s.queue_id) filter (where s.job_id is null), '{}')
+  into ids, inexact
+  from _scan_substates(queue_ids, bound, waits => false) s;
+  if filter - 'queue' <> '{}' then
+    ids := array(
+      select s.job_id
+      from _scan_jobs(
+        filter || jsonb_build_object('state', 'retrying', 'also_state', filter -> 'state'), ids) s
+      where s.matches);
+  end if;
+  return query
+  select (select q.name from queue q where q.id = g.queue_id and q.current), g.pattern, g.count,
+    (select _error_message(_retry_error(j.id, j.lease_until, j.last_error))
+      from job j where j.id = g.job_id) collate "default",
+    g.job_id, g.max_attempt, g.next_run_at, g.queue_id <> all (inexact)
+  from (
+    select _queue_of(j.lane_id) as queue_id,
+      _error_group(_retry_error(j.id, j.lease_until, j.last_error)) as pattern, count(*) as count,
+      max(j.id) as job_id, max(j.attempt) as max_attempt,
+      min(coalesce(_lease_end(j), j.run_at)) as next_run_at
+    from job j
+    where j.id = any (ids)
+    group by 1, 2
+  ) g
+  order by g.count desc, g.job_id desc;
 end
 $$;
 
@@ -3784,6 +4274,85 @@ begin
       greatest(source.retry_delay, '1 minute')))).job_id;
 end
 $$;
+
+create or replace function estimate_jobs(history boolean default false)
+returns table (
+  queue text, task text, group_key text, state text, substate text, jobs bigint, large boolean
+)
+language plpgsql
+stable
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set jit = off
+as $$
+#variable_conflict use_column
+declare
+  clock constant timestamptz := _now();
+  letter_queues constant bigint[] := array(select distinct q.dead_letter_queue_id from queue q);
+begin
+  return query
+  with sizes as (
+    select t.name, max(s.pages) as pages, div(sum(s.pages), 100)::bigint + 1 as step,
+      sum(sum(s.pages)) over () as total
+    from unnest('{job,dead_job,done_job}'::text[]) t (name)
+    left join pg_partition_tree(t.name) p on true,
+      lateral (select pg_relation_size(coalesce(p.relid, t.name::regclass))
+        / current_setting('block_size')::integer) s (pages)
+    where t.name <> 'done_job' or estimate_jobs.history
+    group by t.name
+  ), sampled as (
+    select x.queue_id, _tracked_task(x.task) as task, x.group_key, x.state, x.substate,
+      sum(s.step)::bigint as jobs, s.name = 'done_job' as history
+    from sizes s, generate_series(0, case when s.total > 1000 then s.pages end, s.step) g,
+      lateral (select g + (hashint8(g) & 2147483647) % s.step) p (page),
+      lateral (
+        select format('(%s,0)', page)::tid, format('(%s,0)', page + 1)::tid offset 0) r (low, high),
+      lateral (
+        select _queue_of(j.lane_id), _task_of(j, _queue_of(j.lane_id) = any (letter_queues)),
+          j.group_key, _live_state(j, clock),
+          case when _may_have_substate(j, clock) then _substate(j.id, clock) end
+        from job j where s.name = 'job' and j.ctid > low and j.ctid < high
+        union all
+        select d.queue_id, d.headers -> 'task', d.group_key, 'dead', null
+        from dead_job d where s.name = 'dead_job' and d.ctid > low and d.ctid < high
+        union all
+        select d.queue_id, d.headers -> 'task', d.group_key, replace(outcome, 'acked', 'done'), null
+        from done_job d
+        where s.name = 'done_job' and d.ctid > low and d.ctid < high and d.keep_until > clock
+        offset 0
+      ) x (queue_id, task, group_key, state, substate)
+    group by 1, 2, 3, 4, 5, 7
+  ), parts as (
+    select s.*, sum(s.jobs) over (partition by s.queue_id, s.history) as size from sampled s
+  )
+  select q.name::text, nullif(p.task, ''), p.group_key collate "default",
+    case when p.state = 'ready' and p.group_key is not null and (
+      select l.held_until is not null from _group_limits(q, p.group_key, clock) l)
+    then 'waiting' else p.state end,
+    p.substate, p.jobs, sum(p.jobs) over (order by p.history, p.size, p.queue_id) > 150000
+  from parts p
+  join queue q on q.id = p.queue_id and q.current;
+end
+$$;
+
+comment on function estimate_jobs is $comment$
+Estimates the numbers of jobs by queue, task, group, state and substate, at a constant cost.
+
+It reads about 100 pages each of live jobs, dead jobs and history, so it can miss a kind of job that
+is below 1% of its table. It returns no rows if these tables have at most 1,000 pages together.
+
+`large` is false for the smallest queues, up to 150,000 jobs in total, which are cheap enough to
+count exactly. A queue's history is ranked separately, after the other jobs of all queues.
+
+Arguments:
+  history: Whether to include done and cancelled jobs. Null means false.
+
+Example:
+  select count(*) from pgq_sql.estimate_jobs();
+  -- 0
+$comment$;
 
 create or replace function fail_step(
   job_id bigint,

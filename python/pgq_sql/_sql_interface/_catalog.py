@@ -122,6 +122,8 @@ FUNCTIONS = {
         "payload": "jsonb", "headers": "jsonb", "options": "jsonb"}, ("outbox", "queue"), ()),
     "enqueue_tree": Function("0001", "custom", {"tree": "jsonb", "max_jobs": "integer",
         "max_depth": "integer"}, ("tree",), ("ordinal", "job_id", "parent_id", "outcome")),
+    "estimate_jobs": Function("0005", "custom", {"history": "boolean"}, (), ("queue", "task",
+        "group_key", "state", "substate", "jobs", "large")),
     "explain_job": Function("0002", "job", {"job_id": "bigint"}, ("job_id",), ("reason", "detail",
         "blocking_job_id", "until")),
     "explain_signal": Function("0004", "job", {"job_id": "bigint", "name": "text"}, ("job_id",

@@ -93,6 +93,7 @@ _CUSTOM: dict[str, Route] = {
     "count_matching_by_error": Merge("order by r.count desc, r.job_id desc", queue=_FILTER_QUEUE),
     "count_retrying_by_error": Merge("order by r.count desc, r.job_id desc", queue=_FILTER_QUEUE),
     "count_substates": Merge('order by r.queue collate "C"', queue="queue"),
+    "estimate_jobs": Merge(""),
     "list_workers": Merge("order by r.worker, r.first_seen_at", queue="queue"),
     "sweep": Merge("group by r.task order by min(r.ordinality)", "r.task, sum(r.count)::bigint"),
     "queue_metrics": Merge('order by r.queue collate "C", r.dropped'),

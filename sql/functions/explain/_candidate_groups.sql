@@ -6,7 +6,7 @@
 -- Notes:  No index orders groups by size. It visits 1,000 groups of job_line and of job_place, and
 --         adds the 100 most frequent groups of two samples. About 500 pages of the table show a
 --         large group wherever its key and its jobs sort. The ends of the lanes show a parked
---         backlog even if other queues fill the table.
+--         backlog even if other queues fill the table. A table of about 100,000 jobs is read whole.
 create or replace function _candidate_groups(queue_id bigint, tail timestamptz)
 returns table (keys text[], complete boolean)
 language plpgsql
@@ -65,7 +65,9 @@ begin
       union all
       (
         select j.group_key, count(*), 0
-        from job j tablesample system (100.0 * 500 / greatest(pages, 500)) repeatable (0)
+        from job j
+          tablesample system (case when pages <= 8000 then 100 else 100.0 * 500 / pages end)
+          repeatable (0)
         where _queue_of(j.lane_id) = queue_id and j.group_key is not null
         group by 1 order by 2 desc, 1
         limit 100

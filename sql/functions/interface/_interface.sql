@@ -131,6 +131,7 @@ as $$
       ('count_matching_by_error', 'function', '{observer,admin}', '0003', 'custom'),
       ('change_jobs', 'function', '{admin}', '0002', 'custom'),
       ('count_substates', 'function', '{observer,admin}', '0004', 'custom'),
+      ('estimate_jobs', 'function', '{observer,admin}', '0005', 'custom'),
       ('count_retrying_by_error', 'function', '{observer,admin}', '0004', 'custom'),
       ('count_jobs', 'function', '{observer,admin}', '0001', 'custom'),
       ('child_counts', 'function', '{observer,admin}', '0001', 'custom'),

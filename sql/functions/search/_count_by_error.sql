@@ -56,7 +56,7 @@ begin
     cross join _scan_dead_letters(q.id, bound) l
     where l.origin is not null and coalesce(target.name, q.name) in (l.origin, q.name)
   )
-  select d.name, d.letters_in, d.reason, _error_pattern(d.error), count(*), min(d.dead_at),
+  select d.name, d.letters_in, d.reason, _error_group(d.error), count(*), min(d.dead_at),
     max(d.dead_at), max(d.id), bool_and(d.exact)
   from dead d
   where filter - 'queue' = '{}' or d.id in (

@@ -45,6 +45,7 @@ declare
   listed_ids constant bigint[] := _filter_ids(filter);
   only_parent constant bigint := (filter ->> 'parent_id')::bigint;
   only_pattern constant text := filter ->> 'error_pattern';
+  by_address constant boolean := strpos(only_pattern, '<1 address>') > 0;
   only_reason constant text := filter ->> 'reason';
   only_task constant jsonb := filter -> 'task';
   only_group constant text := filter ->> 'group_key';
@@ -55,26 +56,21 @@ begin
   return query
   with stored as not materialized (
     select 'job' as source, j.id, _queue_of(j.lane_id) as queue_id, j.lane_id, true as visible,
-      case
-        when j.lease_until > clock then 'running'
-        when _is_parked(j.turn) then 'waiting'
-        when j.run_at = 'infinity' then 'suspended'
-        when j.run_at > clock then 'scheduled'
-        else 'ready'
-      end as state,
+      _live_state(j, clock) as state,
       j.worker, j.payload, j.headers, j.last_error, j.group_key, j.enqueued_at, j.parent_id,
-      null as reason, j.lease_until, _may_have_substate(j, clock) as may_have_substate
+      null as reason, j.lease_until, _may_have_substate(j, clock) as may_have_substate,
+      j.attempt
     from job j
     union all
     select 'dead_job', d.id, d.queue_id, null, true, 'dead',
       d.worker, d.payload, d.headers, d.error, d.group_key, d.enqueued_at, d.parent_id, d.reason,
-      null, false
+      null, false, null
     from dead_job d
     union all
     select d.source, d.id, d.queue_id, null, d.keep_until > clock,
       case d.outcome when 'acked' then 'done' else d.outcome end,
       d.worker, d.payload, d.headers, d.last_error, d.group_key, d.enqueued_at, d.parent_id, null,
-      null, false
+      null, false, null
     from (
       select 'done_job' as source, * from done_job
       union all
@@ -109,9 +105,9 @@ begin
     s.visible
       and (queue_name is null or s.queue_id = any (queue_ids))
       and (states is null or states ? s.state
-        or by_substate and s.may_have_substate and (states ? _substate(s.id, clock)) is true)
+        or by_substate and s.may_have_substate and (states ? u.substate) is true)
       and (also_states is null or also_states ? s.state
-        or s.may_have_substate and (also_states ? _substate(s.id, clock)) is true)
+        or s.may_have_substate and (also_states ? u.substate) is true)
       and (only_worker is null or s.worker = only_worker)
       and (only_group is null or s.group_key = only_group collate "C")
       and (older_than is null or clock - s.enqueued_at >= older_than)
@@ -133,15 +129,26 @@ begin
         else s.reason
       end)
       -- This comes last, because it costs the most.
-      and (only_pattern is null or case
-        when s.source = 'dead_job' then only_pattern = coalesce(_error_pattern(s.last_error), '')
-        when states ? 'retrying' and s.may_have_substate and _substate(s.id, clock) = 'retrying'
-          then only_pattern
-            = coalesce(_error_pattern(_retry_error(s.id, s.lease_until, s.last_error)), '')
-        when s.source = 'job' and _is_dead_letter(s.payload)
-          then only_pattern = coalesce(_error_pattern(s.payload ->> 'error'), '')
-        else false
-      end)
-  from scanned s;
+      and (only_pattern is null or (
+        select only_pattern = coalesce(
+          case when by_address then _error_group(e.error) else _error_pattern(e.error) end, '')
+        from (
+          select case
+            when s.source = 'dead_job' then coalesce(s.last_error, '')
+            when states ? 'retrying' and s.may_have_substate and u.substate = 'retrying'
+              then coalesce(_retry_error(s.id, s.lease_until, s.last_error), '')
+            when s.source = 'job' and _is_dead_letter(s.payload)
+              then coalesce(s.payload ->> 'error', '')
+          end
+          offset 0
+        ) e (error)
+        where e.error is not null) is true)
+  from scanned s
+  -- The common case avoids the call, as in _scan_substates.
+  cross join lateral (
+    select case when s.attempt > 0 and s.lease_until is null
+      and not exists (select from job_step t where t.job_id = s.id and t.depth = 0 offset 0)
+    then 'retrying' else _substate(s.id, clock) end
+  ) u (substate);
 end
 $$;

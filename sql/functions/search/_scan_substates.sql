@@ -75,7 +75,11 @@ begin
   return query
   select x.*
   from (
-    select _queue_of(j.lane_id), j.id, _substate(j.id, clock) as substate
+    select _queue_of(j.lane_id), j.id,
+      -- This is the common case of _substate, whose call costs several times more.
+      case when j.attempt > 0 and j.lease_until is null
+        and not exists (select from job_step s where s.job_id = j.id and s.depth = 0 offset 0)
+      then 'retrying' else _substate(j.id, clock) end as substate
     from job j
     where j.id = any (ids) and _may_have_substate(j, clock)
       and _queue_of(j.lane_id) = any (queue_ids)

@@ -29,8 +29,9 @@ comment on function count_dead_by_error is $comment$
 Counts dead jobs by their last error, most frequent first.
 
 Returns one row for each `origin`, `reason` and `pattern`. `origin` is the queue in which the jobs
-died. `pattern` is the message of the last error, with `#` for ids and numbers, and `job_id` is an
-example. Rows with a `dead_letter_queue` count the dead letters there.
+died. `pattern` is the message of the last error, with `#` for ids and numbers and `<1 address>` for
+an e-mail address. `job_id` is an example. Rows with a `dead_letter_queue` count the dead letters
+there.
 
 Arguments:
   queue: An origin or a dead-letter queue. Null means all queues.

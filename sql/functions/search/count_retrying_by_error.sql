@@ -55,7 +55,7 @@ begin
     g.job_id, g.max_attempt, g.next_run_at, g.queue_id <> all (inexact)
   from (
     select _queue_of(j.lane_id) as queue_id,
-      _error_pattern(_retry_error(j.id, j.lease_until, j.last_error)) as pattern, count(*) as count,
+      _error_group(_retry_error(j.id, j.lease_until, j.last_error)) as pattern, count(*) as count,
       max(j.id) as job_id, max(j.attempt) as max_attempt,
       min(coalesce(_lease_end(j), j.run_at)) as next_run_at
     from job j

@@ -304,7 +304,7 @@ def test_top_survives_a_connection_failure(monkeypatch):
         def raise_it(_):
             raise error
 
-        monkeypatch.setattr(stats, "all_stats", raise_it)
+        monkeypatch.setattr(stats, "Figures", raise_it)
 
     fail(psycopg.OperationalError("connection refused"))
     client = None
@@ -323,8 +323,8 @@ def test_totals_row():
     two = stats.Stats("b", False, 10, 20, 30, 40, 50, 60, None, 70, 80, False, None, 9, 8, 7)
     assert stats._rows_with_total([item, two]) == [
         ["a", 1, 2, 3, 4, 5, 6, timedelta(seconds=9), "-", 7, 1, 0, 2, "paused"],
-        ["b", 10, 20, 30, 40, 50, 60, None, 70, 80, 9, 8, 7, "at least"],
-        ["all", 11, 22, 33, 44, 55, 66, timedelta(seconds=9), 70, 87, 10, 8, 9, "at least"],
+        ["b", 10, 20, 30, 40, 50, 60, None, 70, 80, 9, 8, 7, "estimate"],
+        ["all", 11, 22, 33, 44, 55, 66, timedelta(seconds=9), 70, 87, 10, 8, 9, "estimate"],
     ]
 
 

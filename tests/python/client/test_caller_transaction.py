@@ -247,6 +247,7 @@ def call_every_method(call, role, forever):
     record("count_dead_letters")
     record("count_substates", "q")
     record("count_retrying_by_error")
+    record("estimate_jobs")
     record("queue_metrics")
     record("alter_queue", "q", dead_group="block")
     record("enqueue_many", "q", [1, 2, 3], group_keys=[SPECIAL, SPECIAL, None])

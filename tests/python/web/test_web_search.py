@@ -95,7 +95,7 @@ def test_descending_pages_are_the_reverse_of_ascending_ones(client, conn):
         client.count_matching({"order": "descending"})
 
 
-def test_tabs_times_and_suggestions(web, client, database, monkeypatch):
+def test_tabs_times_and_suggestions(web, client, database):
     kill(client, "broken", headers={"task": "resize"})
     client.alter_queue("q", visibility_timeout=HOUR)
     client.enqueue_many("q", range(60))
@@ -110,8 +110,6 @@ def test_tabs_times_and_suggestions(web, client, database, monkeypatch):
 
     assert {"All 62", "Ready 59", "Running 1", "Done 0"} < {*re.findall(r"\w+ \d+", tabs(""))}
     assert re.findall(r"(\w+) 1", tabs("task=resize&state=ready")) == ["All", "Dead"]
-    monkeypatch.setattr(_counts, "SEARCHED", 10)
-    assert "Ready Scheduled" in tabs("task=resize&state=dead")
 
     options = re.compile('<option value="(?:queue|task):([^"]+)"')
     assert options.findall(web.get("/jobs?state=ready").text) == ["q", "resize"]

@@ -83,18 +83,6 @@ def test_hidden_keys_are_neither_offered_nor_accepted(database):
             assert web.get(f"/jobs?{query}").status_code == 400
 
 
-def test_lower_bounds_agree_on_all_pages(web, client):
-    client.create_queue("r")
-    client.enqueue_many("q", [0] * 1010)
-    client.enqueue_many("r", [0] * 600)
-    client.claim("q", "w", n=6)
-    for path in ("/", "/queue?name=q", "/jobs", "/jobs?queue=q&state=running", "/jobs?state=ready"):
-        page = web.get(path).text
-        # No retrying job is among the jobs that a page has read.
-        assert set(re.findall(r">([\d,]+\+)", page)) - {"0+"} == {"1,000+"}, path
-        assert ">6<" in page, path
-
-
 @pytest.mark.usefixtures("mails")
 def test_complete_a_search_with_the_keyboard(page, url, client):
     page.clock.install()

@@ -11,7 +11,6 @@ from starlette.testclient import TestClient
 from pgq_sql import Client
 from pgq_sql._schema import _install
 from pgq_sql.web import create_app
-from pgq_sql.web._common import _counts
 from support.integrations.web import all_pages, submit
 
 HOUR = timedelta(hours=1)
@@ -59,14 +58,6 @@ def test_counts_and_tabs(web):
 
 
 @pytest.mark.usefixtures("jobs")
-def test_counts_in_a_long_queue(web, client, monkeypatch):
-    client.enqueue_many("q", [0] * 1000)
-    assert "Retrying 4+ Sleeping 1+ Awaiting signal 1+" in text_of(web.get("/jobs"))
-    monkeypatch.setattr(_counts, "SUBSTATE_BOUND", 2)
-    assert re.search(r'state=retrying">[234]\+<', web.get("/").text)
-
-
-@pytest.mark.usefixtures("jobs")
 def test_act_on_the_jobs_with_one_error(web, client, database):
     page = web.get("/retrying")
     assert "no &lt;user&gt; 42" in page.text
@@ -85,11 +76,10 @@ def test_act_on_the_jobs_with_one_error(web, client, database):
 
 
 @pytest.mark.usefixtures("jobs")
-def test_error_groups_admit_that_a_long_queue_can_have_more(web, client):
+def test_counts_in_a_long_queue(web, client):
+    client.enqueue_many("q", [0] * 1000)
+    assert "Retrying 4 Sleeping 1 Awaiting signal 1" in text_of(web.get("/jobs"))
     assert "only a part" not in web.get("/retrying").text
-    client.create_queue("long")
-    client.enqueue_many("long", range(1001))
-    assert "only a part" in web.get("/retrying").text
 
 
 @pytest.mark.usefixtures("jobs")

@@ -29,15 +29,6 @@ def test_counts_link_to_their_jobs(page, url, client):
         expect(page.locator("tbody tr")).to_contain_text(f"#{job.job_id}")
 
 
-def test_only_the_counts_at_the_bound_are_lower_bounds(page, url, client):
-    client.enqueue_many("q", [0] * 1001, headers=[{"task": "a"}] * 1001)
-    client.enqueue("q", headers={"task": "a"}, delay=timedelta(hours=1))
-    page.goto(url + "/tasks")
-    expect(page.locator("td.number")).to_have_text(
-        ["1,000+", "0", "0+", "0", "0", "0", "\N{EN DASH}", "\N{EN DASH}"]
-    )
-
-
 def test_schedules_name_their_task_unless_headers_are_hidden(page, serve, client):
     client.schedule("nightly", "q", every=timedelta(days=1), headers={"task": "secret"})
     client.enqueue("q", headers={"task": "secret"})

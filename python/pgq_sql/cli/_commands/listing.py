@@ -10,6 +10,7 @@ from typing import Annotated
 import typer
 
 from ..._text._task_names import shown_task
+from ...client._figures import EXACT
 from ...filters import JobFilter
 from ...models import JobState
 from .._command import Invocation, Result, command
@@ -33,7 +34,7 @@ from .._output.values import (
 
 PAGE = 500
 """The number of rows per query with `--all`."""
-BOUND = 10_000
+BOUND = EXACT
 """The number of jobs per queue that `--by-error` reads without `--all`."""
 
 QueueArgument = Annotated[str | None, typer.Argument(metavar="QUEUE", help="Same as --queue.")]

@@ -13,7 +13,8 @@ import psycopg
 import typer
 
 from ...client import Client
-from ...client._views import all_stats, missing_shards
+from ...client._figures import NAMED_QUEUES, Figures
+from ...client._views import missing_shards
 from ...models import LetterCount, QueueState, SeriesPoint
 from ...words import Substate
 from .._command import Invocation, Result, command
@@ -30,9 +31,6 @@ HEADINGS = (
     *("queue", "ready", "scheduled", "waiting", "suspended", "running", "dead"),
     *("oldest", "done /min", "dead /min", "retrying", "sleeping", "awaiting signal", "note"),
 )
-
-BOUND = 10_000
-"""The default bound of `queue_stats`. With the same bound, its `exact` covers the substates too."""
 
 REFRESH = 1.0
 """The refresh interval of `top`, in seconds."""
@@ -55,19 +53,16 @@ class Stats(QueueState):
 
 
 def _read(client: Client, names: Sequence[str] | None = None) -> list[Stats]:
-    found = [client.queue_stats(name) for name in names] if names else all_stats(client)
-    letters = {item.origin: item for item in compatibility.dead_letters(client)}
-    counts = compatibility.substate_counts(client, names, BOUND)
-    by_queue = {item.queue: item for item in counts or ()}
-    default = None if counts is None else 0
-
-    def substates(queue: str) -> dict[str, Any]:
-        return {name: getattr(by_queue.get(queue), name, default) for name in get_args(Substate)}
-
-    return [
-        Stats(**asdict(item), dead_letters=letters.get(item.queue), **substates(item.queue))
-        for item in found
-    ]
+    figures = Figures(client)
+    letters = {one.origin: one for one in compatibility.dead_letters(client)}
+    found = []
+    for item, counts in figures.queues(NAMED_QUEUES, names=names) if names else figures.queues():
+        # The rates have no estimate, so they need a higher bound than a large queue gets.
+        rates = client.queue_stats(item.queue) if figures.is_large(item.queue) else item
+        values: dict[str, Any] = asdict(rates) | {name: int(n) for name, n in counts.items()}
+        values.update(exact=item.exact, dead_letters=letters.get(item.queue))
+        found.append(Stats(**values))
+    return found
 
 
 @command("observer")
@@ -77,7 +72,7 @@ def stats(
 ) -> Result:
     """Count the jobs of each queue by state.
 
-    Counts of large queues are lower bounds.
+    Counts of large queues are estimates.
     """
     found = _read(ctx.client, queue)
     table = Table(HEADINGS, map(_row, found), if_empty=NO_QUEUES, optional=_optional(found))
@@ -113,7 +108,7 @@ def _substate_totals(found: Sequence[Stats]) -> list[object]:
 
 
 def _note(paused: bool, exact: bool, letters: LetterCount | None = None) -> str:
-    notes = ["paused"] * paused + ["at least"] * (not exact)
+    notes = ["paused"] * paused + ["estimate"] * (not exact)
     if letters and (letters.count or not letters.exact):
         noun = "dead letter" if letters.exact and letters.count == 1 else "dead letters"
         notes.append(f"{format_count(letters)} {noun} in {letters.dead_letter_queue}")

@@ -1,10 +1,12 @@
 """The command `tasks`."""
 
+from dataclasses import replace
 from datetime import timedelta
-from typing import Annotated
+from typing import Annotated, Any
 
 import typer
 
+from ...client._figures import Figures
 from .._command import Invocation, Result, command
 from .._input.options import duration_option
 from .._output.tables import UNKNOWN, Table
@@ -25,13 +27,16 @@ def tasks(
     ] = None,
 ) -> Result:
     """Show the jobs, failures and run times of each task."""
-    found = ctx.client.task_stats(queue, period=period)
+    found = []
+    for stats, counts in Figures(ctx.client).tasks(queue, period):
+        numbers: dict[str, Any] = {name: int(count) for name, count in counts.items()}
+        found.append(replace(stats, **numbers))
     rows = (
         (
             *(one.queue, one.task or "(other jobs)"),
             *(one.queued, one.running, one.retrying, one.dead, one.completed, one.failed),
             *(UNKNOWN if time is None else time for time in (one.avg_run, one.max_run)),
-            "" if one.exact else "at least",
+            "" if one.exact else "estimate",
         )
         for one in found
     )

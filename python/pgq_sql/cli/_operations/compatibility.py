@@ -12,6 +12,7 @@ from typing import Any, TypeVar, get_args
 from psycopg.errors import UndefinedFunction, UndefinedTable
 
 from ...client import Client, _views
+from ...client._figures import Figures
 from ...client._internal import database_of
 from ...errors import NotAllowed, VersionMismatch
 from ...models import (
@@ -22,7 +23,6 @@ from ...models import (
     SignalStatus,
     Step,
     StepFailure,
-    SubstateCount,
     WaitReason,
     WaitState,
 )
@@ -46,7 +46,7 @@ def _if_available(read: Callable[[], T], otherwise: T) -> T:
 
 def dead_letters(client: Client) -> list[LetterCount]:
     """Count the dead letters of each queue."""
-    return _if_available(client.count_dead_letters, [])
+    return _if_available(Figures(client).dead_letters, [])
 
 
 def retry_window(client: Client, queue: str) -> RetryWindow | None:
@@ -103,19 +103,6 @@ def substates(client: Client, jobs: Iterable[JobState]) -> dict[int, str]:
         for name in get_args(Substate)
         for job in client.find_jobs({"ids": ids[start : start + 1000], "state": name}, n=1000)
     }
-
-
-def substate_counts(
-    client: Client, queues: Iterable[str] | None, bound: int
-) -> list[SubstateCount] | None:
-    """Count the substates of some or all queues, or return None before release 0004."""
-
-    def read() -> list[SubstateCount] | None:
-        if not queues:
-            return client.count_substates(bound=bound)
-        return [row for queue in queues for row in client.count_substates(queue, bound)]
-
-    return _if_available(read, None)
 
 
 def waiting_jobs(client: Client, job_ids: list[int]) -> Collection[int]:

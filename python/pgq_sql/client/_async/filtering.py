@@ -10,7 +10,7 @@ from datetime import datetime, timedelta
 from ..._db._caller_transaction import AsyncJoinable
 from ..._db._statements import with_run_time
 from ...filters import JobFilter
-from ...models import ErrorCount, JobChange, JobState, RetryingCount, SubstateCount
+from ...models import ErrorCount, JobChange, JobEstimate, JobState, RetryingCount, SubstateCount
 from ...words import JobAction
 from .base import BaseClient
 from .inspect import _job_state
@@ -60,6 +60,13 @@ class Filtering(BaseClient):
         """Count the retrying jobs that match, by their last error. Requires schema release 0004."""
         rows = await self._rows(conn, "count_retrying_by_error", filter=filter or {}, bound=bound)
         return [RetryingCount(*row) for row in rows]
+
+    async def estimate_jobs(
+        self, *, history: bool = False, conn: AsyncJoinable | None = None
+    ) -> list[JobEstimate]:
+        """Estimate the numbers of jobs from a sample. Requires schema release 0005."""
+        rows = await self._rows(conn, "estimate_jobs", history=history)
+        return [JobEstimate(*row) for row in rows]
 
     async def change_jobs(
         self,

@@ -4,13 +4,12 @@ from __future__ import annotations
 
 import re
 from collections.abc import Callable
-from dataclasses import dataclass
 from datetime import UTC, datetime, timedelta
 
 from markupsafe import Markup
 
 from ..._sql_interface._options import UNLIMITED
-from ._queries import BOUND
+from ...client._figures import Count
 
 MISSING = "\N{EN DASH}"
 MAX_JSON = 100_000
@@ -79,20 +78,6 @@ def duration(value: timedelta | None) -> str:
 def jobs(count: int) -> str:
     """Format a number of jobs."""
     return "1 job" if count == 1 else f"{count:,} jobs"
-
-
-@dataclass(frozen=True)
-class Count:
-    """A number of jobs. If there may be `more`, its text ends with +.
-
-    The text stops at `BOUND`, so that a sum agrees with a search for the same jobs.
-    """
-
-    value: int
-    more: bool = False
-
-    def __str__(self) -> str:
-        return f"{min(self.value, BOUND):,}{'+' if self.more or self.value >= BOUND else ''}"
 
 
 def count_of(value: int, exact: bool) -> Count:

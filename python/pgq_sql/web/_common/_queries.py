@@ -15,8 +15,7 @@ from ...client import Client
 from ...client._internal import database_of
 
 PAGE = 50
-BOUND = 1000
-"""Counts stop here, so that their cost does not depend on the number of jobs."""
+_SUGGESTED_QUEUES = 1000
 
 _SETTINGS = (
     "policy, max_attempts, visibility_timeout, retry_backoff, retry_factor, retry_delay, "
@@ -63,7 +62,7 @@ def select(
 def queue_names(request: Request) -> list[str]:
     """Return the names that a field for a queue suggests."""
     source = "{schema}.queues order by queue limit %(n)s::integer"
-    return [row["queue"] for row in select(request, ["queue"], source, n=BOUND)]
+    return [row["queue"] for row in select(request, ["queue"], source, n=_SUGGESTED_QUEUES)]
 
 
 def queue_settings(request: Request, name: str) -> Row:

@@ -12,10 +12,11 @@ from starlette.requests import Request
 from starlette.responses import Response
 
 from ..._text._group_reasons import group_reason
+from ...client._figures import LIVE, Count
 from ...client._group_limits import GROUP_LIMITS
 from ...errors import NotAllowed, VersionMismatch
+from .._common._counts import figures
 from .._common._queries import (
-    BOUND,
     Row,
     client_of,
     has_release,
@@ -61,13 +62,14 @@ def listed(request: Request, queue: str) -> Row:
 
 
 def _largest(request: Request, queue: str) -> list[Row]:
+    known, rows = figures(request), []
     if has_release(request, "0004"):
         with suppress(VersionMismatch, NotAllowed):  # a role can have the privileges of 0003
-            found = client_of(request).largest_groups(queue, bound=BOUND)
-            return [
-                asdict(one) | {"queue": queue, "reason": group_reason(one.reason)} for one in found
-            ]
-    return []
+            for one in client_of(request).largest_groups(queue, bound=known.bound(queue)):
+                estimate = known.estimate(LIVE, one.jobs, queue, group_key=one.group_key)
+                shown = {"queue": queue, "jobs": Count(one.jobs) if one.exact else estimate}
+                rows.append(asdict(one) | shown | {"reason": group_reason(one.reason)})
+    return sorted(rows, key=lambda row: -row["jobs"].value)
 
 
 def state_of(request: Request, queue: str, key: str) -> Row:

@@ -15,13 +15,13 @@ from starlette.responses import Response
 
 from ..._sql_interface._catalog import FUNCTIONS
 from ..._text._task_names import MAX_SHOWN
+from ...client._figures import BOUND, Count
 from ...client._views import waits_without_deadline
 from ...errors import InvalidArgument, QueueNotFound, UnknownOption, VersionMismatch
 from ...words import State
 from .._common import _counts, _format
 from .._common._database import describe
 from .._common._queries import (
-    BOUND,
     Row,
     client_of,
     has_release,
@@ -106,13 +106,18 @@ def search(request: Request) -> Response:
         completions = _search_box.completions(keys, values)
         return page(status=400, live=False, problem=problem, tabs={}, completions=completions)
     jobs = found.jobs
-    count, states = _format.Count(len(jobs)), {row["state"] for row in jobs}
+    tabs = _counts.by_state(request, given, job_filter)
+    count, states = Count(len(jobs)), {row["state"] for row in jobs}
     if found.following or request.query_params.get(found.parameter, "0") != "0":
         if "state" not in given:
             states = set(get_args(State))  # other pages can have jobs in any state
         elif given["state"] in _substates.names(request):
             states = set(_substates.STATES)
-        count = _counts.matching(request, job_filter)
+        count = tabs.get(given.get("state"), count)
+        # A sample can miss the jobs, and a search lists those of a held group as ready.
+        if count.value <= max(len(jobs), BOUND * count.estimated):
+            count = _counts.matching(request, job_filter, BOUND)
+    tabs[given.get("state")] = count
     _substates.add_to(request, jobs)
     _add_times(request, jobs)
     values["task"] = _task_names(request, given.get("queue"), queues, jobs)
@@ -123,7 +128,7 @@ def search(request: Request) -> Response:
         task_length=MAX_SHOWN,
         page=found,
         can_reverse=has_release(request, "0003"),
-        tabs=_counts.by_state(request, given, job_filter, count),
+        tabs=tabs,
         completions=_search_box.completions(keys, values),
         total=f"{count} jobs" if count.more else _format.jobs(count.value),
         row_actions=offered_for_rows(request, jobs),
@@ -242,13 +247,13 @@ def job(request: Request) -> Response:
 def dead(request: Request) -> Response:
     """Count dead jobs and dead letters by error."""
     queue = request.query_params.get("queue") or None
-    bound = BOUND if queue else _DEAD_PER_QUEUE
+    figures, bound = _counts.figures(request), BOUND if queue else _DEAD_PER_QUEUE
     queues = queue_names(request)
     try:
-        counts = client_of(request).count_dead_by_error(queue, bound=bound)
+        counts = figures.read(client_of(request).count_dead_by_error, queue, bound)
     except QueueNotFound as error:
         raise HTTPException(*describe(error, queues)) from error
-    groups, following = page_by_position(request, counts)
+    groups, following = page_by_position(request, figures.errors(counts, "dead"))
     return render(
         request,
         "dead",
@@ -256,7 +261,7 @@ def dead(request: Request) -> Response:
         queue_names=queues,
         groups=groups,
         next=following,
-        bound=bound,
+        exact=all(row.exact for row in counts),
         can_select=has_release(request, "0003"),
         no_error=_filter.NO_ERROR,
     )

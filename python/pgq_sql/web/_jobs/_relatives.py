@@ -6,6 +6,7 @@ import json
 
 from starlette.requests import Request
 
+from ...client._figures import LIVE
 from .._common import _counts
 from .._common._queries import PAGE, Row, client_of, has_release, select
 from ._graph import MAX_LINKS
@@ -30,8 +31,8 @@ def blocked_by(request: Request, job: Row) -> Row | None:
         source = "{schema}.blocked_groups() where job_id = %(id)s::bigint"
         if select(request, ["job_id"], source, id=job_id):
             group = {"queue": job["queue"], "group_key": job["group_key"]}
-            if not _counts.stored(request, _counts.LIVE, job["queue"]).more:
-                members = _counts.matching(request, json.dumps(group), state=_counts.LIVE)
+            if not _counts.stored(request, LIVE, job["queue"]).more:
+                members = _counts.matching(request, json.dumps(group), state=LIVE)
     if not (waiting or group):
         return None
     return {"waiting": [row["job_id"] for row in waiting], "group": group, "members": members}

@@ -11,9 +11,9 @@ from starlette.responses import Response
 
 from ...errors import QueueNotFound
 from ...words import Substate
+from .._common._counts import figures
 from .._common._database import describe
 from .._common._queries import (
-    BOUND,
     Row,
     client_of,
     has_release,
@@ -71,15 +71,12 @@ def retrying(request: Request) -> Response:
         raise HTTPException(404, "This page requires schema release 0004. Run `pgq migrate`.")
     queue = request.query_params.get("queue") or None
     queues = queue_names(request)
+    known, count = figures(request), client_of(request).count_retrying_by_error
     try:
-        counts = client_of(request).count_retrying_by_error(
-            {"queue": queue} if queue else {}, BOUND
-        )
+        counts = known.read(lambda name, n: count({"queue": name} if name else {}, n), queue)
     except QueueNotFound as error:
         raise HTTPException(*describe(error, queues)) from error
-    # A queue has no group if the bound hides all its retrying jobs.
-    exact = all(one.exact for one in client_of(request).count_substates(queue, BOUND))
-    groups, following = page_by_position(request, counts)
+    groups, following = page_by_position(request, known.errors(counts, "retrying"))
     return render(
         request,
         "retrying",
@@ -87,6 +84,6 @@ def retrying(request: Request) -> Response:
         queue_names=queues,
         groups=groups,
         next=following,
-        exact=exact,
+        exact=not known.is_large(queue) and all(row.exact for row in counts),
         no_error=_filter.NO_ERROR,
     )

@@ -13,6 +13,7 @@ from markupsafe import Markup
 from starlette.exceptions import HTTPException
 from starlette.requests import Request
 
+from ...client._figures import Count
 from ...models import SeriesPoint
 from .._common._format import duration, show
 from .._common._queries import Row, client_of
@@ -30,7 +31,7 @@ _TOTALS = ("completed", "retried", "dead")
 """These columns grow until a step ends. The last step has not ended, so their lines omit it."""
 
 
-def activity(request: Request, queue: str | None = None) -> Row:
+def activity(request: Request, backlog: Count, queue: str | None = None) -> Row:
     """Return the template values for the charts of one queue or of all queues."""
     period = request.query_params.get("period", "15m")
     if period not in PERIODS:
@@ -44,12 +45,11 @@ def activity(request: Request, queue: str | None = None) -> Row:
 
     completed = show(sum(point.completed for point in points))
     failed = show(sum(point.retried + point.dead for point in points))
-    backlog = show(next((p.backlog for p in points[::-1] if p.backlog is not None), None))
     wait = duration(next((p.avg_wait for p in points[::-1] if p.avg_wait is not None), None))
     per = f"per {show(step).removeprefix('1 ')}"
     charts = [
         chart("Throughput", completed, f"jobs in {show(length)}", completed=f"completed {per}"),
-        chart("Backlog", backlog, "at the last sample", backlog="ready jobs"),
+        chart("Backlog", str(backlog), "ready or waiting", backlog="ready jobs"),
         chart("Latency", wait, "latest mean wait", avg_wait="mean wait", avg_run="mean run"),
         chart("Failures", failed, f"in {show(length)}", retried="retried", dead=f"dead {per}"),
     ]

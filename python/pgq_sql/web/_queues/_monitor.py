@@ -9,16 +9,15 @@ from typing import get_args
 from starlette.requests import Request
 from starlette.responses import Response
 
-from ..._sql_interface._catalog import FUNCTIONS
 from ..._text._retry_window import format_window
 from ..._text._task_names import MAX_SHOWN
+from ...client._figures import EXACT, NAMED_QUEUES, Count
 from ...errors import NotAllowed, VersionMismatch
-from ...models import LetterCount, QueueState
+from ...models import LetterCount
 from ...words import Severity
 from .._common import _counts
 from .._common._format import limit
 from .._common._queries import (
-    BOUND,
     PAGE,
     Row,
     client_of,
@@ -34,12 +33,13 @@ from ._charts import activity
 
 OVERVIEW_QUEUES = 10
 
+_BACKLOG = ("ready", "waiting")
 _SEVERITIES = get_args(Severity)
 _QUEUES = """(
-  select queue as name from {schema}.queues
+  select queue from {schema}.queues
   where queue > %(after)s::text and strpos(queue, %(search)s::text) > 0
   order by queue limit %(n)s::integer
-) q, {schema}.queue_stats(q.name, %(bound)s::integer) order by q.name"""
+)"""
 _SCHEDULE = (
     "name, queue, cron, every, timezone, paused, next_run_at, last_run_at, last_job_id, last_error"
 )
@@ -53,13 +53,10 @@ end as task"""
 
 
 def _queue_page(request: Request, size: int, after: str = "", search: str = "") -> Row:
-    columns = FUNCTIONS["queue_stats"].columns
-    rows = select(request, columns, _QUEUES, after=after, search=search, n=size + 1, bound=BOUND)
-    rows, following = page_by_key(rows, "queue", size)
-    stats = [QueueState(**row) for row in rows]
+    found = _counts.figures(request).queues(_QUEUES, after=after, search=search, n=size + 1)
+    following = found[size - 1][0].queue if len(found) > size else None
     return {
-        "queues": stats,
-        "counts": _counts.of_queues(request, stats),
+        "queues": found[:size],
         "letters": _dead_letters(request),
         "next": following,
         "search": search,
@@ -68,7 +65,16 @@ def _queue_page(request: Request, size: int, after: str = "", search: str = "") 
 
 def _dead_letters(request: Request, queue: str | None = None) -> dict[str, LetterCount]:
     """Count the dead letters of each queue that has a dead-letter queue."""
-    return {one.origin: one for one in client_of(request).count_dead_letters(queue, bound=BOUND)}
+    return {one.origin: one for one in _counts.figures(request).dead_letters(queue)}
+
+
+def _backlog(request: Request, page: Row) -> Count:
+    """Count the ready and waiting jobs of all queues."""
+    if page["next"] is None:
+        return sum((counts[state] for _, counts in page["queues"] for state in _BACKLOG), Count(0))
+    if _counts.figures(request).is_large(None):
+        return _counts.figures(request).estimate(_BACKLOG)
+    return _counts.matching(request, "{}", EXACT, state=_BACKLOG)
 
 
 def _schedule_error(request: Request, error: str) -> str:
@@ -85,7 +91,8 @@ def overview(request: Request) -> Response:
         for found in client_of(request).doctor()
     ]
     findings.sort(key=lambda finding: _SEVERITIES.index(finding.severity))
-    values = activity(request) | _queue_page(request, OVERVIEW_QUEUES)
+    values = _queue_page(request, OVERVIEW_QUEUES)
+    values |= activity(request, _backlog(request, values))
     return render(request, "overview", findings=findings, **values)
 
 
@@ -99,7 +106,7 @@ def queues(request: Request) -> Response:
 def queue(request: Request) -> Response:
     """Show the counts, charts, groups and settings of a queue."""
     name = request.query_params.get("name", "")
-    stats = client_of(request).queue_stats(name, bound=BOUND)
+    ((stats, counts),) = _counts.figures(request).queues(NAMED_QUEUES, names=[name])
     settings: Row = {}
     # Release 0002 has no retry_window, and a role may have only the privileges of that release.
     with suppress(VersionMismatch, NotAllowed):
@@ -110,10 +117,10 @@ def queue(request: Request) -> Response:
         request,
         "queue",
         queue=stats,
-        counts=_counts.of_queues(request, [stats], name)[name],
+        counts=counts,
         settings=settings,
         letters=_dead_letters(request, name).get(name),
-        **activity(request, name),
+        **activity(request, counts["ready"] + counts["waiting"], name),
         **_groups.listed(request, name),
     )
 

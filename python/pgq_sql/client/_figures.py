@@ -1,0 +1,202 @@
+"""The numbers of jobs that the CLI and the dashboard show: exact, or estimated if too costly."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Callable, Sequence
+from contextlib import suppress
+from dataclasses import dataclass, replace
+from datetime import timedelta
+from itertools import product
+from typing import TypeVar, get_args
+
+from psycopg.errors import UndefinedFunction
+
+from .._sql_interface._catalog import FUNCTIONS
+from ..errors import NotAllowed, VersionMismatch
+from ..models import ErrorCount, LetterCount, QueueState, RetryingCount, TaskStats
+from ..words import Substate
+from . import Client
+
+EXACT = 200_000
+"""The bound of an exact count. It exceeds the size at which `estimate_jobs` calls a queue large."""
+
+BOUND = 500
+"""The bound of a count in a large queue. An estimate replaces a count that reaches it."""
+
+_RECOUNTED = 20
+"""The number of smaller queues that get a query of their own beside a large one."""
+
+QUEUED = ("ready", "scheduled", "waiting", "suspended")
+LIVE = (*QUEUED, "running")
+HISTORY = ("done", "cancelled")
+SUBSTATES = get_args(Substate)
+_COLUMNS = ("ready", "running", "scheduled", "waiting", "suspended", "dead")
+
+NAMED_QUEUES = "(select unnest(%(names)s::text[]) as queue)"
+_ALL_QUEUES = "(select queue from {schema}.queues order by queue)"
+
+_UNAVAILABLE = (VersionMismatch, UndefinedFunction, NotAllowed)
+"""The schema, or the role's privileges, are those of an earlier release."""
+
+Row = TypeVar("Row", TaskStats, ErrorCount, RetryingCount)
+Group = TypeVar("Group", ErrorCount, RetryingCount)
+
+
+@dataclass(frozen=True)
+class Count:
+    """A number of jobs. Unless it is exact, there may be `more`, or it is `estimated`."""
+
+    value: int
+    more: bool = False
+    estimated: bool = False
+
+    def __int__(self) -> int:
+        return round(self.value, 2 - len(str(self.value))) if self.estimated else self.value
+
+    def __str__(self) -> str:
+        if self.estimated or (self.more and not self.value):
+            return f"~{int(self):,}"
+        return f"{self.value:,}{'+' * self.more}"
+
+    def __add__(self, other: Count) -> Count:
+        estimated = self.estimated or other.estimated
+        return Count(self.value + other.value, self.more or other.more, estimated)
+
+
+class Figures:
+    """Counts jobs, with one sample for the estimates. A queue of None stands for all queues."""
+
+    def __init__(self, client: Client, history: bool = False) -> None:
+        self._client = client
+        self._large: set[tuple[str | None, bool]] = set()
+        self._sample = Counter[tuple[str | None, ...]]()
+        with suppress(*_UNAVAILABLE):
+            for row in client.estimate_jobs(history=history):
+                if row.large:
+                    self._large.update(product((row.queue, None), [row.state in HISTORY]))
+                parts = ((one, None) for one in (row.queue, row.task or "", row.group_key or ""))
+                for key in product(*parts, (row.state, row.substate)):
+                    self._sample[key] += row.jobs
+
+    def is_large(self, queue: str | None, history: bool = False) -> bool:
+        """Return whether a queue's live and dead jobs, or its history, are too many to count."""
+        return (queue, history) in self._large
+
+    def bound(self, queue: str | None) -> int:
+        """Return the number of jobs at which to stop counting."""
+        return BOUND if self.is_large(queue) else EXACT
+
+    def estimate(
+        self,
+        states: Sequence[str],
+        counted: int = 0,
+        queue: str | None = None,
+        task: str | None = None,
+        group_key: str | None = None,
+    ) -> Count:
+        """Complete a count that has stopped at its bound. Without a sample, it is a lower bound."""
+        jobs = sum(self._sample[queue, task, group_key, state] for state in states)
+        return Count(max(counted, jobs), more=True, estimated=bool(self._large))
+
+    def queues(
+        self, source: str = _ALL_QUEUES, **values: object
+    ) -> list[tuple[QueueState, dict[str, Count]]]:
+        """Return the statistics and the counts of each `queue` that the SQL `source` yields."""
+        columns = [f"s.{name}" for name in FUNCTIONS["queue_stats"].columns]
+        arguments = f"(q.queue, case when q.queue = any (%(large)s::text[]) then {BOUND}"
+        arguments += f" else {EXACT} end)"
+        source += f" q, {{schema}}.queue_stats{arguments} s"
+        values["large"] = [queue for queue, history in self._large if queue and not history]
+        select, query = "select " + ", ".join(columns), self._client._database.query
+        substates = f"u.exact, u.{', u.'.join(SUBSTATES)} from {source}, {{schema}}.count_substates"
+        try:
+            rows = query(f"{select}, {substates}{arguments} u", **values)
+        except _UNAVAILABLE:
+            rows = query(f"{select}, true from {source}", **values)
+        found = []
+        for row in rows:
+            stats, (exact, *numbers) = QueueState(*row[: len(columns)]), row[len(columns) :]
+            counts = {state: self._of_state(stats, state) for state in _COLUMNS}
+            for name, n in zip(SUBSTATES, numbers, strict=False):
+                counts[name] = Count(n) if exact else self.estimate([name], n, stats.queue)
+            found.append((stats, counts))
+        return found
+
+    def _of_state(self, stats: QueueState, state: str) -> Count:
+        counted, bound = getattr(stats, state), self.bound(stats.queue)
+        estimate = self.estimate([state], counted, stats.queue)
+        # queue_stats applies one bound to several states, and reads running jobs before ready ones.
+        shared = {"ready": stats.running, "waiting": stats.suspended, "suspended": stats.waiting}
+        # The jobs of held groups count as waiting, but can use up the bound of any queued state.
+        hidden = state in QUEUED and estimate.value >= 10 * bound
+        stopped = counted + shared.get(state, 0) >= bound or hidden
+        return estimate if stopped and not stats.exact else Count(counted)
+
+    def read(
+        self, count: Callable[[str | None, int], list[Row]], queue: str | None, bound: int = BOUND
+    ) -> list[Row]:
+        """Call `count` with a queue and a bound, and again for the queues that are not large."""
+        if not self.is_large(queue):
+            return count(queue, EXACT)
+        rows = count(queue, bound)
+        stopped = {_stored_in(row) for row in rows if not row.exact}
+        for name in sorted(name for name in stopped if not self.is_large(name))[:_RECOUNTED]:
+            rows = [row for row in rows if _stored_in(row) != name]
+            rows += [row for row in count(name, EXACT) if _stored_in(row) == name]
+        return rows
+
+    def dead_letters(self, queue: str | None = None) -> list[LetterCount]:
+        """Count the dead letters of each origin, exactly unless a dead-letter queue is large."""
+        rows = self._client.count_dead_letters(queue)
+        stopped = [row.dead_letter_queue for row in rows if not row.exact]
+        if stopped and not any(map(self.is_large, stopped)):
+            return self._client.count_dead_letters(queue, bound=EXACT)
+        return rows
+
+    def tasks(
+        self, queue: str | None, period: timedelta | None
+    ) -> list[tuple[TaskStats, dict[str, Count]]]:
+        """Return the statistics and the counts of each task, ordered by queue and task."""
+        rows = self.read(lambda q, n: self._client.task_stats(q, period=period, bound=n), queue)
+        tasks = {(row.queue, row.task or ""): row for row in rows}
+        live, running, dead = Counter[str](), Counter[str](), Counter[str]()
+        for row in rows:
+            if not row.exact:
+                live[row.queue] += row.queued + row.running
+                running[row.queue] += row.running
+                dead[row.queue] += row.dead
+        for name, task, _, state in self._sample:
+            if name and name in live and task is not None and state in (*LIVE, "dead"):
+                unseen = TaskStats(name, task or None, 0, 0, 0, 0, False, 0, 0, None, None)
+                tasks.setdefault((name, task), unseen)
+        read = {"queued": live, "running": running, "retrying": live, "dead": dead}
+
+        def count(row: TaskStats, column: str) -> Count:
+            if read[column][row.queue] < BOUND:
+                return Count(getattr(row, column))
+            states = QUEUED if column == "queued" else [column]
+            return self.estimate(states, getattr(row, column), row.queue, row.task or "")
+
+        return [(row, {one: count(row, one) for one in read}) for _, row in sorted(tasks.items())]
+
+    def errors(self, rows: list[Group], state: str) -> list[tuple[Group, Count]]:
+        """Scale the error groups of each large queue to its estimate. The largest come first."""
+        read = Counter[str]()
+        for row in rows:
+            read[_stored_in(row)] += row.count
+
+        def count(row: Group) -> Count:
+            if row.exact or getattr(row, "dead_letter_queue", None):
+                return Count(row.count, not row.exact)
+            queue = _stored_in(row)
+            total = self.estimate([state], read[queue], queue)
+            return replace(total, value=total.value * row.count // read[queue])
+
+        return sorted(((row, count(row)) for row in rows), key=lambda pair: -pair[1].value)
+
+
+def _stored_in(row: TaskStats | ErrorCount | RetryingCount) -> str:
+    if isinstance(row, TaskStats | RetryingCount):
+        return row.queue
+    return row.dead_letter_queue or row.origin

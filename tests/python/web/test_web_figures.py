@@ -1,0 +1,110 @@
+"""The pages and the commands show the same numbers of jobs."""
+
+import re
+from datetime import timedelta
+
+import pytest
+from playwright.sync_api import expect
+
+from support.commands.cli import pgq_json
+
+HOUR = timedelta(hours=1)
+
+
+def add(conn, queue, count, task, group=None):
+    conn.execute(
+        "select count(*) from pgq_sql.enqueue_many(%(queue)s, array_fill(jsonb '0', %(n)s::int[]),"
+        " headers => array_fill(jsonb_build_object('task', %(task)s::text), %(n)s::int[]),"
+        " group_keys => case when %(group)s::text is not null"
+        " then array_fill(%(group)s::text, %(n)s::int[]) end)",
+        {"queue": queue, "n": [count], "task": task, "group": group},
+    )
+
+
+def fail(conn, queue, count, function):
+    for start in range(0, count, 1000):
+        conn.execute(
+            f"select pgq_sql.{function}(array_agg(job_id), array_agg(token),"
+            " array_agg('refused: ' || translate(job_id::text, '0123456789', 'klmnopqrst')"
+            " || '@example.com')) from pgq_sql.claim(%s, 'w', %s)",
+            [queue, min(1000, count - start)],
+        )
+
+
+@pytest.fixture
+def outage(client, conn):
+    """The queue "q" has 1,500 retrying and 1,200 dead jobs."""
+    client.alter_queue("q", retry_delay=HOUR, visibility_timeout=HOUR)
+    add(conn, "q", 2700, "send")
+    fail(conn, "q", 1500, "retry_many")
+    fail(conn, "q", 1200, "dead_letter_many")
+
+
+def assert_exact(page, url, database):
+    for path in ("/", "/queues", "/queue?name=q", "/jobs?queue=q", "/tasks"):
+        page.goto(url + path)
+        expect(page.locator(".count.retrying")).to_have_text(["1,500"])
+    for path, count in (("/retrying", "1,500"), ("/dead", "1,200")):
+        page.goto(url + path)
+        expect(page.locator("td[data-label=Jobs]")).to_have_text([count])
+        page.click("text=Find similar")
+        expect(page.locator(".results h2")).to_have_text(f"{count} jobs")
+    (stats,) = pgq_json(database, "stats", "q")
+    (task,) = (row for row in pgq_json(database, "tasks") if row["task"] == "send")
+    for row in (stats, task):
+        assert (row["retrying"], row["dead"], row["exact"]) == (1500, 1200, True)
+
+
+@pytest.mark.usefixtures("outage")
+def test_exact_figures(page, url, conn, database):
+    add(conn, "q", 11_000, "import", group="acme")
+    conn.execute("select pgq_sql.claim('q', 'w', 2) from generate_series(1, 3)")
+    assert conn.execute("select waiting from pgq_sql.queue_stats('q')").fetchone()[0]
+    add(conn, "q", 300, "report")
+    assert_exact(page, url, database)
+    page.goto(url)
+    expect(page.locator(".chart.backlog strong")).to_have_text("11,299")
+    page.goto(url + "/queue?name=q")
+    expect(page.locator("td[data-label=Jobs]")).to_have_text(["11,000"])
+    page.goto(url + "/tasks")
+    expect(page.locator("td[data-label=Queued]")).to_have_text(["1,500", "10,999", "300"])
+
+    page.goto(url + "/retrying")
+    page.click("text=Find similar")
+    tabs = page.locator("nav.states a")
+    expect(tabs).to_have_text(["Dead jobs and letters 1,200", "Dead 1,200", "Retrying 1,500"])
+
+
+@pytest.mark.usefixtures("outage")
+def test_a_large_queue_has_one_estimate(page, url, client, conn, database):
+    client.create_queue("large")
+    add(conn, "large", 180_000, "first")
+    add(conn, "large", 20_000, "last")
+    assert_exact(page, url, database)
+
+    (stats,) = pgq_json(database, "stats", "large")
+    assert (stats["ready"], stats["exact"]) == (pytest.approx(200_000, rel=0.05), False)
+    for path in ("/", "/queues", "/queue?name=large", "/jobs", "/jobs?queue=large&state=ready"):
+        page.goto(url + path)
+        expect(page.locator("a[href$='state=ready']", has_text="~")).to_contain_text(
+            [f"~{stats['ready']:,}"]
+        )
+        assert not re.search(r"\d\+", page.inner_text("main")), path
+
+    queued = {row["task"]: row["queued"] for row in pgq_json(database, "tasks", "large")}
+    assert queued == pytest.approx({"first": 180_000, "last": 20_000}, abs=6000)
+    page.goto(url + "/tasks?queue=large")
+    page.click(f"text=~{queued['last']:,}")
+    expect(page.locator(".results h2")).to_have_text(f"~{queued['last']:,} jobs")
+
+
+def test_addresses_form_one_group_and_earlier_patterns_select_no_more(client):
+    addresses = ["ann@example.com", "o'neil+7@mail.example.org", "zoë@bücher.example", "#", "a@1.2"]
+    client.enqueue_many("q", addresses)
+    for job in client.claim("q", "w", n=5):
+        client.dead_letter(job.job_id, job.token, f"refused: {{'{job.payload}': 451}}")
+    groups = {group.pattern: group.count for group in client.count_dead_by_error("q")}
+    expected = {"<1 address>": 3, "#": 1, "a@#": 1}
+    assert groups == {f"refused: {{'{text}': #}}": count for text, count in expected.items()}
+    for text, count in (expected | {"ann@example.com": 1}).items():
+        assert client.count_matching({"error_pattern": f"refused: {{'{text}': #}}"}) == count
