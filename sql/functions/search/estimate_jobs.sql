@@ -67,7 +67,7 @@ end
 $$;
 
 comment on function estimate_jobs is $comment$
-Estimates the numbers of jobs by queue, task, group, state and substate, at a constant cost.
+Estimates the numbers of jobs by queue, task, group, state and substate, from a sample.
 
 It reads about 100 pages each of live jobs, dead jobs and history, so it can miss a kind of job that
 is below 1% of its table. It returns no rows if these tables have at most 1,000 pages together.

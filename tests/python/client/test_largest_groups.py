@@ -152,7 +152,7 @@ def test_the_command_and_the_page_show_keys_as_text(database, client):
     assert printed.splitlines()[1].split()[1:5] == ["5+", "0", "group", "paused"]
     assert pgq_json(database, "groups", "largest", "q")[0]["jobs"] == 1001
     page = queue_page(database)
-    assert "1,000+" in page[page.index("Largest groups") :]
+    assert "1,001" in page[page.index("Largest groups") :]
     assert "Group paused" in page
     assert "<i>" not in page
     assert "\x1b" not in page + printed

@@ -220,7 +220,7 @@ CALLS = {
         per_queue("count_retrying_by_error(bound => 10)"),
     ],
     "count_substates": ["count_substates('q', 10)", per_queue("count_substates(bound => 10)")],
-    "estimate_jobs": "estimate_jobs()",
+    "estimate_jobs": per_queue("estimate_jobs()"),
     "find_jobs": 'find_jobs(\'{{"queue": "plain"}}\')',
     "list_jobs": [
         "list_jobs('plain')",
