@@ -46,7 +46,7 @@ _TASK = f"""left(case
   when {_IS_LETTER}
     and jsonb_typeof(payload -> 'headers' -> 'task') = 'string' then payload -> 'headers' ->> 'task'
   end, {MAX_SHOWN + 1})"""
-_DEAD_PER_QUEUE = 100
+_DEAD_PER_QUEUE = 50
 _JOBS_FOR_TASK_NAMES = 200
 _QUEUES_FOR_TASK_NAMES = 20
 _TIMES = {
