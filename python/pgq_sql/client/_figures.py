@@ -21,7 +21,7 @@ from . import Client
 EXACT = 200_000
 """The bound of an exact count. It exceeds the size at which `estimate_jobs` calls a queue large."""
 
-BOUND = 500
+BOUND = 250
 """The bound of a count in a large queue. An estimate replaces a count that reaches it."""
 
 _RECOUNTED = 20
