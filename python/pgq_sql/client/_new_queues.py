@@ -60,5 +60,5 @@ def may_not_create(queue: str) -> NotAllowed:
     """Return the error for a role that may not call `create_queue`."""
     return NotAllowed(
         f"the role may not create queue {queue}",
-        hint="Create the queues as a role with the admin capability, or grant it to this role.",
+        hint="Create the queues in your deployment, as a role with the admin capability.",
     )
