@@ -340,8 +340,8 @@ begin
   elsif subject.lease_until <= clock then
     return subject.attempt < coalesce(subject.max_attempts,
       (select q.max_attempts from queue q where q.version = subject.settings));
-  elsif subject.linked and _pending_cancellations(job_id) is not null then
-    return false;
+  elsif subject.linked then
+    return subject.is_due_too_late is not true and _pending_cancellations(job_id) is null;
   end if;
   return subject.is_due_too_late is not true;
 end
