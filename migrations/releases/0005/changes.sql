@@ -2692,7 +2692,7 @@ begin
       where l.job_id = j.id
       limit 1001
     ) k
-    where j.id = ids[i] and j.lease_until is null and (j.waits_for is null or _is_parked(j.turn));
+    where j.id = ids[i] and j.lease_until is null and (j.run_at < 'infinity' or _is_parked(j.turn));
     exit when member.will_cancel is not true;
     ids := ids || array(select unnest(member.unfinished) except select unnest(ids));
     if i = cardinality(ids) then
@@ -3066,12 +3066,17 @@ declare
   members constant bigint[] := _dead_tree_ids(ids, orphans => true);
   member_jobs constant bigint[] := array(
     select coalesce(_job_of_letter(u.id), u.id) from unnest(members) u (id));
+  dependents bigint[];
   returned bigint[];
 begin
-  perform from done_job d
-  where not dry_run and d.id = any ((select _cancelled_dependents(member_jobs))::bigint[])
-  order by d.id
-  for update;
+  if not dry_run then
+    dependents := _cancelled_dependents(member_jobs);
+    perform from done_job d where d.id = any (dependents) order by d.id for update;
+    perform _lock_dead_members(members);
+    perform _lock_jobs(
+      array(select _linked_parent(u.id) from unnest(member_jobs || dependents) u (id)),
+      descendants => false);
+  end if;
   for job_id, outcome in select * from _change_dead_batch(action, filter, ids, dry_run) loop
     if outcome in ('redriven', 'replayed') then
       returned := array_append(returned, member_jobs[array_position(members, job_id)]);
@@ -3083,7 +3088,10 @@ begin
     select case
       when not exists (select from queue q where q.id = d.queue_id and q.current offset 0)
         then 'queue dropped'
-      when d.parent_id is not null and _linked_parent(d.id) is null then 'parent ended'
+      when d.parent_id is not null and _linked_parent(d.id) is null
+        or d.parent_id <> all (returned)
+          and exists (select from dead_job p where p.id = d.parent_id offset 0)
+        then 'parent ended'
       when dry_run then 'restored'
       when exists (
         select from link l, lateral (select from job j where j.id = l.on_id offset 0) p
@@ -4687,7 +4695,8 @@ Arguments:
   dry_run: Whether to return the rows without locking or changing any job.
   cascade: Whether `cancel` includes descendants that do not match, and whether `redrive` and
     `replay` restore the jobs that `on_dead` has cancelled as a result, also indirectly. Those get
-    the outcome `restored`. Other actions require false.
+    the outcome `restored`, even if they are held for another failed job. Other actions require
+    false.
 
 Errors: JQ001, JQ003, JQ005, 22023.
 
@@ -5067,8 +5076,8 @@ selects the queue's setting.
 If a live job of the queue holds `dedup_key`, `dedup_mode` decides what happens:
 
 * `ignore` keeps that job and returns `existing`. Outside a `dedup_for` window, it inserts the new
-  job if the old one can no longer run: it has expired and is not running, or has lost the lease of
-  its last attempt.
+  job if the old one can no longer run: it has expired and is not running, has lost the lease of its
+  last attempt, or will be cancelled by `on_dead` as soon as a claim reaches it.
 * `replace` overwrites that job. A running job is not replaced, nor is one whose expired lease has
   not been swept. In those cases the new job is inserted and takes over the key. The call warns if
   it deletes signals that the job has not received.

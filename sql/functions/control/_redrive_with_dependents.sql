@@ -1,7 +1,8 @@
 -- _redrive_with_dependents: redrives or replays a batch as _change_dead_batch does, and restores
 -- the jobs that on_dead has cancelled because of its jobs.
 --
--- Locks:  the history rows, in id order; as _change_dead_batch and restore_job. None in a dry run.
+-- Locks:  the history rows, in id order; as _lock_dead_members; the live parents of all these jobs,
+--         as _lock_jobs; as _change_dead_batch and restore_job. None in a dry run.
 -- Raises: as _change_dead_batch.
 -- Notes:  A dependent stays cancelled unless one of its prerequisites has returned. So the jobs
 --         behind a duplicate are skipped. A dry run does not find duplicates.
@@ -24,12 +25,17 @@ declare
   members constant bigint[] := _dead_tree_ids(ids, orphans => true);
   member_jobs constant bigint[] := array(
     select coalesce(_job_of_letter(u.id), u.id) from unnest(members) u (id));
+  dependents bigint[];
   returned bigint[];
 begin
-  perform from done_job d
-  where not dry_run and d.id = any ((select _cancelled_dependents(member_jobs))::bigint[])
-  order by d.id
-  for update;
+  if not dry_run then
+    dependents := _cancelled_dependents(member_jobs);
+    perform from done_job d where d.id = any (dependents) order by d.id for update;
+    perform _lock_dead_members(members);
+    perform _lock_jobs(
+      array(select _linked_parent(u.id) from unnest(member_jobs || dependents) u (id)),
+      descendants => false);
+  end if;
   for job_id, outcome in select * from _change_dead_batch(action, filter, ids, dry_run) loop
     if outcome in ('redriven', 'replayed') then
       returned := array_append(returned, member_jobs[array_position(members, job_id)]);
@@ -41,7 +47,10 @@ begin
     select case
       when not exists (select from queue q where q.id = d.queue_id and q.current offset 0)
         then 'queue dropped'
-      when d.parent_id is not null and _linked_parent(d.id) is null then 'parent ended'
+      when d.parent_id is not null and _linked_parent(d.id) is null
+        or d.parent_id <> all (returned)
+          and exists (select from dead_job p where p.id = d.parent_id offset 0)
+        then 'parent ended'
       when dry_run then 'restored'
       when exists (
         select from link l, lateral (select from job j where j.id = l.on_id offset 0) p

@@ -5,7 +5,8 @@
 -- Raises: nothing.
 -- Notes:  Each of these jobs must be cancelled by a failed prerequisite or by another of them. A
 --         prerequisite that can still run postpones on_dead, and a redrive may come first.
---         A held job is not cancelled. The search reads at most 100 jobs and 1,000 links of each.
+--         No claim reaches a held or suspended job. The search reads at most 100 jobs and 1,000
+--         links of each.
 create or replace function _pending_cancellations(job_id bigint)
 returns bigint[]
 language plpgsql
@@ -34,7 +35,7 @@ begin
       where l.job_id = j.id
       limit 1001
     ) k
-    where j.id = ids[i] and j.lease_until is null and (j.waits_for is null or _is_parked(j.turn));
+    where j.id = ids[i] and j.lease_until is null and (j.run_at < 'infinity' or _is_parked(j.turn));
     exit when member.will_cancel is not true;
     ids := ids || array(select unnest(member.unfinished) except select unnest(ids));
     if i = cardinality(ids) then

@@ -161,8 +161,8 @@ selects the queue's setting.
 If a live job of the queue holds `dedup_key`, `dedup_mode` decides what happens:
 
 * `ignore` keeps that job and returns `existing`. Outside a `dedup_for` window, it inserts the new
-  job if the old one can no longer run: it has expired and is not running, or has lost the lease of
-  its last attempt.
+  job if the old one can no longer run: it has expired and is not running, has lost the lease of its
+  last attempt, or will be cancelled by `on_dead` as soon as a claim reaches it.
 * `replace` overwrites that job. A running job is not replaced, nor is one whose expired lease has
   not been swept. In those cases the new job is inserted and takes over the key. The call warns if
   it deletes signals that the job has not received.

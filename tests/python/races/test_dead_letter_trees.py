@@ -5,7 +5,7 @@ import pytest
 
 from harness.races.interleaving import Race
 from support.install.upgrade import column, value
-from support.postgres.servers import wait_for_lock
+from support.postgres.servers import wait_for_lock, wait_until
 from support.postgres.sql import Call
 from support.schema.injection import BLOCK, blocked_call, inject, wrap
 
@@ -120,3 +120,29 @@ def test_a_replay_locks_parents_in_the_order_of_a_batch(sessions, connect, conn,
         acked = Call(third, query, ids[:2], tokens[:2])
         wait_for_lock(conn, third.info.backend_pid)
     assert (replayed.end(), acked.end()) == (3, 2)
+
+
+def test_a_cascade_locks_parents_in_the_order_of_a_batch(sessions, connect, conn):
+    first, second = sessions
+    third = connect()
+    third.autocommit = True
+    first.execute("select create_queue('steps')")
+    head = value(first, "select job_id from enqueue('steps')")
+    ids = column(first, "select (enqueue('parents')).job_id from generate_series(1, 3)")
+    for index in (1, 2, 0):
+        query = "select enqueue('steps', parent_id => %s, depends_on => %s)"
+        first.execute(query, [ids[index], [head]])
+    first.execute("select dead_letter_job(%s)", [head])
+    first.execute("select claim('steps', 'w', 3)")
+    tokens = column(first, "select token from claim('parents', 'w', 3) order by job_id")
+    with first.transaction(force_rollback=True):
+        first.execute("select ack(%s, %s)", [ids[2], tokens[2]])
+        query = """change_jobs('redrive', '{"queue": "steps"}', cascade => true)"""
+        redriven = Call(second, f"select count(*) from {query}")
+        wait_for_lock(conn, second.info.backend_pid)
+        query = "select count(*) from pgq_sql.ack_many(%s::bigint[], %s::bigint[])"
+        acked = Call(third, query, ids[:2], tokens[:2])
+        # The redrive releases its locks while it waits, so the batch may end first.
+        blocked = f"select cardinality(pg_blocking_pids({third.info.backend_pid}))"
+        wait_until(lambda: acked.result or value(conn, blocked))
+    assert (redriven.end(), acked.end()) == (4, 2)

@@ -125,6 +125,21 @@ def test_dependents_that_cannot_return_are_reported(client):
     assert work(client) == "na"
 
 
+@pytest.mark.parametrize("with_parent", [False, True])
+def test_a_dependent_whose_parent_is_dead_returns_only_with_it(client, with_parent):
+    a, p = (client.enqueue("q", name).job_id for name in "ap")
+    c = client.enqueue("q", "c", parent_id=p, depends_on=[a]).job_id
+    client.dead_letter_job(a)
+    (parent,) = [job for _ in range(3) for job in client.claim("q", "w")]
+    client.dead_letter(p, parent.token)
+    selection = {"ids": [a, p] if with_parent else [a]}
+    for dry_run in (True, False):
+        changes = client.change_jobs("redrive", selection, cascade=True, dry_run=dry_run)
+        assert changes[-1].job_id == c
+        assert changes[-1].outcome == ("restored" if with_parent else "parent ended")
+    assert work(client) == ("acp" if with_parent else "a")
+
+
 def test_cascade_needs_an_action_that_has_it(client):
     with pytest.raises(InvalidArgument, match="cascade requires"):
         resume(client, 1, "discard")
@@ -143,7 +158,7 @@ def test_a_job_that_will_be_cancelled_absorbs_no_new_work(client, graph, key):
 
 
 @KEYS
-@pytest.mark.parametrize("why", ["live dependency", "run", "hold", "restored"])
+@pytest.mark.parametrize("why", ["live dependency", "run", "hold", "restored", "suspended"])
 def test_a_job_that_may_still_run_keeps_its_key(client, key, why):
     graph = {"a": "", "b": "", "d": "ab" if why == "live dependency" else "a"}
     on_dead = why if why in ("run", "hold") else None
@@ -152,6 +167,8 @@ def test_a_job_that_may_still_run_keeps_its_key(client, key, why):
     if why == "restored":
         work(client)
         client.restore_job(ids["d"])
+    elif why == "suspended":
+        client.suspend(ids["d"])
     assert client.enqueue("q", **{key: "k"}).job_id == ids["d"]
 
 

@@ -36,6 +36,8 @@ EXTRA_BOUNDS = {
         "dead_job_blocks": ("(queue_id = ",),
         # It counts the jobs of a blocked group in all their states.
         "job_line": ("((lane_id >> 16) = ", "(group_key = "),
+        # It looks for parents in a wait among the slot holders of a queue.
+        "job_place": ("((lane_id >> 16) = ",),
         "dead_job_dead_at": ("(queue_id = ",),
     },
     "drop_queue": {
@@ -62,6 +64,7 @@ EXTRA_BOUNDS = {
     },
     "redrive": {"lane_id": ("(id = ",)},
     "redrive of a queue": {"dead_job_dead_at": ("(queue_id = ",), "lane_id": ("(id = ",)},
+    "redrive with cascade": {"lane_id": ("(id = ",)},
     "reprioritize": {"lane_id": ("(id = ",)},
     "redrive_queue": {"job_claim": ("(lane_id = ", "(run_at <= "), "lane_id": ("(id = ",)},
     # A sweep steps through lanes, queues, groups and parents.
@@ -91,7 +94,7 @@ PAGE_LIMITS = {
     "claim from groups again": 60_000,
     "dead_letter_many in a group": 650,
     "dead_letter_many of an irregular batch": 800,
-    "doctor": 5500,
+    "doctor": 6000,
     "list_jobs": 2500,
     "sweep": 60_000,
 }
@@ -317,6 +320,15 @@ def tree_calls(session):
     )
     found["redrive of a child"] = plans("redrive(%s::bigint[])", ids[:1])
     plans("cancel_tree(%s)", root)
+    first = new_job(session, "'trees'")
+    options = Jsonb({"external_id": f"after {first}"})
+    dependent = "enqueue('trees', depends_on => %s::bigint[], options => %s)"
+    plans(dependent, [first], options)
+    plans("dead_letter_job(%s)", first)
+    found["enqueue that cancels a dependent"] = plans(dependent, [first], options)
+    cascade = plans("_redrive_with_dependents('redrive', '{}', %s::bigint[], false)", [first])
+    # The query that tests the filter again has a scan for every kind of filter.
+    found["redrive with cascade"] = [p for p in cascade if "with stored as" not in p.statement]
     session.run("select pgq_sql.enqueue('trees', group_key => 'g') from generate_series(1, 2)")
     found["claim from a group beside trees"] = plans("claim('trees', 'w', 20)")
     return found
@@ -554,6 +566,7 @@ def test_the_calls_exercise_every_index(admin):
         "link by link_of",
         "link by link_on",
         "link by Tid Scan",
+        "link by Sample Scan",
         "mark by mark_pkey",
         "mark by Tid Scan",
         "lane by lane_id",

@@ -2,7 +2,10 @@
 
 from datetime import timedelta
 
+import psycopg
 import pytest
+
+from support.install.upgrade import column, installed, migrate
 
 DAY = timedelta(days=1)
 
@@ -84,3 +87,22 @@ def test_an_imported_dead_letter_does_not_get_the_id_of_its_export(client):
     client.purge_queue("letters")
     client.import_jobs(lines)
     assert replay(client) > job_id + 1
+
+
+@pytest.mark.full
+def test_dead_letters_and_dependents_of_release_0004_return_with_their_ids(server):
+    failed = """
+        select create_queue('letters'), create_queue('q', dead_letter_queue => 'letters');
+        select enqueue('q'), enqueue('q'), enqueue('q', depends_on => '{2}');
+        select dead_letter(job_id, token, 'failure') from claim('q', 'w', 2);
+        select claim('q', 'w')"""
+    with (
+        installed(server, "0004", failed) as name,
+        psycopg.connect(server.dsn(name, server.owner), autocommit=True) as conn,
+    ):
+        migrate(conn)
+        replay = """pgq_sql.change_jobs('replay', '{"queue": "letters"}', cascade => true)"""
+        outcomes = column(conn, f"select outcome from {replay}")
+        assert outcomes == ["restored", "replayed", "replayed"]
+        pop = "select job_id from pgq_sql.pop('q', 3) order by 1"
+        assert [column(conn, pop), column(conn, pop)] == [[1, 2], [3]]

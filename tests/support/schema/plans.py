@@ -112,7 +112,9 @@ class Scan:
         return PARTITION.sub("done_job", str(self.node.get("Index Name", "")))
 
     def bounded(self, bounds):
-        """Return whether it reads one index range, or rows by their ctid."""
+        """Return whether it reads one index range, rows by their ctid, or a sample."""
+        if self.kind == "Sample Scan":
+            return True  # Only the row limit applies.
         if self.kind == "Tid Scan":
             return str(self.node.get("TID Cond", "")).startswith("(ctid = ")
         condition = str(self.node.get("Index Cond", ""))
