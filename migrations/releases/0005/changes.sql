@@ -3203,13 +3203,13 @@ declare
   tombstones constant bigint[] := array(
     select l.on_id from link l where l.job_id = _tombstone()
     order by l.job_id, -l.on_id limit n);
-  pages constant bigint := pg_relation_size('link') / current_setting('block_size')::integer;
-  -- Ids can begin anywhere and have wide gaps, so a random number would not do.
+  -- Ids can begin anywhere and have wide gaps, so the start is a row at a random address.
+  page constant bigint :=
+    floor(random() * pg_relation_size('link') / current_setting('block_size')::integer);
+  address constant tid := format('(%s,%s)', page, ceil(random() * 100));
   start constant bigint := (
-    select l.job_id - 1
-    from link l tablesample system (100.0 * 10 / greatest(pages, 10))
-    where l.job_id > 0
-    order by random()
+    select greatest(l.job_id - 1, 0) from link l
+    where l.ctid >= address and l.ctid < format('(%s,0)', page + 10)::tid
     limit 1);
   with_dead_jobs constant bigint[] := array(
     select q.id from unnest(queue_ids) q (id)

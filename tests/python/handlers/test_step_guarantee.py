@@ -314,7 +314,7 @@ def test_a_key_from_a_step_survives_retries_and_a_dead_letter_queue(mode, client
     client.redrive_queue("letters")
     mode.run(client, uses_a_key)
     counts = "select count(distinct job_id), count(*), count(distinct text) from notes"
-    assert conn.execute(counts).fetchone() == (2, 6, 1)
+    assert conn.execute(counts).fetchone() == (1, 6, 1)
 
 
 async def race(job):

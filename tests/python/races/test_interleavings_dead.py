@@ -97,27 +97,32 @@ def ready(*ids):
     return [(job_id, "ready", 0, 0) for job_id in ids]
 
 
+def replayed(*ids, state="ready"):
+    """A replayed job has its old id, and a token above that of its last lease."""
+    return [(job_id, state, 0, 1 << 20) for job_id in ids]
+
+
 @pytest.mark.parametrize(
     "race",
     [
-        Race(sent, LETTERS, LETTERS, None, ready(5, 6), then={LETTERS: None}),
-        Race(sent, LETTERS, LETTERS, None, ready(7, 8), commits=False, then={LETTERS: [3, 4]}),
-        Race(sent, LETTER, LETTERS, [4], ready(5, 6)),
-        Race(sent, LETTER, LETTERS, [4], ready(3, 6), commits=False),
-        Race(sent, LETTERS, CLAIM_LETTER, None, ready(5, 6)),
+        Race(sent, LETTERS, LETTERS, None, replayed(1, 2), then={LETTERS: None}),
+        Race(sent, LETTERS, LETTERS, None, replayed(1, 2), commits=False, then={LETTERS: [3, 4]}),
+        Race(sent, LETTER, LETTERS, [4], replayed(1, 2)),
+        Race(sent, LETTER, LETTERS, [4], replayed(2) + ready(3), commits=False),
+        Race(sent, LETTERS, CLAIM_LETTER, None, replayed(1, 2)),
         Race(sent, LETTERS, CLAIM_LETTER, None, ready(3, 4), commits=False),
-        Race(sent, CLAIM_LETTER, LETTERS, [4], [(3, "running", 1, 1), *ready(5)]),
-        Race(sent, CLAIM_LETTER, LETTERS, [4], ready(3, 5), commits=False),
-        Race(sent, LETTERS, "cancel(3)", "gone", ready(5, 6), waits=True),
+        Race(sent, CLAIM_LETTER, LETTERS, [4], [*replayed(2), (3, "running", 1, 1)]),
+        Race(sent, CLAIM_LETTER, LETTERS, [4], replayed(2) + ready(3), commits=False),
+        Race(sent, LETTERS, "cancel(3)", "gone", replayed(1, 2), waits=True),
         Race(sent, LETTERS, "cancel(3)", "cancelled", ready(4), commits=False, waits=True),
-        Race(sent, "cancel(3)", LETTERS, [4], ready(5)),
-        Race(sent, "cancel(3)", LETTERS, [4], ready(3, 5), commits=False),
+        Race(sent, "cancel(3)", LETTERS, [4], replayed(2)),
+        Race(sent, "cancel(3)", LETTERS, [4], replayed(2) + ready(3), commits=False),
         Race(
             sent,
             LETTERS,
             "drop_queue('q')",
             0,
-            [(5, "dead", 0, 0), (6, "dead", 0, 0)],
+            replayed(1, 2, state="dead"),
             then={"count from sweep() where task = 'dropped'": 2},
         ),
         Race(
@@ -125,7 +130,7 @@ def ready(*ids):
             "drop_queue('q')",
             LETTERS,
             [3, 4],
-            [(5, "dead", 0, 0), (6, "dead", 0, 0)],
+            replayed(1, 2, state="dead"),
             then={"count from sweep() where task = 'dropped'": 2},
         ),
     ],

@@ -54,7 +54,7 @@ CHILD = "enqueue('q', parent_id => 1)"
         ([ENQUEUE, CLAIM], late("count(*) from sweep()"), 1),
         ([ENQUEUE, CLAIM, DEAD_LETTER], "count(*) from redrive('{1}')", 1),
         ([*LETTERS, ENQUEUE, CLAIM], DEAD_LETTER, 2),
-        ([*LETTERS, ENQUEUE, CLAIM, DEAD_LETTER], "count(*) from redrive_queue('letters')", 3),
+        ([*LETTERS, ENQUEUE, CLAIM, DEAD_LETTER], "count(*) from redrive_queue('letters')", 1),
         # These calls unpark another job.
         ([GROUPED, GROUPED, CLAIM, CLAIM], "ack(1, 1)", 2),
         ([ENQUEUE, CHILD, CLAIM], "ack(2, 1)", 1),

@@ -566,7 +566,7 @@ def test_the_calls_exercise_every_index(admin):
         "link by link_of",
         "link by link_on",
         "link by Tid Scan",
-        "link by Sample Scan",
+        "link by Tid Range Scan",
         "mark by mark_pkey",
         "mark by Tid Scan",
         "lane by lane_id",

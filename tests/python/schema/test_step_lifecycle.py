@@ -8,6 +8,7 @@ import pytest
 
 from support.install.upgrade import column, value
 from support.postgres.servers import wait_for_lock
+from support.postgres.sql import Call
 
 ROWS = "select count(*) from job_step"
 
@@ -97,7 +98,11 @@ def test_dead_letter_does_not_wait_for_a_sweep(conn, connect):
     other = connect(autocommit=False)
     other.execute("select pgq_sql._sweep_steps(10)")
     conn.execute("set lock_timeout = '5 s'; select dead_letter_job(1)")
-    assert steps(conn, value(conn, "select job_id from redrive_queue('letters')")) == before
+    # The replay does wait, because the sweep could delete the rows that the job gets back.
+    replay = Call(conn, "select job_id from redrive_queue('letters')")
+    wait_for_lock(connect(), conn.info.backend_pid)
+    other.commit()
+    assert steps(conn, replay.end()) == before
 
 
 def test_digest_of_a_move_has_the_signal_that_it_waited_for(conn, connect):

@@ -112,9 +112,9 @@ class Scan:
         return PARTITION.sub("done_job", str(self.node.get("Index Name", "")))
 
     def bounded(self, bounds):
-        """Return whether it reads one index range, rows by their ctid, or a sample."""
-        if self.kind == "Sample Scan":
-            return True  # Only the row limit applies.
+        """Return whether it reads one index range, or rows by their ctid."""
+        if self.kind == "Tid Range Scan":
+            return all(part in self.node["TID Cond"] for part in ("(ctid >= ", "(ctid < "))
         if self.kind == "Tid Scan":
             return str(self.node.get("TID Cond", "")).startswith("(ctid = ")
         condition = str(self.node.get("Index Cond", ""))
