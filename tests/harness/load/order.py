@@ -11,7 +11,15 @@ from psycopg.errors import DeadlockDetected
 
 from harness.load.actor_pool import ActorPool
 from harness.load.actors import ISOLATION, Producer, SessionKiller, create_queue, job_ids
-from harness.load.order_actors import administer, claim, consume, enqueue_any, produce, settle
+from harness.load.order_actors import (
+    administer,
+    claim,
+    consume,
+    enqueue_any,
+    produce,
+    resume_suspended,
+    settle,
+)
 from harness.load.order_checks import Checker
 from harness.load.order_faults import PAUSES
 from harness.load.order_history import History, now
@@ -19,9 +27,9 @@ from support.postgres.sql import scalar
 from support.schema.injection import inject
 
 QUEUES = {
-    "serial": {},
-    "group-limit": {"group_limit": 3},
-    "max-running": {"max_running": 3},
+    "serial": {"dead_letter_queue": "letters"},
+    "group-limit": {"group_limit": 3, "dead_letter_queue": "letters", "keep_done": "1 day"},
+    "max-running": {"max_running": 3, "keep_done": "1 day"},
     "rate-limit": {"rate_limit": 20, "rate_interval": timedelta(milliseconds=250)},
 }
 
@@ -111,6 +119,7 @@ class Order:
         options = json.dumps({"group_order": plan.group_order})
         common = {"max_attempts": 1_000_000, "retry_delay": "0", "options": options}
         with self.pool.connect() as conn:
+            create_queue(conn, "letters", plan.visibility_timeout)
             for name, settings in QUEUES.items():
                 create_queue(conn, name, plan.visibility_timeout, **common, **settings)
             inject(conn, *self.faults, *(PAUSES if plan.pauses else []))
@@ -136,6 +145,7 @@ class Order:
             "leases": len(self.history.runs),
             "sessions killed": self.killer.kills,
             "deadlocks": self.deadlocks,
+            **self.history.returns,
         }
 
     def events(self, job_id):
@@ -159,6 +169,8 @@ class Order:
         """Drains by claims alone, because sweep() would repair what they leave stranded."""
         deadline, last_progress = now() + 30, now()
         while now() < min(deadline, last_progress + self.plan.stall_timeout):
+            conn.execute("select pgq_sql.purge_queue('letters')")
+            resume_suspended(self, conn)
             for queue in self.queues:
                 while now() < deadline and (runs := claim(conn, queue, 100)):
                     self.history.runs.extend(runs)
@@ -185,6 +197,7 @@ class Order:
                 lambda job: [check.jobs[i] for i in job.depends_on if i in check.jobs]
             ),
             "after failed dependency": check.ran_after_failed_dependency(),
+            "new id": self.history.renumbered,
             "after ack": check.ran_after_ack(),
             "lost": check.lost(),
             "duplicated": check.duplicated(),

@@ -37,7 +37,7 @@ def produce(order, conn, rng):
 
 
 def enqueue_any(order, conn, rng):
-    action = rng.choice([single, single, many, tree, child, dependent])
+    action = rng.choice([single, single, many, tree, child, dependent, pipeline])
     conn.execute("savepoint attempt")
     with ignore_rejection():
         return {job.id: job for job in action(order, conn, rng)}
@@ -57,6 +57,15 @@ def child(order, conn, rng):
 def dependent(order, conn, rng):
     others = {recent(order, rng) for _ in range(rng.randint(1, 3))} - {None}
     return enqueue(order, conn, rng, depends_on=tuple(others))
+
+
+def pipeline(order, conn, rng):
+    """Enqueues four jobs. Each but the first depends on one or two of the earlier ones."""
+    jobs = enqueue(order, conn, rng)
+    for _ in range(3):
+        others = {job.id for job in rng.choices(jobs, k=2)}
+        jobs += enqueue(order, conn, rng, depends_on=tuple(others))
+    return jobs
 
 
 def recent(order, rng):
@@ -209,9 +218,12 @@ def administer(order, conn, rng):
     job_id = recent(order, rng)
     if job_id is None:
         return
-    action = rng.choice(["suspend", "reprioritize", "cancel", "redrive", "sweep"])
+    action = rng.choice(
+        ["suspend", "reprioritize", "cancel", "fail", "redrive", "replay", "restore", "sweep"]
+    )
     if action == "suspend":
         history.repositioned.add(job_id)
+        history.resumed.add(job_id)
         in_slow_transaction(conn, rng, "select pgq_sql.suspend(%s)", job_id)
         in_slow_transaction(conn, rng, "select pgq_sql.reprioritize(%s, 7)", job_id)
         conn.execute("select pgq_sql.resume(%s)", [job_id])
@@ -224,8 +236,14 @@ def administer(order, conn, rng):
         ((outcome,),) = rows(conn, "select pgq_sql.cancel(%s, cascade => true)", job_id)
         if outcome == "cancelled":
             history.ends.append(End(job_id, outcome, sent, now()))
+    elif action == "fail":
+        fail_dependency(order, conn)
     elif action == "redrive":
         redrive(order, conn, rng)
+    elif action == "replay":
+        replay(order, conn, rng)
+    elif action == "restore":
+        restore(order, conn, rng)
     elif order.plan.sweeps:
         conn.execute("select pgq_sql.sweep()")
 
@@ -238,9 +256,70 @@ def in_slow_transaction(conn, rng, query, *params):
     conn.execute(rng.choice(["commit", "commit", "rollback"]))
 
 
+def fail_dependency(order, conn):
+    """Dead-letters the oldest job that has dependents. Claims then cancel those."""
+    query = (
+        "select min(j.id) from pgq_sql.job j join pgq_sql.link l on l.on_id = j.id and not l.child"
+    )
+    ((job_id,),) = rows(conn, query)
+    sent = now()
+    if job_id and rows(conn, "select pgq_sql.dead_letter_job(%s)", job_id) == [("dead",)]:
+        order.history.ends.append(End(job_id, "dead", sent, now()))
+
+
 def redrive(order, conn, rng):
     if dead := job_ids(conn, "dead_job"):
+        ids = [rng.choice(sorted(dead))]
         with ignore_rejection():
-            conn.execute("select pgq_sql.redrive(%s)", [[rng.choice(sorted(dead))]])
+            if rng.random() < 0.5:
+                conn.execute("select pgq_sql.redrive(%s)", [ids])
+            else:
+                resume_pipelines(order, conn, "redrive", {"ids": ids})
         # A redrive restores the job's whole tree.
         order.history.redriven.update(dead - job_ids(conn, "dead_job"))
+
+
+def replay(order, conn, rng):
+    """Replays dead letters, and looks for each job under its old id before the commit."""
+    query = "select job_id, (payload -> 'job_id')::bigint from pgq_sql.jobs where queue = 'letters'"
+    old_ids = dict(rows(conn, query))
+    with ignore_rejection(), conn.transaction():
+        if rng.random() < 0.5:
+            query = "select letter_id from pgq_sql.redrive_queue('letters', 3)"
+            letters = {letter_id for (letter_id,) in rows(conn, query)}
+        else:
+            letters = resume_pipelines(order, conn, "replay", {"queue": "letters"})
+        replayed = {old_ids[letter_id] for letter_id in letters & old_ids.keys()}
+        order.history.redriven.update(replayed)
+        order.history.renumbered.update(replayed - job_ids(conn, "job"))
+        order.history.returns["replayed"] += len(replayed)
+
+
+def resume_pipelines(order, conn, action, selection):
+    """Redrives or replays up to three jobs with their dependents. Returns the replayed letters."""
+    query = "select job_id, outcome from pgq_sql.change_jobs(%s, %s, n => 3, cascade => true)"
+    changes = rows(conn, query, action, json.dumps(selection))
+    order.history.returns["restored by cascade"] += sum(o == "restored" for _, o in changes)
+    return {job_id for job_id, outcome in changes if outcome == "replayed"}
+
+
+def restore(order, conn, rng):
+    cancelled = rows(conn, "select job_id from pgq_sql.done_jobs where outcome = 'cancelled'")
+    if cancelled:
+        with ignore_rejection():
+            ((outcome,),) = rows(conn, "select pgq_sql.restore_job(%s)", *rng.choice(cancelled))
+            order.history.returns["restored"] += outcome in ("restored", "suspended")
+
+
+def resume_suspended(order, conn):
+    """Resumes restored jobs that need it. A job that is held without a cause stays stranded."""
+    suspended = rows(
+        conn,
+        "select j.id from pgq_sql.job j join pgq_sql.jobs v on v.job_id = j.id"
+        " where v.state = 'suspended' and (j.waits_for is null or exists ("
+        "   select from pgq_sql.link l"
+        "   where (l.job_id, l.on_id) = (j.id, j.waits_for) and l.outcome <> 'acked'))",
+    )
+    for (job_id,) in suspended:
+        order.history.resumed.add(job_id)
+        conn.execute("select pgq_sql.resume(%s)", [job_id])

@@ -109,24 +109,32 @@ class Checker:
         }
 
     def ran_before(self, prerequisites):
-        """Returns jobs that ran while one of their prerequisites was alive."""
+        """Returns jobs that ran while one of their prerequisites was alive.
+
+        A job that a user has cancelled, restored and resumed no longer waits for them.
+        """
         return {
             job.id
             for job in self.history.jobs
+            if not (job.id in self.history.resumed and job.id in self.aborted)
             for other in prerequisites(job)
             for run in self.runs[job.id]
             if other.committed < run.sent and run.received < self.alive_until(other.id)
         }
 
     def ran_after_failed_dependency(self):
+        """Returns jobs that ran before any ack of a dependency that had failed.
+
+        This also covers the jobs of a resumed pipeline, which `ran_before` exempts.
+        """
         return {
             job.id
             for job in self.history.jobs
+            if job.id not in self.history.resumed
             for other in job.depends_on
             for run in self.runs[job.id]
-            if other not in self.history.redriven
-            and self.ends[other]
-            and all(e.outcome != "acked" and e.received < run.sent for e in self.ends[other])
+            if other in self.aborted
+            and not any(e.outcome == "acked" and e.sent < run.received for e in self.ends[other])
         }
 
     def ran_after_ack(self):

@@ -43,5 +43,9 @@ FAULTS: dict[str, tuple[str, list[Change]]] = {
     ),
     "dependents are never unparked": ("stranded", [redefine("_unpark_dependents", "return;")]),
     "ack ignores new children": ("lost", [redefine("_requeue_parents", "return $1;")]),
+    "a replay forgets the id": (
+        "new id",
+        [redefine("_replayed_id", "return _job_of_letter($1);")],
+    ),
 }
 """Maps each fault to the violation it causes and the changes that inject it."""

@@ -5,7 +5,7 @@ Times come from this process's monotonic clock: `sent` is read before a statemen
 """
 
 import time
-from collections import deque
+from collections import Counter, deque
 from dataclasses import dataclass, field
 from datetime import datetime
 
@@ -62,6 +62,13 @@ class History(Ledger):
     repositioned: set[int] = field(default_factory=set)
     """Jobs that may have lost their position in a group: suspended jobs and parents."""
     redriven: set[int] = field(default_factory=set)
+    """Jobs that may have been redriven or replayed."""
+    resumed: set[int] = field(default_factory=set)
+    """Jobs that `resume` may have released from their dependencies."""
+    renumbered: set[int] = field(default_factory=set)
+    """Jobs that were missing directly after their replay."""
+    returns: Counter[str] = field(default_factory=Counter)
+    """How many jobs were replayed, restored singly, and restored with their pipeline."""
     recent: deque[int] = field(default_factory=lambda: deque(maxlen=60))
     unfinished: set[int] = field(default_factory=set)
     dead: set[int] = field(default_factory=set)

@@ -6,15 +6,17 @@ last 1.5 minutes and delays 0.5 minutes, so no comparison falls on a whole-minut
 
 from __future__ import annotations
 
+import json
 import time
 from collections import ChainMap, Counter
 from dataclasses import dataclass, field, replace
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, Literal
 
 import hypothesis
 from hypothesis import strategies as st
 from hypothesis.stateful import (
     RuleBasedStateMachine,
+    initialize,
     invariant,
     rule,
     run_state_machine_as_test,
@@ -34,25 +36,25 @@ SESSIONS = 3
 
 SETTLE = {"ack": 4, "retry": 4, "release": 2, "dead_letter": 1, "heartbeat": 3}
 CONTROL = {"cancel": 1, "suspend": 2, "resume": 2, "promote": 2}
-OTHERS = {"enqueue": 6, "claim": 8, "redrive": 3, "begin": 4, "commit": 3, "roll_back": 2}
-STEPS = SETTLE | CONTROL | OTHERS | {"kill": 1, "wait": 4}
+OTHERS = {"enqueue": 6, "claim": 8, "redrive": 3, "restore": 2}
+STEPS = SETTLE | CONTROL | OTHERS | {"begin": 4, "commit": 3, "roll_back": 2, "kill": 1, "wait": 4}
 """The relative frequency of each step."""
 
 
 @dataclass(frozen=True)
 class Job:
-    """The model's state of a job. A finished job is represented by None."""
+    """The model's state of a job. An acked job is represented by None."""
 
     due: float
     attempt: int = 0
     token: int = 0
     lease_until: float | None = None
     suspended: bool = False
-    dead: bool = False
+    ended: Literal["dead", "cancelled"] | None = None
 
     def state(self, now: float) -> str:
-        if self.dead:
-            return "dead"
+        if self.ended:
+            return self.ended
         if self.lease_until is not None:
             return "running"
         return "suspended" if self.suspended else "scheduled" if self.due > now else "ready"
@@ -65,7 +67,7 @@ class Job:
     def failed(self, due: float) -> Job:
         if self.attempt < MAX_ATTEMPTS:
             return replace(self, lease_until=None, due=due)
-        return replace(self, lease_until=None, dead=True)
+        return replace(self, lease_until=None, ended="dead")
 
 
 Jobs = dict[int, Job | None]
@@ -90,10 +92,18 @@ class QueueMachine(RuleBasedStateMachine):
     def __init__(self) -> None:
         super().__init__()
         settings = "retry_delay => '0', visibility_timeout => '90 s'"
-        self.stage.fresh(f"create_queue('q', max_attempts => {MAX_ATTEMPTS}, {settings})")
+        self.stage.fresh(
+            f"create_queue('q', max_attempts => {MAX_ATTEMPTS}, keep_done => '1 day', {settings})",
+            "create_queue('letters')",
+        )
         self.now = 0.0
         self.jobs: Jobs = {}
         self.sessions = [self._session() for _ in range(SESSIONS)]
+
+    @initialize(letters=st.booleans())
+    def choose_where_jobs_die(self, letters: bool) -> None:
+        if letters:
+            run_step(self.stage.conn, "alter_queue('q', dead_letter_queue => 'letters')")
 
     @rule(
         # Hypothesis disables some rules in each run. A job needs all steps, so they share one rule.
@@ -113,7 +123,9 @@ class QueueMachine(RuleBasedStateMachine):
         elif step == "claim":
             self.claim(session, pick)
         elif step == "redrive":
-            self.redrive(session, pick)
+            self.redrive(session, pick, cascade=variant == 1)
+        elif step == "restore":
+            self.restore(session, pick)
         elif step == "kill":
             self.kill(number)
         elif step == "wait":
@@ -180,7 +192,7 @@ class QueueMachine(RuleBasedStateMachine):
         query = f"{'outcome from ' * (verb == 'heartbeat')}{verb}(%s, %s"
         query += f", delay => '{delay}')" if delay else ")"
         result = self.call(session, verb, query, job_id, job.token - stale if job else 1)
-        if job is None or job.dead:
+        if job is None or job.ended:
             assert result == "gone"
         elif job.lease_until is None or stale:
             assert result == "lost"
@@ -192,7 +204,7 @@ class QueueMachine(RuleBasedStateMachine):
                     replace(job, lease_until=None, due=due, attempt=job.attempt - 1),
                     "released",
                 ),
-                "dead_letter": (replace(job, lease_until=None, dead=True), "dead"),
+                "dead_letter": (replace(job, lease_until=None, ended="dead"), "dead"),
                 "heartbeat": (replace(job, lease_until=self.now + LEASE), "extended"),
             }[verb]
             assert result == expected
@@ -204,13 +216,13 @@ class QueueMachine(RuleBasedStateMachine):
             return
         job_id, job = picked
         result = self.call(session, verb, f"{verb}(%s)", job_id)
-        if job is None or job.dead:
+        if job is None or job.ended:
             assert result == "gone"
             return
         state = job.state(self.now)
         if verb == "cancel":
             assert result == "cancelled"
-            self.change(session, job_id, None)
+            self.change(session, job_id, replace(job, lease_until=None, ended="cancelled"))
         elif verb == "suspend" and state != "running":
             assert result == "suspended"
             self.change(session, job_id, replace(job, suspended=True))
@@ -223,14 +235,34 @@ class QueueMachine(RuleBasedStateMachine):
         else:
             assert result == state
 
-    def redrive(self, session: Session, pick: int) -> None:
-        picked = self.pick(session, pick, "dead")
-        if picked is None or picked[1] is None or not picked[1].dead:
+    def redrive(self, session: Session, pick: int, *, cascade: bool) -> None:
+        """Redrives a dead job or replays its dead letter. The job keeps its id."""
+        job_id, job = self.pick(session, pick, "dead") or (0, None)
+        if job is None or job.ended != "dead":
             return
-        job_id, job = picked
-        query = "outcome from redrive(array[%s::bigint])"
-        assert self.call(session, "redrive", query, job_id) == "redriven"
-        self.change(session, job_id, Job(self.now, token=job.token if job else 0))
+        if letter_id := scalar(session.conn, "select letter_id from get_result(%s)", job_id):
+            query = "outcome from change_jobs('replay', %s, cascade => %s)"
+            selection = json.dumps({"ids": [letter_id]})
+            assert self.call(session, "replay", query, selection, cascade) == "replayed"
+        else:
+            query = "outcome from redrive(array[%s::bigint])"
+            assert self.call(session, "redrive", query, job_id) == "redriven"
+        self.reenter(session, job_id, self.now, job.token)
+
+    def restore(self, session: Session, pick: int) -> None:
+        job_id, job = self.pick(session, pick, "cancelled") or (0, None)
+        if job is None or job.ended == "dead":
+            return
+        result = self.call(session, "restore", "restore_job(%s)", job_id)
+        assert result == ("restored" if job.ended else "live")
+        if job.ended:
+            self.reenter(session, job_id, job.due, job.token)
+
+    def reenter(self, session: Session, job_id: int, due: float, old_token: int) -> None:
+        token = scalar(session.conn, "select token from jobs where job_id = %s", job_id)
+        assert token is not None, f"job {job_id} has not returned with its id"
+        assert token >= old_token
+        self.change(session, job_id, Job(due, token=token))
 
     # Transactions and time
 
@@ -294,7 +326,13 @@ class QueueMachine(RuleBasedStateMachine):
 
     @invariant()
     def committed_jobs_match_the_model(self) -> None:
-        query = "select job_id, state, attempt, token from all_jobs order by job_id"
+        query = """
+            select job_id, state, attempt, token from all_jobs where queue = 'q' and state <> 'done'
+            union all
+            select (payload -> 'job_id')::bigint, 'dead', (payload -> 'attempt')::integer,
+              (payload #> '{restore_data,token}')::bigint
+            from jobs where queue = 'letters'
+            order by 1"""
         shown = self.stage.conn.execute(query).fetchall()
         expected = [
             (job_id, job.state(self.now), job.attempt, job.token)
@@ -304,16 +342,16 @@ class QueueMachine(RuleBasedStateMachine):
         assert shown == expected, f"{shown} instead of {expected}"
 
     def teardown(self) -> None:
-        """Checks that every job that is not dead can still be claimed and acked."""
+        """Checks that every job that has not ended can still be claimed and acked."""
         for session in self.sessions:
             while session.layers:
                 self.roll_back(session)
         run_step(self.stage.conn, "count(resume(job_id)) from jobs")
         self.wait(10)
-        left = [job_id for job_id, job in sorted(self.jobs.items()) if job and not job.dead]
+        left = [job_id for job_id, job in sorted(self.jobs.items()) if job and not job.ended]
         query = "select job_id from claim('q', 'w', 1000) order by ack(job_id, token), job_id"
         assert self.stage.conn.execute(query).fetchall() == [(job_id,) for job_id in left]
-        assert scalar(self.stage.conn, "select count(*) from job") == 0
+        assert scalar(self.stage.conn, "select count(*) from jobs where queue = 'q'") == 0
 
 
 def play(stage: Stage, seed: int, runs: int) -> Counter[tuple[str, object]]:

@@ -1,9 +1,10 @@
 """Checks the histories of random concurrent transactions.
 
-Many sessions enqueue, claim, settle, cancel, suspend, reprioritize, redrive and roll back at
-random. Some sessions are killed, and some runs inject pauses into the engine's race windows. Each
-session records its calls, their results and their times, and checkers verify that history
-afterwards. The slow tests confirm that the checkers detect faults injected into the engine.
+Many sessions enqueue, claim, settle, cancel, suspend, reprioritize, redrive, replay, restore,
+resume failed pipelines and roll back at random. Some sessions are killed, and some runs inject
+pauses into the engine's race windows. Each session records its calls, their results and their
+times, and checkers verify that history afterwards. The slow tests confirm that the checkers detect
+faults injected into the engine.
 
 Deadlocks are counted but are not violations: a producer that adds children to several running jobs
 can deadlock with a batch ack of those jobs.
@@ -42,6 +43,7 @@ LABELS = {
     "before child": "parents that ran before a child finished",
     "before dependency": "jobs that ran before a dependency finished",
     "after failed dependency": "jobs that ran although a dependency failed",
+    "new id": "replayed jobs that did not keep their id",
 }
 
 

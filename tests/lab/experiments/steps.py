@@ -1,9 +1,10 @@
 """Compares random call sequences with a reference model.
 
 Three sessions perform generated steps: enqueue, claim, heartbeat, settle with a current or a stale
-token, cancel, suspend, resume, promote, redrive, begin, savepoint, commit, roll back, and
-termination before a commit. Every result, and the state visible after every step, must match a
-small Python model. At the end, every job that is not dead must finish.
+token, cancel, suspend, resume, promote, redrive, replay, restore, begin, savepoint, commit, roll
+back, and termination before a commit. Every result, and the state visible after every step, must
+match a small Python model, in which a job never changes its id. At the end, every job that is
+neither dead nor cancelled must finish.
 """
 
 import time

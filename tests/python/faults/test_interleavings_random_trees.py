@@ -1,8 +1,10 @@
-"""Six sessions build, run and cancel job trees at random, some of them in groups.
+"""Six sessions build, run, cancel, replay and restore job trees at random, some of them in groups.
 
-No call may deadlock, every job must finish, and the table `link` must end up empty.
+No call may deadlock, a replayed job must keep its id, every job must finish, and the table `link`
+must end up empty.
 """
 
+import json
 from contextlib import closing
 
 import pytest
@@ -35,6 +37,9 @@ WEIGHTS = {
     "suspend": 2,
     "resume": 3,
     "redrive": 2,
+    "replay": 2,
+    "restore": 2,
+    "resume_pipelines": 2,
     "sweep": 1,
     "purge": 0.1,
 }
@@ -46,6 +51,8 @@ def stage(database):
         stage.fresh(
             "create_queue('q', visibility_timeout => '250 ms', retry_delay => '0')",
             "create_queue('r', retry_delay => '0', max_attempts => 2, keep_done => '1 day')",
+            "create_queue('letters')",
+            "alter_queue('q', dead_letter_queue => 'letters')",
         )
         yield stage
 
@@ -103,6 +110,23 @@ class Actor(RandomCaller):
             ids = self.select("job_id from dead_jobs order by random() limit 1")
             self.select("redrive(%s::bigint[])", [job_id for (job_id,) in ids])
 
+    def replay(self):
+        query = "job_id, (payload -> 'job_id')::bigint from jobs where queue = 'letters'"
+        old_ids = dict(self.select(query))
+        for letter_id, job_id in self.select("letter_id, job_id from redrive_queue('letters', 3)"):
+            assert job_id == old_ids.get(letter_id, job_id)
+
+    def restore(self):
+        self.select(
+            "restore_job(job_id) from ("
+            " select job_id from done_jobs where outcome = 'cancelled' order by random() limit 1) c"
+        )
+
+    def resume_pipelines(self):
+        action, queue = self.random.choice([("redrive", "r"), ("replay", "letters")])
+        selection = json.dumps({"queue": queue})
+        self.select("change_jobs(%s, %s, n => 3, cascade => true)", action, selection)
+
     def sweep(self):
         self.select("sweep()")
 
@@ -120,6 +144,7 @@ def test_every_tree_finishes(stage, pool):
     while stage.select("count(*) from jobs"):
         found = stage.select("count from sweep() where task = 'stranded'")
         stranded += found
+        stage.select("purge_queue('letters')")
         if stage.select("count(*) from pop('q', 100)") or stage.select(
             "count(*) from pop('r', 100)"
         ):

@@ -4,7 +4,7 @@ import pytest
 
 from harness.oracles.state_machine import play
 from harness.races.interleaving import staged
-from support.schema.injection import inject, trigger, wrap
+from support.schema.injection import inject, redefine, trigger, wrap
 
 FAULTS = {
     "ack ignores the token": wrap(
@@ -16,6 +16,7 @@ FAULTS = {
     "a suspended job can be claimed": trigger(
         "before update on job", "new.run_at := old.run_at;", when="new.run_at = 'infinity'"
     ),
+    "a replay forgets the id": redefine("_replayed_id", "return null;"),
 }
 
 
