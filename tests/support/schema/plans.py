@@ -113,6 +113,8 @@ class Scan:
 
     def bounded(self, bounds):
         """Return whether it reads one index range, or rows by their ctid."""
+        if self.kind == "Tid Range Scan":
+            return all(part in self.node["TID Cond"] for part in ("(ctid >= ", "(ctid < "))
         if self.kind == "Tid Scan":
             return str(self.node.get("TID Cond", "")).startswith("(ctid = ")
         condition = str(self.node.get("Index Cond", ""))
