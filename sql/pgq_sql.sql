@@ -7424,6 +7424,29 @@ $$;
 
 comment on function _history_row is 'Private: returns the row of done_job that records an ended job.';
 
+-- _letter_of: returns the live dead letter of a job, or null.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _letter_of(job_id bigint)
+returns bigint
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  successor constant bigint := _successor(job_id);
+begin
+  return (select j.id from job j where j.id = successor and _is_dead_letter(j.payload));
+end
+$$;
+
+comment on function _letter_of is 'Private: returns the live dead letter of a job, or null.';
+
 -- _link_dead_letter: ensures that a dead letter's error history has an entry of the job that died.
 --
 -- Locks:  none; the dead letter is new.
@@ -10406,8 +10429,8 @@ comment on function _was_claimed is 'Private: returns whether a job is running o
 -- Raises: nothing.
 -- Notes:  History keeps such a job for longer than its keep_done. That time only serves
 --         restore_job, and must not make a producer drop new work.
---         A producer that repeats its calls gets the failed job for that job's external id. The new
---         job would then lack that dependency or child, so the old one keeps its id.
+--         A producer that repeats its calls gets the failed job, or its dead letter, for that job's
+--         external id. The new job would lack that prerequisite, so the old one keeps its id.
 create or replace function _yields_external_ids(job_id bigint, depends_on bigint[])
 returns boolean
 language plpgsql
@@ -10433,7 +10456,8 @@ begin
   return kept_until <= _now()
     and not exists (
       select from unnest(depends_on) u (id)
-      where not exists (select from job j where j.id = u.id offset 0))
+      where not exists (
+        select from job j where j.id = u.id and _is_dead_letter(j.payload) is not true offset 0))
     and not exists (
       select
       from link l, lateral (
@@ -11842,6 +11866,37 @@ end
 $$;
 
 comment on function _unpark_waiting_jobs is 'Private: unparks up to n of the waiting jobs that are parked or held on an ended job, defers the others, and returns the number unparked. waiting must ascend.';
+
+-- _warn_of_failed_dependency: warns a producer that the existing job which it gets will not run.
+--
+-- Locks:  none.
+-- Raises: the warning 01JQ1.
+-- Notes:  Such a job still absorbs new work while another of its prerequisites can run. A pipeline
+--         that is started again passes depends_on, so other calls skip the check.
+create or replace function _warn_of_failed_dependency(job_id bigint)
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  failed_id constant bigint := (
+    select _failed_dependency(j.id, j.on_dead) from job j where j.id = job_id and j.linked);
+begin
+  if failed_id is not null then
+    raise warning 'the existing job waits for a job that has failed, and no job was added'
+      using errcode = '01JQ1',
+        detail = format('job %s waits for job %s', job_id, failed_id),
+        hint = 'Redrive the failed job, or cancel the existing job and enqueue again.';
+  end if;
+end
+$$;
+
+comment on function _warn_of_failed_dependency is 'Private: warns a producer that the existing job which it gets will not run.';
 
 -- _enforce_group_limits: updates the locked groups after a round of a claim has leased its jobs.
 -- `started` has the group of each attempt that began at `clock`.
@@ -13962,6 +14017,9 @@ begin
     request := requests[i];
     if holder is not null and not replacing then
       ids[i] := holder;
+      if request.depends_on is not null then
+        perform _warn_of_failed_dependency(holder);
+      end if;
       if request.options ->> 'external_id' is not null then
         perform _assign_external_id(target.id, request.options ->> 'external_id', holder);
       end if;
@@ -14150,6 +14208,9 @@ begin
       outcome := resolved.outcome;
       if outcome = 'existing' then
         job_id := resolved.holder;
+        if r.depends_on is not null then
+          perform _warn_of_failed_dependency(job_id);
+        end if;
         return;
       end if;
       replaced := resolved.replaced;
@@ -14404,6 +14465,8 @@ begin
         detail = format('job %s', existing.holder),
         hint = 'Restore that job and redrive the failed one. To start again, first remove the '
           'failed job with discard_dead and the cancelled one with discard_done.';
+  elsif depends_on is not null then
+    perform _warn_of_failed_dependency(existing.holder);
   end if;
   return existing.holder;
 end
@@ -19796,7 +19859,8 @@ begin
   into subject
   from job j where j.id = job_id;
   if not found then
-    too_late := (select 'dead' from dead_job d where d.id = job_id);
+    too_late := case when exists (select from dead_job d where d.id = job_id)
+      or _letter_of(job_id) is not null then 'dead' end;
   elsif subject.expired then
     too_late := 'expired';
   else
@@ -20389,7 +20453,8 @@ $comment$;
 -- Raises: 22023 for a null job_id or an invalid name; as _insert_step.
 -- Notes:  The lock excludes wait_for, claims and whatever deletes the job, but not heartbeats or
 --         steps. The loop retries if the job moves between the tables or is replaced.
---         An expired job cannot run, so it only keeps the signal for a redrive.
+--         An expired job cannot run, so it only keeps the signal for a redrive. A dead letter
+--         keeps its job's signal for a replay.
 create or replace function signal(job_id bigint, name text, value jsonb default null)
 returns text
 language plpgsql
@@ -20404,6 +20469,8 @@ as $$
 #variable_conflict use_variable
 declare
   live boolean;
+  stored_id bigint;
+  outcome text;
 begin
   if job_id is null then
     raise exception 'job_id must not be null' using errcode = '22023';
@@ -20417,12 +20484,17 @@ begin
     exit when found;
     perform from dead_job d where d.id = job_id for key share;
     exit when found;
-    if not exists (
-      select from job j where j.id = job_id
-      union all
-      select from dead_job d where d.id = job_id)
-    then
+    stored_id := coalesce(
+      (select j.id from job j where j.id = job_id),
+      (select d.id from dead_job d where d.id = job_id),
+      _letter_of(job_id));
+    if stored_id is null then
       return 'gone';
+    elsif stored_id <> job_id then
+      outcome := signal(stored_id, name, value);
+      if outcome <> 'gone' then
+        return outcome;
+      end if;
     end if;
   end loop;
 
@@ -20452,7 +20524,8 @@ Until the transaction ends, the job cannot be claimed or finished. A job has at 
 with 16 MiB in all.
 
 Arguments:
-  job_id: A live or dead job.
+  job_id: A live or dead job. If it has gone to a dead-letter queue, its dead letter gets the
+    signal.
   name: The name of the signal, 1 to 200 bytes.
   value: Any JSON value of up to 1 MiB. Null is stored as JSON null.
 
@@ -21038,7 +21111,9 @@ begin
     raise exception 'no such dead job'
       using errcode = 'JQ003',
         detail = format('job %s', missing),
-        hint = 'The job may have been redriven, discarded or purged. No job was changed.';
+        hint = coalesce(
+          'The job is in a dead-letter queue. Replay its dead letter, job ' || _letter_of(missing),
+          'The job may have been redriven, discarded or purged') || '. No job was changed.';
   end if;
   return ids;
 end

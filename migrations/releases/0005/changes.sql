@@ -1387,6 +1387,9 @@ begin
     request := requests[i];
     if holder is not null and not replacing then
       ids[i] := holder;
+      if request.depends_on is not null then
+        perform _warn_of_failed_dependency(holder);
+      end if;
       if request.options ->> 'external_id' is not null then
         perform _assign_external_id(target.id, request.options ->> 'external_id', holder);
       end if;
@@ -2518,6 +2521,9 @@ begin
       outcome := resolved.outcome;
       if outcome = 'existing' then
         job_id := resolved.holder;
+        if r.depends_on is not null then
+          perform _warn_of_failed_dependency(job_id);
+        end if;
         return;
       end if;
       replaced := resolved.replaced;
@@ -3108,6 +3114,25 @@ $$;
 
 comment on function _key_holders is 'Private: returns the jobs that hold a dedup key in these queues, or in all if none is given.';
 
+create or replace function _letter_of(job_id bigint)
+returns bigint
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  successor constant bigint := _successor(job_id);
+begin
+  return (select j.id from job j where j.id = successor and _is_dead_letter(j.payload));
+end
+$$;
+
+comment on function _letter_of is 'Private: returns the live dead letter of a job, or null.';
+
 create or replace function _letter_payload(j job, reason text, error text, dead_at timestamptz)
 returns jsonb
 language plpgsql
@@ -3228,6 +3253,67 @@ return case
 end;
 
 comment on function _live_state is 'Private: returns the state of a live job, as in the view jobs.';
+
+create or replace function _lock_dead_jobs(dead_ids bigint[], queue text, n integer)
+returns bigint[]
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  ids bigint[];
+  target bigint;
+  missing bigint;
+begin
+  if num_nonnulls(dead_ids, queue) <> 1 then
+    raise exception 'exactly one of dead_ids and queue is required' using errcode = '22023';
+  end if;
+  if exists (select from unnest(dead_ids) u (id) where u.id is null) then
+    raise exception 'dead_ids must not contain nulls' using errcode = '22023';
+  end if;
+  if n < 0 then
+    raise exception 'n must not be negative'
+      using errcode = '22023', detail = format('n = %s', n);
+  end if;
+  if n is not null and queue is null then
+    raise exception 'n is not allowed with dead_ids' using errcode = '22023';
+  end if;
+  if queue is not null then
+    target := (_queue_ids(queue))[1];
+    if target is null then
+      perform _find_queue(queue);
+    end if;
+    select coalesce(array_agg(x.id order by x.id), '{}') into ids
+    from (
+      select d.id
+      from dead_job d
+      where d.queue_id = target
+      order by d.dead_at
+      limit n
+      for update skip locked
+    ) x;
+    return ids;
+  end if;
+  select coalesce(array_agg(x.id), '{}') into ids
+  from (
+    select d.id from dead_job d where d.id = any (dead_ids) order by d.id for update
+  ) x;
+  select * into missing from (select unnest(dead_ids) except select unnest(ids)) u limit 1;
+  if found then
+    raise exception 'no such dead job'
+      using errcode = 'JQ003',
+        detail = format('job %s', missing),
+        hint = coalesce(
+          'The job is in a dead-letter queue. Replay its dead letter, job ' || _letter_of(missing),
+          'The job may have been redriven, discarded or purged') || '. No job was changed.';
+  end if;
+  return ids;
+end
+$$;
 
 create or replace function _lock_group_batch(
   target queue,
@@ -3670,6 +3756,8 @@ begin
         detail = format('job %s', existing.holder),
         hint = 'Restore that job and redrive the failed one. To start again, first remove the '
           'failed job with discard_dead and the cancelled one with discard_done.';
+  elsif depends_on is not null then
+    perform _warn_of_failed_dependency(existing.holder);
   end if;
   return existing.holder;
 end
@@ -6059,6 +6147,31 @@ $$;
 
 comment on function _waiting_parent_findings is 'Private: returns doctor''s findings about parents whose waits keep their own children from a slot of the group.';
 
+create or replace function _warn_of_failed_dependency(job_id bigint)
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  failed_id constant bigint := (
+    select _failed_dependency(j.id, j.on_dead) from job j where j.id = job_id and j.linked);
+begin
+  if failed_id is not null then
+    raise warning 'the existing job waits for a job that has failed, and no job was added'
+      using errcode = '01JQ1',
+        detail = format('job %s waits for job %s', job_id, failed_id),
+        hint = 'Redrive the failed job, or cancel the existing job and enqueue again.';
+  end if;
+end
+$$;
+
+comment on function _warn_of_failed_dependency is 'Private: warns a producer that the existing job which it gets will not run.';
+
 create or replace function _worker_findings()
 returns table (severity text, finding text, subject text, detail text, hint text)
 language plpgsql
@@ -6163,7 +6276,8 @@ begin
   return kept_until <= _now()
     and not exists (
       select from unnest(depends_on) u (id)
-      where not exists (select from job j where j.id = u.id offset 0))
+      where not exists (
+        select from job j where j.id = u.id and _is_dead_letter(j.payload) is not true offset 0))
     and not exists (
       select
       from link l, lateral (
@@ -7750,6 +7864,67 @@ Example:
   -- paused | queue "emails" is paused
 $comment$;
 
+create or replace function explain_signal(
+  job_id bigint,
+  name text,
+  out too_late text,
+  out waiting_for text[]
+)
+language plpgsql
+stable
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_variable
+declare
+  subject record;
+begin
+  if job_id is null then
+    raise exception 'job_id must not be null' using errcode = '22023';
+  end if;
+  perform _check_step_name('name', name);
+  waiting_for := '{}';
+  select j.expires_at <= _now() as expired,
+    j.payload ->> 'schema' = 'pgq_sql.dead-letter.v1' as is_letter
+  into subject
+  from job j where j.id = job_id;
+  if not found then
+    too_late := case when exists (select from dead_job d where d.id = job_id)
+      or _letter_of(job_id) is not null then 'dead' end;
+  elsif subject.expired then
+    too_late := 'expired';
+  else
+    waiting_for := array(
+      select distinct u.signal collate "C"
+      from _open_waits(job_id) w, unnest(w.signals) u (signal)
+      where not w.abandoned and not w.sleep
+      order by 1);
+    too_late := case
+      when name = any (waiting_for) then null
+      when subject.is_letter then 'dead'
+      when exists (
+        select from job_step s
+        left join lateral (
+          select x.signals from job_wait x
+          where x.job_id = s.job_id and x.depth = 0 and x.name = s.name offset 0) w on true
+        where s.job_id = job_id and s.depth = 0 and not s.is_signal and s.outcome = 'timed out'
+          and name collate "C" = any (coalesce(w.signals, array[s.signal]))) then 'timed out'
+    end;
+  end if;
+  if exists (
+    select from job_step s
+    where s.job_id = job_id and s.depth = 0 and s.is_signal and s.name = name collate "C"
+      and s.outcome = 'delivered')
+  then
+    too_late := null;
+  end if;
+end
+$$;
+
 create or replace function fail_step(
   job_id bigint,
   token bigint,
@@ -9173,6 +9348,87 @@ Example:
   select array_agg(outcome), array_agg(job_id) from pgq_sql.settle_and_claim(
     queues => '{emails}', worker => 'worker-1', n => 10, job_ids => '{1}', tokens => '{1}');
   -- {acked,claimed} | {1,2}
+$comment$;
+
+create or replace function signal(job_id bigint, name text, value jsonb default null)
+returns text
+language plpgsql
+volatile
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_variable
+declare
+  live boolean;
+  stored_id bigint;
+  outcome text;
+begin
+  if job_id is null then
+    raise exception 'job_id must not be null' using errcode = '22023';
+  end if;
+  perform _check_step_name('name', name);
+  perform _apply_job_replacement(job_id);
+  loop
+    select (j.expires_at <= _now()) is not true into live
+    -- test point: signal lock
+    from job j where j.id = job_id for key share;
+    exit when found;
+    perform from dead_job d where d.id = job_id for key share;
+    exit when found;
+    stored_id := coalesce(
+      (select j.id from job j where j.id = job_id),
+      (select d.id from dead_job d where d.id = job_id),
+      _letter_of(job_id));
+    if stored_id is null then
+      return 'gone';
+    elsif stored_id <> job_id then
+      outcome := signal(stored_id, name, value);
+      if outcome <> 'gone' then
+        return outcome;
+      end if;
+    end if;
+  end loop;
+
+  if not _insert_step(job_id, true, name, coalesce(value, 'null')) then
+    return 'duplicate';
+  elsif live and exists (
+    select from _open_waits(job_id) w where name collate "C" = any (w.signals) and not w.abandoned)
+  then
+    perform _wake_job(job_id);
+    return 'delivered';
+  end if;
+  return 'stored';
+end
+$$;
+
+comment on function signal is $comment$
+Sends a named JSON value to a job, in the caller's transaction.
+
+Returns one of these outcomes:
+
+* `delivered`: the job was waiting for this name, and is now ready.
+* `stored`: a later wait will find the signal. `explain_signal` says whether it came too late.
+* `duplicate`: the job already has a signal with this name, whose value is kept.
+* `gone`: the job is neither live nor dead.
+
+Until the transaction ends, the job cannot be claimed or finished. A job has at most 1000 signals,
+with 16 MiB in all.
+
+Arguments:
+  job_id: A live or dead job. If it has gone to a dead-letter queue, its dead letter gets the
+    signal.
+  name: The name of the signal, 1 to 200 bytes.
+  value: Any JSON value of up to 1 MiB. Null is stored as JSON null.
+
+Errors: 22023, JQ007, JQ008.
+
+Example:
+  select pgq_sql.signal(job_id => 2, name => 'approved', value => '{"by": "ada"}');
+  -- stored
 $comment$;
 
 create or replace function stall_metrics()

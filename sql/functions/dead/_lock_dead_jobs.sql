@@ -58,7 +58,9 @@ begin
     raise exception 'no such dead job'
       using errcode = 'JQ003',
         detail = format('job %s', missing),
-        hint = 'The job may have been redriven, discarded or purged. No job was changed.';
+        hint = coalesce(
+          'The job is in a dead-letter queue. Replay its dead letter, job ' || _letter_of(missing),
+          'The job may have been redriven, discarded or purged') || '. No job was changed.';
   end if;
   return ids;
 end

@@ -5,8 +5,8 @@
 -- Raises: nothing.
 -- Notes:  History keeps such a job for longer than its keep_done. That time only serves
 --         restore_job, and must not make a producer drop new work.
---         A producer that repeats its calls gets the failed job for that job's external id. The new
---         job would then lack that dependency or child, so the old one keeps its id.
+--         A producer that repeats its calls gets the failed job, or its dead letter, for that job's
+--         external id. The new job would lack that prerequisite, so the old one keeps its id.
 create or replace function _yields_external_ids(job_id bigint, depends_on bigint[])
 returns boolean
 language plpgsql
@@ -32,7 +32,8 @@ begin
   return kept_until <= _now()
     and not exists (
       select from unnest(depends_on) u (id)
-      where not exists (select from job j where j.id = u.id offset 0))
+      where not exists (
+        select from job j where j.id = u.id and _is_dead_letter(j.payload) is not true offset 0))
     and not exists (
       select
       from link l, lateral (

@@ -63,6 +63,9 @@ begin
     request := requests[i];
     if holder is not null and not replacing then
       ids[i] := holder;
+      if request.depends_on is not null then
+        perform _warn_of_failed_dependency(holder);
+      end if;
       if request.options ->> 'external_id' is not null then
         perform _assign_external_id(target.id, request.options ->> 'external_id', holder);
       end if;

@@ -77,6 +77,9 @@ begin
       outcome := resolved.outcome;
       if outcome = 'existing' then
         job_id := resolved.holder;
+        if r.depends_on is not null then
+          perform _warn_of_failed_dependency(job_id);
+        end if;
         return;
       end if;
       replaced := resolved.replaced;

@@ -72,6 +72,8 @@ begin
         detail = format('job %s', existing.holder),
         hint = 'Restore that job and redrive the failed one. To start again, first remove the '
           'failed job with discard_dead and the cancelled one with discard_done.';
+  elsif depends_on is not null then
+    perform _warn_of_failed_dependency(existing.holder);
   end if;
   return existing.holder;
 end

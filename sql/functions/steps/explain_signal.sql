@@ -31,7 +31,8 @@ begin
   into subject
   from job j where j.id = job_id;
   if not found then
-    too_late := (select 'dead' from dead_job d where d.id = job_id);
+    too_late := case when exists (select from dead_job d where d.id = job_id)
+      or _letter_of(job_id) is not null then 'dead' end;
   elsif subject.expired then
     too_late := 'expired';
   else

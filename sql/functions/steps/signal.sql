@@ -4,7 +4,8 @@
 -- Raises: 22023 for a null job_id or an invalid name; as _insert_step.
 -- Notes:  The lock excludes wait_for, claims and whatever deletes the job, but not heartbeats or
 --         steps. The loop retries if the job moves between the tables or is replaced.
---         An expired job cannot run, so it only keeps the signal for a redrive.
+--         An expired job cannot run, so it only keeps the signal for a redrive. A dead letter
+--         keeps its job's signal for a replay.
 create or replace function signal(job_id bigint, name text, value jsonb default null)
 returns text
 language plpgsql
@@ -19,6 +20,8 @@ as $$
 #variable_conflict use_variable
 declare
   live boolean;
+  stored_id bigint;
+  outcome text;
 begin
   if job_id is null then
     raise exception 'job_id must not be null' using errcode = '22023';
@@ -32,12 +35,17 @@ begin
     exit when found;
     perform from dead_job d where d.id = job_id for key share;
     exit when found;
-    if not exists (
-      select from job j where j.id = job_id
-      union all
-      select from dead_job d where d.id = job_id)
-    then
+    stored_id := coalesce(
+      (select j.id from job j where j.id = job_id),
+      (select d.id from dead_job d where d.id = job_id),
+      _letter_of(job_id));
+    if stored_id is null then
       return 'gone';
+    elsif stored_id <> job_id then
+      outcome := signal(stored_id, name, value);
+      if outcome <> 'gone' then
+        return outcome;
+      end if;
     end if;
   end loop;
 
@@ -67,7 +75,8 @@ Until the transaction ends, the job cannot be claimed or finished. A job has at 
 with 16 MiB in all.
 
 Arguments:
-  job_id: A live or dead job.
+  job_id: A live or dead job. If it has gone to a dead-letter queue, its dead letter gets the
+    signal.
   name: The name of the signal, 1 to 200 bytes.
   value: Any JSON value of up to 1 MiB. Null is stored as JSON null.
 

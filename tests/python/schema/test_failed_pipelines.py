@@ -217,3 +217,38 @@ def test_a_child_behind_its_waiting_parent_is_reported(client):
     client.set_group_limits("q", "g", group_limit=2)
     assert [job.job_id for job in client.claim("q", "w")] == [child]
     assert findings() == []
+
+
+@KEYS
+@pytest.mark.parametrize("batch", [False, True])
+def test_a_producer_is_warned_if_a_job_with_a_failed_dependency_absorbs_its_work(
+    client, conn, key, batch
+):
+    ids = pipeline(client, {"a": "", "b": "", "d": "ab"}, **{key: "k"})
+    warned = []
+    conn.add_notice_handler(lambda notice: warned.append(notice.message_detail))
+
+    def again():
+        options = {"depends_on": [ids["b"]], "conn": conn}
+        if batch:
+            options |= {"dedup_keys": ["k"]} if key == "dedup_key" else {"items": [{key: "k"}]}
+            return client.enqueue_many("q", [1], **options)[0].outcome
+        return client.enqueue("q", **{key: "k"}, **options).outcome
+
+    assert (again(), warned) == ("existing", [])
+    client.dead_letter_job(ids["a"])
+    assert (again(), warned) == ("existing", [f"job {ids['d']} waits for job {ids['a']}"])
+
+
+def test_a_repeated_pipeline_does_not_depend_on_a_dead_letter(client):
+    def submit():
+        first = client.enqueue("q", "a", external_id="a").job_id
+        return first, client.enqueue("q", "b", external_id="b", depends_on=[first])
+
+    client.create_queue("letters")
+    client.alter_queue("q", dead_letter_queue="letters")
+    client.dead_letter_job(submit()[0])
+    letter_id, second = submit()
+    assert second.outcome == "existing"
+    resume(client, letter_id, "replay")
+    assert work(client) == "ab"

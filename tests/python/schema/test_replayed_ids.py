@@ -5,6 +5,7 @@ from datetime import timedelta
 import psycopg
 import pytest
 
+from pgq_sql import PgqError
 from support.install.upgrade import column, installed, migrate
 
 DAY = timedelta(days=1)
@@ -106,3 +107,19 @@ def test_dead_letters_and_dependents_of_release_0004_return_with_their_ids(serve
         assert outcomes == ["restored", "replayed", "replayed"]
         pop = "select job_id from pgq_sql.pop('q', 3) order by 1"
         assert [column(conn, pop), column(conn, pop)] == [[1, 2], [3]]
+
+
+def test_a_signal_to_the_id_waits_in_the_dead_letter(client):
+    job_id = client.enqueue("q").job_id
+    die(client)
+    assert client.signal(job_id, "approved", 7) == "stored"
+    assert client.explain_signal(job_id, "approved").too_late == "dead"
+    with pytest.raises(PgqError) as raised:
+        client.redrive([job_id])
+    assert f"Replay its dead letter, job {job_id + 1}." in raised.value.hint
+    replay(client)
+    (job,) = client.claim("q", "w")
+    assert client.wait_for(job_id, job.token, "approved").value == 7
+    client.dead_letter(job_id, job.token)
+    client.purge_queue("letters")
+    assert client.signal(job_id, "late") == "gone"

@@ -45,3 +45,9 @@ def test_the_command_restores_the_dependents(database, client, selection):
 
 def test_the_command_rejects_a_job_that_is_not_dead(database):
     assert "no such dead job" in pgq(database, "redrive", "--cascade", "2", fails=True).err
+
+
+def test_a_plain_redrive_names_the_jobs_that_stay_cancelled(database, client):
+    assert "pgq restore 2 3" in pgq(database, "redrive", "1").err
+    pgq(database, "restore", "2", "3")
+    assert states(client) == ["ready", "waiting", "waiting"]
