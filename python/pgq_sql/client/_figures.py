@@ -65,16 +65,21 @@ class Count:
 
 
 class Figures:
-    """Counts jobs, with one sample for the estimates. A queue of None stands for all queues."""
+    """Counts jobs, with one sample for the estimates. A queue of None stands for all queues.
 
-    def __init__(self, client: Client, history: bool = False) -> None:
-        self._client = client
+    With `stop_at`, a large queue is counted up to that bound, and nothing is estimated.
+    """
+
+    def __init__(self, client: Client, history: bool = False, stop_at: int | None = None) -> None:
+        self._client, self._stop_at = client, stop_at
         self._large: set[tuple[str | None, bool]] = set()
         self._sample = Counter[tuple[str | None, ...]]()
         with suppress(*_UNAVAILABLE):
             for row in client.estimate_jobs(history=history):
                 if row.large:
                     self._large.update(product((row.queue, None), [row.state in HISTORY]))
+                if stop_at:
+                    continue
                 parts = ((one, None) for one in (row.queue, row.task or "", row.group_key or ""))
                 for key in product(*parts, (row.state, row.substate)):
                     self._sample[key] += row.jobs
@@ -85,7 +90,7 @@ class Figures:
 
     def bound(self, queue: str | None) -> int:
         """Return the number of jobs at which to stop counting."""
-        return BOUND if self.is_large(queue) else EXACT
+        return (self._stop_at or BOUND) if self.is_large(queue) else EXACT
 
     def estimate(
         self,
@@ -97,14 +102,14 @@ class Figures:
     ) -> Count:
         """Complete a count that has stopped at its bound. Without a sample, it is a lower bound."""
         jobs = sum(self._sample[queue, task, group_key, state] for state in states)
-        return Count(max(counted, jobs), more=True, estimated=bool(self._large))
+        return Count(max(counted, jobs), more=True, estimated=bool(self._large and self._sample))
 
     def queues(
         self, source: str = _ALL_QUEUES, **values: object
     ) -> list[tuple[QueueState, dict[str, Count]]]:
         """Return the statistics and the counts of each `queue` that the SQL `source` yields."""
         columns = [f"s.{name}" for name in FUNCTIONS["queue_stats"].columns]
-        arguments = f"(q.queue, case when q.queue = any (%(large)s::text[]) then {BOUND}"
+        arguments = f"(q.queue, case when q.queue = any (%(large)s::text[]) then {self.bound(None)}"
         arguments += f" else {EXACT} end)"
         source += f" q, {{schema}}.queue_stats{arguments} s"
         values["large"] = [queue for queue, history in self._large if queue and not history]
@@ -139,7 +144,7 @@ class Figures:
         """Call `count` with a queue and a bound, and again for the queues that are not large."""
         if not self.is_large(queue):
             return count(queue, EXACT)
-        rows = count(queue, bound)
+        rows = count(queue, self._stop_at or bound)
         stopped = {_stored_in(row) for row in rows if not row.exact}
         for name in sorted(name for name in stopped if not self.is_large(name))[:_RECOUNTED]:
             rows = [row for row in rows if _stored_in(row) != name]

@@ -301,7 +301,7 @@ def test_top_survives_a_connection_failure(monkeypatch):
     before = [stats.Stats("q", False, 1, 0, 0, 0, 0, 0, None, None, 0, True)]
 
     def fail(error):
-        def raise_it(_):
+        def raise_it(*_, **__):
             raise error
 
         monkeypatch.setattr(stats, "Figures", raise_it)

@@ -6,7 +6,7 @@ from datetime import timedelta
 import pytest
 from playwright.sync_api import expect
 
-from support.commands.cli import pgq_json
+from support.commands.cli import pgq, pgq_json
 
 HOUR = timedelta(hours=1)
 
@@ -29,6 +29,10 @@ def fail(conn, queue, count, function):
             " || '@example.com')) from pgq_sql.claim(%s, 'w', %s)",
             [queue, min(1000, count - start)],
         )
+
+
+def shown(database, *command):
+    return [line.split() for line in pgq(database, *command).out.splitlines()[1:]]
 
 
 @pytest.fixture
@@ -82,20 +86,28 @@ def test_a_large_queue_has_one_estimate(page, url, client, conn, database):
     add(conn, "large", 20_000, "last")
     assert_exact(page, url, database)
 
-    (stats,) = pgq_json(database, "stats", "large")
-    assert (stats["ready"], stats["exact"]) == (pytest.approx(200_000, rel=0.05), False)
+    (stats,) = shown(database, "stats", "large")
+    ready = int(stats[1])
+    assert (ready, stats[-1]) == (pytest.approx(200_000, rel=0.05), "estimate")
     for path in ("/", "/queues", "/queue?name=large", "/jobs", "/jobs?queue=large&state=ready"):
         page.goto(url + path)
         expect(page.locator("a[href$='state=ready']", has_text="~")).to_contain_text(
-            [f"~{stats['ready']:,}"]
+            [f"~{ready:,}"]
         )
         assert not re.search(r"\d\+", page.inner_text("main")), path
 
-    queued = {row["task"]: row["queued"] for row in pgq_json(database, "tasks", "large")}
+    queued = {row[1]: int(row[2]) for row in shown(database, "tasks", "large")}
     assert queued == pytest.approx({"first": 180_000, "last": 20_000}, abs=6000)
     page.goto(url + "/tasks?queue=large")
     page.click(f"text=~{queued['last']:,}")
     expect(page.locator(".results h2")).to_have_text(f"~{queued['last']:,} jobs")
+
+    # JSON has lower bounds, which are those of the SQL functions.
+    for command in (["stats", "large"], ["top"]):
+        row = pgq_json(database, *command)[0]
+        assert (row["queue"], row["ready"], row["exact"]) == ("large", 10_000, False)
+    counts = [(row["task"], row["queued"]) for row in pgq_json(database, "tasks", "large")]
+    assert counts == [(row.task, row.queued) for row in client.task_stats("large")]
 
 
 def test_addresses_form_one_group_and_earlier_patterns_select_no_more(client):

@@ -32,6 +32,9 @@ HEADINGS = (
     *("oldest", "done /min", "dead /min", "retrying", "sleeping", "awaiting signal", "note"),
 )
 
+JSON_BOUND = 10_000
+"""The bound of the counts of a large queue in JSON. Programs rely on lower bounds there."""
+
 REFRESH = 1.0
 """The refresh interval of `top`, in seconds."""
 
@@ -52,13 +55,13 @@ class Stats(QueueState):
     awaiting_signal: int | None = None
 
 
-def _read(client: Client, names: Sequence[str] | None = None) -> list[Stats]:
-    figures = Figures(client)
+def _read(client: Client, names: Sequence[str] | None = None, as_json: bool = False) -> list[Stats]:
+    figures = Figures(client, stop_at=JSON_BOUND if as_json else None)
     letters = {one.origin: one for one in compatibility.dead_letters(client)}
     found = []
     for item, counts in figures.queues(NAMED_QUEUES, names=names) if names else figures.queues():
         # The rates have no estimate, so they need a higher bound than a large queue gets.
-        rates = client.queue_stats(item.queue) if figures.is_large(item.queue) else item
+        rates = client.queue_stats(item.queue) if figures.bound(item.queue) < JSON_BOUND else item
         values: dict[str, Any] = asdict(rates) | {name: int(n) for name, n in counts.items()}
         values.update(exact=item.exact, dead_letters=letters.get(item.queue))
         found.append(Stats(**values))
@@ -72,9 +75,9 @@ def stats(
 ) -> Result:
     """Count the jobs of each queue by state.
 
-    Counts of large queues are estimates.
+    Counts of large queues are estimates, or lower bounds with --json.
     """
-    found = _read(ctx.client, queue)
+    found = _read(ctx.client, queue, ctx.as_json)
     table = Table(HEADINGS, map(_row, found), if_empty=NO_QUEUES, optional=_optional(found))
     return Result(found, table)
 
@@ -128,7 +131,7 @@ def top(
 
     They are refreshed every second until Ctrl-C.
     """
-    found = _read(ctx.client)
+    found = _read(ctx.client, as_json=ctx.as_json)
     if once or ctx.as_json or (output := terminal()) is None:
         return Result(found, Table(HEADINGS, _rows_with_total(found), optional=_optional(found)))
     from rich.live import Live

@@ -16,6 +16,9 @@ HEADINGS = (
     *("completed", "failed", "avg run", "max run", "note"),
 )
 
+JSON_BOUND = 1000
+"""The bound of the counts of a large queue in JSON. Programs rely on lower bounds there."""
+
 
 @command("observer")
 def tasks(
@@ -27,8 +30,8 @@ def tasks(
     ] = None,
 ) -> Result:
     """Show the jobs, failures and run times of each task."""
-    found = []
-    for stats, counts in Figures(ctx.client).tasks(queue, period):
+    figures, found = Figures(ctx.client, stop_at=JSON_BOUND if ctx.as_json else None), []
+    for stats, counts in figures.tasks(queue, period):
         numbers: dict[str, Any] = {name: int(count) for name, count in counts.items()}
         found.append(replace(stats, **numbers))
     rows = (
