@@ -28834,7 +28834,8 @@ begin
     select from suspect s where s.job_id = subject.id and s.attempt = subject.attempt + 1);
 
   return query
-  select v.reason, v.detail, null::bigint, null::timestamptz
+  select v.reason, v.detail, null::bigint,
+    case when v.reason = 'paused' then nullif(_pause_end(target.id), 'infinity') end
   from (
     values
       (target.id is null, 'queue dropped', 'the queue was dropped; a sweep will end the job'),
@@ -28917,7 +28918,7 @@ Returns no rows if the job is running, has ended or does not exist. A job that `
 cancelled has the reason `failed dependency`.
 
 * `queue dropped`, `expired`: the job will not run, and a sweep will end it.
-* `paused`, `suspended`: the queue or the job must be resumed.
+* `paused`, `suspended`: the queue is paused, or the job must be resumed.
 * `lease expired`: a claim or sweep must recover the job.
 * `children`, `dependency`: a prerequisite is live.
 * `failed dependency`: a prerequisite failed, so `on_dead` holds or cancels the job.

@@ -41,12 +41,14 @@ def test_the_pause_is_over_at_its_end(client, conn, settings, options):
 
 
 def test_a_pause_is_never_shortened(client):
+    client.enqueue("q")
     assert not client.pause_queue("q", until=datetime.now(UTC) - HOUR)
     assert client.pause_queue("q", duration=HOUR)
     assert client.pause_queue("q", until=LATER)
     assert not client.pause_queue("q", duration=HOUR)
-    assert client.next_run_at("q") == LATER
+    assert client.next_run_at("q") == client.explain_job(1)[0].until == LATER
     assert client.pause_queue("q")
+    assert client.explain_job(1)[0].until is None
     assert not client.pause_queue("q", until=LATER)
     assert client.next_run_at("q") is None
     assert client.resume_queue("q")
