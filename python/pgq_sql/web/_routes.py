@@ -98,7 +98,7 @@ ACTIONS = [
     Action(
         "change matching jobs",
         "/matching/{action}",
-        "change_jobs",
+        "purge_queue",  # stands for admin, without which change_jobs rejects most filters
         _changes.matching,
         _changes.ask_matching,
     ),

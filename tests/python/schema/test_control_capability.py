@@ -106,8 +106,14 @@ def test_commands_name_the_capability_that_suffices(client, conn, dsn_with):
 
 def test_the_dashboard_changes_single_jobs(client, dsn_with):
     client.enqueue("q")
+    client.enqueue("q", priority=1)
+    (job,) = client.claim("q", "w")
+    client.retry(job.job_id, job.token, "down", delay=HOUR)
     with TestClient(create_app(dsn_with("observer", "control"), auth=lambda _: True)) as web:
         submit(web, web.get("/jobs/1"), "Suspend").raise_for_status()
         assert client.get_job(1).state == "suspended"
         assert web.get("/matching/cancel?queue=q").status_code == 403
+        listed = web.get("/jobs?queue=q").text
+        assert "/jobs/selected/cancel" in listed
+        assert "/matching/" not in listed + web.get("/retrying").text
         assert "Change limits" not in web.get("/queue?name=q").text

@@ -149,7 +149,7 @@ def offered(request: Request, states: Iterable[str], jobs: Sequence[Row]) -> dic
     return {
         name: action
         for name, action in JOB_ACTIONS.items()
-        if "change matching jobs" in request.state.allowed
+        if "change job" in request.state.allowed
         and request.state.access.release >= action.release
         and present.intersection(action.states)
         and (has_letter or name != "replay")

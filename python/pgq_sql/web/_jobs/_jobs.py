@@ -118,6 +118,7 @@ def search(request: Request) -> Response:
         if count.value <= max(len(jobs), BOUND * count.estimated):
             count = _counts.matching(request, job_filter, BOUND)
     tabs[given.get("state")] = count
+    in_bulk = "change matching jobs" in request.state.allowed
     _substates.add_to(request, jobs)
     _add_times(request, jobs)
     values["task"] = _task_names(request, given.get("queue"), queues, jobs)
@@ -132,7 +133,7 @@ def search(request: Request) -> Response:
         completions=_search_box.completions(keys, values),
         total=f"{count} jobs" if count.more else _format.jobs(count.value),
         row_actions=offered_for_rows(request, jobs),
-        actions=offered(request, states, jobs) if given else {},
+        actions=offered(request, states, jobs) if given and in_bulk else {},
     )
 
 
