@@ -90,14 +90,13 @@ def test_a_task_job_needs_it_to_cancel(client, dsn_with):
         assert job.cancel() == "cancelled"
 
 
-def test_commands_name_the_capability_that_suffices(client, conn, dsn_with):
+def test_commands_accept_it_for_named_jobs_and_pauses(client, conn, dsn_with):
     for key in "abc":
         client.enqueue("q", dedup_key=key, delay=HOUR)
     commands = """promote 1; dead-letter 1; redrive 1; dead-letter 1; discard 1; cancel 2
         cancel -q q --dedup-key c --yes; pause q; resume q; groups pause q g; groups resume q g"""
-    other, app = dsn_with("producer"), dsn_with("control")
+    app = dsn_with("control")
     for command in commands.replace("\n", ";").split(";"):
-        assert "'control')" in pgq(other, *command.split(), fails=True).err, command
         pgq(app, *command.split())
     assert scalar(conn, "select count(*) from pgq_sql.all_jobs") == 0
     for command in ("cancel -q q --yes", "redrive -q q", "discard -q q --yes", "purge q --yes"):

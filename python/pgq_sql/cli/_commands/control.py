@@ -9,7 +9,7 @@ from ..._sql_interface._action_outcomes import ACTION_OUTCOMES
 from ...filters import JobFilter
 from ...words import JobAction
 from .._command import Invocation, Result, command
-from .._input.filters import A_FILTER, Filter, FilterWithoutState, capability_for, check_selection
+from .._input.filters import A_FILTER, Filter, FilterWithoutState, check_selection
 from .._input.options import DryRun, Queue, Yes, duration_option, id_argument, timestamp_option
 from .._operations.changes import (
     NO_CHANGE_NEEDED,
@@ -24,7 +24,7 @@ OptionalIds = Annotated[list[int] | None, id_argument("Job ids.")]
 Cascade = Annotated[bool, typer.Option("--cascade", help="Also cancel their descendants.")]
 
 
-@command("control")
+@command("admin")
 def cancel(
     ctx: Invocation,
     job_ids: OptionalIds = None,
@@ -43,7 +43,7 @@ def cancel(
     return _change(ctx, "cancel", job_ids, job_filter, dry_run, yes=yes, **options)
 
 
-@command("control")
+@command("admin")
 def promote(
     ctx: Invocation, job_ids: OptionalIds = None, *, job_filter: Filter, dry_run: DryRun = False
 ) -> Result:
@@ -54,7 +54,7 @@ def promote(
     return _change(ctx, "promote", job_ids, job_filter, dry_run)
 
 
-@command("control")
+@command("admin")
 def reschedule(
     ctx: Invocation,
     job_ids: OptionalIds = None,
@@ -73,7 +73,7 @@ def reschedule(
     return _change(ctx, "reschedule", job_ids, job_filter, dry_run, run_at=run_at, delay=delay)
 
 
-@command("control")
+@command("admin")
 def suspend(
     ctx: Invocation, job_ids: OptionalIds = None, *, job_filter: Filter, dry_run: DryRun = False
 ) -> Result:
@@ -84,7 +84,7 @@ def suspend(
     return _change(ctx, "suspend", job_ids, job_filter, dry_run)
 
 
-@command("control")
+@command("admin")
 def resume_jobs(
     ctx: Invocation,
     job_ids: OptionalIds = None,
@@ -99,7 +99,7 @@ def resume_jobs(
     return _change(ctx, "resume", job_ids, job_filter, dry_run)
 
 
-@command("control")
+@command("admin")
 def reconfigure(ctx: Invocation, *, job_filter: Filter, dry_run: DryRun = False) -> Result:
     """Give jobs their queue's current settings.
 
@@ -122,7 +122,6 @@ def _change(
 ) -> Result:
     """Apply an action to ids or a filter. `options` are further arguments of the client method."""
     check_selection({"ids": job_ids, A_FILTER: job_filter}, {"--dry-run": dry_run})
-    ctx.capability = capability_for(job_filter)
     if not job_ids:
         return change_matching(ctx, action, job_filter, dry_run=dry_run, confirmed=yes, **options)
     results = call_for_each(ctx.client, action, job_ids, **options)
@@ -140,7 +139,7 @@ def _outcomes(results: Mapping[int, str], *successes: str) -> Result:
     )
 
 
-@command("control")
+@command("admin")
 def restore(ctx: Invocation, job_ids: JobIds) -> Result:
     """Return cancelled jobs to their queues.
 
@@ -149,7 +148,7 @@ def restore(ctx: Invocation, job_ids: JobIds) -> Result:
     return _outcomes(call_for_each(ctx.client, "restore_job", job_ids), "restored", "suspended")
 
 
-@command("control")
+@command("admin")
 def dead_letter(
     ctx: Invocation,
     job_ids: JobIds,
@@ -162,7 +161,7 @@ def dead_letter(
     return _outcomes(call_for_each(ctx.client, "dead_letter_job", job_ids, error=error), "dead")
 
 
-@command("control")
+@command("admin")
 def discard_done(ctx: Invocation, job_ids: JobIds) -> Result:
     """Permanently delete done or cancelled jobs.
 
@@ -171,7 +170,7 @@ def discard_done(ctx: Invocation, job_ids: JobIds) -> Result:
     return _outcomes(call_for_each(ctx.client, "discard_done", job_ids), "discarded")
 
 
-@command("control")
+@command("admin")
 def release_key(
     ctx: Invocation,
     queue: Queue,

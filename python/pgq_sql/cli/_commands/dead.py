@@ -12,7 +12,7 @@ from ...client._internal import database_of
 from ...filters import JobFilter
 from ...models import Letter, Outcome
 from .._command import Invocation, Result, command
-from .._input.filters import A_FILTER, FilterWithoutState, capability_for, check_selection
+from .._input.filters import A_FILTER, FilterWithoutState, check_selection
 from .._input.options import DryRun, Queue, Yes, confirm, id_argument, integer_option
 from .._operations import compatibility, skipped
 from .._operations.changes import change_matching
@@ -60,8 +60,6 @@ def redrive(
     """
     ways = {"ids": dead_ids, "--letters": letters, A_FILTER: None if letters else job_filter}
     check_selection(ways, {"-n": n is not None})
-    if job_filter or not letters:
-        ctx.capability = capability_for(job_filter)
     change = partial(change_matching, ctx, dry_run=dry_run, n=n, cascade=cascade)
     if letters and (job_filter or cascade):
         return change("replay", _letter_filter(letters, job_filter))
@@ -154,7 +152,6 @@ def discard(
     check_selection(
         {"ids": dead_ids, A_FILTER: job_filter}, {"-n": n is not None, "--dry-run": dry_run}
     )
-    ctx.capability = capability_for(job_filter)
     queue = job_filter.get("queue")
     in_batches = dry_run or job_filter.keys() - {"queue"}
     if queue is not None and not in_batches:
@@ -212,7 +209,7 @@ def _in_batches(
     return [replace(item, ordinal=number) for number, item in enumerate(results, 1)]
 
 
-@command("control")
+@command("admin")
 def unblock(
     ctx: Invocation,
     queue: Queue,
@@ -228,7 +225,7 @@ def unblock(
     return Result({"queue": queue, "group_key": group, "unblocked": count}, text, failed=not count)
 
 
-@command("control")
+@command("admin")
 def reopen(
     ctx: Invocation,
     job_id: Annotated[int, id_argument("Job id.")],

@@ -104,7 +104,7 @@ def _list(client: Client, queue: str | None) -> Result:
 
 
 @group.command()
-@command("control")
+@command("worker")
 def pause(
     ctx: Invocation,
     queue: Queue,
@@ -125,7 +125,7 @@ def pause(
 
 
 @group.command()
-@command("control")
+@command("admin")
 def resume(ctx: Invocation, queue: Queue, key: Key) -> Result:
     """End the pause of a group. For a group that a dead job blocks, see unblock."""
     changed = ctx.client.resume_group(queue, key)

@@ -65,7 +65,7 @@ def purge(ctx: Invocation, queue: Names, yes: Yes = False) -> Result:
     )
 
 
-@command("control")
+@command("admin")
 def pause(
     ctx: Invocation,
     queue: NamesOrAll = None,
@@ -82,19 +82,14 @@ def pause(
     changed = _change_queues(
         ctx.client, "pause_queue", names, for_jobs="suspend", until=until, duration=duration
     )
-    end = (
-        f" for {format_cell(duration)}"
-        if duration
-        else f" until {format_cell(until)}"
-        if until
-        else ""
-    )
+    word = "until" if until else "for"
+    end = f" {word} {format_cell(until or duration)}" if until or duration else ""
     otherwise = "was already paused for at least as long" if end else "was already paused"
     result = changes("queue", changed, f"paused{end}", otherwise)
     return replace(result, failed=not is_complete)
 
 
-@command("control")
+@command("admin")
 def resume(ctx: Invocation, queue: NamesOrAll = None, everything: All = False) -> Result:
     """Resume paused queues.
 

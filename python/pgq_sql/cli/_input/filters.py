@@ -70,12 +70,6 @@ FilterWithoutState = Annotated[JobFilter, OptionGroup(FILTER_OPTIONS).without("s
 A_FILTER = "a filter such as --queue"
 
 
-def capability_for(job_filter: JobFilter) -> str:
-    """Return the capability for a change of the jobs that match a filter, or else of listed ids."""
-    names_jobs = not job_filter or job_filter.keys() & {"ids", "dedup_key", "external_id"}
-    return "control" if names_jobs else "admin"
-
-
 def check_selection(ways: Mapping[str, object], not_with_ids: Mapping[str, bool]) -> None:
     """Require exactly one way of selecting jobs. Reject options that do not apply to ids."""
     chosen = [name for name, value in ways.items() if value not in (None, [], {})]
