@@ -90,14 +90,13 @@ def test_a_task_job_needs_it_to_cancel(client, dsn_with):
         assert job.cancel() == "cancelled"
 
 
-def test_commands_name_the_capability_that_suffices(client, conn, dsn_with):
+def test_commands_accept_it_for_named_jobs_and_pauses(client, conn, dsn_with):
     for key in "abc":
         client.enqueue("q", dedup_key=key, delay=HOUR)
     commands = """promote 1; dead-letter 1; redrive 1; dead-letter 1; discard 1; cancel 2
         cancel -q q --dedup-key c --yes; pause q; resume q; groups pause q g; groups resume q g"""
-    other, app = dsn_with("producer"), dsn_with("control")
+    app = dsn_with("control")
     for command in commands.replace("\n", ";").split(";"):
-        assert "'control')" in pgq(other, *command.split(), fails=True).err, command
         pgq(app, *command.split())
     assert scalar(conn, "select count(*) from pgq_sql.all_jobs") == 0
     for command in ("cancel -q q --yes", "redrive -q q", "discard -q q --yes", "purge q --yes"):
@@ -106,8 +105,14 @@ def test_commands_name_the_capability_that_suffices(client, conn, dsn_with):
 
 def test_the_dashboard_changes_single_jobs(client, dsn_with):
     client.enqueue("q")
+    client.enqueue("q", priority=1)
+    (job,) = client.claim("q", "w")
+    client.retry(job.job_id, job.token, "down", delay=HOUR)
     with TestClient(create_app(dsn_with("observer", "control"), auth=lambda _: True)) as web:
         submit(web, web.get("/jobs/1"), "Suspend").raise_for_status()
         assert client.get_job(1).state == "suspended"
         assert web.get("/matching/cancel?queue=q").status_code == 403
+        listed = web.get("/jobs?queue=q").text
+        assert "/jobs/selected/cancel" in listed
+        assert "/matching/" not in listed + web.get("/retrying").text
         assert "Change limits" not in web.get("/queue?name=q").text

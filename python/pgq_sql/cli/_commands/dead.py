@@ -17,7 +17,7 @@ from ...filters import JobFilter
 from ...models import Letter, Outcome
 from ...words import JobAction
 from .._command import Invocation, Result, command
-from .._input.filters import A_FILTER, FilterWithoutState, capability_for, check_selection
+from .._input.filters import A_FILTER, FilterWithoutState, check_selection
 from .._input.options import DryRun, Queue, Yes, confirm, id_argument, integer_option
 from .._operations import compatibility, skipped
 from .._operations.changes import change_matching
@@ -65,8 +65,6 @@ def redrive(
     """
     ways = {"ids": dead_ids, "--letters": letters, A_FILTER: None if letters else job_filter}
     check_selection(ways, {"-n": n is not None})
-    if job_filter or not letters:
-        ctx.capability = capability_for(job_filter)
     if not cascade:
         _note_dependents(ctx.client, dead_ids, letters, job_filter)
     change = partial(change_matching, ctx, dry_run=dry_run, n=n, cascade=cascade)
@@ -175,7 +173,6 @@ def discard(
     check_selection(
         {"ids": dead_ids, A_FILTER: job_filter}, {"-n": n is not None, "--dry-run": dry_run}
     )
-    ctx.capability = capability_for(job_filter)
     queue = job_filter.get("queue")
     in_batches = dry_run or job_filter.keys() - {"queue"}
     if queue is not None and not in_batches:
@@ -233,7 +230,7 @@ def _in_batches(
     return [replace(item, ordinal=number) for number, item in enumerate(results, 1)]
 
 
-@command("control")
+@command("admin")
 def unblock(
     ctx: Invocation,
     queue: Queue,
@@ -249,7 +246,7 @@ def unblock(
     return Result({"queue": queue, "group_key": group, "unblocked": count}, text, failed=not count)
 
 
-@command("control")
+@command("admin")
 def reopen(
     ctx: Invocation,
     job_id: Annotated[int, id_argument("Job id.")],
