@@ -15177,6 +15177,8 @@ begin
       coalesce(array_agg(r.item order by r.item) filter (where r.is_new), '{}')
     into holders, new_items
     from _reserve_keys(target.id, keys, replacing => false, windowed => false) r;
+    perform _warn_of_failed_dependency(h) from unnest(holders) h
+    where depends_on is not null and h is not null;
     payloads := _array_select(payloads, new_items);
     priorities := _array_select(priorities, new_items);
     delays := _array_select(delays, new_items);
