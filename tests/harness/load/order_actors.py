@@ -237,10 +237,11 @@ def administer(order, conn, rng):
         if outcome == "cancelled":
             history.ends.append(End(job_id, outcome, sent, now()))
     elif action == "fail":
-        fail_dependency(order, conn)
+        fail(order, conn, oldest_dependency(conn) or job_id)
     elif action == "redrive":
         redrive(order, conn, rng)
     elif action == "replay":
+        fail(order, conn, job_id)
         replay(order, conn, rng)
     elif action == "restore":
         restore(order, conn, rng)
@@ -256,14 +257,14 @@ def in_slow_transaction(conn, rng, query, *params):
     conn.execute(rng.choice(["commit", "commit", "rollback"]))
 
 
-def fail_dependency(order, conn):
-    """Dead-letters the oldest job that has dependents. Claims then cancel those."""
-    query = (
-        "select min(j.id) from pgq_sql.job j join pgq_sql.link l on l.on_id = j.id and not l.child"
-    )
-    ((job_id,),) = rows(conn, query)
+def oldest_dependency(conn):
+    query = "select min(j.id) from pgq_sql.job j join pgq_sql.link l on l.on_id = j.id"
+    return rows(conn, f"{query} where not l.child")[0][0]
+
+
+def fail(order, conn, job_id):
     sent = now()
-    if job_id and rows(conn, "select pgq_sql.dead_letter_job(%s)", job_id) == [("dead",)]:
+    if rows(conn, "select pgq_sql.dead_letter_job(%s)", job_id) == [("dead",)]:
         order.history.ends.append(End(job_id, "dead", sent, now()))
 
 

@@ -123,8 +123,12 @@ class QueueMachine(RuleBasedStateMachine):
         elif step == "claim":
             self.claim(session, pick)
         elif step == "redrive":
-            self.redrive(session, pick, cascade=variant == 1)
+            if variant == 0:  # Otherwise, few runs would have a job that can return.
+                self.control(session, "dead_letter_job", pick)
+            self.redrive(session, pick, cascade=pick % 2 == 1)
         elif step == "restore":
+            if variant == 0:
+                self.control(session, "cancel", pick)
             self.restore(session, pick)
         elif step == "kill":
             self.kill(number)
@@ -223,6 +227,9 @@ class QueueMachine(RuleBasedStateMachine):
         if verb == "cancel":
             assert result == "cancelled"
             self.change(session, job_id, replace(job, lease_until=None, ended="cancelled"))
+        elif verb == "dead_letter_job" and state != "running":
+            assert result == "dead"
+            self.change(session, job_id, replace(job, ended="dead"))
         elif verb == "suspend" and state != "running":
             assert result == "suspended"
             self.change(session, job_id, replace(job, suspended=True))
