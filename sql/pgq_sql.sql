@@ -21445,11 +21445,12 @@ begin
     ) v
     where _job_settings(v, had.own) = had.applied
     limit 1;
+    -- An own value is stored even if it equals the queue's.
+    matching := jsonb_populate_record(matching, (
+      select coalesce(jsonb_object_agg(k, null), '{}') from jsonb_object_keys(had.own) k));
   end if;
   if matching.id is not null then
-    -- An own value is stored even if it equals the queue's.
-    origin := jsonb_populate_record(matching, (
-      select coalesce(jsonb_object_agg(k, null), '{}') from jsonb_object_keys(had.own) k));
+    origin := matching;
   elsif letter ? 'restore_data' and saved.expires_in is null and origin.expires_in is not null then
     -- A job has no value of its own for "never", so it needs a version without an expiry.
     select q.* into origin

@@ -39,6 +39,7 @@ PROVOKED_BY = {
     "python/schema/test_stalls.py": (
         *("backlog behind group", "long-running job", "schedule skips ticks"),
     ),
+    "python/schema/test_failed_pipelines.py": ("child behind its parent",),
     "python/schema/test_retry_for.py": ("short retry window",),
     "python/schema/test_excess_privileges.py": ("excess privileges",),
     "python/worker/test_declarations.py": (

@@ -36,8 +36,9 @@ def cancel(
 ) -> Result:
     """Cancel live jobs, including running ones.
 
-    The handler of a running job may continue, because a worker cannot stop a thread. Exit with 1 if
-    any job is not cancelled.
+    The handler of a running job may continue, because a worker cannot stop a thread.
+
+    Exit with 1 if any is not cancelled.
     """
     options = {"cascade": True} if cascade else {}
     return _change(ctx, "cancel", job_ids, job_filter, dry_run, yes=yes, **options)
@@ -100,14 +101,16 @@ def resume_jobs(
 
 
 @command("admin")
-def reconfigure(ctx: Invocation, *, job_filter: Filter, dry_run: DryRun = False) -> Result:
+def reconfigure(
+    ctx: Invocation, job_ids: OptionalIds = None, *, job_filter: Filter, dry_run: DryRun = False
+) -> Result:
     """Give jobs their queue's current settings.
 
     This applies to live jobs, dead jobs and dead letters. Their own settings stay.
     """
-    if not job_filter:
-        raise typer.BadParameter(f"specify {A_FILTER}")
-    return _change(ctx, "reconfigure", None, job_filter, dry_run)
+    check_selection({"ids": job_ids, A_FILTER: job_filter}, {})
+    selection: JobFilter = {"ids": job_ids} if job_ids else job_filter
+    return change_matching(ctx, "reconfigure", selection, dry_run=dry_run)
 
 
 def _change(

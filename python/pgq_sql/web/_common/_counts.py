@@ -57,7 +57,9 @@ def by_state(request: Request, given: dict[str, str], job_filter: str) -> dict[s
     if conditions.keys() <= {"queue"} and (
         queue or not known.is_large(None) or len(queue_names(request)) <= PAGE
     ):
-        source = "(select * from {schema}.queues where queue = coalesce(%(queue)s::text, queue))"
+        source = (
+            "(select queue from {schema}.queues where queue = coalesce(%(queue)s::text, queue))"
+        )
         for _, of_queue in known.queues(source, queue=queue):
             counts |= {key: counts.get(key, Count(0)) + one for key, one in of_queue.items()}
     substates: Sequence[str] = SUBSTATES if has_release(request, "0004") else ()
