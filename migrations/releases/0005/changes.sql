@@ -2731,12 +2731,6 @@ begin
   where s.job_id = job_id and s.depth = 0 and s.is_signal = is_signal;
   if stored.taken then
     return false;
-  elsif not is_signal and exists (
-    select from step_failure f
-    where f.job_id = job_id and f.depth = 0 and f.name = name collate "C" and f.is_final)
-  then
-    raise exception 'the name belongs to a step that has failed for good'
-      using errcode = 'JQ004', detail = format('job %s, name "%s"', job_id, name);
   elsif size > 1048576 or stored.bytes + size > 16777216 then
     raise exception 'the value of the % is too large', what
       using errcode = 'JQ007',
@@ -2763,6 +2757,12 @@ begin
   elsif schema_version() < '0003' then
     -- A downgrade that found no steps has committed since this call began.
     raise exception 'the schema was downgraded to a release without steps' using errcode = 'JQ006';
+  elsif not is_signal and exists (
+    select from step_failure f
+    where f.job_id = job_id and f.depth = 0 and f.name = name collate "C" and f.is_final)
+  then
+    raise exception 'the name belongs to a step that has failed for good'
+      using errcode = 'JQ004', detail = format('job %s, name "%s"', job_id, name);
   end if;
   return true;
 end
