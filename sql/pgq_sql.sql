@@ -4949,7 +4949,7 @@ set enable_bitmapscan = off
 set jit = off
 as $$
 begin
-  perform pg_notify('pgq_sql.ended', j.id::text)
+  perform pg_notify('pgq_ended', j.id::text)
   from job j
   where j.id = any (ids)
     and j.lease_until is not null
@@ -16927,8 +16927,7 @@ select
   q.dead_group,
   q.notify,
   q.max_payload,
-  q.paused and not exists (
-    select from queue_pause p where p.queue_id = q.id and p.until <= _now()) as paused,
+  q.paused,
   q.created_at
 from queue q
 left join queue d on d.id = q.dead_letter_queue_id and d.current
@@ -23015,6 +23014,7 @@ Pauses a queue until a time or for a duration.
 
 Pass at most one of `until` and `duration`. Without either, the call equals `pause_queue`. It never
 shortens an existing pause. `resume_queue` ends the pause early, and `next_run_at` returns its end.
+After the end, the view `queues` shows the queue as paused until the next sweep.
 
 Returns false if the queue was already paused for at least as long, or if `until` has passed.
 
@@ -27488,7 +27488,7 @@ Returns `cancelled`, or `gone` if there is no such live job. Returns `has childr
 nothing if the job has unfinished children and `cascade` is false.
 
 If the job is running, its next `heartbeat` or `ack` returns `gone`, and its id is sent on the
-channel `pgq_sql.ended` unless the queue has `notify => false`. Its handler may continue.
+channel `pgq_ended` unless the queue has `notify => false`. Its handler may continue.
 
 Arguments:
   job_id: The job to cancel.
@@ -34408,7 +34408,7 @@ begin
       '; a run usually takes ' || round(extract(epoch from r.usual), 3) || ' s'),
     'If the handler is blocked, cancel the job or restart its worker. Set max_run_time to limit '
       'later attempts. ' || _listing_hint(
-        jsonb_build_object('queue', q.name, 'state', 'running', 'ids', r.ids[:100]))
+        jsonb_build_object('queue', q.name, 'state', 'running', 'ids', r.ids[1:100]))
   from queue q, _long_running_jobs(q.id, clock) r
   where q.current
   order by q.name, r.task;

@@ -21,8 +21,7 @@ select
   q.dead_group,
   q.notify,
   q.max_payload,
-  q.paused and not exists (
-    select from queue_pause p where p.queue_id = q.id and p.until <= _now()) as paused,
+  q.paused,
   q.created_at
 from queue q
 left join queue d on d.id = q.dead_letter_queue_id and d.current

@@ -17,6 +17,7 @@ VALID = {
     "capability": "'producer'",
     "dead_letter_queue": "'q'",
     "priority": "1",
+    "max_attempts": "2",
     "number": "0",
     "storage": "'logged'",
     "queues": "'{q}'",

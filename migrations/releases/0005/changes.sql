@@ -3682,7 +3682,7 @@ set enable_bitmapscan = off
 set jit = off
 as $$
 begin
-  perform pg_notify('pgq_sql.ended', j.id::text)
+  perform pg_notify('pgq_ended', j.id::text)
   from job j
   where j.id = any (ids)
     and j.lease_until is not null
@@ -5671,7 +5671,7 @@ begin
       '; a run usually takes ' || round(extract(epoch from r.usual), 3) || ' s'),
     'If the handler is blocked, cancel the job or restart its worker. Set max_run_time to limit '
       'later attempts. ' || _listing_hint(
-        jsonb_build_object('queue', q.name, 'state', 'running', 'ids', r.ids[:100]))
+        jsonb_build_object('queue', q.name, 'state', 'running', 'ids', r.ids[1:100]))
   from queue q, _long_running_jobs(q.id, clock) r
   where q.current
   order by q.name, r.task;
@@ -6492,7 +6492,7 @@ Returns `cancelled`, or `gone` if there is no such live job. Returns `has childr
 nothing if the job has unfinished children and `cascade` is false.
 
 If the job is running, its next `heartbeat` or `ack` returns `gone`, and its id is sent on the
-channel `pgq_sql.ended` unless the queue has `notify => false`. Its handler may continue.
+channel `pgq_ended` unless the queue has `notify => false`. Its handler may continue.
 
 Arguments:
   job_id: The job to cancel.
@@ -8472,6 +8472,7 @@ Pauses a queue until a time or for a duration.
 
 Pass at most one of `until` and `duration`. Without either, the call equals `pause_queue`. It never
 shortens an existing pause. `resume_queue` ends the pause early, and `next_run_at` returns its end.
+After the end, the view `queues` shows the queue as paused until the next sweep.
 
 Returns false if the queue was already paused for at least as long, or if `until` has passed.
 
@@ -9815,35 +9816,6 @@ comment on column failure_hook.sweep_at is 'When _sweep_failure_hooks next check
 comment on column queue_pause.queue_id is 'Id of the queue.';
 
 comment on column queue_pause.until is 'End of the pause.';
-
-create or replace view queues as
-select
-  q.name as queue,
-  q.max_attempts,
-  q.visibility_timeout,
-  q.retry_backoff,
-  q.retry_factor,
-  q.retry_delay,
-  q.retry_max_delay,
-  q.retry_jitter,
-  q.expires_in,
-  coalesce(q.keep_done, '0') as keep_done,
-  q.keep_dead,
-  d.name as dead_letter_queue,
-  q.policy,
-  q.max_running,
-  q.rate_limit,
-  q.rate_interval,
-  q.group_limit,
-  q.dead_group,
-  q.notify,
-  q.max_payload,
-  q.paused and not exists (
-    select from queue_pause p where p.queue_id = q.id and p.until <= _now()) as paused,
-  q.created_at
-from queue q
-left join queue d on d.id = q.dead_letter_queue_id and d.current
-where q.current;
 
 comment on column step_failure.attempts is 'Number of failed attempts.';
 

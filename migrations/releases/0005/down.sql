@@ -2,7 +2,7 @@
 
 do $$
 begin
-  perform _lock_for_migration('{{queues, view}, {job, comment}, {access_grant, access exclusive},
+  perform _lock_for_migration('{{job, comment}, {access_grant, access exclusive},
     {queue_pause, share row exclusive},
     {failure_hook, share row exclusive}, {step_failure, share row exclusive}}');
 end $$;

@@ -2,7 +2,7 @@
 
 do $$
 begin
-  perform _lock_for_migration('{{queues, view}, {job, comment},
+  perform _lock_for_migration('{{job, comment},
     {access_grant, access exclusive}}');
 end $$;
 

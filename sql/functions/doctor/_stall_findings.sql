@@ -34,7 +34,7 @@ begin
       '; a run usually takes ' || round(extract(epoch from r.usual), 3) || ' s'),
     'If the handler is blocked, cancel the job or restart its worker. Set max_run_time to limit '
       'later attempts. ' || _listing_hint(
-        jsonb_build_object('queue', q.name, 'state', 'running', 'ids', r.ids[:100]))
+        jsonb_build_object('queue', q.name, 'state', 'running', 'ids', r.ids[1:100]))
   from queue q, _long_running_jobs(q.id, clock) r
   where q.current
   order by q.name, r.task;

@@ -15,7 +15,7 @@ set enable_bitmapscan = off
 set jit = off
 as $$
 begin
-  perform pg_notify('pgq_sql.ended', j.id::text)
+  perform pg_notify('pgq_ended', j.id::text)
   from job j
   where j.id = any (ids)
     and j.lease_until is not null

@@ -42,6 +42,7 @@ Pauses a queue until a time or for a duration.
 
 Pass at most one of `until` and `duration`. Without either, the call equals `pause_queue`. It never
 shortens an existing pause. `resume_queue` ends the pause early, and `next_run_at` returns its end.
+After the end, the view `queues` shows the queue as paused until the next sweep.
 
 Returns false if the queue was already paused for at least as long, or if `until` has passed.
 

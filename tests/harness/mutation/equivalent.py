@@ -118,7 +118,6 @@ EQUIVALENT = {
         "concurrent sweeps skip each other's rows"
     ),
     "_unpark_group_jobs/comparison/s.group_limit > 1": "with one slot, both branches are equal",
-    "_unwrap_dead_letter/clock/_now()": "the same call deletes the row without reading dead_at",
     "_wake_postponed_jobs/comparison/p.run_at > after (after = queue_id and)": (
         "the job is already due at the boundary"
     ),

@@ -75,12 +75,12 @@ def test_only_the_end_of_a_running_job_from_outside_is_notified(client, conn, da
     client.enqueue("quiet")
     (quiet,) = client.claim("quiet", "w", 1)
     with psycopg.connect(database, autocommit=True) as listener:
-        listener.execute('listen "pgq_sql.ended"')
+        listener.execute('listen "pgq_ended"')
         client.ack(acked.job_id, acked.token)
         client.retry(failed.job_id, failed.token)
         client.cancel(quiet.job_id)
         client.change_jobs("cancel", {"queue": "q"})
-        conn.execute("select pg_notify('pgq_sql.ended', 'last')")
+        conn.execute("select pg_notify('pgq_ended', 'last')")
         received = [one.payload for one in listener.notifies(timeout=WAIT_TIMEOUT, stop_after=2)]
     assert received == [str(cancelled.job_id), "last"]
 
@@ -99,7 +99,7 @@ def test_a_false_notification_ends_no_job(client, conn):
         wait_until(lambda: jobs, WAIT_TIMEOUT)
         (job,) = jobs
         for payload in (str(job_id), "no number"):
-            conn.execute("select pg_notify('pgq_sql.ended', %s)", [payload])
+            conn.execute("select pg_notify('pgq_ended', %s)", [payload])
         wait_until(lambda: client.get_job(job_id).lease_until > job.lease_until, WAIT_TIMEOUT)
         go.set()
     assert outcomes(worker.report) == {"acked": 1}

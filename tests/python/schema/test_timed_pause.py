@@ -32,12 +32,11 @@ def test_the_pause_is_over_at_its_end(client, conn, settings, options):
     assert client.claim("q", "w", conn=conn) == []
     assert 3_500_000 < client.claim_delay_ms("q", 10_000_000, conn=conn) <= 3_600_000
     conn.execute("set test.ahead = '1 hour'")
-    assert not scalar(conn, "select paused from queues")
     assert not client.queue_stats("q", conn=conn).paused
     assert "paused" not in [one.reason for one in client.explain_job(1, conn=conn)]
     assert len(client.claim("q", "w", conn=conn)) == 1
     client.sweep(conn=conn)
-    assert not scalar(conn, "select paused or exists (table queue_pause) from queue where current")
+    assert not scalar(conn, "select paused or exists (table queue_pause) from queues")
 
 
 def test_a_pause_is_never_shortened(client):

@@ -27,7 +27,7 @@ from ._access import DatabaseAccess
 
 PROBE_CHANNEL = "pgq_sql.trial"
 """The probe channel. Its name is fixed because a pooled session may stay subscribed to it."""
-ENDED_CHANNEL = "pgq_sql.ended"
+ENDED_CHANNEL = "pgq_ended"
 """The channel on which the database sends the id of a running job that another session ends."""
 HANDOVER = "full"
 """The payload with which a worker tells the others that it cannot start the queue's next job."""
@@ -158,7 +158,8 @@ class _Listening:
             selector.register(listener._wakeup_reader, selectors.EVENT_READ)
             selector.register(self._conn.pgconn.socket, selectors.EVENT_READ)
             self._probe(selector)
-            self._listen(ENDED_CHANNEL)
+            if not listener._closed:  # otherwise the probe may not have succeeded
+                self._listen(ENDED_CHANNEL)
             try:
                 while not listener._closed and not sessions.is_stale(self._conn):
                     self._update_idle_locks(listener._wanted)
