@@ -140,7 +140,7 @@ def _replay(ctx: Invocation, letters: str, n: int | None, dry_run: bool) -> Resu
         results = step(n, dry_run=True)
     else:
         results = _in_batches(ctx, "replayed", _count_ready(ctx.client, letters, n), step)
-    names = ("letter", "target queue") if dry_run else ("letter", "queue", "job")
+    names = ("letter", "target queue") if dry_run else ("letter", "queue", "new id")
     rows = ((item.letter_id, item.queue, item.job_id)[: len(names)] for item in results)
     left = {}
     if n is None or len(results) < n:
