@@ -32463,7 +32463,7 @@ declare
   -- Ids can begin anywhere and have wide gaps, so the start is a row at a random address.
   page constant bigint :=
     floor(random() * pg_relation_size('link') / current_setting('block_size')::integer)::bigint;
-  address constant tid := format('(%s,%s)', page, ceil(random() * 100))::tid;
+  address constant tid := format('(%s,%s)', page, ceil(random() * 100)::integer)::tid;
   start constant bigint := (
     select greatest(l.job_id - 1, 0) from link l
     where l.ctid >= address and l.ctid < format('(%s,0)', page + 10)::tid
