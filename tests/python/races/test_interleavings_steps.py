@@ -321,6 +321,69 @@ def test_races_of_steps_and_signals(stage, race):
     stage.race(race)
 
 
+FAIL = "outcome from fail_step(1, 1, 'step', 1)"
+REOPEN = "reopen_step(1, 'step')"
+FAILURES = "count(*) from get_step_failures(1)"
+
+
+@pytest.mark.parametrize(
+    "step",
+    ["begin_step(1, 1)", FAIL, "outcome from wait_for_children(1, 1)", "rerun_for_children(1, 1)"],
+    ids=["begin_step", "fail_step", "wait_for_children", "rerun_for_children"],
+)
+def test_a_call_loses_to_the_sweep_that_recovers_its_job(stage, step):
+    final_jobs = [(1, "ready", 1, 1)]
+    stage.race(Race(RUNS, SWEEP, step, "lost", final_jobs, waits=True, then={FAILURES: 0}))
+
+
+@pytest.mark.parametrize(
+    ("step", "outcome"),
+    [("outcome from wait_for_children(1, 1)", "waiting"), ("rerun_for_children(1, 1)", "acked")],
+    ids=["wait_for_children", "rerun_for_children"],
+)
+def test_a_parent_waits_for_a_child_that_is_being_added(stage, step, outcome):
+    child, final_jobs = "enqueue('q', parent_id => 1)", [(1, "waiting", 0, 1), (2, "ready", 0, 0)]
+    stage.race(Race(RUNS, child, step, outcome, final_jobs, waits=True))
+
+
+@pytest.mark.parametrize(
+    "race",
+    [
+        *both(
+            Race(
+                [*RUNS, FAIL, "release(1, 1)"],
+                CLAIM,
+                REOPEN,
+                "running",
+                RESUMED,
+                waits=True,
+                then={FAILURES: 1},
+            ),
+            expected="reopened",
+            final_jobs=[(1, "ready", 0, 1)],
+            then={FAILURES: 0},
+        ),
+        *both(
+            Race([*RUNS, FAIL, DIE], "discard_dead(array[1])", REOPEN, "gone", [], waits=True),
+            expected="reopened",
+            final_jobs=[(1, "dead", 1, 1)],
+        ),
+        Race(
+            [*RUNS, FAIL, "begin_step(1, 1)", DIE],
+            REDRIVE,
+            REOPEN,
+            "reopened",
+            [(1, "ready", 0, 1)],
+            waits=True,
+            then={FAILURES: 0},
+        ),
+    ],
+    ids=str,
+)
+def test_races_of_reopen_step(stage, race):
+    stage.race(race)
+
+
 @pytest.mark.parametrize("isolation", ["repeatable read", "serializable"])
 @pytest.mark.parametrize(
     "race",
