@@ -107,3 +107,32 @@ def test_restored_job_holds_a_key_whose_window_ended_during_the_lock_wait(stage)
         holder.execute("update dedup set until = _now()")
     assert restore.end() == "restored"
     assert stage.select(ENQUEUE) == 1
+
+
+REDRIVE = "count(*) from redrive('{1}')"
+CASCADE = """array_agg(outcome) from change_jobs('redrive', '{"ids": [1]}', cascade => true)"""
+cancelled_dependent = [ENQUEUE, "enqueue('q', depends_on => '{1}')", FAIL, CLAIM]
+
+
+@pytest.mark.parametrize(
+    ("first", "dependent"),
+    [("restore_job(2)", [(2, "waiting", 0, 0)]), ("discard_done(2)", [])],
+    ids=["restore_job", "discard_done"],
+)
+def test_a_cascade_omits_a_dependent_that_has_just_left_history(stage, first, dependent):
+    stage.race(
+        Race(cancelled_dependent, first, CASCADE, ["redriven"], READY + dependent, waits=True)
+    )
+
+
+def test_redrive_does_not_wait_for_a_locked_dependent(stage):
+    given, lock = [*cancelled_dependent, "restore_job(2)"], "id from job where id = 2 for update"
+    then = {CLAIM: 1, "ack(1, 1)": "acked", "array_agg(job_id) from claim('q', 'w')": [2]}
+    stage.race(Race(given, lock, REDRIVE, 1, [(2, "running", 1, 1)], then=then))
+
+
+def test_reconfigure_follows_a_job_that_is_being_redriven(stage):
+    given = [ENQUEUE, FAIL, "alter_queue('q', max_attempts => 9)"]
+    step = """outcome from change_jobs('reconfigure', '{"queue": "q"}')"""
+    then = {"max_attempts from jobs": 9}
+    stage.race(Race(given, REDRIVE, step, "reconfigured", READY, waits=True, then=then))

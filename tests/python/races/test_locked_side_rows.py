@@ -11,6 +11,7 @@ QUEUE_ROWS = {
     "watermark": ("mark", "_lane_id(1), default, now(), 0, now(), 0, now(), now(), false"),
     "key_cursor": ("mark", "_key_cursor_id(1), default, now(), 0, now(), 0, now(), now(), false"),
     "queue_option": ("queue_option", "1, 'group_order', '\"fifo\"'"),
+    "queue_pause": ("queue_pause", "1, now()"),
     "throttle": ("throttle", "1, default, '{}', '{}', '{}', '{}'"),
     "custom_lease": ("custom_lease", "1, now(), now()"),
     "passed_over": ("passed_over", "1, 'g'"),
@@ -26,6 +27,7 @@ JOB_ROWS = {
     "job_step": "1, now(), now(), null, null, 0, 0, false, 'step'",
     "dead_purge": "1, 0, 1, now()",
     "run_limit": "1, 0, '1 hour', null, now()",
+    "step_failure": "1, 1, now(), now(), 0, 1, 1, true, false, 'step'",
     "suspect": "1, 1, 1, now()",
 }
 
@@ -79,7 +81,9 @@ def test_a_claim_with_its_own_timeout_skips_a_locked_period(stage):
     stage.race(Race([], lock_all("custom_lease"), claim, 1, [(1, "running", 1, 1)], then=then))
 
 
-@pytest.mark.parametrize("table", ["dead_purge", "failure_hook", "job_retention", "job_step"])
+@pytest.mark.parametrize(
+    "table", ["dead_purge", "failure_hook", "job_retention", "job_step", "step_failure"]
+)
 def test_sweep_skips_a_locked_side_row_of_a_live_job(stage, table):
     stage.select("enqueue('q')")
     stage.conn.execute(f"insert into {table} values ({JOB_ROWS[table]})")

@@ -35,6 +35,7 @@ CLAIM = "job_id from claim('q', 'w')"
 DEAD_LETTER = "dead_letter(1, 1)"
 LETTERS = ["create_queue('letters')", "alter_queue('q', dead_letter_queue => 'letters')"]
 CHILD = "enqueue('q', parent_id => 1)"
+WITH_HOOK = """enqueue('q', options => '{"on_failure": {"queue": "hooks"}}')"""
 
 
 @pytest.mark.parametrize(
@@ -58,6 +59,8 @@ CHILD = "enqueue('q', parent_id => 1)"
         # These calls unpark another job.
         ([GROUPED, GROUPED, CLAIM, CLAIM], "ack(1, 1)", 2),
         ([ENQUEUE, CHILD, CLAIM], "ack(2, 1)", 1),
+        # This call enqueues a follow-up job.
+        (["create_queue('hooks')", WITH_HOOK, CLAIM], DEAD_LETTER, 2),
     ],
 )
 def test_call_that_sets_run_at_registers_a_producer(stage, given, step, job_id):

@@ -3,7 +3,7 @@ begin;
 set local search_path = pgq_sql, tap, public;
 \ir ../support/frozen_clock.sql
 \ir ../support/helpers.sql
-select plan(135);
+select plan(137);
 
 create function pg_temp.pass(duration interval) returns void language sql as $$
   select pg_temp.at((_now() + duration)::text)
@@ -127,6 +127,19 @@ select enqueue('then', dedup_key => 'c', depends_on => array[:a]);
 select dead_letter_job(:a);
 select pg_temp.take('then');
 select is((enqueue('then', dedup_key => 'c')).outcome, 'inserted', 'on_dead has cancelled the job');
+
+-- on_dead cancels neither a suspended nor a running job.
+select (enqueue('first')).job_id as a \gset
+select suspend(job_id) from enqueue('then', dedup_key => 's', depends_on => array[:a]);
+select dead_letter_job(:a);
+select is((enqueue('then', dedup_key => 's')).outcome, 'existing', 'the dependent is suspended');
+
+select (enqueue('first', on_dead => 'cancel')).job_id as a \gset
+select claim('first', 'w');
+select enqueue('then', dedup_key => 'r', depends_on => array[:a]);
+select dead_letter_job(job_id) from enqueue('first', parent_id => :a);
+select is((enqueue('then', dedup_key => 'r')).outcome, 'existing',
+  'the dependency has a dead child, but is running');
 
 -- An import does not need the key of an expired job.
 select pg_temp.queue_with('expired') as q \gset

@@ -3,7 +3,7 @@ begin;
 set local search_path = pgq_sql, tap, public;
 \ir ../support/frozen_clock.sql
 \ir ../support/helpers.sql
-select plan(14);
+select plan(15);
 
 create function pg_temp.pass(duration interval) returns void language sql as $$
   select set_config('test.ahead', (_now() - now() + duration)::text, true)
@@ -46,6 +46,10 @@ select ok(not pg_temp.found('unknown task'), 'a suspended job needs no worker');
 select resume(pg_temp.id('t'));
 select is(pg_temp.take(), 't', 'another worker claims the job');
 select ok(not pg_temp.found('unknown task'), 'that worker may know the task');
+select pg_temp.pass('1 min');
+select is(
+  (select duration from stall_metrics() where kind = 'unknown_task'), '0',
+  'so the running job is no stall');
 
 select pg_temp.fresh(), enqueue_outbox('q', 'mails', '"o"');
 select retry(job_id, token, delay => '0') from claim('q', 'w');
