@@ -20,6 +20,9 @@ EQUIVALENT = {
     "_advance_watermarks/comparison/j.run_at < horizon": "moves a boundary by one microsecond",
     "_apply_import/clock/_now() (after r.depth) = 1 then)": "due for a sweep either way",
     "_apply_import/clock/_now() (after r.number = 1 then)": "due for a sweep either way",
+    "_apply_import/clock/_now() (after select _imported_id(r.job_id), r.failed_at,)": (
+        "due for a sweep either way"
+    ),
     "_apply_on_dead/lock/for update skip locked": "_evaluate_deps has locked the rows",
     "_apply_on_dead/wait/skip locked": "_evaluate_deps has locked the rows",
     "_backlogged_groups/comparison/g.ready > target.group_limit": "examines an extra group",
@@ -128,6 +131,10 @@ EQUIVALENT = {
         "searches for free slots and finds none"
     ),
     "create_queue/clock/_now()": "only a lower bound for run_at",
+    "fail_step/clock/_now() + interval '10 minutes'": "changes only when a sweep checks the row",
+    "fail_step/lock/for update": (
+        "the job's lock excludes other writers, and a sweep changes only the row's sweep_at"
+    ),
     "pause_children/fence/j.lease_until is null": "suspend repeats the check",
     "promote/fence/j.lease_until is null": "a running job is already due",
     "require_lease/clock/j.lease_until > _now()": "same reason as for ack",

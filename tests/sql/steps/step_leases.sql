@@ -29,6 +29,7 @@ select is(
 select is(begin_step(1, 3), 'begun', 'the holder of the lease begins a step');
 select is(reopen_step(1, 'charge'), 'running', 'a step is not reopened during the lease');
 
+select enqueue('parts', parent_id => 1);
 select set_config('test.ahead', '1 hour', true);
 select is(pg_temp.outcomes(3), '{lost,lost,lost,lost}', 'an expired lease is refused');
 select results_eq(
