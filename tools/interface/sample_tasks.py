@@ -61,6 +61,9 @@ CALLS: dict[str, tuple[object, object]] = {
 }
 """The name of each task, the type of its argument and result, and a value. Only add entries."""
 
+VARIADIC = (UUID(int=1), UUID(int=2)), {"due": date(2030, 1, 2)}
+"""The positional and the keyword arguments of the task `variadic`."""
+
 
 def echo_tasks(client: Client) -> tuple[Tasks, dict[str, Task[..., Any, Any]], dict[str, object]]:
     """Return a registry, its tasks, and a dictionary in which each task notes its argument."""
@@ -75,4 +78,9 @@ def echo_tasks(client: Client) -> tuple[Tasks, dict[str, Task[..., Any, Any]], d
         echo.__annotations__ = {"value": annotation, "return": annotation}
         return registry.task(name, queue="tasks")(echo)
 
-    return registry, {name: register(name, kind) for name, (kind, _) in CALLS.items()}, received
+    @registry.task("variadic", queue="tasks")
+    def variadic(*ids: UUID, **dates: date) -> None:
+        received["variadic"] = ids, dates
+
+    tasks = {name: register(name, kind) for name, (kind, _) in CALLS.items()}
+    return registry, {**tasks, "variadic": variadic}, received

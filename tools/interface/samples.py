@@ -11,7 +11,7 @@ import psycopg
 from pgq_sql import Client
 from pgq_sql.testing import drain
 
-from .sample_tasks import CALLS, echo_tasks
+from .sample_tasks import CALLS, VARIADIC, echo_tasks
 
 # Retention periods and deadlines are long, so that nothing in a sample expires. Every job stays
 # stored, so the ids have no gaps.
@@ -98,6 +98,19 @@ JOBS = r"""
     select ack(job_id, token, '3') from claim('trees', 'w');
     select dead_letter(job_id, token) from claim('trees', 'w');
 
+    -- A job with on_failure, in a queue whose pause has an end.
+    select create_queue('charges'), create_queue('alerts');
+    select enqueue('charges', '"charge"', options =>
+      '{"retry_for": "1 day", "on_failure": {"queue": "alerts", "priority": 3}}');
+    select pause_queue_until('charges', '2100-01-01Z');
+
+    -- A job that has gone on after one failed step, and retries another.
+    select create_queue('sagas');
+    select enqueue('sagas', '"saga"');
+    select fail_step(job_id, token, 'ship', 1, 'Declined', 'no stock', '{"sku": 1}'),
+      begin_step(job_id, token), fail_step(job_id, token, 'refund', 3), release(job_id, token)
+    from claim('sagas', 'w');
+
     -- Through the public functions, only a race leaves a pending unpark.
     insert into passed_over (queue_id, group_key)
     select id, 'g' from queue where name = 'groups' and current"""
@@ -121,6 +134,7 @@ def run_tasks(dsn: str) -> list[str]:
         registry, tasks, _ = echo_tasks(client)
         for name, (_, value) in CALLS.items():
             tasks[name].enqueue(value)
+        tasks["variadic"].enqueue(*VARIADIC[0], **VARIADIC[1])
         drain(client, registry, reraise=True)
         return [line for (line,) in conn.execute(TASK_JOBS)]
 

@@ -8,7 +8,7 @@ from functools import partial
 
 import pytest
 
-from interface.sample_tasks import CALLS, echo_tasks
+from interface.sample_tasks import CALLS, VARIADIC, echo_tasks
 from interface.samples import run_tasks
 from interface.text import FOLDER
 from pgq_sql import Client
@@ -113,6 +113,26 @@ def test_imported_waits_limits_and_dead_trees_apply(folder, database):
         assert [child.result for child in client.child_results(parent.job_id)] == [3]
 
 
+def test_imported_pauses_follow_ups_and_step_failures_apply(folder, database):
+    if folder.name < "0.5":
+        pytest.skip("the release did not store these")
+    pgq_json(database, "import", str(folder / "export.jsonl"))
+    with Client(database) as client:
+        assert client.next_run_at("charges") == datetime(2100, 1, 1, tzinfo=UTC)
+        client.resume_queue("charges")
+        (job,) = client.claim("charges", "w")
+        client.dead_letter(job.job_id, job.token)
+        (alert,) = client.claim("alerts", "w")
+        assert (alert.priority, alert.payload["failure"]["arguments"]) == (3, "charge")
+
+        (saga,) = client.list_jobs(queue="sagas")
+        failures = client.get_step_failures(saga.job_id)
+        assert [(one.name, one.outcome, one.followed, one.data) for one in failures] == [
+            ("ship", "failed", True, {"sku": 1}),
+            ("refund", "retrying", False, None),
+        ]
+
+
 def test_tasks_get_their_arguments_and_callers_their_results(folder, client, conn):
     client.create_queue("tasks", keep_done=timedelta(days=1))
     registry, tasks, received = echo_tasks(client)
@@ -120,6 +140,9 @@ def test_tasks_get_their_arguments_and_callers_their_results(folder, client, con
         name = sample["headers"]["task"]
         client.enqueue("tasks", sample["payload"], headers=sample["headers"])
         assert drain(client, registry, reraise=True).acked == 1
+        if name == "variadic":
+            assert received[name] == VARIADIC
+            continue
 
         job_id = client.enqueue("tasks", sample["payload"], headers=sample["headers"]).job_id
         (job,) = client.claim("tasks", "w")
