@@ -10654,7 +10654,8 @@ comment on function _sweep_run_limits is 'Private: checks up to n rows of run_li
 -- _add_dependencies: makes newly inserted jobs wait for the jobs in depends_on.
 --
 -- Locks:  as _require_live_jobs.
--- Raises: JQ003 if a dependency is not a live job; JQ004 if a cycle could arise.
+-- Raises: JQ003 if a dependency is not a live job; JQ004 if a cycle could arise; the warning 01JQ1
+--         for a dead letter, which a producer gets for the external id of a job that has died.
 -- Notes:  A parent waits for its children and can gain more at any time. To rule out cycles even
 --         between concurrent transactions, a job may depend only on jobs of older trees and on its
 --         older siblings.
@@ -10676,6 +10677,7 @@ declare
   others constant bigint[] := _require_live_jobs(depends_on);
   lane bigint;
   wrong record;
+  letter_id bigint;
 begin
   select j.id, o.id as on_id into wrong
   from job j
@@ -10690,6 +10692,11 @@ begin
         detail = concat_ws(': ', _tree_node(),
           format('job %s cannot depend on job %s', wrong.id, wrong.on_id)),
         hint = 'A child may depend only on older siblings and on jobs of older trees.';
+  end if;
+  select j.id into letter_id from job j where j.id = any (others) and _is_dead_letter(j.payload);
+  if found then
+    raise warning 'depends_on names a dead letter; the new job will not wait for its replayed job'
+      using errcode = '01JQ1', detail = format('job %s', letter_id);
   end if;
   for lane in
     select distinct j.lane_id from job j where j.id = any (ids)
@@ -10804,12 +10811,12 @@ $$;
 
 comment on function _attach_children is 'Private: makes newly inserted jobs the children of a live job.';
 
--- _cancelled_dependents: returns the jobs that on_dead has cancelled while they waited for the
+-- _cancelled_dependents: returns up to n jobs that on_dead has cancelled while they waited for the
 -- given ones, directly or through each other. The nearest come first.
 --
 -- Locks:  none.
 -- Raises: nothing.
-create or replace function _cancelled_dependents(ids bigint[])
+create or replace function _cancelled_dependents(ids bigint[], n integer default null)
 returns bigint[]
 language plpgsql
 stable
@@ -10837,11 +10844,11 @@ begin
         offset 0
       ) d
     )
-    select w.id from down w where w.is_dependent);
+    select w.id from down w where w.is_dependent limit n);
 end
 $$;
 
-comment on function _cancelled_dependents is 'Private: returns the jobs that on_dead has cancelled while they waited for the given ones, directly or through each other. The nearest come first.';
+comment on function _cancelled_dependents is 'Private: returns up to n jobs that on_dead has cancelled while they waited for the given ones, directly or through each other. The nearest come first.';
 
 -- _defer_link_flag: schedules _flag_linked for a job at commit. It returns false if that is already
 -- scheduled.
@@ -14395,7 +14402,8 @@ comment on function _insert_plain_batch is 'Private: does the same as _insert_ba
 --
 -- Locks:  the history row of a job that yields the id; a free external id. Waits for another
 --         transaction that has reserved the id. Call it before locking dedup keys and jobs.
---         As _apply_on_dead, if the next claims would cancel the job that has the id.
+--         If the next claims would cancel the job that has the id: the rows of that job and of its
+--         unfinished prerequisites, in id order; as _apply_on_dead.
 -- Raises: 40001 above READ COMMITTED if the id was taken or swept after the snapshot; the
 --         warning 01JQ1 if it names a job that on_dead has cancelled.
 -- Notes:  After reserving, the caller inserts the job and calls _assign_external_id.
@@ -14438,9 +14446,19 @@ begin
     else
       if pending is null then
         pending := _pending_cancellations(existing.holder);
-        -- Each call cancels those jobs whose prerequisites have ended.
-        perform _apply_on_dead(pending) from unnest(pending);
-        continue when pending is not null;
+        if pending is not null then
+          begin
+            perform from job j where j.id = any (pending) order by j.id for update;
+            -- Each call cancels those jobs whose prerequisites have ended.
+            perform _apply_on_dead(pending) from unnest(pending);
+            if not _yields_external_ids(existing.holder, depends_on) then
+              raise exception 'the job keeps its external id' using errcode = 'JQ004';
+            end if;
+          exception when sqlstate 'JQ004' then
+            null; -- A redrive can still save the job, so only a new job justifies cancelling it.
+          end;
+          continue;
+        end if;
       end if;
       exit when existing.job_id = _no_job()
         or existing.holder is not null and existing.yields is not true;
@@ -14465,7 +14483,7 @@ begin
         detail = format('job %s', existing.holder),
         hint = 'Restore that job and redrive the failed one. To start again, first remove the '
           'failed job with discard_dead and the cancelled one with discard_done.';
-  elsif depends_on is not null then
+  elsif depends_on is not null or pending is not null then
     perform _warn_of_failed_dependency(existing.holder);
   end if;
   return existing.holder;
@@ -27258,7 +27276,7 @@ begin
     return next;
   end loop;
 
-  foreach job_id in array _cancelled_dependents(returned) loop
+  foreach job_id in array _cancelled_dependents(returned, case when dry_run then 1000 end) loop
     select case
       when not exists (select from queue q where q.id = d.queue_id and q.current offset 0)
         then 'queue dropped'
@@ -27661,8 +27679,8 @@ Arguments:
   dry_run: Whether to return the rows without locking or changing any job.
   cascade: Whether `cancel` includes descendants that do not match, and whether `redrive` and
     `replay` restore the jobs that `on_dead` has cancelled as a result, also indirectly. Those get
-    the outcome `restored`, even if they are held for another failed job. Other actions require
-    false.
+    the outcome `restored`, even if they are held for another failed job. A dry run lists at most
+    1,000 of them. Other actions require false.
 
 Errors: JQ001, JQ003, JQ005, 22023.
 

@@ -54,6 +54,72 @@ $$;
 
 comment on function _action_filter is 'Private: validates an action and its filter. Returns the filter, restricted to the states that the action applies to, for replay to dead letters, and for reconfigure to outdated jobs.';
 
+create or replace function _add_dependencies(ids bigint[], depends_on bigint[])
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_column
+declare
+  clock constant timestamptz := _now();
+  others constant bigint[] := _require_live_jobs(depends_on);
+  lane bigint;
+  wrong record;
+  letter_id bigint;
+begin
+  select j.id, o.id as on_id into wrong
+  from job j
+  cross join lateral (select x.* from job x where x.id = any (others) offset 0) o
+  where j.id = any (ids)
+    and coalesce(o.tree_id, o.id) >= coalesce(j.tree_id, j.id)
+    and (o.parent_id = j.parent_id and o.id < j.id) is not true
+  limit 1;
+  if found then
+    raise exception 'depends_on could create a dependency cycle'
+      using errcode = 'JQ004',
+        detail = concat_ws(': ', _tree_node(),
+          format('job %s cannot depend on job %s', wrong.id, wrong.on_id)),
+        hint = 'A child may depend only on older siblings and on jobs of older trees.';
+  end if;
+  select j.id into letter_id from job j where j.id = any (others) and _is_dead_letter(j.payload);
+  if found then
+    raise warning 'depends_on names a dead letter; the new job will not wait for its replayed job'
+      using errcode = '01JQ1', detail = format('job %s', letter_id);
+  end if;
+  for lane in
+    select distinct j.lane_id from job j where j.id = any (ids)
+  loop
+    perform _add_lane(lane, linked => true);
+  end loop;
+  update job j
+  set linked = true,
+    turn = case when j.run_at < 'infinity' then _turn_parked_dependency() else _turn_queued() end,
+    waits_for = case when j.run_at < 'infinity' then others[cardinality(others)] end,
+    resume_at = _time_to_resume(j, clock),
+    run_at = 'infinity'
+  where j.id = any (ids);
+  insert into link (job_id, on_id, child, at_commit)
+  select u.id, o.id, false,
+    case when u.id = ids[1] and not o.own_row and _defer_link_flag(o.id) then true end
+  from (
+    select a.id, exists (
+        select from job j where j.id = a.id and _written_by_this_xact(j.xmin) offset 0) as own_row
+    from unnest(others) a (id)
+    offset 0
+  ) o
+  cross join unnest(ids) u (id);
+  perform _flag_links_on_replica();
+  perform _flag_linked(array(
+    select j.id from job j
+    where j.id = any (others) and j.linked is null and _written_by_this_xact(j.xmin)));
+end
+$$;
+
 create or replace function _apply_import()
 returns table (item text, count bigint)
 language plpgsql
@@ -373,7 +439,7 @@ begin
 end
 $$;
 
-create or replace function _cancelled_dependents(ids bigint[])
+create or replace function _cancelled_dependents(ids bigint[], n integer default null)
 returns bigint[]
 language plpgsql
 stable
@@ -401,11 +467,11 @@ begin
         offset 0
       ) d
     )
-    select w.id from down w where w.is_dependent);
+    select w.id from down w where w.is_dependent limit n);
 end
 $$;
 
-comment on function _cancelled_dependents is 'Private: returns the jobs that on_dead has cancelled while they waited for the given ones, directly or through each other. The nearest come first.';
+comment on function _cancelled_dependents is 'Private: returns up to n jobs that on_dead has cancelled while they waited for the given ones, directly or through each other. The nearest come first.';
 
 create or replace function _candidate_groups(queue_id bigint, tail timestamptz)
 returns table (keys text[], complete boolean)
@@ -3729,9 +3795,19 @@ begin
     else
       if pending is null then
         pending := _pending_cancellations(existing.holder);
-        -- Each call cancels those jobs whose prerequisites have ended.
-        perform _apply_on_dead(pending) from unnest(pending);
-        continue when pending is not null;
+        if pending is not null then
+          begin
+            perform from job j where j.id = any (pending) order by j.id for update;
+            -- Each call cancels those jobs whose prerequisites have ended.
+            perform _apply_on_dead(pending) from unnest(pending);
+            if not _yields_external_ids(existing.holder, depends_on) then
+              raise exception 'the job keeps its external id' using errcode = 'JQ004';
+            end if;
+          exception when sqlstate 'JQ004' then
+            null; -- A redrive can still save the job, so only a new job justifies cancelling it.
+          end;
+          continue;
+        end if;
       end if;
       exit when existing.job_id = _no_job()
         or existing.holder is not null and existing.yields is not true;
@@ -3756,7 +3832,7 @@ begin
         detail = format('job %s', existing.holder),
         hint = 'Restore that job and redrive the failed one. To start again, first remove the '
           'failed job with discard_dead and the cancelled one with discard_done.';
-  elsif depends_on is not null then
+  elsif depends_on is not null or pending is not null then
     perform _warn_of_failed_dependency(existing.holder);
   end if;
   return existing.holder;
@@ -4426,7 +4502,7 @@ begin
     return next;
   end loop;
 
-  foreach job_id in array _cancelled_dependents(returned) loop
+  foreach job_id in array _cancelled_dependents(returned, case when dry_run then 1000 end) loop
     select case
       when not exists (select from queue q where q.id = d.queue_id and q.current offset 0)
         then 'queue dropped'
@@ -6611,8 +6687,8 @@ Arguments:
   dry_run: Whether to return the rows without locking or changing any job.
   cascade: Whether `cancel` includes descendants that do not match, and whether `redrive` and
     `replay` restore the jobs that `on_dead` has cancelled as a result, also indirectly. Those get
-    the outcome `restored`, even if they are held for another failed job. Other actions require
-    false.
+    the outcome `restored`, even if they are held for another failed job. A dry run lists at most
+    1,000 of them. Other actions require false.
 
 Errors: JQ001, JQ003, JQ005, 22023.
 

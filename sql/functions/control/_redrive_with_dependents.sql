@@ -43,7 +43,7 @@ begin
     return next;
   end loop;
 
-  foreach job_id in array _cancelled_dependents(returned) loop
+  foreach job_id in array _cancelled_dependents(returned, case when dry_run then 1000 end) loop
     select case
       when not exists (select from queue q where q.id = d.queue_id and q.current offset 0)
         then 'queue dropped'

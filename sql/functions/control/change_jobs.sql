@@ -112,8 +112,8 @@ Arguments:
   dry_run: Whether to return the rows without locking or changing any job.
   cascade: Whether `cancel` includes descendants that do not match, and whether `redrive` and
     `replay` restore the jobs that `on_dead` has cancelled as a result, also indirectly. Those get
-    the outcome `restored`, even if they are held for another failed job. Other actions require
-    false.
+    the outcome `restored`, even if they are held for another failed job. A dry run lists at most
+    1,000 of them. Other actions require false.
 
 Errors: JQ001, JQ003, JQ005, 22023.
 

@@ -1,7 +1,8 @@
 -- _add_dependencies: makes newly inserted jobs wait for the jobs in depends_on.
 --
 -- Locks:  as _require_live_jobs.
--- Raises: JQ003 if a dependency is not a live job; JQ004 if a cycle could arise.
+-- Raises: JQ003 if a dependency is not a live job; JQ004 if a cycle could arise; the warning 01JQ1
+--         for a dead letter, which a producer gets for the external id of a job that has died.
 -- Notes:  A parent waits for its children and can gain more at any time. To rule out cycles even
 --         between concurrent transactions, a job may depend only on jobs of older trees and on its
 --         older siblings.
@@ -23,6 +24,7 @@ declare
   others constant bigint[] := _require_live_jobs(depends_on);
   lane bigint;
   wrong record;
+  letter_id bigint;
 begin
   select j.id, o.id as on_id into wrong
   from job j
@@ -37,6 +39,11 @@ begin
         detail = concat_ws(': ', _tree_node(),
           format('job %s cannot depend on job %s', wrong.id, wrong.on_id)),
         hint = 'A child may depend only on older siblings and on jobs of older trees.';
+  end if;
+  select j.id into letter_id from job j where j.id = any (others) and _is_dead_letter(j.payload);
+  if found then
+    raise warning 'depends_on names a dead letter; the new job will not wait for its replayed job'
+      using errcode = '01JQ1', detail = format('job %s', letter_id);
   end if;
   for lane in
     select distinct j.lane_id from job j where j.id = any (ids)

@@ -1,9 +1,9 @@
--- _cancelled_dependents: returns the jobs that on_dead has cancelled while they waited for the
+-- _cancelled_dependents: returns up to n jobs that on_dead has cancelled while they waited for the
 -- given ones, directly or through each other. The nearest come first.
 --
 -- Locks:  none.
 -- Raises: nothing.
-create or replace function _cancelled_dependents(ids bigint[])
+create or replace function _cancelled_dependents(ids bigint[], n integer default null)
 returns bigint[]
 language plpgsql
 stable
@@ -31,6 +31,6 @@ begin
         offset 0
       ) d
     )
-    select w.id from down w where w.is_dependent);
+    select w.id from down w where w.is_dependent limit n);
 end
 $$;

@@ -2,7 +2,8 @@
 --
 -- Locks:  the history row of a job that yields the id; a free external id. Waits for another
 --         transaction that has reserved the id. Call it before locking dedup keys and jobs.
---         As _apply_on_dead, if the next claims would cancel the job that has the id.
+--         If the next claims would cancel the job that has the id: the rows of that job and of its
+--         unfinished prerequisites, in id order; as _apply_on_dead.
 -- Raises: 40001 above READ COMMITTED if the id was taken or swept after the snapshot; the
 --         warning 01JQ1 if it names a job that on_dead has cancelled.
 -- Notes:  After reserving, the caller inserts the job and calls _assign_external_id.
@@ -45,9 +46,19 @@ begin
     else
       if pending is null then
         pending := _pending_cancellations(existing.holder);
-        -- Each call cancels those jobs whose prerequisites have ended.
-        perform _apply_on_dead(pending) from unnest(pending);
-        continue when pending is not null;
+        if pending is not null then
+          begin
+            perform from job j where j.id = any (pending) order by j.id for update;
+            -- Each call cancels those jobs whose prerequisites have ended.
+            perform _apply_on_dead(pending) from unnest(pending);
+            if not _yields_external_ids(existing.holder, depends_on) then
+              raise exception 'the job keeps its external id' using errcode = 'JQ004';
+            end if;
+          exception when sqlstate 'JQ004' then
+            null; -- A redrive can still save the job, so only a new job justifies cancelling it.
+          end;
+          continue;
+        end if;
       end if;
       exit when existing.job_id = _no_job()
         or existing.holder is not null and existing.yields is not true;
@@ -72,7 +83,7 @@ begin
         detail = format('job %s', existing.holder),
         hint = 'Restore that job and redrive the failed one. To start again, first remove the '
           'failed job with discard_dead and the cancelled one with discard_done.';
-  elsif depends_on is not null then
+  elsif depends_on is not null or pending is not null then
     perform _warn_of_failed_dependency(existing.holder);
   end if;
   return existing.holder;

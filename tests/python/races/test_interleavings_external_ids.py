@@ -34,6 +34,7 @@ RESTORED, RESUBMITTED = [(2, "suspended", 0, 0)], [(2, "cancelled", 0, 0), (3, "
         Race(ENDED, PUT, SWEEP, False, SECOND, then={PUT: 2}),
         Race([PUT], SWEEP, PUT, 1, FIRST),
         Race(CANCELLED, PUT, PUT, 3, RESUBMITTED, waits=True),
+        Race(CANCELLED[:-1], CANCELLED[-1], PUT, 3, RESUBMITTED, waits=True),
         Race(CANCELLED, PUT, RESTORE, "duplicate", RESUBMITTED, waits=True),
         Race(CANCELLED, PUT, RESTORE, "suspended", RESTORED, waits=True, commits=False),
         Race(CANCELLED, RESTORE, PUT, 2, RESTORED, waits=True),

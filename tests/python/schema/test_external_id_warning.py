@@ -1,4 +1,4 @@
-"""A producer is warned if it gets a job that on_dead has cancelled, whose work will not run."""
+"""A producer is warned if an external id names a cancelled dependent or a dead letter."""
 
 from datetime import timedelta
 
@@ -20,3 +20,17 @@ def test_a_cancelled_dependent(client, conn, keep_done, outcome, warnings):
 
     assert client.enqueue("q", external_id="load", conn=conn).outcome == outcome
     assert warned == warnings
+
+
+def test_a_dependency_on_a_dead_letter(client, conn):
+    client.create_queue("letters")
+    client.alter_queue("q", dead_letter_queue="letters")
+    first = client.enqueue("q", external_id="charge").job_id
+    warned = []
+    conn.add_notice_handler(lambda notice: warned.append(notice.message_primary))
+    client.enqueue("q", depends_on=[first], conn=conn)
+    client.dead_letter_job(first)
+    letter = client.enqueue("q", external_id="charge").job_id
+
+    client.enqueue("q", depends_on=[letter], conn=conn)
+    assert [text.partition(";")[0] for text in warned] == ["depends_on names a dead letter"]

@@ -47,7 +47,15 @@ def test_the_command_rejects_a_job_that_is_not_dead(database):
     assert "no such dead job" in pgq(database, "redrive", "--cascade", "2", fails=True).err
 
 
-def test_a_plain_redrive_names_the_jobs_that_stay_cancelled(database, client):
-    assert "pgq restore 2 3" in pgq(database, "redrive", "1").err
-    pgq(database, "restore", "2", "3")
-    assert states(client) == ["ready", "waiting", "waiting"]
+def test_the_dashboard_leaves_many_dependents_to_the_command(database, client):
+    first = client.enqueue("q").job_id
+    client.enqueue_many("q", [None] * 1001, depends_on=[first])
+    client.dead_letter_job(first)
+    while client.count_matching({"state": ["waiting", "ready"]}):
+        assert client.claim("q", "w", 1000) == []
+    assert len(client.change_jobs("redrive", {"ids": [first]}, dry_run=True, cascade=True)) == 1001
+    with TestClient(create_app(database, auth=lambda _: True)) as web:
+        page = web.get(f"/jobs/{first}/redrive").text
+    assert "pgq redrive --cascade" in page
+    assert "and restore" not in page
+    assert pgq_json(database, "redrive", "--cascade", str(first))["restored"] == 1001

@@ -3,7 +3,7 @@ begin;
 set local search_path = pgq_sql, tap, public;
 \ir ../support/clock.sql
 \ir ../support/helpers.sql
-select plan(24);
+select plan(28);
 
 select create_queue('q');
 create function pg_temp.put(name text, keep_done text default '0', depends_on bigint[] default null)
@@ -81,6 +81,19 @@ select is(pg_temp.put_tree(), 'existing', 'it keeps its id while the dead leaf h
 select is(pg_temp.take('trees'), '', 'so that no parent runs without its child');
 select discard_dead(queue => 'trees');
 select is(pg_temp.put_tree(), 'inserted inserted inserted', 'and then can be submitted again');
+
+select purge_queue('q');
+select pg_temp.put('charge');
+select pg_temp.put('ship', '0', array[pg_temp.id('charge')]);
+select pg_temp.put('mail', '1 hour', array[pg_temp.id('charge')]);
+select dead_letter_job(pg_temp.id('charge'), 'outage');
+select is(pg_temp.put('ship', '0', array[pg_temp.id('charge')]), 'existing',
+  'a repeated submission finds a dependent that no claim has cancelled yet');
+select is(pg_temp.put('mail'), 'existing', 'as does any producer, if that job has keep_done');
+select redrive(array[pg_temp.id('charge')]);
+select from pop('q');
+select is(pg_temp.state('ship'), 'ready', 'the repetition has not cancelled the dependent');
+select is(pg_temp.state('mail'), 'ready', 'nor the one with keep_done');
 
 select * from finish();
 rollback;

@@ -1,27 +1,22 @@
 """Commands that redrive, discard and skip dead jobs."""
 
 from collections.abc import Callable
-from contextlib import suppress
 from dataclasses import replace
 from functools import partial
 from typing import Annotated, TypeVar
 
 import typer
-from psycopg.errors import UndefinedFunction
 
-from ..._sql_interface._action_outcomes import RESTORED
 from ...client import Client
 from ...client._internal import database_of
-from ...errors import PgqError
 from ...filters import JobFilter
 from ...models import Letter, Outcome
-from ...words import JobAction
 from .._command import Invocation, Result, command
 from .._input.filters import A_FILTER, FilterWithoutState, check_selection
 from .._input.options import DryRun, Queue, Yes, confirm, id_argument, integer_option
 from .._operations import compatibility, skipped
 from .._operations.changes import change_matching
-from .._output.messages import note_dead_letters, print_note, progress
+from .._output.messages import note_dead_letters, progress
 from .._output.tables import Table
 from .._output.values import escape, pluralize
 
@@ -65,8 +60,6 @@ def redrive(
     """
     ways = {"ids": dead_ids, "--letters": letters, A_FILTER: None if letters else job_filter}
     check_selection(ways, {"-n": n is not None})
-    if not cascade:
-        _note_dependents(ctx.client, dead_ids, letters, job_filter)
     change = partial(change_matching, ctx, dry_run=dry_run, n=n, cascade=cascade)
     if letters and (job_filter or cascade):
         return change("replay", _letter_filter(letters, job_filter))
@@ -93,20 +86,6 @@ def redrive(
     rows = ((item.job_id, ("would be " if dry_run else "") + item.outcome) for item in results)
     if_empty = "no job redriven" if left else "no dead jobs"
     return Result(results, Table(("id", "outcome"), rows, if_empty=if_empty), failed=failed)
-
-
-def _note_dependents(
-    client: Client, dead_ids: list[int] | None, letters: str | None, job_filter: JobFilter
-) -> None:
-    """Name the cancelled jobs that `--cascade` would restore with the first selected jobs."""
-    selection = _letter_filter(letters, job_filter) if letters else job_filter
-    selection = {"ids": dead_ids} if dead_ids else selection
-    # An older release lacks the option. The redrive itself reports any other error.
-    with suppress(PgqError, UndefinedFunction):
-        action: JobAction = "replay" if letters else "redrive"
-        found = client.change_jobs(action, selection, dry_run=True, cascade=True)
-        if ids := " ".join(str(one.job_id) for one in found if one.outcome == RESTORED):
-            print_note(f"Without --cascade, dependents stay cancelled. Run: pgq restore {ids}")
 
 
 def _redrive_queue(

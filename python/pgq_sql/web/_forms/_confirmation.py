@@ -21,6 +21,10 @@ from ._actions import JOB_ACTIONS
 _LISTED = 2000
 """A form lists the ids of up to this many confirmed jobs. More might exceed its size limit."""
 
+_MAX_DEPENDENTS = 1000
+"""A dry run lists only this many cancelled dependents, and restoring more would take too long."""
+_MANY_DEPENDENTS = "Many dependents were cancelled. To restore them, use pgq redrive --cascade."
+
 UNCHANGED = "No job was changed. Go back and confirm again."
 
 
@@ -72,6 +76,8 @@ def ask_about_jobs(
     skipped = summaries(one for one in outcomes if one[0] not in (action.success, RESTORED))
     fields = {"count": len(ids), "first_id": min(ids, default=0), "last_id": max(ids, default=0)}
     button = f"{name.capitalize()} {jobs(len(ids))}"
+    if (dependents := sum(outcome == RESTORED for outcome, _ in outcomes)) >= _MAX_DEPENDENTS:
+        dependents, notes = 0, [*notes, _MANY_DEPENDENTS]
     return ask(
         request,
         f"{button}?" if ids else f"No jobs to {name}",
@@ -81,7 +87,7 @@ def ask_about_jobs(
         effect=effect or action.effect,
         warning=action.warning,
         needs_time=action.needs_time,
-        dependents=sum(outcome == RESTORED for outcome, _ in outcomes),
+        dependents=dependents,
         notes=[*messages(skipped), *notes],
         fields={**fields, "confirmed": " ".join(map(str, ids)) if len(ids) <= _LISTED else ""},
     )
