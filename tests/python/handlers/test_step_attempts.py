@@ -204,14 +204,16 @@ async def books(job):
         cancelled.set()
         if job.payload == "DeadLetter":
             raise DeadLetter("cancelled") from error
+        if job.payload == "dead_letter_on":
+            raise LookupError from error
         raise
 
 
 @in_runners("loop")
-@pytest.mark.parametrize("raised", ["StepFailed", "DeadLetter"])
+@pytest.mark.parametrize("raised", ["StepFailed", "DeadLetter", "dead_letter_on"])
 def test_a_step_that_is_left_running_does_not_keep_the_job_alive(mode, client, conn, raised):
     job_id = client.enqueue("q", raised).job_id
-    assert outcomes(mode.run(client, books)) == {"dead": 1}
+    assert outcomes(mode.run(client, Consumer(books, dead_letter_on=(LookupError,)))) == {"dead": 1}
     assert notes(conn, job_id) == ["flight", "cancel", "hotel"]
     assert failures_of(client, job_id)["hotel"][1] == 1
 

@@ -102,13 +102,13 @@ def _handler_call(
     current_work.set(work)
     end_observer.set(jobs[0]._state.ended_jobs.update)
     run = _run_blocking_handler if isinstance(jobs[0], RunningJob) else _run_async_handler
-    return partial(run, consumer.handler, jobs), work
+    return partial(run, consumer, jobs), work
 
 
-def _run_blocking_handler(handler: Any, jobs: Sequence[HeldJob], work: object) -> object:
+def _run_blocking_handler(consumer: Any, jobs: Sequence[HeldJob], work: object) -> object:
     error = None
     try:
-        result = handler(work)
+        result = consumer.handler(work)
     except BaseException as raised:
         error = raised
         raise
@@ -116,17 +116,17 @@ def _run_blocking_handler(handler: Any, jobs: Sequence[HeldJob], work: object) -
         for job in jobs:
             job._state.ended = True
             if job._state.steps is not None:
-                run_blocking(job._state.steps.finish(job, error))
+                run_blocking(job._state.steps.finish(job, error, consumer._for_job(job)))
         del error  # its traceback refers to this frame
     if jobs[0]._state.known_children is not None and is_success(result):
         run_blocking(waits_of(jobs[0]).rerun_for_children())
     return result
 
 
-async def _run_async_handler(handler: Any, jobs: Sequence[HeldJob], work: object) -> object:
+async def _run_async_handler(consumer: Any, jobs: Sequence[HeldJob], work: object) -> object:
     error = None
     try:
-        result = handler(work)
+        result = consumer.handler(work)
         if inspect.isawaitable(result):
             result = await result
     except BaseException as raised:
@@ -136,7 +136,7 @@ async def _run_async_handler(handler: Any, jobs: Sequence[HeldJob], work: object
         for job in jobs:
             job._state.ended = True
             if job._state.steps is not None and not isinstance(error, GeneratorExit):
-                await job._state.steps.finish(job, error)
+                await job._state.steps.finish(job, error, consumer._for_job(job))
         del error
     if jobs[0]._state.known_children is not None and is_success(result):
         await waits_of(jobs[0]).rerun_for_children()

@@ -105,7 +105,7 @@ class RunSteps(Protocol):
     def connection(self, default: object) -> Any:
         """Return the connection of the step whose function is the caller, or else `default`."""
 
-    async def finish(self, job: HeldJob, error: BaseException | None) -> None:
+    async def finish(self, job: HeldJob, error: BaseException | None, options: Any) -> None:
         """Wait for the running steps of a handler that has ended, with `error` if it has failed."""
 
 

@@ -62,7 +62,7 @@ class StepState:
     followed_failures: int = 0
     """How many of these the database knows to be followed by another step or wait."""
     is_dying: bool = False
-    """Whether the handler has ended with StepFailed or DeadLetter."""
+    """Whether the handler has ended with an exception that dead-letters the job."""
     waits_for_children: int = 0
     open_waits: dict[str, BegunWait | None] = field(default_factory=dict)
     """The waits in progress. None means that the database has not seen one in this run."""

@@ -45,7 +45,9 @@ class _RunSteps(StepState):
         step = enclosing_step.get()
         return step.conn if step and step.state is self and step.name in self.running else default
 
-    async def finish(self, job: HeldJob, error: BaseException | None) -> None:
+    async def finish(self, job: HeldJob, error: BaseException | None, options: Any) -> None:
+        fatal = StepFailed, DeadLetter, *options.dead_letter_on
+        self.is_dying = error is not None and consists_of(error, *fatal)
         await Steps(job).finish(error)
 
 
@@ -96,7 +98,6 @@ class Steps:
     async def finish(self, error: BaseException | None) -> None:
         """Wait for the running steps, and withdraw the failures that have ended the handler."""
         state, job = self._state, self._job
-        state.is_dying = error is not None and consists_of(error, StepFailed, DeadLetter)
         while state.running and not job.lost:
             await self._calls.pause(TURN_INTERVAL)
         if error is None or not state.failures or job.lost or job._claim.outcome:
