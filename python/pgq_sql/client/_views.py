@@ -45,11 +45,6 @@ def waits_without_deadline(client: Client, run_times: Mapping[int, datetime | No
     return {job_id for (job_id,) in client._database.query(query, ids=ids)}
 
 
-def sleeping_jobs(client: Client, job_ids: Sequence[int]) -> set[int]:
-    """Return the ids of the jobs that have open waits, all of which are sleeps."""
-    return {job_id for job_id, sleeps in waiting_jobs(client, job_ids).items() if sleeps}
-
-
 def waiting_jobs(client: Client, job_ids: Sequence[int]) -> dict[int, bool]:
     """Return the ids of the jobs that have open waits, and whether all of these are sleeps."""
     if not job_ids:
