@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import math
 from collections.abc import Callable
 from contextlib import AbstractContextManager
 from typing import Protocol, TypeAlias
@@ -11,17 +10,13 @@ from psycopg import Cursor
 
 from ..._db._conninfo import Connection
 from ..._db._records import server_encoding
+from ..._db._statements import with_lock_timeout
 from ..._sql_interface._catalog import FUNCTIONS
 from ...client._internal import Database, Row, read_committed
 from .._runtime._call_timeout import TimedCall
 
-# The server evaluates this condition before the call. A setting of the session would reach the
-# other clients of a pooler.
-_SET_LOCK_TIMEOUT = (
-    b" where (select pg_catalog.set_config('lock_timeout', %(lock_timeout)s::text, true)) <> ''"
-)
-# It evaluates this one with the first row, after the call. The commit may then wait as long as it
-# must for the lock that orders notifications.
+# The server evaluates this condition with the first row, after the call. The commit may then wait
+# as long as it must for the lock that orders notifications.
 _RESET_LOCK_TIMEOUT = (
     b" and case when ordinal > 0"
     b" then (select pg_catalog.set_config('lock_timeout', '0', true)) <> '' else true end"
@@ -66,10 +61,9 @@ class OwnSession:
     def call(self, function: str, lock_timeout: float = 0, /, **arguments: object) -> list[Row]:
         text, values = self._database.statements.call(function, arguments)
         if lock_timeout:
-            values["lock_timeout"] = f"{math.ceil(lock_timeout * 1000)}ms"
-            text += _SET_LOCK_TIMEOUT + (
-                _RESET_LOCK_TIMEOUT if "ordinal" in FUNCTIONS[function].columns else b""
-            )
+            text, values = with_lock_timeout(text, values, lock_timeout)
+            if "ordinal" in FUNCTIONS[function].columns:
+                text += _RESET_LOCK_TIMEOUT
         return self._run(text, values)
 
     def select(self, query: str, /, **values: object) -> list[Row]:
