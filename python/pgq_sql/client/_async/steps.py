@@ -107,9 +107,7 @@ class Stepping(BaseClient):
 
         The call does not block. `signal` defaults to `name`. Requires schema release 0003.
         """
-        row = await self._row(
-            conn, "wait_for", job_id=job_id, token=token, name=name, timeout=timeout, signal=signal
-        )
+        row = await self._row(conn, "wait_for", **sql_arguments("wait_for", locals()))
         return Wait(*row)
 
     async def wait_for_any(
@@ -125,17 +123,7 @@ class Stepping(BaseClient):
         conn: AsyncJoinable | None = None,
     ) -> AnyWait:
         """Like `wait_for`, for the first of several signals. Requires schema release 0004."""
-        row = await self._row(
-            conn,
-            "wait_for_any",
-            job_id=job_id,
-            token=token,
-            name=name,
-            signals=signals,
-            timeout=timeout,
-            until=until,
-            options=options,
-        )
+        row = await self._row(conn, "wait_for_any", **sql_arguments("wait_for_any", locals()))
         return AnyWait(*row)
 
     async def wait_for_children(

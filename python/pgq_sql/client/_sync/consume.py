@@ -7,6 +7,7 @@ from datetime import datetime, timedelta
 from typing import Any
 
 from ..._db._caller_transaction import Joinable
+from ..._db._job_options import sql_arguments
 from ...errors import UnknownOption
 from ...models import Extension, Heartbeat, Job, Outcome, QueuePoll
 from ...words import Acked, Dead, Released, Retried
@@ -81,27 +82,7 @@ class Consuming(BaseClient):
         """Settle jobs, then claim up to `n` from `queues`. Return the outcomes and the new jobs."""
         if options and "next_claim" in options:
             raise UnknownOption("next_claim needs SQL", hint="Call claim_delay_ms instead.")
-        rows = self._rows(
-            conn,
-            "settle_and_claim",
-            queues=queues,
-            worker=worker,
-            n=n,
-            job_ids=job_ids,
-            tokens=tokens,
-            actions=actions,
-            results=results,
-            errors=errors,
-            error_details=error_details,
-            delays=delays,
-            keep_dones=keep_dones,
-            resent=resent,
-            limits=limits,
-            by_group=by_group,
-            max_bytes=max_bytes,
-            visibility_timeout=visibility_timeout,
-            options=options,
-        )
+        rows = self._rows(conn, "settle_and_claim", **sql_arguments("settle_and_claim", locals()))
         settled = [Outcome(row[1], row[2], row[0]) for row in rows if row[0] != "claimed"]
         return settled, [Job(*row[2:]) for row in rows[len(settled) :]]
 

@@ -99,9 +99,7 @@ class Stepping(BaseClient):
 
         The call does not block. `signal` defaults to `name`. Requires schema release 0003.
         """
-        row = self._row(
-            conn, "wait_for", job_id=job_id, token=token, name=name, timeout=timeout, signal=signal
-        )
+        row = self._row(conn, "wait_for", **sql_arguments("wait_for", locals()))
         return Wait(*row)
 
     def wait_for_any(
@@ -117,17 +115,7 @@ class Stepping(BaseClient):
         conn: Joinable | None = None,
     ) -> AnyWait:
         """Like `wait_for`, for the first of several signals. Requires schema release 0004."""
-        row = self._row(
-            conn,
-            "wait_for_any",
-            job_id=job_id,
-            token=token,
-            name=name,
-            signals=signals,
-            timeout=timeout,
-            until=until,
-            options=options,
-        )
+        row = self._row(conn, "wait_for_any", **sql_arguments("wait_for_any", locals()))
         return AnyWait(*row)
 
     def wait_for_children(
