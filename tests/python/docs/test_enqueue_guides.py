@@ -8,7 +8,7 @@ from sqlalchemy import create_engine
 from sqlalchemy.orm import Session
 
 from pgq_sql import Client
-from pgq_sql.tasks import Tasks
+from pgq_sql.tasks import Tasks, current_job
 from pgq_sql.testing import drain, drain_on_wait
 from support.pages import code, run_sql, set_clock
 
@@ -145,7 +145,7 @@ def test_schedules(conn, app):
 
 
 @pytest.mark.parametrize("failing", ["reserve", "charge", None])
-def test_the_replacement_for_a_chain_stops_at_a_failure(conn, app, failing):
+def test_a_chain_of_jobs_stops_at_a_failure(conn, app, failing):
     order, calls = ["reserve", "charge", "ship"], []
 
     def define(name):
@@ -157,8 +157,31 @@ def test_the_replacement_for_a_chain_stops_at_a_failure(conn, app, failing):
 
         return task
 
-    run_python("from-other-queues.md#Celery", app | {name: define(name) for name in order})
+    names = app | {name: define(name) for name in order}
+    exec(code("docs/reference/steps.md#Chains of jobs", "python"), names)
     app["tasks"].worker().run(until_idle=True)
 
     assert calls == order[: order.index(failing or "ship") + 1]
     assert conn.execute("select count(*) from pgq_sql.jobs").fetchone() == (0,)
+
+
+@pytest.mark.parametrize("declined", [False, True])
+def test_the_replacement_for_a_chain_passes_results_or_gives_up(app, declined):
+    calls = []
+
+    @app["tasks"].task()
+    def give_up(failure) -> None:
+        calls.append(failure["arguments"])
+
+    def charge(reserved):
+        if declined:
+            raise ConnectionError
+        return f"{reserved}, charged"
+
+    parts = {"reserve": "{} reserved".format, "charge": charge, "ship": calls.append}
+    names = app | parts | {"give_up": give_up, "current_job": current_job}
+    run_python("from-other-queues.md#Celery", names)
+    names["fulfil"].enqueue(7)
+    drain(app["client"], app["tasks"], with_scheduled=True)
+
+    assert calls == [{"order_id": 7} if declined else "7 reserved, charged"]

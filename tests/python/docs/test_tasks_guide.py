@@ -66,6 +66,13 @@ def test_options_and_bulk_calls(app, conn):
     assert_enqueued(app.client, task=app.send_receipt, state="scheduled", n=1)
 
 
+def test_cancel(app):
+    job = app.send_receipt.enqueue(uuid4(), Decimal(1))
+
+    assert [app.cancel_receipt(job.job_id) for _ in range(2)] == [True, False]
+    assert job.status() == "cancelled"
+
+
 def test_running_job(app, conn):
     conn.execute("create table accounts as select 1 as id, 1.00 as balance")
     app.credit.enqueue(1, Decimal("2.50"))
