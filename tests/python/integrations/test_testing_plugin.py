@@ -11,6 +11,7 @@ from psycopg.conninfo import conninfo_to_dict
 
 from pgq_sql._db import _launcher
 from pgq_sql.testing import _servers
+from support.pages import text_of
 from support.postgres.servers import LIBPQ_VARIABLES, ROOT
 
 pytest_plugins = ["pytester"]
@@ -291,7 +292,7 @@ def test_the_guides_examples(pytester, run, server, monkeypatch):
     """Each example names its file in its first line. The plugin loads by its entry point."""
     monkeypatch.delenv("PYTEST_DISABLE_PLUGIN_AUTOLOAD")
     monkeypatch.setenv("PGQ_DSN", f"host={pytester.path}")  # no server, so the tasks need bind
-    text = GUIDE.read_text()
+    text = GUIDE.read_text() + text_of("docs/reference/worker.md#Drains in tests")
     files = {}
     for name, example in EXAMPLE.findall(text):
         files[name] = files.get(name, "") + example
