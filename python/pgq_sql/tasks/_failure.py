@@ -29,7 +29,7 @@ class Failure:
     reason: str
     """Why the job is dead: failed, max attempts exceeded, expired or parent died."""
     error: str | None
-    """The error of the last attempt."""
+    """The error of the last attempt, with its traceback."""
 
 
 def follow_up(name: str, options: Mapping[str, Any]) -> dict[str, object]:

@@ -164,8 +164,8 @@ class TaskJob(Generic[T]):
             found = await client.get_job(self.job_id)
             return found.state if found else _moved_state(await client.get_result(self.job_id))
 
-    def cancel(self, cascade: bool = False, *, conn: Joinable | None = None) -> Cancelled:
-        """Cancel the job, as `Client.cancel` does.
+    def cancel(self, cascade: bool = True, *, conn: Joinable | None = None) -> Cancelled:
+        """Cancel the job and its descendants, as `Client.cancel` does with `cascade`.
 
         The call runs in the transaction of `conn`, or else of the tasks' default connection.
         """
@@ -173,7 +173,7 @@ class TaskJob(Generic[T]):
             return self._clients.joined(self._clients.sync).cancel(self.job_id, cascade, conn=conn)
 
     async def async_cancel(
-        self, cascade: bool = False, *, conn: AsyncJoinable | None = None
+        self, cascade: bool = True, *, conn: AsyncJoinable | None = None
     ) -> Cancelled:
         """The asyncio version of `cancel`."""
         client = self._clients.joined(self._clients.async_)

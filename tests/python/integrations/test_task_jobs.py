@@ -56,8 +56,8 @@ def test_status_follows_the_job(client, call):
 def test_cancel(client, call):
     task = Tasks(client).task(queue="q", keep_done=HOUR)(order)
     job = task.using(children=[task.prepare()]).enqueue()
-    assert call(job, "cancel") == "has children"
-    assert call(job, "cancel", cascade=True) == "cancelled"
+    assert call(job, "cancel", cascade=False) == "has children"
+    assert call(job, "cancel") == "cancelled"
     assert (call(job, "status"), call(job, "cancel")) == ("cancelled", "gone")
 
 
