@@ -105,7 +105,7 @@ groups:
           description: "Run: pgq jobs --queue {{ $labels.dead_letter_queue }}"
 
       - alert: PgqLeasesLost
-        expr: increase(pgq_worker_jobs_total{outcome="lost"}[10m]) > 0
+        expr: increase(pgq_worker_lost_leases_total[10m]) > 0
         labels:
           severity: warning
         annotations:

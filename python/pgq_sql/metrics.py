@@ -98,13 +98,17 @@ class WorkerMetrics(Collector):
 
     def collect(self) -> list[Metric]:
         """Return the sums of the workers' reports."""
+        from .worker._internal import lost_leases
+
         reports = [worker.report for worker in self._workers]
         claimed = CounterMetricFamily("pgq_worker_claimed", "Jobs that were claimed.")
         claimed.add_metric([], sum(report.claimed for report in reports))
         jobs = CounterMetricFamily("pgq_worker_jobs", "Claims by outcome.", labels=["outcome"])
         for outcome in OUTCOMES:
             jobs.add_metric([outcome], sum(getattr(report, outcome) for report in reports))
-        return [claimed, jobs]
+        lost = CounterMetricFamily("pgq_worker_lost_leases", "Lost jobs that may have run twice.")
+        lost.add_metric([], sum(map(lost_leases, self._workers)))
+        return [claimed, jobs, lost]
 
 
 def timed(handler: HandlerT) -> HandlerT:

@@ -42,6 +42,11 @@ def options_of(worker: Worker | AsyncWorker) -> Options:
     return worker._options
 
 
+def lost_leases(worker: Worker | AsyncWorker) -> int:
+    """Return how many of the worker's lost jobs may have run twice."""
+    return worker._counts["lost_leases"]
+
+
 def client_of(worker: Worker | AsyncWorker) -> Any:
     """Return the client that the worker was given, which is of the worker's kind."""
     return worker._application.client

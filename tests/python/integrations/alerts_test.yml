@@ -116,11 +116,11 @@ tests:
     interval: 1m
     input_series:
       - *up
-      - {series: 'pgq_worker_jobs_total{outcome="lost"}', values: 0 0 1x15}
+      - {series: pgq_worker_lost_leases_total, values: 0 0 1x15}
     promql_expr_test:
       - expr: *firing
         eval_time: 3m
-        exp_samples: [{labels: '{alertname="PgqLeasesLost",outcome="lost"}', value: 1}]
+        exp_samples: [{labels: '{alertname="PgqLeasesLost"}', value: 1}]
       - {expr: *firing, eval_time: 14m, exp_samples: []}
 
   - name: each kind of stall has its alert, which ends with it

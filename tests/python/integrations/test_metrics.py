@@ -252,7 +252,25 @@ class TestWorkers:
             "pgq_worker_jobs_total{outcome=dead}": 1,
             "pgq_worker_jobs_total{outcome=released}": 1,
             "pgq_worker_jobs_total{outcome=lost}": 0,
+            "pgq_worker_lost_leases_total": 0,
         }
+
+    @pytest.mark.parametrize("waits", [False, True], ids=["at the ack", "at a renewal"])
+    @pytest.mark.parametrize(("cancels", "leases"), [(True, 0), (False, 1)])
+    def test_a_cancel_is_no_lost_lease(self, client, waits, cancels, leases):
+        def handle(job):
+            if cancels:
+                client.cancel(job.job_id)
+            else:
+                client.release(job.job_id, job.token, delay=HOUR)
+            assert not waits or job.lost.wait(30)
+
+        client.enqueue("q")
+        worker = Worker(client, {"q": handle}, renew_interval=timedelta(seconds=0.05 + (not waits)))
+        worker.run(until_idle=True)
+        found = scraped(registry(WorkerMetrics(worker)))
+        assert found["pgq_worker_jobs_total{outcome=lost}"] == 1
+        assert found["pgq_worker_lost_leases_total"] == leases
 
     def test_async_worker(self, database):
         async def handle(job):

@@ -213,6 +213,7 @@ class Dispatcher:
     def _conclude(self, responses: Mapping[Settlement, str]) -> None:
         """End the claims whose settlements have a response, and count and log their outcomes."""
         outcomes: list[tuple[str, str, str]] = []
+        lost = []
         for settlement, response in responses.items():
             outcome = conclude(settlement, response)
             if outcome is not None:
@@ -220,8 +221,11 @@ class Dispatcher:
                 outcomes.append((job.queue, job._state.task, outcome))
                 if settlement.error or outcome != "acked":
                     log_outcome(settlement, outcome, response)
+                    lost += [job] if outcome == "lost" else []
         self._leases.drop([settlement.job for settlement in responses])
         with self._lock:
+            if lost:
+                self._calls.count_lost_leases(lost)
             for (queue, task, outcome), count in Counter(outcomes).items():
                 self._counts[outcome] += count
                 self._calls.activity[queue].tasks[task].add_outcome(outcome, count)

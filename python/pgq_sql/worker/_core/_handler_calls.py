@@ -275,9 +275,15 @@ class HandlerCalls:
     def lost(self, jobs: Sequence[HeldJob]) -> None:
         with self.lock:
             self._counts["lost"] += len(jobs)
+            self.count_lost_leases(jobs)
         for job in jobs:
             log_job(logging.WARNING, job, "lease lost while the handler was running")
         self.expired(jobs)
+
+    def count_lost_leases(self, jobs: Iterable[HeldJob]) -> None:
+        """Count those of these lost jobs that may run twice. The caller holds the lock."""
+        now = time.monotonic()
+        self._counts["lost_leases"] += sum(job._claim.may_run_again(now) for job in jobs)
 
     def expired(self, jobs: Sequence[HeldJob]) -> None:
         """Set `job.lost`, and cancel the handlers whose jobs are all lost."""

@@ -96,13 +96,14 @@ TRANSITIONS: dict[State, dict[Event, State]] = {
 _OPEN = frozenset(state for state, exits in TRANSITIONS.items() if exits)
 # The handler's ack has locked or deleted the job's row, so no other worker can take the job.
 _EXPIRING = _OPEN - {ACK_SENT}
+_GONE = Event.RENEWAL_GONE, Event.RESPONSE_GONE
 _OUTCOMES = {ACKED: "acked", RELEASED: "released"}
 
 
 class Claim:
     """A worker's hold on one job. Any thread may call `apply`. Times are on the monotonic clock."""
 
-    __slots__ = ("is_final", "length", "no_renewal_before", "starts_at", "state", "until")
+    __slots__ = ("event", "is_final", "length", "no_renewal_before", "starts_at", "state", "until")
 
     starts_at: float
     length: float
@@ -112,6 +113,8 @@ class Claim:
 
     def __init__(self) -> None:
         self.state = HELD
+        self.event: Event | None = None
+        """The event of the last transition."""
         self.no_renewal_before = 0.0
         """Set after a renewal that was rejected, or that found the job locked."""
         self.is_final = False
@@ -123,7 +126,7 @@ class Claim:
             state = TRANSITIONS[self.state].get(event)
             if state is None:
                 return False
-            self.state = state
+            self.state, self.event = state, event
             return True
 
     def set_lease(self, sent_at: float, observed_at: datetime, until: datetime) -> None:
@@ -156,6 +159,10 @@ class Claim:
     def is_overdue(self, now: float) -> bool:
         """Return whether the handler must stop, because the job has reached its `max_run_time`."""
         return self.is_final and self.should_cancel(now)
+
+    def may_run_again(self, now: float) -> bool:
+        """Return whether another worker can have a lost job, unlike after a cancel."""
+        return self.event not in _GONE or self.expires_at <= now
 
     @property
     def outcome(self) -> str | None:
