@@ -45,19 +45,11 @@ def waits_without_deadline(client: Client, run_times: Mapping[int, datetime | No
     return {job_id for (job_id,) in client._database.query(query, ids=ids)}
 
 
-def sleeping_jobs(client: Client, job_ids: Sequence[int]) -> set[int]:
-    """Return the ids of the jobs that have open waits, all of which are sleeps."""
-    return {job_id for job_id, sleeps in waiting_jobs(client, job_ids).items() if sleeps}
-
-
-def waiting_jobs(client: Client, job_ids: Sequence[int]) -> dict[int, bool]:
-    """Return the ids of the jobs that have open waits, and whether all of these are sleeps."""
-    if not job_ids:
-        return {}
-    query = """select id, bool_and(w.sleep)
-      from unnest(%(ids)s::bigint[]) id, {schema}.get_waits(id) w
-      where w.outcome = 'waiting' group by id"""
-    return {row[0]: row[1] for row in client._database.query(query, ids=list(job_ids))}
+def waiting_jobs(client: Client, job_ids: Sequence[int]) -> list[int]:
+    """Return the ids of the jobs that have an open wait or sleep, in ascending order."""
+    query = """select distinct id from unnest(%(ids)s::bigint[]) id, {schema}.get_waits(id) w
+      where w.outcome = 'waiting' order by id"""
+    return [job_id for (job_id,) in client._database.query(query, ids=list(job_ids))]
 
 
 def missing_shards(client: Client) -> str:

@@ -119,9 +119,9 @@ def substates(client: Client, jobs: Iterable[JobState]) -> dict[int, str]:
     }
 
 
-def waiting_jobs(client: Client, job_ids: list[int]) -> Collection[int]:
+def waiting_jobs(client: Client, job_ids: list[int]) -> list[int]:
     """Return the ids of the jobs that have an open wait or sleep."""
-    return _if_available(lambda: _views.waiting_jobs(client, job_ids), dict[int, bool]())
+    return _if_available(lambda: _views.waiting_jobs(client, job_ids), [])
 
 
 def signal_status(client: Client, job_id: int, name: str) -> SignalStatus:
