@@ -4,9 +4,11 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 from datetime import UTC, datetime, timedelta
+from typing import get_args
 
 from .._sql_interface._catalog import FUNCTIONS
 from ..models import QueueState, RetryWindow
+from ..words import Substate
 from . import Client
 
 _DISTANT = timedelta(days=50 * 365)
@@ -31,6 +33,13 @@ def all_retry_windows(client: Client) -> dict[str, RetryWindow]:
     """Return the retry windows of all queues from a single statement."""
     query = "select q.queue, w.* from {schema}.queues q, {schema}.retry_window(q.queue) w"
     return {queue: RetryWindow(*times) for queue, *times in client._database.query(query)}
+
+
+def substates(client: Client, job_ids: Sequence[int]) -> dict[int, str]:
+    """Return the substates of those of up to 1,000 jobs that have one, by id."""
+    query = """select j.job_id, name from unnest(%(names)s::text[]) name, {schema}.find_jobs(
+      jsonb_build_object('ids', %(ids)s::bigint[], 'state', name), 0, 1000) j"""
+    return dict(client._database.query(query, names=list(get_args(Substate)), ids=list(job_ids)))
 
 
 def waits_without_deadline(client: Client, run_times: Mapping[int, datetime | None]) -> set[int]:

@@ -111,12 +111,10 @@ def substates(client: Client, jobs: Iterable[JobState]) -> dict[int, str]:
     ids = [job.job_id for job in jobs if job.state in ("ready", "scheduled")]
     if not ids or client.schema_version() < "0004":
         return {}
-    return {
-        job.job_id: name
-        for start in range(0, len(ids), 1000)
-        for name in get_args(Substate)
-        for job in client.find_jobs({"ids": ids[start : start + 1000], "state": name}, n=1000)
-    }
+    found: dict[int, str] = {}
+    for start in range(0, len(ids), 1000):
+        found |= _views.substates(client, ids[start : start + 1000])
+    return found
 
 
 def waiting_jobs(client: Client, job_ids: list[int]) -> list[int]:

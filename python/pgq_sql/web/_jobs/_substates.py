@@ -2,13 +2,13 @@
 
 from __future__ import annotations
 
-import json
 from typing import get_args
 
 from starlette.exceptions import HTTPException
 from starlette.requests import Request
 from starlette.responses import Response
 
+from ...client._views import substates
 from ...errors import QueueNotFound
 from ...words import Substate
 from .._common._counts import figures
@@ -27,7 +27,6 @@ from . import _filter
 STATES = ("ready", "scheduled")
 """The states of the jobs that can have a substate."""
 
-_FIND = "{schema}.find_jobs(%(filter)s::jsonb, 0, %(n)s::integer)"
 _SIGNALS = """unnest(%(ids)s::bigint[]) id, {schema}.get_waits(id) w, unnest(w.signals) name
 where w.outcome = 'waiting'
   and not exists (
@@ -42,25 +41,14 @@ def names(request: Request) -> tuple[str, ...]:
 
 def add_to(request: Request, jobs: list[Row]) -> None:
     """Give each job its `substate` or None, and the `signals` that would let it continue."""
+    by_id = {job["job_id"]: job for job in jobs if job["state"] in STATES}
+    found = substates(client_of(request), list(by_id)) if by_id and names(request) else {}
     for job in jobs:
-        job.update(substate=None, signals=[])
-    rest = {job["job_id"]: job for job in jobs if job["state"] in STATES}
-
-    def having(*substates: str) -> list[Row]:
-        if not (rest and substates):
-            return []
-        job_filter = json.dumps({"ids": list(rest), "state": substates})
-        rows = select(request, ["job_id"], _FIND, filter=job_filter, n=len(rest))
-        return [rest[row["job_id"]] for row in rows]
-
-    rest = {job["job_id"]: job for job in having(*names(request))}
-    for name in names(request):
-        for job in having(name):
-            job["substate"] = name
-    waiting = [job_id for job_id, job in rest.items() if job["substate"] not in (None, "retrying")]
+        job.update(substate=found.get(job["job_id"]), signals=[])
+    waiting = [job_id for job_id, substate in found.items() if substate != "retrying"]
     if waiting and "signal job" in request.state.allowed:
         for row in select(request, ["id", "name.name as signal", "sleep"], _SIGNALS, ids=waiting):
-            job = rest[row["id"]]
+            job = by_id[row["id"]]
             if row["sleep"] == (job["substate"] == "sleeping"):
                 job["signals"].append(row["signal"])
 
