@@ -6,7 +6,7 @@ from starlette.routing import Mount, Route
 
 from ._forms._endpoint import Action
 from ._groups import _group_actions, _groups
-from ._jobs import _changes, _jobs, _new_jobs, _signals, _steps, _substates
+from ._jobs import _changes, _errors, _jobs, _new_jobs, _signals, _steps
 from ._queues import _monitor, _settings, _tasks
 from ._static import Static
 
@@ -122,8 +122,8 @@ ROUTES: list[Route | Mount] = [
     Route("/workers", _monitor.workers),
     Route("/jobs", _jobs.search),
     Route("/jobs/{job_id}", _jobs.job),
-    Route("/retrying", _substates.retrying),
-    Route("/dead", _jobs.dead),
+    Route("/retrying", _errors.retrying),
+    Route("/dead", _errors.dead),
     *(action.route() for action in ACTIONS),
     Mount("/static", Static()),
 ]

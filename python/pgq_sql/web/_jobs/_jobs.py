@@ -1,4 +1,4 @@
-"""The job search, the page of a job, and dead jobs by error."""
+"""The job search and the page of a job."""
 
 from __future__ import annotations
 
@@ -21,15 +21,7 @@ from ...errors import InvalidArgument, QueueNotFound, UnknownOption, VersionMism
 from ...words import State
 from .._common import _counts, _format
 from .._common._database import describe
-from .._common._queries import (
-    Row,
-    client_of,
-    has_release,
-    integer,
-    page_by_position,
-    queue_names,
-    select,
-)
+from .._common._queries import Row, client_of, has_release, integer, queue_names, select
 from .._common._render import redirect, render
 from .._forms._actions import LIVE, has_queue, offered, offered_for_job, offered_for_rows
 from .._groups import _groups
@@ -46,7 +38,6 @@ _TASK = f"""left(case
   when {_IS_LETTER}
     and jsonb_typeof(payload -> 'headers' -> 'task') = 'string' then payload -> 'headers' ->> 'task'
   end, {MAX_SHOWN + 1})"""
-_DEAD_PER_QUEUE = 50
 _JOBS_FOR_TASK_NAMES = 200
 _QUEUES_FOR_TASK_NAMES = 20
 _TIMES = {
@@ -242,27 +233,4 @@ def job(request: Request) -> Response:
         children=kept_children(request, found),
         graph=related_jobs(request, job_id),
         actions=offered_for_job(request, found),
-    )
-
-
-def dead(request: Request) -> Response:
-    """Count dead jobs and dead letters by error."""
-    queue = request.query_params.get("queue") or None
-    figures, bound = _counts.figures(request), BOUND if queue else _DEAD_PER_QUEUE
-    queues = queue_names(request)
-    try:
-        counts = figures.read(client_of(request).count_dead_by_error, queue, bound)
-    except QueueNotFound as error:
-        raise HTTPException(*describe(error, queues)) from error
-    groups, following = page_by_position(request, figures.errors(counts, "dead"))
-    return render(
-        request,
-        "dead",
-        queue=queue,
-        queue_names=queues,
-        groups=groups,
-        next=following,
-        exact=all(row.exact for row in counts),
-        can_select=has_release(request, "0003"),
-        no_error=_filter.NO_ERROR,
     )

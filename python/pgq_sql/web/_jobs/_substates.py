@@ -4,25 +4,11 @@ from __future__ import annotations
 
 from typing import get_args
 
-from starlette.exceptions import HTTPException
 from starlette.requests import Request
-from starlette.responses import Response
 
 from ...client._views import substates
-from ...errors import QueueNotFound
 from ...words import Substate
-from .._common._counts import figures
-from .._common._database import describe
-from .._common._queries import (
-    Row,
-    client_of,
-    has_release,
-    page_by_position,
-    queue_names,
-    select,
-)
-from .._common._render import render
-from . import _filter
+from .._common._queries import Row, client_of, has_release, select
 
 STATES = ("ready", "scheduled")
 """The states of the jobs that can have a substate."""
@@ -51,27 +37,3 @@ def add_to(request: Request, jobs: list[Row]) -> None:
             job = by_id[row["id"]]
             if row["sleep"] == (job["substate"] == "sleeping"):
                 job["signals"].append(row["signal"])
-
-
-def retrying(request: Request) -> Response:
-    """Count retrying jobs by error."""
-    if not names(request):
-        raise HTTPException(404, "This page requires schema release 0004. Run `pgq migrate`.")
-    queue = request.query_params.get("queue") or None
-    queues = queue_names(request)
-    known, count = figures(request), client_of(request).count_retrying_by_error
-    try:
-        counts = known.read(lambda name, n: count({"queue": name} if name else {}, n), queue)
-    except QueueNotFound as error:
-        raise HTTPException(*describe(error, queues)) from error
-    groups, following = page_by_position(request, known.errors(counts, "retrying"))
-    return render(
-        request,
-        "retrying",
-        queue=queue,
-        queue_names=queues,
-        groups=groups,
-        next=following,
-        exact=not known.is_large(queue) and all(row.exact for row in counts),
-        no_error=_filter.NO_ERROR,
-    )
