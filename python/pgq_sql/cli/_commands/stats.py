@@ -27,8 +27,9 @@ from .._output.values import escape, format_count, truncate
 if TYPE_CHECKING:
     from rich.console import RenderableType
 
+STATES = ("ready", "scheduled", "waiting", "suspended", "running", "dead")
 HEADINGS = (
-    *("queue", "ready", "scheduled", "waiting", "suspended", "running", "dead"),
+    *("queue", *STATES),
     *("oldest", "done /min", "dead /min", "retrying", "sleeping", "awaiting signal", "note"),
 )
 
@@ -89,25 +90,21 @@ def _optional(found: Sequence[Stats]) -> tuple[str, ...]:
 
 
 def _row(item: Stats) -> list[object]:
+    return [item.queue, *_totals([item]), _note(item.paused, item.exact, item.dead_letters)]
+
+
+def _totals(found: Sequence[Stats]) -> list[object]:
+    """Return the cells between `queue` and `note`, for one queue or for several together."""
+    ages = [item.oldest_ready for item in found if item.oldest_ready is not None]
+    done = [item.done_last_minute for item in found if item.done_last_minute is not None]
+    substates = ([getattr(item, name) for item in found] for name in get_args(Substate))
     return [
-        item.queue,
-        item.ready,
-        item.scheduled,
-        item.waiting,
-        item.suspended,
-        item.running,
-        item.dead,
-        _whole_seconds(item.oldest_ready),
-        UNKNOWN if item.done_last_minute is None else item.done_last_minute,
-        item.dead_last_minute,
-        *_substate_totals([item]),
-        _note(item.paused, item.exact, item.dead_letters),
+        *(sum(getattr(item, state) for item in found) for state in STATES),
+        _whole_seconds(max(ages, default=None)),
+        sum(done) if done else UNKNOWN,
+        sum(item.dead_last_minute for item in found),
+        *(UNKNOWN if None in column else sum(column) for column in substates),
     ]
-
-
-def _substate_totals(found: Sequence[Stats]) -> list[object]:
-    columns = ([getattr(item, name) for item in found] for name in get_args(Substate))
-    return [UNKNOWN if None in column else sum(column) for column in columns]
 
 
 def _note(paused: bool, exact: bool, letters: LetterCount | None = None) -> str:
@@ -169,22 +166,7 @@ def _frame(found: Sequence[Stats], width: int, warning: str = "") -> RenderableT
 
 
 def _rows_with_total(found: Sequence[Stats]) -> list[list[object]]:
-    ages = [item.oldest_ready for item in found if item.oldest_ready is not None]
-    done = [item.done_last_minute for item in found if item.done_last_minute is not None]
-    total: list[object] = [
-        "all",
-        sum(item.ready for item in found),
-        sum(item.scheduled for item in found),
-        sum(item.waiting for item in found),
-        sum(item.suspended for item in found),
-        sum(item.running for item in found),
-        sum(item.dead for item in found),
-        _whole_seconds(max(ages, default=None)),
-        sum(done) if done else UNKNOWN,
-        sum(item.dead_last_minute for item in found),
-        *_substate_totals(found),
-        _note(False, all(item.exact for item in found)),
-    ]
+    total = ["all", *_totals(found), _note(False, all(item.exact for item in found))]
     return [*map(_row, found), total]
 
 
