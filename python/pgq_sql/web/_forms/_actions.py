@@ -11,8 +11,9 @@ from starlette.exceptions import HTTPException
 from starlette.requests import Request
 
 from ..._db._conninfo import Connection
-from ..._sql_interface._action_outcomes import RESTORED
+from ..._sql_interface._action_outcomes import ACTION_OUTCOMES, RESTORED
 from ..._sql_interface._catalog import FUNCTIONS
+from ...client._figures import LIVE
 from .._common._database import OLDEST_RELEASE
 from .._common._outcomes import Outcome, unchanged_in
 from .._common._queries import Row, client_of, has_release, select
@@ -22,7 +23,6 @@ from .._common._queries import Row, client_of, has_release, select
 class JobAction:
     """An action of `change_jobs`, with the states that the function accepts for it."""
 
-    success: str
     states: tuple[str, ...]
     effect: str
     warning: str = ""
@@ -34,30 +34,24 @@ class JobAction:
 
 
 _PENDING = ("ready", "scheduled", "waiting")
-LIVE = (*_PENDING, "suspended", "running")
 
 JOB_ACTIONS = {
     "promote": JobAction(
-        "promoted", ("scheduled",), "A promoted job is due immediately. A wait or sleep continues."
+        ("scheduled",), "A promoted job is due immediately. A wait or sleep continues."
     ),
     "reschedule": JobAction(
-        "rescheduled",
         (*_PENDING, "suspended"),
         "A rescheduled job is due at the new time. A suspended job stays suspended.",
         needs_time=True,
         release="0003",
     ),
-    "suspend": JobAction(
-        "suspended", _PENDING, "A suspended job does not run until it is resumed."
-    ),
-    "resume": JobAction("resumed", ("suspended",), "A resumed job can run again."),
+    "suspend": JobAction(_PENDING, "A suspended job does not run until it is resumed."),
+    "resume": JobAction(("suspended",), "A resumed job can run again."),
     "redrive": JobAction(
-        "redriven",
         ("dead",),
         "A redriven job restarts its attempts, as do the other dead jobs of its tree.",
     ),
     "replay": JobAction(
-        "replayed",
         ("ready",),
         "The job of a dead letter returns to its queue and restarts its attempts, as do the other"
         " dead jobs of its tree. If it died before schema release 0004, it returns without its"
@@ -65,23 +59,19 @@ JOB_ACTIONS = {
         release="0004",
     ),
     "reconfigure": JobAction(
-        "reconfigured",
         (*LIVE, "dead"),
         "A job that has older settings gets the current settings of its queue, as does the job in"
         " a dead letter. Its own settings stay.",
         release="0005",
     ),
     "cancel": JobAction(
-        "cancelled",
         LIVE,
         "A cancelled job leaves its queue. Jobs that wait for it may then run, be held or end."
         " The handler of a running job may continue: a worker cannot stop a thread.",
         "If the job or its queue has keep_done, pgq restore can bring it back for that long."
         " Otherwise it is deleted.",
     ),
-    "discard": JobAction(
-        "discarded", ("dead",), "A discarded job is deleted.", "This cannot be undone."
-    ),
+    "discard": JobAction(("dead",), "A discarded job is deleted.", "This cannot be undone."),
 }
 
 _CHANGE = """{schema}.change_jobs(%(action)s::text, %(filter)s::jsonb || %(time)s::jsonb,
@@ -169,7 +159,7 @@ def offered_for_job(request: Request, job: Row) -> dict[str, tuple[str, bool]]:
     for name, action in offered(request, [job["state"]], [job]).items():
         outcomes = [outcome for outcome, _ in preview(request, name, job)]
         has_children |= "has children" in outcomes
-        if count := outcomes.count(action.success):
+        if count := outcomes.count(ACTION_OUTCOMES[name]):
             has_others = count > 1 or RESTORED in outcomes
             found[name] = (name, bool(action.warning) or action.needs_time or has_others)
     if has_children and job["parent_id"]:

@@ -9,7 +9,7 @@ from starlette.requests import Request
 from starlette.responses import Response
 
 from ..._db._conninfo import Connection
-from ..._sql_interface._action_outcomes import RESTORED
+from ..._sql_interface._action_outcomes import ACTION_OUTCOMES, RESTORED
 from ...client._internal import database_of
 from ...errors import translated
 from .._common._format import jobs
@@ -67,9 +67,9 @@ def ask_about_jobs(
     effect: str = "",
 ) -> Response:
     """Return a confirmation page for the outcomes of a dry run."""
-    action = JOB_ACTIONS[name]
-    ids = [job_id for outcome, job_id in outcomes if outcome == action.success and job_id]
-    skipped = summaries(one for one in outcomes if one[0] not in (action.success, RESTORED))
+    action, success = JOB_ACTIONS[name], ACTION_OUTCOMES[name]
+    ids = [job_id for outcome, job_id in outcomes if outcome == success and job_id]
+    skipped = summaries(one for one in outcomes if one[0] not in (success, RESTORED))
     fields = {"count": len(ids), "first_id": min(ids, default=0), "last_id": max(ids, default=0)}
     button = f"{name.capitalize()} {jobs(len(ids))}"
     return ask(
@@ -104,7 +104,7 @@ def check_confirmed(
 
     `named` is the number of jobs that the path names, which need no count in the form.
     """
-    changed = {job_id for outcome, job_id in outcomes if outcome == JOB_ACTIONS[name].success}
+    changed = {job_id for outcome, job_id in outcomes if outcome == ACTION_OUTCOMES[name]}
     count, listed = max(confirmed_number(request, "count"), named), confirmed_ids(request)
     if len(changed) > count:
         problem = f"the action now applies to {len(changed):,}"

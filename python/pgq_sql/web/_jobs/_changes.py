@@ -15,13 +15,14 @@ from starlette.requests import Request
 from starlette.responses import Response
 
 from ..._db._conninfo import Connection
+from ..._sql_interface._action_outcomes import ACTION_OUTCOMES
+from ...client._figures import LIVE
 from ...client._views import waiting_jobs
 from .._common._outcomes import Outcome, Result, unchanged_in
 from .._common._queries import PAGE, Row, client_of, has_release, integer, select
 from .._common._render import url
 from .._forms._actions import (
     JOB_ACTIONS,
-    LIVE,
     change_jobs,
     entered_time,
     only,
@@ -204,7 +205,7 @@ def selected(request: Request) -> Result:
     change = partial(_change_ids, request, name, confirmed)
     outcomes = apply_checked(request, change, partial(check_confirmed, request, name))
     others = _change_ids(request, name, set(ids) - confirmed, None, True)
-    outcomes += [one for one in others if one[0] != JOB_ACTIONS[name].success and one[1] in ids]
+    outcomes += [one for one in others if one[0] != ACTION_OUTCOMES[name] and one[1] in ids]
     outcomes += _omitted(request, name, ids, outcomes)
     return Result({"jobs": ids, **entered_time(request)}, outcomes, "/jobs", listing)
 

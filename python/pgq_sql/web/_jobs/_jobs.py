@@ -15,7 +15,7 @@ from starlette.responses import Response
 
 from ..._sql_interface._catalog import FUNCTIONS
 from ..._text._task_names import MAX_SHOWN
-from ...client._figures import BOUND, Count
+from ...client._figures import BOUND, LIVE, Count
 from ...client._views import waits_without_deadline
 from ...errors import InvalidArgument, QueueNotFound, UnknownOption, VersionMismatch
 from ...words import State
@@ -23,7 +23,7 @@ from .._common import _counts, _format
 from .._common._database import describe
 from .._common._queries import Row, client_of, has_release, integer, queue_names, select
 from .._common._render import redirect, render
-from .._forms._actions import LIVE, has_queue, offered, offered_for_job, offered_for_rows
+from .._forms._actions import has_queue, offered, offered_for_job, offered_for_rows
 from .._groups import _groups
 from . import _filter, _search_box, _steps, _substates
 from ._graph import related_jobs

@@ -6,10 +6,11 @@ from starlette.exceptions import HTTPException
 from starlette.requests import Request
 from starlette.responses import Response
 
+from ...client._figures import LIVE
 from .._common._outcomes import Result
 from .._common._queries import has_release, select
 from .._common._render import url
-from .._forms._actions import LIVE, has_queue, outcomes_of
+from .._forms._actions import has_queue, outcomes_of
 from .._forms._confirmation import ask
 from ._jobs import find_job
 
