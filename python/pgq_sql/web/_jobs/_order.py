@@ -10,8 +10,7 @@ from operator import itemgetter
 
 from starlette.requests import Request
 
-from ...errors import UnknownOption
-from .._common._queries import PAGE, Row, client_of, integer, page_by_key, select
+from .._common._queries import PAGE, Row, client_of, has_release, integer, page_by_key, select
 
 _SHARD_SHIFT = 46
 """The bits of a job id above these are the number of its shard."""
@@ -30,11 +29,8 @@ class Page:
 
 def read_page(request: Request, columns: Sequence[str], job_filter: str) -> Page:
     """Return the newest jobs, or the oldest if the URL has `after` or the schema is at 0002."""
-    if "after" not in request.query_params:
-        try:
-            return _newest(request, columns, job_filter)
-        except UnknownOption:
-            pass
+    if "after" not in request.query_params and has_release(request, "0003"):
+        return _newest(request, columns, job_filter)
     after = integer("after", request.query_params.get("after", "0"))
     rows = select(request, columns, _FIND, filter=job_filter, order="{}", after=after, n=PAGE + 1)
     jobs, following = page_by_key(rows, "job_id")
