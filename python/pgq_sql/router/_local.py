@@ -15,7 +15,6 @@ from psycopg import sql
 
 from .._db._launcher import Cluster, NoServer, installations
 from .._schema import _install
-from ..client import Client
 from ._admin import add_shard, install
 
 HOST = "127.0.0.1"
@@ -65,9 +64,7 @@ def start_cluster(cleanup: ExitStack, shards: int, *, fsync: bool) -> LocalClust
         servers = list(executor.map(start, _free_ports(1 + shards)))
     dsn, *shard_dsns = map(uri, servers)
     for number, shard_dsn in enumerate(shard_dsns):
-        _install.migrate(shard_dsn)
-        with Client(shard_dsn) as client:
-            client.set_shard(number)
+        _install.migrate(shard_dsn, shard=number)
         (add_shard if number else install)(dsn, shard_dsn)
     return LocalCluster(dsn, shard_dsns, servers)
 
