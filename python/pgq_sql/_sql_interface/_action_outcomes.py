@@ -1,8 +1,6 @@
 """The outcome with which each bulk action reports that it changed a job."""
 
-from ..words import JobAction
-
-ACTION_OUTCOMES: dict[JobAction, str] = {
+ACTION_OUTCOMES = {
     "cancel": "cancelled",
     "promote": "promoted",
     "reschedule": "rescheduled",
