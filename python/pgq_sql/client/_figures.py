@@ -1,4 +1,9 @@
-"""The numbers of jobs that the CLI and the dashboard show: exact, or estimated if too costly."""
+"""The numbers of jobs that the CLI and the dashboard show: exact, or estimated if too costly.
+
+One sample from `estimate_jobs` tells which queues are large. The other queues are counted up to
+`EXACT`. A large queue is counted up to `BOUND`, so that its small figures stay exact, and the
+sample supplies each figure whose count has stopped at that bound.
+"""
 
 from __future__ import annotations
 
@@ -7,6 +12,7 @@ from collections.abc import Callable, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, replace
 from datetime import timedelta
+from functools import partial
 from itertools import product
 from typing import TypeVar, get_args
 
@@ -35,6 +41,9 @@ _COLUMNS = ("ready", "running", "scheduled", "waiting", "suspended", "dead")
 
 NAMED_QUEUES = "(select unnest(%(names)s::text[]) as queue)"
 _ALL_QUEUES = "(select queue from {schema}.queues order by queue)"
+_STATS = ", ".join(f"s.{name}" for name in FUNCTIONS["queue_stats"].columns)
+_SUBSTATE_COUNTS = ", ".join(f"u.{name}" for name in SUBSTATES)
+_QUEUE_BOUND = f"case when q.queue = any (%(large)s::text[]) then %(bound)s::int else {EXACT} end"
 
 _UNAVAILABLE = (VersionMismatch, UndefinedFunction, NotAllowed)
 """The schema, or the role's privileges, are those of an earlier release."""
@@ -72,7 +81,9 @@ class Figures:
 
     def __init__(self, client: Client, history: bool = False, stop_at: int | None = None) -> None:
         self._client, self._stop_at = client, stop_at
+        # The large queues, each with whether this applies to its history.
         self._large: set[tuple[str | None, bool]] = set()
+        # Jobs by queue, task, group, and state or substate. None stands for any of the first three.
         self._sample = Counter[tuple[str | None, ...]]()
         with suppress(*_UNAVAILABLE):
             for row in client.estimate_jobs(history=history):
@@ -108,20 +119,17 @@ class Figures:
         self, source: str = _ALL_QUEUES, **values: object
     ) -> list[tuple[QueueState, dict[str, Count]]]:
         """Return the statistics and the counts of each `queue` that the SQL `source` yields."""
-        columns = [f"s.{name}" for name in FUNCTIONS["queue_stats"].columns]
-        arguments = f"(q.queue, case when q.queue = any (%(large)s::text[]) then {self.bound(None)}"
-        arguments += f" else {EXACT} end)"
-        source += f" q, {{schema}}.queue_stats{arguments} s"
         values["large"] = [queue for queue, history in self._large if queue and not history]
-        select, query = "select " + ", ".join(columns), self._client._database.query
-        substates = f"u.exact, u.{', u.'.join(SUBSTATES)} from {source}, {{schema}}.count_substates"
+        query = partial(self._client._database.query, bound=self.bound(None), **values)
+        of_queues = f"{_STATS} from {source} q, {{schema}}.queue_stats(q.queue, {_QUEUE_BOUND}) s"
+        substates = f"{{schema}}.count_substates(q.queue, {_QUEUE_BOUND}) u"
         try:
-            rows = query(f"{select}, {substates}{arguments} u", **values)
+            rows = query(f"select u.exact, array[{_SUBSTATE_COUNTS}], {of_queues}, {substates}")
         except _UNAVAILABLE:
-            rows = query(f"{select}, true from {source}", **values)
+            rows = query(f"select true, array[]::bigint[], {of_queues}")
         found = []
-        for row in rows:
-            stats, (exact, *numbers) = QueueState(*row[: len(columns)]), row[len(columns) :]
+        for exact, numbers, *columns in rows:
+            stats = QueueState(*columns)
             counts = {state: self._of_state(stats, state) for state in _COLUMNS}
             for name, n in zip(SUBSTATES, numbers, strict=False):
                 counts[name] = Count(n) if exact else self.estimate([name], n, stats.queue)
@@ -165,16 +173,19 @@ class Figures:
         """Return the statistics and the counts of each task, ordered by queue and task."""
         rows = self.read(lambda q, n: self._client.task_stats(q, period=period, bound=n), queue)
         tasks = {(row.queue, row.task or ""): row for row in rows}
+        # The jobs that were read in each queue where a count has stopped. Tasks share the bound.
         live, running, dead = Counter[str](), Counter[str](), Counter[str]()
         for row in rows:
             if not row.exact:
                 live[row.queue] += row.queued + row.running
                 running[row.queue] += row.running
                 dead[row.queue] += row.dead
+        # The sample adds the tasks whose jobs all lie beyond the bound.
         for name, task, _, state in self._sample:
             if name and name in live and task is not None and state in (*LIVE, "dead"):
                 unseen = TaskStats(name, task or None, 0, 0, 0, 0, False, 0, 0, None, None)
                 tasks.setdefault((name, task), unseen)
+        # For each column, the jobs that count against its bound.
         read = {"queued": live, "running": running, "retrying": live, "dead": dead}
 
         def count(row: TaskStats, column: str) -> Count:
