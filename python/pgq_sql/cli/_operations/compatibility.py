@@ -111,17 +111,15 @@ def substates(client: Client, jobs: Iterable[JobState]) -> dict[int, str]:
     ids = [job.job_id for job in jobs if job.state in ("ready", "scheduled")]
     if not ids or client.schema_version() < "0004":
         return {}
-    return {
-        job.job_id: name
-        for start in range(0, len(ids), 1000)
-        for name in get_args(Substate)
-        for job in client.find_jobs({"ids": ids[start : start + 1000], "state": name}, n=1000)
-    }
+    found: dict[int, str] = {}
+    for start in range(0, len(ids), 1000):
+        found |= _views.substates(client, ids[start : start + 1000])
+    return found
 
 
-def waiting_jobs(client: Client, job_ids: list[int]) -> Collection[int]:
+def waiting_jobs(client: Client, job_ids: list[int]) -> list[int]:
     """Return the ids of the jobs that have an open wait or sleep."""
-    return _if_available(lambda: _views.waiting_jobs(client, job_ids), dict[int, bool]())
+    return _if_available(lambda: _views.waiting_jobs(client, job_ids), [])
 
 
 def signal_status(client: Client, job_id: int, name: str) -> SignalStatus:

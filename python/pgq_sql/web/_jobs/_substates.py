@@ -2,32 +2,17 @@
 
 from __future__ import annotations
 
-import json
 from typing import get_args
 
-from starlette.exceptions import HTTPException
 from starlette.requests import Request
-from starlette.responses import Response
 
-from ...errors import QueueNotFound
+from ...client._views import substates
 from ...words import Substate
-from .._common._counts import figures
-from .._common._database import describe
-from .._common._queries import (
-    Row,
-    client_of,
-    has_release,
-    page_by_position,
-    queue_names,
-    select,
-)
-from .._common._render import render
-from . import _filter
+from .._common._queries import Row, client_of, has_release, select
 
 STATES = ("ready", "scheduled")
 """The states of the jobs that can have a substate."""
 
-_FIND = "{schema}.find_jobs(%(filter)s::jsonb, 0, %(n)s::integer)"
 _SIGNALS = """unnest(%(ids)s::bigint[]) id, {schema}.get_waits(id) w, unnest(w.signals) name
 where w.outcome = 'waiting'
   and not exists (
@@ -42,48 +27,13 @@ def names(request: Request) -> tuple[str, ...]:
 
 def add_to(request: Request, jobs: list[Row]) -> None:
     """Give each job its `substate` or None, and the `signals` that would let it continue."""
+    by_id = {job["job_id"]: job for job in jobs if job["state"] in STATES}
+    found = substates(client_of(request), list(by_id)) if by_id and names(request) else {}
     for job in jobs:
-        job.update(substate=None, signals=[])
-    rest = {job["job_id"]: job for job in jobs if job["state"] in STATES}
-
-    def having(*substates: str) -> list[Row]:
-        if not (rest and substates):
-            return []
-        job_filter = json.dumps({"ids": list(rest), "state": substates})
-        rows = select(request, ["job_id"], _FIND, filter=job_filter, n=len(rest))
-        return [rest[row["job_id"]] for row in rows]
-
-    rest = {job["job_id"]: job for job in having(*names(request))}
-    for name in names(request):
-        for job in having(name):
-            job["substate"] = name
-    waiting = [job_id for job_id, job in rest.items() if job["substate"] not in (None, "retrying")]
+        job.update(substate=found.get(job["job_id"]), signals=[])
+    waiting = [job_id for job_id, substate in found.items() if substate != "retrying"]
     if waiting and "signal job" in request.state.allowed:
         for row in select(request, ["id", "name.name as signal", "sleep"], _SIGNALS, ids=waiting):
-            job = rest[row["id"]]
+            job = by_id[row["id"]]
             if row["sleep"] == (job["substate"] == "sleeping"):
                 job["signals"].append(row["signal"])
-
-
-def retrying(request: Request) -> Response:
-    """Count retrying jobs by error."""
-    if not names(request):
-        raise HTTPException(404, "This page requires schema release 0004. Run `pgq migrate`.")
-    queue = request.query_params.get("queue") or None
-    queues = queue_names(request)
-    known, count = figures(request), client_of(request).count_retrying_by_error
-    try:
-        counts = known.read(lambda name, n: count({"queue": name} if name else {}, n), queue)
-    except QueueNotFound as error:
-        raise HTTPException(*describe(error, queues)) from error
-    groups, following = page_by_position(request, known.errors(counts, "retrying"))
-    return render(
-        request,
-        "retrying",
-        queue=queue,
-        queue_names=queues,
-        groups=groups,
-        next=following,
-        exact=not known.is_large(queue) and all(row.exact for row in counts),
-        no_error=_filter.NO_ERROR,
-    )
