@@ -18,7 +18,8 @@ from typing import (
 
 from .._values._field import Field  # isort: skip (it says how to install pydantic)
 
-from pydantic import BaseModel, BeforeValidator, WrapSerializer
+from pydantic import BaseModel, GetCoreSchemaHandler, GetPydanticSchema, WrapSerializer
+from pydantic_core import CoreSchema, core_schema
 
 _LISTS = (abc.Iterable, abc.Collection, abc.Reversible, abc.ValuesView)
 _UNSUPPORTED: dict[Any, type] = {**dict.fromkeys(_LISTS, list), abc.KeysView: frozenset}
@@ -49,15 +50,17 @@ class TaskField(Field):
 
     def _concrete(self, annotation: Any, classes: abc.Mapping[Any, type] = _CONCRETE) -> Any:
         origin, written = get_origin(annotation) or annotation, get_args(annotation)
-        if origin in (Union, UnionType) and sum(one is not NoneType for one in written) > 1:
-            classes = _UNSUPPORTED  # a validator would change which choice reads a queued job
+        is_choice = origin in (Union, UnionType) and sum(one is not NoneType for one in written) > 1
+        if is_choice or origin is Annotated:
+            # A validator would change which choice reads a queued job, or reject a constraint.
+            classes = _UNSUPPORTED
         arguments = tuple(self._concrete(one, classes) for one in written)
         if isinstance(origin, type) and (kind := classes.get(origin)):
             self.replaced.add(origin)
             convert = partial(_converted, origin, kind)
             return Annotated[
                 GenericAlias(kind, arguments) if arguments else kind,
-                BeforeValidator(lambda value: convert(value)),
+                GetPydanticSchema(partial(_converting_schema, convert)),
                 WrapSerializer(lambda value, dump: dump(convert(value))),
             ]
         if all(new is old for new, old in zip(arguments, written, strict=True)):
@@ -74,6 +77,15 @@ def of_variadic(annotation: Any, key: str | None) -> Any:
         return packed if get_origin(packed) else tuple
     each = Any if isinstance(annotation, ParamSpecArgs | ParamSpecKwargs) else annotation
     return GenericAlias(tuple, (each, ...)) if key is None else each
+
+
+def _converting_schema(
+    convert: abc.Callable[[Any], object], source: Any, handler: GetCoreSchemaHandler
+) -> CoreSchema:
+    """Convert only Python values. Behind a validator, JSON would be read by the rules of Python."""
+    inner = handler(source)
+    converting = core_schema.no_info_before_validator_function(convert, inner)
+    return core_schema.json_or_python_schema(inner, converting)
 
 
 def _converted(abstract: type, kind: type, value: Any) -> object:
