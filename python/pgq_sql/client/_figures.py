@@ -9,7 +9,6 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Callable, Sequence
-from contextlib import suppress
 from dataclasses import dataclass, replace
 from datetime import timedelta
 from functools import partial
@@ -30,6 +29,9 @@ EXACT = 200_000
 BOUND = 250
 """The bound of a count in a large queue. An estimate replaces a count that reaches it."""
 
+UNSAMPLED_BOUND = 1000
+"""The bound of all counts if `estimate_jobs` is unavailable, so that any queue may be large."""
+
 _RECOUNTED = 20
 """The number of smaller queues that get a query of their own beside a large one."""
 
@@ -43,7 +45,7 @@ NAMED_QUEUES = "(select unnest(%(names)s::text[]) as queue)"
 _ALL_QUEUES = "(select queue from {schema}.queues order by queue)"
 _STATS = ", ".join(f"s.{name}" for name in FUNCTIONS["queue_stats"].columns)
 _SUBSTATE_COUNTS = ", ".join(f"u.{name}" for name in SUBSTATES)
-_QUEUE_BOUND = f"case when q.queue = any (%(large)s::text[]) then %(bound)s::int else {EXACT} end"
+_QUEUE_BOUND = "case when q.queue = any (%(large)s::text[]) then %(bound)s else %(other)s end::int"
 
 _UNAVAILABLE = (VersionMismatch, UndefinedFunction, NotAllowed)
 """The schema, or the role's privileges, are those of an earlier release."""
@@ -85,19 +87,22 @@ class Figures:
         self._large: set[tuple[str | None, bool]] = set()
         # Jobs by queue, task, group, and state or substate. None stands for any of the first three.
         self._sample = Counter[tuple[str | None, ...]]()
-        with suppress(*_UNAVAILABLE):
-            for row in client.estimate_jobs(history=history):
-                if row.large:
-                    self._large.update(product((row.queue, None), [row.state in HISTORY]))
-                if stop_at:
-                    continue
-                parts = ((one, None) for one in (row.queue, row.task or "", row.group_key or ""))
-                for key in product(*parts, (row.state, row.substate)):
-                    self._sample[key] += row.jobs
+        try:
+            rows, self.has_sample = client.estimate_jobs(history=history), True
+        except _UNAVAILABLE:
+            rows, self.has_sample, self._stop_at = [], False, stop_at or UNSAMPLED_BOUND
+        for row in rows:
+            if row.large:
+                self._large.update(product((row.queue, None), [row.state in HISTORY]))
+            if stop_at:
+                continue
+            parts = ((one, None) for one in (row.queue, row.task or "", row.group_key or ""))
+            for key in product(*parts, (row.state, row.substate)):
+                self._sample[key] += row.jobs
 
     def is_large(self, queue: str | None, history: bool = False) -> bool:
         """Return whether a queue's live and dead jobs, or its history, are too many to count."""
-        return (queue, history) in self._large
+        return not self.has_sample or (queue, history) in self._large
 
     def bound(self, queue: str | None) -> int:
         """Return the number of jobs at which to stop counting."""
@@ -120,7 +125,8 @@ class Figures:
     ) -> list[tuple[QueueState, dict[str, Count]]]:
         """Return the statistics and the counts of each `queue` that the SQL `source` yields."""
         values["large"] = [queue for queue, history in self._large if queue and not history]
-        query = partial(self._client._database.query, bound=self.bound(None), **values)
+        values.update(bound=self.bound(None), other=EXACT if self.has_sample else self._stop_at)
+        query = partial(self._client._database.query, **values)
         of_queues = f"{_STATS} from {source} q, {{schema}}.queue_stats(q.queue, {_QUEUE_BOUND}) s"
         substates = f"{{schema}}.count_substates(q.queue, {_QUEUE_BOUND}) u"
         try:

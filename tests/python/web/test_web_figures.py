@@ -3,9 +3,13 @@
 import re
 from datetime import timedelta
 
+import psycopg
 import pytest
 from playwright.sync_api import expect
+from starlette.testclient import TestClient
 
+from pgq_sql._schema import _install
+from pgq_sql.web import create_app
 from support.commands.cli import pgq, pgq_json
 
 HOUR = timedelta(hours=1)
@@ -120,3 +124,18 @@ def test_addresses_form_one_group_and_earlier_patterns_select_no_more(client):
     assert groups == {f"refused: {{'{text}': #}}": count for text, count in expected.items()}
     for text, count in (expected | {"ann@example.com": 1}).items():
         assert client.count_matching({"error_pattern": f"refused: {{'{text}': #}}"}) == count
+
+
+def test_counts_are_bounded_without_estimates(empty_database):
+    _install.migrate(empty_database, to="0004")
+    with psycopg.connect(empty_database, autocommit=True) as conn:
+        conn.execute("select pgq_sql.create_queue('q'), pgq_sql.create_queue('small')")
+        add(conn, "q", 6000, "send")
+        add(conn, "small", 3, "send")
+    with TestClient(create_app(empty_database, auth=lambda _: True)) as web:
+        for path in ("/", "/queues", "/tasks", "/jobs?queue=q", "/jobs?task=send"):
+            page = web.get(path).text
+            assert "1,000+" in page or "5,000+" in page, path
+            assert not re.search(r"6,00\d|~[1-9]", page), path
+        assert not re.search(r"\d\+|~\d", web.get("/jobs?queue=small&task=send").text)
+    assert [row["ready"] for row in pgq_json(empty_database, "stats")] == [6000, 3]

@@ -8,7 +8,7 @@ from typing import get_args
 
 from starlette.requests import Request
 
-from ...client._figures import EXACT, HISTORY, LIVE, SUBSTATES, Count, Figures
+from ...client._figures import EXACT, HISTORY, LIVE, SUBSTATES, UNSAMPLED_BOUND, Count, Figures
 from ...words import State
 from ._queries import PAGE, client_of, has_release, queue_names, select
 
@@ -69,6 +69,9 @@ def by_state(request: Request, given: dict[str, str], job_filter: str) -> dict[s
         history = state in HISTORY
         if not known.is_large(queue, history) or given.keys() & {"ids", "external_id"}:
             counts[state] = matching(request, job_filter, EXACT, state=state)
+        elif not known.has_sample:
+            if not conditions or not stored(request, (state,), queue).more:
+                counts[state] = matching(request, job_filter, UNSAMPLED_BOUND, state=state)
         elif conditions.keys() <= set(_SAMPLED):
             counts[state] = known.estimate([state], 0, *map(given.get, _SAMPLED))
     if counts.keys() >= set(get_args(State)):

@@ -8,9 +8,9 @@ from starlette.exceptions import HTTPException
 from starlette.requests import Request
 from starlette.responses import Response
 
-from ...client._figures import BOUND, Group
+from ...client._figures import BOUND, LIVE, UNSAMPLED_BOUND, Group
 from ...errors import QueueNotFound
-from .._common._counts import figures
+from .._common._counts import figures, stored
 from .._common._database import describe
 from .._common._queries import client_of, has_release, page_by_position, queue_names
 from .._common._render import render
@@ -45,6 +45,8 @@ def _by_error(
     groups, following = page_by_position(request, known.errors(rows, state))
     # A large queue has no row if the bound hides all its retrying jobs.
     may_lack_rows = state == "retrying" and known.is_large(queue)
+    if may_lack_rows and not known.has_sample:
+        may_lack_rows = stored(request, LIVE, queue).value >= UNSAMPLED_BOUND
     return render(
         request,
         state,

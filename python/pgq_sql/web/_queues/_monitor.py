@@ -77,9 +77,10 @@ def _backlog(request: Request, page: Row) -> Count:
     """Count the ready and waiting jobs of all queues."""
     if page["next"] is None:
         return sum((counts[state] for _, counts in page["queues"] for state in _BACKLOG), Count(0))
-    if _counts.figures(request).is_large(None):
-        return _counts.figures(request).estimate(_BACKLOG)
-    return _counts.matching(request, "{}", EXACT, state=_BACKLOG)
+    known = _counts.figures(request)
+    if not known.is_large(None):
+        return _counts.matching(request, "{}", EXACT, state=_BACKLOG)
+    return known.estimate(_BACKLOG, sum(row.ready + row.waiting for row, _ in page["queues"]))
 
 
 def _schedule_error(request: Request, error: str) -> str:
