@@ -1,15 +1,18 @@
 """Commands that create queues, and list and change their settings."""
 
 import math
+from contextlib import suppress
 from datetime import timedelta
 from typing import Annotated, Any
 
+import psycopg
 import typer
 
 from ..._db._statements import LONGEST_MS
 from ..._text._durations import format_duration
 from ..._text._retry_window import describe_window, format_window
 from ...client._internal import database_of
+from ...errors import PgqError
 from ...models import RetryWindow
 from ...words import DeadGroup, GroupOrder, Policy
 from .._command import Invocation, Result, command
@@ -109,13 +112,14 @@ def alter(
     """
     names = names_to_reset(reset, SETTINGS, settings)
     changed = ctx.client.alter_queue(queue, reset=names, **_arguments(**settings))
-    # The search can read the whole queue, so a change of limits does without it.
-    if any(name.startswith(_COPIED_TO_JOBS) for name in (*settings, *names)):
-        for name in compatibility.queues_to_reconfigure(ctx.client, queue):
-            print_note(
-                f'Jobs in "{name}" have older settings. To give them the current ones, run:'
-                f" pgq reconfigure --queue {name}"
-            )
+    # The search reads the whole queue if no job has older settings.
+    if changed and any(name.startswith(_COPIED_TO_JOBS) for name in (*settings, *names)):
+        with suppress(PgqError, psycopg.Error):  # the change has succeeded, even if this times out
+            for name in compatibility.queues_to_reconfigure(ctx.client, queue):
+                print_note(
+                    f'Jobs in "{name}" have older settings. To give them the current ones, run:'
+                    f" pgq reconfigure --queue {name}"
+                )
     status = "altered" if changed else "already has these settings"
     return _with_retry_window(ctx, queue, {"queue": queue, "changed": changed}, status)
 
