@@ -6364,7 +6364,16 @@ begin
         offset 0
       ) h
       where l.job_id = job_id and l.child and l.outcome <> 'acked'
-        and h.holder is not null and _yields_external_ids(h.holder, null) is not true);
+        and h.holder is not null and _yields_external_ids(h.holder, null) is not true)
+    and not exists (
+      with recursive below (id, outcome) as (
+        select job_id, null::text
+        union all
+        select l.on_id, l.outcome
+        from below b, lateral (select * from link x where x.job_id = b.id and x.child offset 0) l
+        where l.on_id > 0
+      )
+      select from below b where b.outcome = 'acked');
 end
 $$;
 
@@ -9747,7 +9756,8 @@ begin
   select q.name::text, case when t.position <= _max_tasks() then nullif(t.task, '') end,
     sum(t.queued)::bigint, sum(t.running)::bigint, sum(t.retrying)::bigint, sum(t.dead)::bigint,
     bool_and(t.exact), sum(t.completed)::bigint, sum(t.failed)::bigint,
-    _seconds(sum(t.ran) / nullif(sum(t.runs), 0)), _seconds(max(t.max_run))
+    _seconds(sum(t.ran) / nullif(sum(t.runs), 0)),
+    case when sum(t.runs) > 0 then _seconds(max(t.max_run)) end
   from tasks t
   cross join lateral (select v.name from queue v where v.id = t.queue_id and v.current offset 0) q
   group by 1, 2
@@ -9767,8 +9777,8 @@ are not running, so it includes `retrying`. A dead letter is a live job of its d
 
 `completed`, `failed`, `avg_run` and `max_run` come from `report_worker`, and cover the period.
 `failed` counts the attempts that a worker retried or dead-lettered, and omits expired leases. The
-times are those of handler calls. A batch is one call for each task in it. `max_run` also includes
-the time for which the running jobs have run, for up to 1,000 jobs of each priority.
+times are those of handler calls. A batch is one call for each task in it. Both are null if no call
+was reported. Otherwise `max_run` includes the running jobs, up to 1,000 of each priority.
 
 Arguments:
   queue: The name of the queue. Null means all queues.

@@ -7,6 +7,7 @@
 --         restore_job, and must not make a producer drop new work.
 --         A producer that repeats its calls gets the failed job, or its dead letter, for that job's
 --         external id. The new job would lack that prerequisite, so the old one keeps its id.
+--         So does a job with an acked descendant, whose work a new tree would repeat.
 create or replace function _yields_external_ids(job_id bigint, depends_on bigint[])
 returns boolean
 language plpgsql
@@ -43,6 +44,15 @@ begin
         offset 0
       ) h
       where l.job_id = job_id and l.child and l.outcome <> 'acked'
-        and h.holder is not null and _yields_external_ids(h.holder, null) is not true);
+        and h.holder is not null and _yields_external_ids(h.holder, null) is not true)
+    and not exists (
+      with recursive below (id, outcome) as (
+        select job_id, null::text
+        union all
+        select l.on_id, l.outcome
+        from below b, lateral (select * from link x where x.job_id = b.id and x.child offset 0) l
+        where l.on_id > 0
+      )
+      select from below b where b.outcome = 'acked');
 end
 $$;
