@@ -1,13 +1,14 @@
--- _change_live_batch: promotes, suspends or resumes those of the given jobs that still match a
--- filter.
+-- _change_queued_batch: promotes, reschedules, suspends or resumes those of the given jobs that
+-- still match a filter. Only reschedule uses run_at.
 --
--- Locks:  as _lock_jobs, promote, suspend and resume; none in a dry run.
+-- Locks:  as _lock_jobs, promote, reschedule, suspend and resume; none in a dry run.
 -- Raises: nothing.
-create or replace function _change_live_batch(
+create or replace function _change_queued_batch(
   action text,
   filter jsonb,
   ids bigint[],
-  dry_run boolean
+  dry_run boolean,
+  run_at timestamptz
 )
 returns table (job_id bigint, outcome text)
 language plpgsql
@@ -22,12 +23,17 @@ begin
     selected := _still_matching(filter, selected);
   end if;
   foreach job_id in array selected loop
+    -- A job with an expired lease matches as ready, but counts as running.
     outcome := case action
       when 'promote' then case when dry_run then 'promoted' else promote(job_id) end
       when 'resume' then case when dry_run then 'resumed' else resume(job_id) end
+      when 'reschedule' then case
+        when not dry_run then reschedule(job_id, run_at)
+        when _job_state(job_id) = 'running' then 'running'
+        else 'rescheduled'
+      end
       when 'suspend' then case
         when not dry_run then suspend(job_id)
-        -- A job with an expired lease matches as ready.
         when _job_state(job_id) = 'running' then 'running'
         else 'suspended'
       end
