@@ -21,7 +21,8 @@ set search_path from current
 as $$
 begin
   return query
-  select * from _count_by_error(jsonb_strip_nulls(jsonb_build_object('queue', queue)), bound);
+  select * from count_matching_by_error(
+    jsonb_strip_nulls(jsonb_build_object('queue', queue)), bound);
 end
 $$;
 

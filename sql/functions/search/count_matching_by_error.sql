@@ -2,7 +2,7 @@
 -- their last error.
 --
 -- Locks:  none.
--- Raises: as _count_by_error.
+-- Raises: JQ001 no such queue; as _check_job_filter and _check_bound.
 create or replace function count_matching_by_error(filter jsonb, bound integer default 1000)
 returns table (
   origin text,
@@ -19,9 +19,52 @@ language plpgsql
 stable
 security definer
 set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
 as $$
+declare
+  target queue;
+  origin_ids bigint[];
+  letter_queue_ids bigint[];
 begin
-  return query select * from _count_by_error(filter, bound);
+  perform _check_job_filter(filter);
+  perform _check_bound(bound);
+  if not filter ? 'queue' then
+    select array_agg(distinct v.id),
+      array_agg(distinct v.dead_letter_queue_id) filter (where v.current)
+    into origin_ids, letter_queue_ids
+    from queue v;
+  else
+    target := _find_queue(filter ->> 'queue');
+    origin_ids := _queue_ids(target.name);
+    letter_queue_ids := array[target.dead_letter_queue_id, (
+      select target.id from queue o
+      where o.dead_letter_queue_id = target.id and o.current limit 1)];
+  end if;
+  return query
+  with dead as (
+    select q.name, null as letters_in, d.*, count(*) over (partition by q.id) < bound as exact
+    from (select distinct v.id, v.name from queue v where v.id = any (origin_ids)) q
+    cross join lateral (
+      select x.id, x.reason, x.error, x.dead_at
+      from dead_job x where x.queue_id = q.id order by x.dead_at desc limit bound
+    ) d
+    union all
+    select l.origin, q.name, l.id, l.reason, l.error, l.dead_at, l.exact
+    from (select v.id, v.name from queue v where v.id = any (letter_queue_ids) and v.current) q
+    cross join _scan_dead_letters(q.id, bound) l
+    where l.origin is not null and coalesce(target.name, q.name) in (l.origin, q.name)
+  )
+  select d.name, d.letters_in, d.reason, _error_group(d.error), count(*), min(d.dead_at),
+    max(d.dead_at), max(d.id), bool_and(d.exact)
+  from dead d
+  where filter - 'queue' = '{}' or d.id in (
+    select s.job_id from _scan_jobs(filter - 'queue', array(select x.id from dead x)) s
+    where s.matches)
+  group by 1, 2, 3, 4
+  order by 5 desc, 8 desc;
 end
 $$;
 
