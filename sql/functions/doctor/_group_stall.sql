@@ -25,10 +25,8 @@ as $$
       where i.id between _first_lane((target).id) and _last_lane((target).id)
     ) l
     cross join lateral (
-      (select j.id, j.turn, j.group_key, j.resume_at from job j
-      where j.lane_id = l.id and j.lane_id > 0 and j.run_at = 'infinity'
-      order by j.id
-      limit least(greatest(o.max_backlog, 1000), 100000))
+      select j.id, j.turn, j.group_key, j.resume_at
+      from _first_jobs(l.id, 'infinity', 'infinity', least(greatest(o.max_backlog, 1000), 100000)) j
       union
       (select j.id, j.turn, j.group_key, j.resume_at from job j
       where j.lane_id = l.id and j.lane_id > 0 and j.run_at = 'infinity'

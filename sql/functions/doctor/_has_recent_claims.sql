@@ -28,15 +28,6 @@ as $$
       and not exists (select from job j where j.id = m.head_id offset 0)
   ) or exists (
     select
-    from lane l
-    left join _watermark(l.id) m on m.tail <= clock
-    cross join lateral (
-      select r.lease_until from job r
-      where r.lane_id = l.id
-        and r.lane_id > 0
-        and r.run_at between coalesce(m.tail, '-infinity') and clock
-      order by r.run_at, r.id
-      limit 1000
-    ) j
-    where l.id between _first_lane(target.id) and _last_lane(target.id) and j.lease_until > clock)
+    from _queue_lanes(target.id, clock) l, _first_jobs(l.id, l.tail, clock, 1000) j
+    where j.lease_until > clock)
 $$;

@@ -58,36 +58,20 @@ begin
 
   return query
   with seen as materialized (
-    select l.id as lane_id, q.name, s.*
-    from (select distinct i.id from lane i) l
-    join queue q on q.id = _queue_of(l.id) and q.current
-    left join _watermark(l.id) m on m.tail <= clock
+    select j.lane_id, q.name, j.id, j.attempt, j.run_at, j.lease_until,
+      case when j.token > 0 and j.lease_until is null and j.headers ? 'task'
+        and (select * from _has_unknown_task(j.id, j.token, j.last_error, j.run_at, clock))
+        then left(j.headers ->> 'task', 200)
+      end as task,
+      -- enqueue_outbox sets this header and the largest max_attempts.
+      j.max_attempts = 2147483647 and j.attempt >= 3 and j.headers ? 'queue' as undelivered
+    from queue q
+    cross join _queue_lanes(q.id, clock) l
     cross join lateral (
-      select j.id, j.attempt, j.run_at, j.lease_until,
-        case when j.token > 0 and j.lease_until is null and j.headers ? 'task'
-          and (select * from _has_unknown_task(j.id, j.token, j.last_error, j.run_at, clock))
-          then left(j.headers ->> 'task', 200)
-        end as task,
-        -- enqueue_outbox sets this header and the largest max_attempts.
-        j.max_attempts = 2147483647 and j.attempt >= 3 and j.headers ? 'queue' as undelivered
-      from (
-        (select r.id, r.last_error, r.headers, r.max_attempts, r.attempt, r.lease_until, r.token,
-          r.run_at
-        from job r
-        where r.lane_id = l.id
-          and r.lane_id > 0
-          and r.run_at between coalesce(m.tail, '-infinity') and clock
-        order by r.run_at, r.id
-        limit 250)
-        union all
-        (select r.id, r.last_error, r.headers, r.max_attempts, r.attempt, r.lease_until, r.token,
-          r.run_at
-        from job r
-        where r.lane_id = l.id and r.lane_id > 0 and r.run_at > clock and r.run_at < 'infinity'
-        order by r.run_at, r.id
-        limit 250)
-      ) j
-    ) s
+      values (l.tail, clock), (clock + interval '1 microsecond', '294276-01-01Z')
+    ) r (earliest, latest)
+    cross join _first_jobs(l.id, r.earliest, r.latest, 250) j
+    where q.current
   ), attempted as (
     select s.lane_id, s.id, s.attempt, s.lease_until from seen s where s.attempt > 0
     union all

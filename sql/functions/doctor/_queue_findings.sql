@@ -51,21 +51,13 @@ begin
     cross join lateral (
       select min(x.lease_until) as lease_until, sum(x.ready)::bigint as ready,
         max(x.total) < most as exact, clock - min(x.since) as oldest_ready
-      from (
-        select distinct i.id from lane i where i.id between _first_lane(q.id) and _last_lane(q.id)
-      ) l
-      left join _watermark(l.id) m on m.tail <= clock
+      from _queue_lanes(q.id, clock) l
       cross join lateral (
         select count(*) as total, min(j.lease_until) as lease_until,
           count(*) filter (where j.since <= clock) as ready, min(j.since) as since
         from (
           select r.lease_until, coalesce(r.lease_until, r.run_at) as since
-          from job r
-          where r.lane_id = l.id
-            and r.lane_id > 0
-            and r.run_at between coalesce(m.tail, '-infinity') and clock
-          order by r.run_at, r.id
-          limit most
+          from _first_jobs(l.id, l.tail, clock, most) r
         ) j
       ) x
     ) due

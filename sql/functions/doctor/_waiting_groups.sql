@@ -33,19 +33,7 @@ begin
   select h.key from held h where h.idx > 0
   union
   select due.group_key
-  from (
-    select distinct i.id from lane i
-    where i.id between _first_lane(queue_id) and _last_lane(queue_id)
-  ) l
-  left join _watermark(l.id) m on m.tail <= clock
-  cross join lateral (
-    select j.group_key from job j
-    where j.lane_id = l.id
-      and j.lane_id > 0
-      and j.run_at between coalesce(m.tail, '-infinity') and clock
-    order by j.run_at, j.id
-    limit 1000
-  ) due
+  from _queue_lanes(queue_id, clock) l, _first_jobs(l.id, l.tail, clock, 1000) due
   where due.group_key is not null;
 end
 $$;

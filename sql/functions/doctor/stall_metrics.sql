@@ -33,19 +33,9 @@ begin
       ('schedule', s.duration),
       ('unknown_task', (
         select clock - min(j.enqueued_at)
-        from (
-          select distinct i.id from lane i where i.id between _first_lane(q.id) and _last_lane(q.id)
-        ) l
-        left join _watermark(l.id) m on m.tail <= clock
-        cross join lateral (
-          values (coalesce(m.tail, '-infinity'), clock), (clock, '294276-01-01Z')
-        ) r (earliest, latest)
-        cross join lateral (
-          select * from job x
-          where x.lane_id = l.id and x.lane_id > 0 and x.run_at between r.earliest and r.latest
-          order by x.run_at, x.id
-          limit 250
-        ) j
+        from _queue_lanes(q.id, clock) l
+        cross join lateral (values (l.tail, clock), (clock, '294276-01-01Z')) r (earliest, latest)
+        cross join _first_jobs(l.id, r.earliest, r.latest, 250) j
         where j.lease_until is null and j.headers ? 'task'
           and (select * from _has_unknown_task(j.id, j.token, j.last_error, j.run_at, clock))))
   ) k (kind, duration)

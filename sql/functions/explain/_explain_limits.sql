@@ -16,22 +16,12 @@ set jit = off
 as $$
 declare
   state throttle;
-  tail constant timestamptz := _queue_tail(target.id, clock);
 begin
   select * into state from throttle t where t.queue_id = target.id order by t.seq desc limit 1;
   if not found and target.max_running is not null then
     select array_agg(j.id), array_agg(j.token) into state.job_ids, state.tokens
-    from (
-      select distinct l.id
-      from lane l where l.id between _first_lane(target.id) and _last_lane(target.id)
-    ) lane
-    cross join lateral (
-      select r.id, r.token, r.lease_until
-      from job r
-      where r.lane_id = lane.id and r.lane_id > 0 and r.run_at between tail and clock
-      order by r.run_at, r.id
-      limit target.max_running::bigint + 1000
-    ) j
+    from _queue_lanes(target.id, clock) l
+    cross join _first_jobs(l.id, l.tail, clock, target.max_running::bigint + 1000) j
     where j.lease_until is not null;
   end if;
 

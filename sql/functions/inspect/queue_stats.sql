@@ -40,26 +40,14 @@ begin
   stats.suspended := 0;
   stats.running := 0;
   stats.exact := true;
-  for lane, tail in
-    select l.id, m.tail
-    from (
-      select distinct i.id from lane i
-      where i.id between _first_lane(target.id) and _last_lane(target.id)
-    ) l
-    left join _watermark(l.id) m on m.tail <= clock
-  loop
+  for lane, tail in select l.id, l.tail from _queue_lanes(target.id, clock) l loop
     select count(*) as total, count(x.since) filter (where x.free) as ready,
       min(x.since) filter (where x.free) as oldest
     into counts
     from (
       select coalesce(j.lease_until, j.run_at) as since,
         j.lease_until is null or j.lease_until <= clock as free
-      from job j
-      where j.lane_id = lane
-        and j.lane_id > 0
-        and j.run_at between coalesce(tail, '-infinity') and clock
-      order by j.run_at, j.id
-      limit bound
+      from _first_jobs(lane, tail, clock, bound) j
     ) x;
     stats.running := stats.running + counts.total - counts.ready;
     if limited then
@@ -81,12 +69,7 @@ begin
     ) x;
     if limited then
       select count(*) into postponed
-      from (
-        select j.id, j.group_key, j.run_at from job j
-        where j.lane_id = lane and j.lane_id > 0 and j.run_at > clock and j.run_at < 'infinity'
-        order by j.run_at, j.id
-        limit bound
-      ) x
+      from _first_jobs(lane, clock + interval '1 microsecond', '294276-01-01Z', bound) x
       where x.group_key is not null
         and (select * from _is_postponed(target.id, x.group_key, x.run_at, x.id));
     end if;
@@ -95,11 +78,7 @@ begin
     stats.exact := stats.exact and counts.total < bound;
 
     select count(*) as total, count(*) filter (where _is_parked(x.turn)) as waiting into counts
-    from (
-      select j.turn from job j
-      where j.lane_id = lane and j.lane_id > 0 and j.run_at = 'infinity'
-      limit bound
-    ) x;
+    from _first_jobs(lane, 'infinity', 'infinity', bound) x;
     stats.waiting := stats.waiting + counts.waiting;
     stats.suspended := stats.suspended + counts.total - counts.waiting;
     stats.exact := stats.exact and counts.total < bound;

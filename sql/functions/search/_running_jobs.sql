@@ -14,21 +14,9 @@ returns table (id bigint, token bigint, task text, duration interval)
 language sql
 stable
 as $$
-  select r.id, r.token, r.task, clock - r.started_at
-  from (
-    select distinct i.id from lane i
-    where i.id between _first_lane(queue_id) and _last_lane(queue_id)
-  ) l
-  left join _watermark(l.id) m on m.tail <= clock
-  cross join lateral (
-    select j.id, j.token, j.lease_until,
-      case when j.lease_until > clock then _tracked_task(j.headers -> 'task') end as task,
-      case when j.lease_until > clock then (select * from _attempt_start(j)) end as started_at
-    from job j
-    where j.lane_id = l.id and j.lane_id > 0
-      and j.run_at between coalesce(m.tail, '-infinity') and due_by
-    order by j.run_at, j.id
-    limit n
-  ) r
-  where r.lease_until > clock
+  select j.id, j.token, _tracked_task(j.headers -> 'task'),
+    clock - (select * from _attempt_start(j))
+  from _queue_lanes(queue_id, clock) l, _first_jobs(l.id, l.tail, due_by, n) j
+  where j.lease_until > clock
+  offset 0
 $$;

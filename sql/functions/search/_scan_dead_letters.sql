@@ -22,15 +22,11 @@ begin
     x.enqueued_at, count(*) over () < bound
   from (
     select j.*
-    from (
-      select distinct i.id from lane i
-      where i.id between _first_lane(queue_id) and _last_lane(queue_id)
-    ) l
-    left join _watermark(l.id) m on m.tail <= clock
+    from _queue_lanes(queue_id, clock) l
     cross join lateral (
       select r.id, r.enqueued_at, r.payload
       from job r
-      where r.lane_id = l.id and r.lane_id > 0 and r.run_at >= coalesce(m.tail, '-infinity')
+      where r.lane_id = l.id and r.lane_id > 0 and r.run_at >= l.tail
       order by r.run_at desc, r.id desc
       limit bound
     ) j

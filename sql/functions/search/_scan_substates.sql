@@ -26,30 +26,20 @@ begin
   with scanned as (
     select q.id as queue_id, x.total, x.ids || last.ids as ids
     from unnest(queue_ids) q (id)
+    cross join _queue_lanes(q.id, clock) l
     cross join lateral (
-      select distinct i.id from lane i where i.id between _first_lane(q.id) and _last_lane(q.id)
-    ) l
-    left join _watermark(l.id) m on m.tail <= clock
+      values (l.tail, clock), (clock + interval '1 microsecond', '294276-01-01Z')
+    ) r (earliest, latest)
     cross join lateral (
-      values (coalesce(m.tail, '-infinity'), clock + interval '1 microsecond'),
-        (clock + interval '1 microsecond', 'infinity')
-    ) r (earliest, before)
-    cross join lateral (
-      select count(*) as total, array_agg(s.id) filter (where s.candidate) as ids
-      from (
-        select j.id, _may_have_substate(j, clock) as candidate
-        from job j
-        where j.lane_id = l.id and j.lane_id > 0 and j.run_at >= r.earliest and j.run_at < r.before
-        order by j.run_at, j.id
-        limit bound
-      ) s
+      select count(*) as total, array_agg(j.id) filter (where _may_have_substate(j, clock)) as ids
+      from _first_jobs(l.id, r.earliest, r.latest, bound) j
     ) x
     cross join lateral (
       select array_agg(s.id) filter (where s.candidate) as ids
       from (
         select j.id, _may_have_substate(j, clock) as candidate
         from job j
-        where j.lane_id = l.id and j.lane_id > 0 and j.run_at >= r.earliest and j.run_at < r.before
+        where j.lane_id = l.id and j.lane_id > 0 and j.run_at between r.earliest and r.latest
           and x.total = bound and r.earliest <= clock
         order by j.run_at desc, j.id desc
         limit least(bound, 100)

@@ -26,24 +26,17 @@ begin
   return query
   select x.task, count(*) filter (where not x.running), count(*) filter (where x.running),
     0::bigint, 0::bigint, sum(count(*)) over (partition by l.id, r.n) < bound
-  from (
-    select distinct i.id from lane i
-    where i.id between _first_lane(queue_id) and _last_lane(queue_id)
-  ) l
-  left join _watermark(l.id) m on m.tail <= clock
+  from _queue_lanes(queue_id, clock) l
   cross join lateral (
     values
-      (1, coalesce(m.tail, '-infinity'), clock),
+      (1, l.tail, clock),
       (2, clock + interval '1 microsecond', '294276-01-01Z'),
       (3, 'infinity', 'infinity')
   ) r (n, earliest, latest)
   cross join lateral (
     select _tracked_task(_task_of(j, has_letters)) collate "C" as task,
       coalesce(j.lease_until > clock, false) as running
-    from job j
-    where j.lane_id = l.id and j.lane_id > 0 and j.run_at between r.earliest and r.latest
-    order by j.run_at, j.id
-    limit bound
+    from _first_jobs(l.id, r.earliest, r.latest, bound) j
   ) x
   group by l.id, r.n, x.task;
 

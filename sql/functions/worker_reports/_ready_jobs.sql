@@ -10,17 +10,13 @@ language sql
 stable
 as $$
   select ready.since
-  from (
-    select distinct i.id from lane i
-    where i.id between _first_lane(queue_id) and _last_lane(queue_id)
-  ) l
-  left join _watermark(l.id) m on m.tail <= clock
+  from _queue_lanes(queue_id, clock) l
   cross join lateral (
     select coalesce(j.lease_until, j.run_at) as since
     from job j
     where j.lane_id = l.id
       and j.lane_id > 0
-      and (j.run_at, j.id) >= (coalesce(m.tail, '-infinity'), coalesce(m.tail_id, 0))
+      and (j.run_at, j.id) >= (l.tail, l.tail_id)
       and j.run_at <= clock
       and (j.lease_until is null or j.lease_until <= clock)
     order by j.run_at, j.id

@@ -48,6 +48,8 @@ INLINED = [
     "_group_backlog",
     "_backlog_hint",
     "_has_recent_claims",
+    "_queue_lanes",
+    "_first_jobs",
     "_ready_jobs",
     "_running_jobs",
     "_long_running_jobs",
