@@ -35,27 +35,12 @@ begin
   union all
   select max(l.line), format('the record repeats line %s', min(l.line))
   from import_line l
-  where l.type in ('queue', 'link', 'error')
-  group by l.fields ->> 'version', l.fields ->> 'job_id', l.fields ->> 'on_id',
-    l.fields ->> 'number'
-  having count(*) > 1
-  union all
-  select max(l.line), format('the record repeats line %s', min(l.line))
-  from import_line l
-  where l.type = 'step_failure'
-  group by l.fields ->> 'job_id', l.fields ->> 'depth', l.fields ->> 'name'
-  having count(*) > 1
-  union all
-  select max(l.line), format('the record repeats line %s', min(l.line))
-  from import_line l
-  where l.type = 'external_id'
-  group by l.fields ->> 'queue', l.fields ->> 'external_id'
-  having count(*) > 1
-  union all
-  select max(l.line), format('the record repeats line %s', min(l.line))
-  from import_line l
-  where l.type in ('group_setting', 'group_starts')
-  group by l.type, l.fields ->> 'queue', l.fields ->> 'group_key'
+  join (
+    values ('queue', '{version}'::text[]), ('link', '{job_id,on_id}'), ('error', '{job_id,number}'),
+      ('step_failure', '{job_id,depth,name}'), ('external_id', '{queue,external_id}'),
+      ('group_setting', '{queue,group_key}'), ('group_starts', '{queue,group_key}')
+  ) k (type, key) on k.type = l.type
+  group by l.type, l.fields ->> k.key[1], l.fields ->> k.key[2], l.fields ->> k.key[3]
   having count(*) > 1
   union all
   select max(s.line), format('the record repeats line %s', min(s.line))
