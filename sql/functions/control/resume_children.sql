@@ -15,19 +15,16 @@ set enable_hashjoin = off
 set enable_mergejoin = off
 set jit = off
 as $$
-#variable_conflict use_column
 declare
   children bigint[];
 begin
   perform _check_caller('resume_children');
-  if resume_children.job_id is null then
+  if job_id is null then
     raise exception 'job_id must not be null' using errcode = '22023';
   end if;
   select array_agg(j.id order by j.id) into children
-  from link l
-  cross join lateral (select * from job x where x.id = l.on_id offset 0) j
-  where l.job_id = resume_children.job_id
-    and l.child
+  from job j
+  where j.id = any (_linked_children(job_id, 0, null))
     and j.run_at = 'infinity' and _is_parked(j.turn) is not true;
   return (select count(*) from unnest(children) c (id) where resume(c.id) = 'resumed');
 end

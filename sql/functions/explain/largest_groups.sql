@@ -44,10 +44,8 @@ begin
   if (n between 1 and 100) is not true then
     raise exception 'n must be between 1 and 100'
       using errcode = '22023', detail = format('n = %s', n);
-  elsif (bound >= 1) is not true then
-    raise exception 'bound must be at least 1'
-      using errcode = '22023', detail = format('bound = %s', bound);
   end if;
+  perform _check_bound(bound);
   select * into keys, complete from _candidate_groups(target.id, tail);
   large := cardinality(keys);
   sizes := array_fill(1, array[large]);
