@@ -15,9 +15,7 @@ declare
   cancelled bigint;
 begin
   perform _check_caller('cancel');
-  if cascade is null then
-    raise exception 'cascade must not be null' using errcode = '22023';
-  end if;
+  perform _check_not_null('cascade', cascade);
   loop
     cancelled := _cancel_subtree(job_id, cascade);
     if cancelled is null then

@@ -18,9 +18,7 @@ declare
   root bigint;
 begin
   perform _check_caller('cancel_tree');
-  if job_id is null then
-    raise exception 'job_id must not be null' using errcode = '22023';
-  end if;
+  perform _check_not_null('job_id', job_id);
   select (select r.id from job r where r.id = j.tree_id) into root
   from job j
   where j.id = cancel_tree.job_id;

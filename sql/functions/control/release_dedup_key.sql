@@ -21,9 +21,7 @@ declare
 begin
   perform _check_caller('release_dedup_key');
   target_id := (_find_queue(queue)).id;
-  if dedup_key is null then
-    raise exception 'dedup_key must not be null' using errcode = '22023';
-  end if;
+  perform _check_not_null('dedup_key', dedup_key);
   -- This transaction's earlier replacements apply to the old holder, and its later ones do not.
   perform _apply_replacement(target_id, dedup_key);
   update replacement r

@@ -19,9 +19,7 @@ declare
   children bigint[];
 begin
   perform _check_caller('resume_children');
-  if job_id is null then
-    raise exception 'job_id must not be null' using errcode = '22023';
-  end if;
+  perform _check_not_null('job_id', job_id);
   select array_agg(j.id order by j.id) into children
   from job j
   where j.id = any (_linked_children(job_id, 0, null))

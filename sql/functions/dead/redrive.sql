@@ -27,9 +27,7 @@ declare
 begin
   perform _check_caller('redrive');
   perform _check_bulk_caller() where dead_ids is null;
-  if dry_run is null then
-    raise exception 'dry_run must not be null' using errcode = '22023';
-  end if;
+  perform _check_not_null('dry_run', dry_run);
   members := _lock_dead_members(_dead_tree_ids(orphans => true,
     ids => array(select d.id from dead_job d where d.id = any (dead_ids))));
   ids := _lock_dead_jobs(dead_ids, queue, n);

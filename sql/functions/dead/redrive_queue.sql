@@ -26,9 +26,7 @@ declare
   members bigint[];
 begin
   perform _check_caller('redrive_queue');
-  if dry_run is null then
-    raise exception 'dry_run must not be null' using errcode = '22023';
-  end if;
+  perform _check_not_null('dry_run', dry_run);
   if n < 0 then
     raise exception 'n must not be negative'
       using errcode = '22023', detail = format('n = %s', n);

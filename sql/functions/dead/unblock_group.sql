@@ -20,9 +20,7 @@ declare
   ids bigint[];
 begin
   perform _check_caller('unblock_group');
-  if group_key is null then
-    raise exception 'group_key must not be null' using errcode = '22023';
-  end if;
+  perform _check_not_null('group_key', group_key);
   with unblocked as (
     update dead_job d
     set blocks = false

@@ -24,9 +24,7 @@ declare
   suspected boolean;
   blocked boolean;
 begin
-  if job_id is null then
-    raise exception 'job_id must not be null' using errcode = '22023';
-  end if;
+  perform _check_not_null('job_id', job_id);
   select * into subject from job j where j.id = explain_job.job_id;
   if not found then
     return query

@@ -19,9 +19,8 @@ declare
   edges job_link[] := '{}'::job_link[];
   edge job_link;
 begin
-  if job_id is null then
-    raise exception 'job_id must not be null' using errcode = '22023';
-  elsif (n between 1 and 1000) is not true then
+  perform _check_not_null('job_id', job_id);
+  if (n between 1 and 1000) is not true then
     raise exception 'n must be between 1 and 1000'
       using errcode = '22023', detail = format('n = %s', n);
   end if;

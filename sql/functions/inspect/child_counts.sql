@@ -17,9 +17,7 @@ set jit = off
 as $$
 #variable_conflict use_column
 begin
-  if job_ids is null then
-    raise exception 'job_ids must not be null' using errcode = '22023';
-  end if;
+  perform _check_not_null('job_ids', job_ids);
   return query
   select l.job_id, count(*), count(*) filter (where l.outcome is null),
     count(*) filter (where j.run_at = 'infinity' and _is_parked(j.turn) is not true),

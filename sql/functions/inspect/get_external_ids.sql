@@ -15,9 +15,7 @@ set jit = off
 as $$
 #variable_conflict use_variable
 begin
-  if job_id is null then
-    raise exception 'job_id must not be null' using errcode = '22023';
-  end if;
+  perform _check_not_null('job_id', job_id);
   return array(
     select e.external_id
     from (

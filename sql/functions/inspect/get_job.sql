@@ -17,9 +17,7 @@ set enable_mergejoin = off
 set jit = off
 as $$
 begin
-  if job_id is null then
-    raise exception 'job_id must not be null' using errcode = '22023';
-  end if;
+  perform _check_not_null('job_id', job_id);
   return query select a.* from all_jobs a where a.job_id = get_job.job_id;
 end
 $$;

@@ -12,9 +12,8 @@ as $$
 declare
   holder constant bigint := _external_id_holder((_find_queue(queue)).id, external_id);
 begin
-  if external_id is null then
-    raise exception 'external_id must not be null' using errcode = '22023';
-  elsif holder is not null then
+  perform _check_not_null('external_id', external_id);
+  if holder is not null then
     return query select * from get_job(holder);
   end if;
 end

@@ -19,9 +19,7 @@ as $$
 declare
   holder bigint;
 begin
-  if job_id is null then
-    raise exception 'job_id must not be null' using errcode = '22023';
-  end if;
+  perform _check_not_null('job_id', job_id);
   select coalesce(max(x.job_id), get_job_errors.job_id) into holder
   from (
     select e.job_id from job_error e

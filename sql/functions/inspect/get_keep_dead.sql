@@ -17,9 +17,7 @@ as $$
 declare
   clock constant timestamptz := _now();
 begin
-  if job_id is null then
-    raise exception 'job_id must not be null' using errcode = '22023';
-  end if;
+  perform _check_not_null('job_id', job_id);
   return _own_keep_dead(job_id, coalesce(
     (select j.redrives from job j where j.id = get_keep_dead.job_id),
     (select d.redrives from dead_job d where d.id = get_keep_dead.job_id),

@@ -17,9 +17,7 @@ as $$
 declare
   clock constant timestamptz := _now();
 begin
-  if job_id is null then
-    raise exception 'job_id must not be null' using errcode = '22023';
-  end if;
+  perform _check_not_null('job_id', job_id);
   return coalesce(
     (select s.started_at from job j, _attempt_start(j) s where j.id = get_started_at.job_id),
     (select (

@@ -24,9 +24,7 @@ declare
   dropped bigint := 0::bigint;
 begin
   perform _check_caller('drop_queue');
-  if force is null then
-    raise exception 'force must not be null' using errcode = '22023';
-  end if;
+  perform _check_not_null('force', force);
   perform _lock_queue_table(linking => true);
   target := _find_queue(queue);
   select q.name into other from queue q where q.dead_letter_queue_id = target.id and q.current;

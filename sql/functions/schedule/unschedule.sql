@@ -13,9 +13,7 @@ declare
   existed boolean;
 begin
   perform _check_caller('unschedule');
-  if name is null then
-    raise exception 'name must not be null' using errcode = '22023';
-  end if;
+  perform _check_not_null('name', name);
   delete from schedule s where s.name = unschedule.name collate "C";
   existed := found;
   delete from pruned_pause p where p.schedule = unschedule.name collate "C";

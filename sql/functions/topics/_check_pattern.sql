@@ -9,9 +9,7 @@ immutable
 set search_path from current
 as $$
 begin
-  if pattern is null then
-    raise exception 'pattern must not be null' using errcode = '22023';
-  end if;
+  perform _check_not_null('pattern', pattern);
   if octet_length(pattern) > 255
     or pattern collate "C" !~ '^([A-Za-z0-9_:/-]+|[*#])([.]([A-Za-z0-9_:/-]+|[*#]))*$'
   then

@@ -29,9 +29,7 @@ begin
   perform _check_caller('import_jobs');
   perform _check_options(options);
   perform _require_read_committed('import_jobs');
-  if lines is null then
-    raise exception 'lines must not be null' using errcode = '22023';
-  end if;
+  perform _check_not_null('lines', lines);
   begin
     foreach line in array lines loop
       number := number + 1;
