@@ -5850,6 +5850,25 @@ $$;
 
 comment on function _check_node is 'Private: validates the structure of one node of a job tree.';
 
+-- _check_not_null: rejects a null argument.
+--
+-- Locks:  none.
+-- Raises: 22023.
+create or replace function _check_not_null(name text, value anyelement)
+returns void
+language plpgsql
+immutable
+set search_path from current
+as $$
+begin
+  if value is null then
+    raise exception '% must not be null', name using errcode = '22023';
+  end if;
+end
+$$;
+
+comment on function _check_not_null is 'Private: rejects a null argument.';
+
 -- _check_options: rejects unknown keys in an options object.
 --
 -- Locks:  none.
@@ -6677,6 +6696,29 @@ return date_bin('100 ms', instant, timestamptz '2000-01-01 00:00:00+00');
 
 comment on function _time_bucket is 'Private: returns the start of the 100 ms bucket that contains an instant.';
 
+-- _first_jobs: returns the first n jobs of a lane in a range of run_at, in claim order.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  The planner inlines this function, so the caller's settings apply.
+create or replace function _first_jobs(
+  lane bigint,
+  earliest timestamptz,
+  latest timestamptz,
+  n bigint
+)
+returns setof job
+language sql
+stable
+as $$
+  select * from job j
+  where j.lane_id = lane and j.lane_id > 0 and j.run_at between earliest and latest
+  order by j.run_at, j.id
+  limit n
+$$;
+
+comment on function _first_jobs is 'Private: returns the first n jobs of a lane in a range of run_at, in claim order.';
+
 -- _flag_queue_side_rows: makes the claims of a queue read its options; see _lane_has_side_rows.
 --
 -- Locks:  as _add_lane.
@@ -6868,6 +6910,29 @@ $$;
 
 comment on function _producer_horizon is 'Private: returns the time before which no producer of a lane can still commit a job. Time buckets before `since` are ignored.';
 
+-- _watermark: returns the current watermark of a lane, or no row if it has none.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  Call it in FROM, where the planner inlines it. A SET clause would prevent that, so it
+--         relies on the pinned search_path of the calling function.
+--         After the clock is set back, new jobs can lie below the watermark. Callers guard against
+--         that in their join condition:
+--         * Readers of ready jobs require `head <= clock`. Ignoring a valid watermark costs them
+--           only one longer scan.
+--         * Writers of watermarks and _queue_tail allow one more second, because a concurrent
+--           session may have read the clock later, and starting over is expensive.
+--         * Callers that only schedule maintenance or report on it need no guard.
+create or replace function _watermark(lane_id bigint)
+returns setof mark
+language sql
+stable
+as $$
+  select * from mark k where k.lane_id = _watermark.lane_id order by k.seq desc limit 1
+$$;
+
+comment on function _watermark is 'Private: returns the current watermark of a lane, or no row if it has none.';
+
 -- _queue_tail: returns a lower bound on run_at for all committed and uncommitted jobs of a queue.
 --
 -- Locks:  none.
@@ -7034,29 +7099,6 @@ $$;
 
 comment on function _restore_queue_lanes is 'Private: adds each missing lane of a queue that has jobs.';
 
--- _watermark: returns the current watermark of a lane, or no row if it has none.
---
--- Locks:  none.
--- Raises: nothing.
--- Notes:  Call it in FROM, where the planner inlines it. A SET clause would prevent that, so it
---         relies on the pinned search_path of the calling function.
---         After the clock is set back, new jobs can lie below the watermark. Callers guard against
---         that in their join condition:
---         * Readers of ready jobs require `head <= clock`. Ignoring a valid watermark costs them
---           only one longer scan.
---         * Writers of watermarks and _queue_tail allow one more second, because a concurrent
---           session may have read the clock later, and starting over is expensive.
---         * Callers that only schedule maintenance or report on it need no guard.
-create or replace function _watermark(lane_id bigint)
-returns setof mark
-language sql
-stable
-as $$
-  select * from mark k where k.lane_id = _watermark.lane_id order by k.seq desc limit 1
-$$;
-
-comment on function _watermark is 'Private: returns the current watermark of a lane, or no row if it has none.';
-
 -- _import_lock_key: returns the advisory lock key with which an import stops a queue's heads.
 --
 -- Locks:  none.
@@ -7094,6 +7136,27 @@ volatile
 return _lock_is_free(_lane_lock_key(lane_id)) and _lock_is_free(_lane_lock_key(0));
 
 comment on function _no_open_producer is 'Private: returns true only if no other transaction is a producer of a lane.';
+
+-- _queue_lanes: returns the lanes of a queue, each with the position from which to read its jobs.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  The position is the lane's tail watermark, unless the clock was set back before it.
+--         The planner inlines this function, so the caller's settings apply.
+create or replace function _queue_lanes(queue_id bigint, clock timestamptz)
+returns table (id bigint, tail timestamptz, tail_id bigint)
+language sql
+stable
+as $$
+  select l.id, coalesce(m.tail, '-infinity'), coalesce(m.tail_id, 0)
+  from (
+    select distinct i.id from lane i
+    where i.id between _first_lane(queue_id) and _last_lane(queue_id)
+  ) l
+  left join _watermark(l.id) m on m.tail <= clock
+$$;
+
+comment on function _queue_lanes is 'Private: returns the lanes of a queue, each with the position from which to read its jobs.';
 
 -- _producer_clock: does the same as _register_producer, in a form that the planner inlines.
 --
@@ -18774,9 +18837,7 @@ declare
   existed boolean;
 begin
   perform _check_caller('unschedule');
-  if name is null then
-    raise exception 'name must not be null' using errcode = '22023';
-  end if;
+  perform _check_not_null('name', name);
   delete from schedule s where s.name = unschedule.name collate "C";
   existed := found;
   delete from pruned_pause p where p.schedule = unschedule.name collate "C";
@@ -18817,9 +18878,7 @@ immutable
 set search_path from current
 as $$
 begin
-  if pattern is null then
-    raise exception 'pattern must not be null' using errcode = '22023';
-  end if;
+  perform _check_not_null('pattern', pattern);
   if octet_length(pattern) > 255
     or pattern collate "C" !~ '^([A-Za-z0-9_:/-]+|[*#])([.]([A-Za-z0-9_:/-]+|[*#]))*$'
   then
@@ -22014,9 +22073,7 @@ declare
 begin
   perform _check_caller('redrive');
   perform _check_bulk_caller() where dead_ids is null;
-  if dry_run is null then
-    raise exception 'dry_run must not be null' using errcode = '22023';
-  end if;
+  perform _check_not_null('dry_run', dry_run);
   members := _lock_dead_members(_dead_tree_ids(orphans => true,
     ids => array(select d.id from dead_job d where d.id = any (dead_ids))));
   ids := _lock_dead_jobs(dead_ids, queue, n);
@@ -22089,9 +22146,7 @@ declare
   members bigint[];
 begin
   perform _check_caller('redrive_queue');
-  if dry_run is null then
-    raise exception 'dry_run must not be null' using errcode = '22023';
-  end if;
+  perform _check_not_null('dry_run', dry_run);
   if n < 0 then
     raise exception 'n must not be negative'
       using errcode = '22023', detail = format('n = %s', n);
@@ -22184,9 +22239,7 @@ declare
   ids bigint[];
 begin
   perform _check_caller('unblock_group');
-  if group_key is null then
-    raise exception 'group_key must not be null' using errcode = '22023';
-  end if;
+  perform _check_not_null('group_key', group_key);
   with unblocked as (
     update dead_job d
     set blocks = false
@@ -22881,9 +22934,7 @@ declare
   dropped bigint := 0::bigint;
 begin
   perform _check_caller('drop_queue');
-  if force is null then
-    raise exception 'force must not be null' using errcode = '22023';
-  end if;
+  perform _check_not_null('force', force);
   perform _lock_queue_table(linking => true);
   target := _find_queue(queue);
   select q.name into other from queue q where q.dead_letter_queue_id = target.id and q.current;
@@ -23130,9 +23181,7 @@ set jit = off
 as $$
 #variable_conflict use_column
 begin
-  if job_ids is null then
-    raise exception 'job_ids must not be null' using errcode = '22023';
-  end if;
+  perform _check_not_null('job_ids', job_ids);
   return query
   select l.job_id, count(*), count(*) filter (where l.outcome is null),
     count(*) filter (where j.run_at = 'infinity' and _is_parked(j.turn) is not true),
@@ -23180,9 +23229,7 @@ set jit = off
 as $$
 #variable_conflict use_variable
 begin
-  if job_id is null then
-    raise exception 'job_id must not be null' using errcode = '22023';
-  end if;
+  perform _check_not_null('job_id', job_id);
   return array(
     select e.external_id
     from (
@@ -23234,9 +23281,7 @@ set enable_mergejoin = off
 set jit = off
 as $$
 begin
-  if job_id is null then
-    raise exception 'job_id must not be null' using errcode = '22023';
-  end if;
+  perform _check_not_null('job_id', job_id);
   return query select a.* from all_jobs a where a.job_id = get_job.job_id;
 end
 $$;
@@ -23271,9 +23316,8 @@ as $$
 declare
   holder constant bigint := _external_id_holder((_find_queue(queue)).id, external_id);
 begin
-  if external_id is null then
-    raise exception 'external_id must not be null' using errcode = '22023';
-  elsif holder is not null then
+  perform _check_not_null('external_id', external_id);
+  if holder is not null then
     return query select * from get_job(holder);
   end if;
 end
@@ -23318,9 +23362,7 @@ as $$
 declare
   holder bigint;
 begin
-  if job_id is null then
-    raise exception 'job_id must not be null' using errcode = '22023';
-  end if;
+  perform _check_not_null('job_id', job_id);
   select coalesce(max(x.job_id), get_job_errors.job_id) into holder
   from (
     select e.job_id from job_error e
@@ -23367,9 +23409,7 @@ as $$
 declare
   clock constant timestamptz := _now();
 begin
-  if job_id is null then
-    raise exception 'job_id must not be null' using errcode = '22023';
-  end if;
+  perform _check_not_null('job_id', job_id);
   return _own_keep_dead(job_id, coalesce(
     (select j.redrives from job j where j.id = get_keep_dead.job_id),
     (select d.redrives from dead_job d where d.id = get_keep_dead.job_id),
@@ -23522,9 +23562,7 @@ as $$
 declare
   clock constant timestamptz := _now();
 begin
-  if job_id is null then
-    raise exception 'job_id must not be null' using errcode = '22023';
-  end if;
+  perform _check_not_null('job_id', job_id);
   return coalesce(
     (select s.started_at from job j, _attempt_start(j) s where j.id = get_started_at.job_id),
     (select (
@@ -23597,26 +23635,14 @@ begin
   stats.suspended := 0;
   stats.running := 0;
   stats.exact := true;
-  for lane, tail in
-    select l.id, m.tail
-    from (
-      select distinct i.id from lane i
-      where i.id between _first_lane(target.id) and _last_lane(target.id)
-    ) l
-    left join _watermark(l.id) m on m.tail <= clock
-  loop
+  for lane, tail in select l.id, l.tail from _queue_lanes(target.id, clock) l loop
     select count(*) as total, count(x.since) filter (where x.free) as ready,
       min(x.since) filter (where x.free) as oldest
     into counts
     from (
       select coalesce(j.lease_until, j.run_at) as since,
         j.lease_until is null or j.lease_until <= clock as free
-      from job j
-      where j.lane_id = lane
-        and j.lane_id > 0
-        and j.run_at between coalesce(tail, '-infinity') and clock
-      order by j.run_at, j.id
-      limit bound
+      from _first_jobs(lane, tail, clock, bound) j
     ) x;
     stats.running := stats.running + counts.total - counts.ready;
     if limited then
@@ -23638,12 +23664,7 @@ begin
     ) x;
     if limited then
       select count(*) into postponed
-      from (
-        select j.id, j.group_key, j.run_at from job j
-        where j.lane_id = lane and j.lane_id > 0 and j.run_at > clock and j.run_at < 'infinity'
-        order by j.run_at, j.id
-        limit bound
-      ) x
+      from _first_jobs(lane, clock + interval '1 microsecond', '294276-01-01Z', bound) x
       where x.group_key is not null
         and (select * from _is_postponed(target.id, x.group_key, x.run_at, x.id));
     end if;
@@ -23652,11 +23673,7 @@ begin
     stats.exact := stats.exact and counts.total < bound;
 
     select count(*) as total, count(*) filter (where _is_parked(x.turn)) as waiting into counts
-    from (
-      select j.turn from job j
-      where j.lane_id = lane and j.lane_id > 0 and j.run_at = 'infinity'
-      limit bound
-    ) x;
+    from _first_jobs(lane, 'infinity', 'infinity', bound) x;
     stats.waiting := stats.waiting + counts.waiting;
     stats.suspended := stats.suspended + counts.total - counts.waiting;
     stats.exact := stats.exact and counts.total < bound;
@@ -23802,77 +23819,6 @@ Example:
   select pgq_sql.shard_number();
   -- 0
 $comment$;
-
--- _count_by_error: counts the latest dead jobs and dead letters that match a filter, by
--- their last error.
---
--- Locks:  none.
--- Raises: JQ001 no such queue; as _check_job_filter and _check_bound.
-create or replace function _count_by_error(filter jsonb, bound integer)
-returns table (
-  origin text,
-  dead_letter_queue text,
-  reason text,
-  pattern text,
-  count bigint,
-  first_dead_at timestamptz,
-  last_dead_at timestamptz,
-  job_id bigint,
-  exact boolean
-)
-language plpgsql
-stable
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-declare
-  target queue;
-  origin_ids bigint[];
-  letter_queue_ids bigint[];
-begin
-  perform _check_job_filter(filter);
-  perform _check_bound(bound);
-  if not filter ? 'queue' then
-    select array_agg(distinct v.id),
-      array_agg(distinct v.dead_letter_queue_id) filter (where v.current)
-    into origin_ids, letter_queue_ids
-    from queue v;
-  else
-    target := _find_queue(filter ->> 'queue');
-    origin_ids := _queue_ids(target.name);
-    letter_queue_ids := array[target.dead_letter_queue_id, (
-      select target.id from queue o
-      where o.dead_letter_queue_id = target.id and o.current limit 1)];
-  end if;
-  return query
-  with dead as (
-    select q.name, null as letters_in, d.*, count(*) over (partition by q.id) < bound as exact
-    from (select distinct v.id, v.name from queue v where v.id = any (origin_ids)) q
-    cross join lateral (
-      select x.id, x.reason, x.error, x.dead_at
-      from dead_job x where x.queue_id = q.id order by x.dead_at desc limit bound
-    ) d
-    union all
-    select l.origin, q.name, l.id, l.reason, l.error, l.dead_at, l.exact
-    from (select v.id, v.name from queue v where v.id = any (letter_queue_ids) and v.current) q
-    cross join _scan_dead_letters(q.id, bound) l
-    where l.origin is not null and coalesce(target.name, q.name) in (l.origin, q.name)
-  )
-  select d.name, d.letters_in, d.reason, _error_group(d.error), count(*), min(d.dead_at),
-    max(d.dead_at), max(d.id), bool_and(d.exact)
-  from dead d
-  where filter - 'queue' = '{}' or d.id in (
-    select s.job_id from _scan_jobs(filter - 'queue', array(select x.id from dead x)) s
-    where s.matches)
-  group by 1, 2, 3, 4
-  order by 5 desc, 8 desc;
-end
-$$;
-
-comment on function _count_by_error is 'Private: counts the latest dead jobs and dead letters that match a filter, by their last error.';
 
 -- _error_message: returns the message of an error, or null if it has none.
 --
@@ -24166,23 +24112,11 @@ returns table (id bigint, token bigint, task text, duration interval)
 language sql
 stable
 as $$
-  select r.id, r.token, r.task, clock - r.started_at
-  from (
-    select distinct i.id from lane i
-    where i.id between _first_lane(queue_id) and _last_lane(queue_id)
-  ) l
-  left join _watermark(l.id) m on m.tail <= clock
-  cross join lateral (
-    select j.id, j.token, j.lease_until,
-      case when j.lease_until > clock then _tracked_task(j.headers -> 'task') end as task,
-      case when j.lease_until > clock then (select * from _attempt_start(j)) end as started_at
-    from job j
-    where j.lane_id = l.id and j.lane_id > 0
-      and j.run_at between coalesce(m.tail, '-infinity') and due_by
-    order by j.run_at, j.id
-    limit n
-  ) r
-  where r.lease_until > clock
+  select j.id, j.token, _tracked_task(j.headers -> 'task'),
+    clock - (select * from _attempt_start(j))
+  from _queue_lanes(queue_id, clock) l, _first_jobs(l.id, l.tail, due_by, n) j
+  where j.lease_until > clock
+  offset 0
 $$;
 
 comment on function _running_jobs is 'Private: returns the running jobs among the first n jobs of each lane of a queue that were due at due_by, and for how long they have run. That time is null if their start is unknown.';
@@ -24211,15 +24145,11 @@ begin
     x.enqueued_at, count(*) over () < bound
   from (
     select j.*
-    from (
-      select distinct i.id from lane i
-      where i.id between _first_lane(queue_id) and _last_lane(queue_id)
-    ) l
-    left join _watermark(l.id) m on m.tail <= clock
+    from _queue_lanes(queue_id, clock) l
     cross join lateral (
       select r.id, r.enqueued_at, r.payload
       from job r
-      where r.lane_id = l.id and r.lane_id > 0 and r.run_at >= coalesce(m.tail, '-infinity')
+      where r.lane_id = l.id and r.lane_id > 0 and r.run_at >= l.tail
       order by r.run_at desc, r.id desc
       limit bound
     ) j
@@ -24428,30 +24358,20 @@ begin
   with scanned as (
     select q.id as queue_id, x.total, x.ids || last.ids as ids
     from unnest(queue_ids) q (id)
+    cross join _queue_lanes(q.id, clock) l
     cross join lateral (
-      select distinct i.id from lane i where i.id between _first_lane(q.id) and _last_lane(q.id)
-    ) l
-    left join _watermark(l.id) m on m.tail <= clock
+      values (l.tail, clock), (clock + interval '1 microsecond', '294276-01-01Z')
+    ) r (earliest, latest)
     cross join lateral (
-      values (coalesce(m.tail, '-infinity'), clock + interval '1 microsecond'),
-        (clock + interval '1 microsecond', 'infinity')
-    ) r (earliest, before)
-    cross join lateral (
-      select count(*) as total, array_agg(s.id) filter (where s.candidate) as ids
-      from (
-        select j.id, _may_have_substate(j, clock) as candidate
-        from job j
-        where j.lane_id = l.id and j.lane_id > 0 and j.run_at >= r.earliest and j.run_at < r.before
-        order by j.run_at, j.id
-        limit bound
-      ) s
+      select count(*) as total, array_agg(j.id) filter (where _may_have_substate(j, clock)) as ids
+      from _first_jobs(l.id, r.earliest, r.latest, bound) j
     ) x
     cross join lateral (
       select array_agg(s.id) filter (where s.candidate) as ids
       from (
         select j.id, _may_have_substate(j, clock) as candidate
         from job j
-        where j.lane_id = l.id and j.lane_id > 0 and j.run_at >= r.earliest and j.run_at < r.before
+        where j.lane_id = l.id and j.lane_id > 0 and j.run_at between r.earliest and r.latest
           and x.total = bound and r.earliest <= clock
         order by j.run_at desc, j.id desc
         limit least(bound, 100)
@@ -24625,24 +24545,17 @@ begin
   return query
   select x.task, count(*) filter (where not x.running), count(*) filter (where x.running),
     0::bigint, 0::bigint, sum(count(*)) over (partition by l.id, r.n) < bound
-  from (
-    select distinct i.id from lane i
-    where i.id between _first_lane(queue_id) and _last_lane(queue_id)
-  ) l
-  left join _watermark(l.id) m on m.tail <= clock
+  from _queue_lanes(queue_id, clock) l
   cross join lateral (
     values
-      (1, coalesce(m.tail, '-infinity'), clock),
+      (1, l.tail, clock),
       (2, clock + interval '1 microsecond', '294276-01-01Z'),
       (3, 'infinity', 'infinity')
   ) r (n, earliest, latest)
   cross join lateral (
     select _tracked_task(_task_of(j, has_letters)) collate "C" as task,
       coalesce(j.lease_until > clock, false) as running
-    from job j
-    where j.lane_id = l.id and j.lane_id > 0 and j.run_at between r.earliest and r.latest
-    order by j.run_at, j.id
-    limit bound
+    from _first_jobs(l.id, r.earliest, r.latest, bound) j
   ) x
   group by l.id, r.n, x.task;
 
@@ -24767,7 +24680,8 @@ set search_path from current
 as $$
 begin
   return query
-  select * from _count_by_error(jsonb_strip_nulls(jsonb_build_object('queue', queue)), bound);
+  select * from count_matching_by_error(
+    jsonb_strip_nulls(jsonb_build_object('queue', queue)), bound);
 end
 $$;
 
@@ -24943,7 +24857,7 @@ $comment$;
 -- their last error.
 --
 -- Locks:  none.
--- Raises: as _count_by_error.
+-- Raises: JQ001 no such queue; as _check_job_filter and _check_bound.
 create or replace function count_matching_by_error(filter jsonb, bound integer default 1000)
 returns table (
   origin text,
@@ -24960,9 +24874,52 @@ language plpgsql
 stable
 security definer
 set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
 as $$
+declare
+  target queue;
+  origin_ids bigint[];
+  letter_queue_ids bigint[];
 begin
-  return query select * from _count_by_error(filter, bound);
+  perform _check_job_filter(filter);
+  perform _check_bound(bound);
+  if not filter ? 'queue' then
+    select array_agg(distinct v.id),
+      array_agg(distinct v.dead_letter_queue_id) filter (where v.current)
+    into origin_ids, letter_queue_ids
+    from queue v;
+  else
+    target := _find_queue(filter ->> 'queue');
+    origin_ids := _queue_ids(target.name);
+    letter_queue_ids := array[target.dead_letter_queue_id, (
+      select target.id from queue o
+      where o.dead_letter_queue_id = target.id and o.current limit 1)];
+  end if;
+  return query
+  with dead as (
+    select q.name, null as letters_in, d.*, count(*) over (partition by q.id) < bound as exact
+    from (select distinct v.id, v.name from queue v where v.id = any (origin_ids)) q
+    cross join lateral (
+      select x.id, x.reason, x.error, x.dead_at
+      from dead_job x where x.queue_id = q.id order by x.dead_at desc limit bound
+    ) d
+    union all
+    select l.origin, q.name, l.id, l.reason, l.error, l.dead_at, l.exact
+    from (select v.id, v.name from queue v where v.id = any (letter_queue_ids) and v.current) q
+    cross join _scan_dead_letters(q.id, bound) l
+    where l.origin is not null and coalesce(target.name, q.name) in (l.origin, q.name)
+  )
+  select d.name, d.letters_in, d.reason, _error_group(d.error), count(*), min(d.dead_at),
+    max(d.dead_at), max(d.id), bool_and(d.exact)
+  from dead d
+  where filter - 'queue' = '{}' or d.id in (
+    select s.job_id from _scan_jobs(filter - 'queue', array(select x.id from dead x)) s
+    where s.matches)
+  group by 1, 2, 3, 4
+  order by 5 desc, 8 desc;
 end
 $$;
 
@@ -25726,17 +25683,13 @@ language sql
 stable
 as $$
   select ready.since
-  from (
-    select distinct i.id from lane i
-    where i.id between _first_lane(queue_id) and _last_lane(queue_id)
-  ) l
-  left join _watermark(l.id) m on m.tail <= clock
+  from _queue_lanes(queue_id, clock) l
   cross join lateral (
     select coalesce(j.lease_until, j.run_at) as since
     from job j
     where j.lane_id = l.id
       and j.lane_id > 0
-      and (j.run_at, j.id) >= (coalesce(m.tail, '-infinity'), coalesce(m.tail_id, 0))
+      and (j.run_at, j.id) >= (l.tail, l.tail_id)
       and j.run_at <= clock
       and (j.lease_until is null or j.lease_until <= clock)
     order by j.run_at, j.id
@@ -26879,16 +26832,17 @@ $$;
 
 comment on function _change_dead_batch is 'Private: redrives, replays or discards those of the given dead jobs or dead letters that still match a filter.';
 
--- _change_live_batch: promotes, suspends or resumes those of the given jobs that still match a
--- filter.
+-- _change_queued_batch: promotes, reschedules, suspends or resumes those of the given jobs that
+-- still match a filter. Only reschedule uses run_at.
 --
--- Locks:  as _lock_jobs, promote, suspend and resume; none in a dry run.
+-- Locks:  as _lock_jobs, promote, reschedule, suspend and resume; none in a dry run.
 -- Raises: nothing.
-create or replace function _change_live_batch(
+create or replace function _change_queued_batch(
   action text,
   filter jsonb,
   ids bigint[],
-  dry_run boolean
+  dry_run boolean,
+  run_at timestamptz
 )
 returns table (job_id bigint, outcome text)
 language plpgsql
@@ -26903,12 +26857,17 @@ begin
     selected := _still_matching(filter, selected);
   end if;
   foreach job_id in array selected loop
+    -- A job with an expired lease matches as ready, but counts as running.
     outcome := case action
       when 'promote' then case when dry_run then 'promoted' else promote(job_id) end
       when 'resume' then case when dry_run then 'resumed' else resume(job_id) end
+      when 'reschedule' then case
+        when not dry_run then reschedule(job_id, run_at)
+        when _job_state(job_id) = 'running' then 'running'
+        else 'rescheduled'
+      end
       when 'suspend' then case
         when not dry_run then suspend(job_id)
-        -- A job with an expired lease matches as ready.
         when _job_state(job_id) = 'running' then 'running'
         else 'suspended'
       end
@@ -26918,7 +26877,7 @@ begin
 end
 $$;
 
-comment on function _change_live_batch is 'Private: promotes, suspends or resumes those of the given jobs that still match a filter.';
+comment on function _change_queued_batch is 'Private: promotes, reschedules, suspends or resumes those of the given jobs that still match a filter. Only reschedule uses run_at.';
 
 -- _filter_run_time: returns the time that the key new_run_at or new_delay of a filter specifies.
 --
@@ -27281,42 +27240,6 @@ $$;
 
 comment on function _redrive_with_dependents is 'Private: redrives or replays a batch as _change_dead_batch does, and restores the jobs that on_dead has cancelled because of its jobs.';
 
--- _reschedule_batch: reschedules those of the given jobs that still match a filter.
---
--- Locks:  as _lock_jobs and reschedule; none in a dry run.
--- Raises: nothing.
-create or replace function _reschedule_batch(
-  filter jsonb,
-  ids bigint[],
-  dry_run boolean,
-  run_at timestamptz
-)
-returns table (job_id bigint, outcome text)
-language plpgsql
-volatile
-set search_path from current
-as $$
-declare
-  selected bigint[] := ids;
-begin
-  if not dry_run then
-    selected := _lock_jobs(ids, descendants => false);
-    selected := _still_matching(filter, selected);
-  end if;
-  foreach job_id in array selected loop
-    outcome := case
-      when not dry_run then reschedule(job_id, run_at)
-      -- A job with an expired lease matches as ready.
-      when _job_state(job_id) = 'running' then 'running'
-      else 'rescheduled'
-    end;
-    return next;
-  end loop;
-end
-$$;
-
-comment on function _reschedule_batch is 'Private: reschedules those of the given jobs that still match a filter.';
-
 -- _set_run_time: gives a job without a lease a new run time. The caller has locked its row.
 --
 -- Locks:  a producer's locks in its lane (_register_producer); its rows of postponed_job; as
@@ -27465,9 +27388,7 @@ declare
   cancelled bigint;
 begin
   perform _check_caller('cancel');
-  if cascade is null then
-    raise exception 'cascade must not be null' using errcode = '22023';
-  end if;
+  perform _check_not_null('cascade', cascade);
   loop
     cancelled := _cancel_subtree(job_id, cascade);
     if cancelled is null then
@@ -27521,9 +27442,7 @@ declare
   root bigint;
 begin
   perform _check_caller('cancel_tree');
-  if job_id is null then
-    raise exception 'job_id must not be null' using errcode = '22023';
-  end if;
+  perform _check_not_null('job_id', job_id);
   select (select r.id from job r where r.id = j.tree_id) into root
   from job j
   where j.id = cancel_tree.job_id;
@@ -27549,8 +27468,7 @@ $comment$;
 
 -- change_jobs: applies an action to the next batch of the jobs that match a filter.
 --
--- Locks:  as _cancel_batch, _change_live_batch, _reschedule_batch, _reconfigure_batch or
---         _change_dead_batch.
+-- Locks:  as _cancel_batch, _change_queued_batch, _reconfigure_batch or _change_dead_batch.
 -- Raises: as _action_filter, _filter_run_time and _change_dead_batch; 22023 for other invalid
 --         arguments.
 -- Notes:  A cursor holds the last id of its batch and the highest id at the time of the first
@@ -27618,10 +27536,8 @@ begin
   full join (
     select * from _cancel_batch(selection, ids, dry_run, cascade) where action = 'cancel'
     union all
-    select * from _change_live_batch(action, selection, ids, dry_run)
-    where action in ('promote', 'suspend', 'resume')
-    union all
-    select * from _reschedule_batch(selection, ids, dry_run, new_run_at) where action = 'reschedule'
+    select * from _change_queued_batch(action, selection, ids, dry_run, new_run_at)
+    where action in ('promote', 'reschedule', 'suspend', 'resume')
     union all
     select * from _reconfigure_batch(selection, ids, dry_run) where action = 'reconfigure'
     union all
@@ -27785,19 +27701,14 @@ set enable_hashjoin = off
 set enable_mergejoin = off
 set jit = off
 as $$
-#variable_conflict use_column
 declare
   children bigint[];
 begin
   perform _check_caller('pause_children');
-  if pause_children.job_id is null then
-    raise exception 'job_id must not be null' using errcode = '22023';
-  end if;
+  perform _check_not_null('job_id', job_id);
   select array_agg(j.id order by j.id) into children
-  from link l
-  cross join lateral (select * from job x where x.id = l.on_id offset 0) j
-  where l.job_id = pause_children.job_id
-    and l.child
+  from job j
+  where j.id = any (_linked_children(job_id, 0, null))
     and j.lease_until is null
     and (j.run_at < 'infinity' or _is_parked(j.turn));
   return (select count(*) from unnest(children) c (id) where suspend(c.id) = 'suspended');
@@ -27912,9 +27823,7 @@ declare
 begin
   perform _check_caller('release_dedup_key');
   target_id := (_find_queue(queue)).id;
-  if dedup_key is null then
-    raise exception 'dedup_key must not be null' using errcode = '22023';
-  end if;
+  perform _check_not_null('dedup_key', dedup_key);
   -- This transaction's earlier replacements apply to the old holder, and its later ones do not.
   perform _apply_replacement(target_id, dedup_key);
   update replacement r
@@ -28249,19 +28158,14 @@ set enable_hashjoin = off
 set enable_mergejoin = off
 set jit = off
 as $$
-#variable_conflict use_column
 declare
   children bigint[];
 begin
   perform _check_caller('resume_children');
-  if resume_children.job_id is null then
-    raise exception 'job_id must not be null' using errcode = '22023';
-  end if;
+  perform _check_not_null('job_id', job_id);
   select array_agg(j.id order by j.id) into children
-  from link l
-  cross join lateral (select * from job x where x.id = l.on_id offset 0) j
-  where l.job_id = resume_children.job_id
-    and l.child
+  from job j
+  where j.id = any (_linked_children(job_id, 0, null))
     and j.run_at = 'infinity' and _is_parked(j.turn) is not true;
   return (select count(*) from unnest(children) c (id) where resume(c.id) = 'resumed');
 end
@@ -28616,22 +28520,12 @@ set jit = off
 as $$
 declare
   state throttle;
-  tail constant timestamptz := _queue_tail(target.id, clock);
 begin
   select * into state from throttle t where t.queue_id = target.id order by t.seq desc limit 1;
   if not found and target.max_running is not null then
     select array_agg(j.id), array_agg(j.token) into state.job_ids, state.tokens
-    from (
-      select distinct l.id
-      from lane l where l.id between _first_lane(target.id) and _last_lane(target.id)
-    ) lane
-    cross join lateral (
-      select r.id, r.token, r.lease_until
-      from job r
-      where r.lane_id = lane.id and r.lane_id > 0 and r.run_at between tail and clock
-      order by r.run_at, r.id
-      limit target.max_running::bigint + 1000
-    ) j
+    from _queue_lanes(target.id, clock) l
+    cross join _first_jobs(l.id, l.tail, clock, target.max_running::bigint + 1000) j
     where j.lease_until is not null;
   end if;
 
@@ -28897,9 +28791,7 @@ declare
   suspected boolean;
   blocked boolean;
 begin
-  if job_id is null then
-    raise exception 'job_id must not be null' using errcode = '22023';
-  end if;
+  perform _check_not_null('job_id', job_id);
   select * into subject from job j where j.id = explain_job.job_id;
   if not found then
     return query
@@ -29061,9 +28953,8 @@ declare
   edges job_link[] := '{}'::job_link[];
   edge job_link;
 begin
-  if job_id is null then
-    raise exception 'job_id must not be null' using errcode = '22023';
-  elsif (n between 1 and 1000) is not true then
+  perform _check_not_null('job_id', job_id);
+  if (n between 1 and 1000) is not true then
     raise exception 'n must be between 1 and 1000'
       using errcode = '22023', detail = format('n = %s', n);
   end if;
@@ -29167,10 +29058,8 @@ begin
   if (n between 1 and 100) is not true then
     raise exception 'n must be between 1 and 100'
       using errcode = '22023', detail = format('n = %s', n);
-  elsif (bound >= 1) is not true then
-    raise exception 'bound must be at least 1'
-      using errcode = '22023', detail = format('bound = %s', bound);
   end if;
+  perform _check_bound(bound);
   select * into keys, complete from _candidate_groups(target.id, tail);
   large := cardinality(keys);
   sizes := array_fill(1, array[large]);
@@ -30282,27 +30171,12 @@ begin
   union all
   select max(l.line), format('the record repeats line %s', min(l.line))
   from import_line l
-  where l.type in ('queue', 'link', 'error')
-  group by l.fields ->> 'version', l.fields ->> 'job_id', l.fields ->> 'on_id',
-    l.fields ->> 'number'
-  having count(*) > 1
-  union all
-  select max(l.line), format('the record repeats line %s', min(l.line))
-  from import_line l
-  where l.type = 'step_failure'
-  group by l.fields ->> 'job_id', l.fields ->> 'depth', l.fields ->> 'name'
-  having count(*) > 1
-  union all
-  select max(l.line), format('the record repeats line %s', min(l.line))
-  from import_line l
-  where l.type = 'external_id'
-  group by l.fields ->> 'queue', l.fields ->> 'external_id'
-  having count(*) > 1
-  union all
-  select max(l.line), format('the record repeats line %s', min(l.line))
-  from import_line l
-  where l.type in ('group_setting', 'group_starts')
-  group by l.type, l.fields ->> 'queue', l.fields ->> 'group_key'
+  join (
+    values ('queue', '{version}'::text[]), ('link', '{job_id,on_id}'), ('error', '{job_id,number}'),
+      ('step_failure', '{job_id,depth,name}'), ('external_id', '{queue,external_id}'),
+      ('group_setting', '{queue,group_key}'), ('group_starts', '{queue,group_key}')
+  ) k (type, key) on k.type = l.type
+  group by l.type, l.fields ->> k.key[1], l.fields ->> k.key[2], l.fields ->> k.key[3]
   having count(*) > 1
   union all
   select max(s.line), format('the record repeats line %s', min(s.line))
@@ -31832,9 +31706,7 @@ begin
   perform _check_caller('import_jobs');
   perform _check_options(options);
   perform _require_read_committed('import_jobs');
-  if lines is null then
-    raise exception 'lines must not be null' using errcode = '22023';
-  end if;
+  perform _check_not_null('lines', lines);
   begin
     foreach line in array lines loop
       number := number + 1;
@@ -33566,10 +33438,8 @@ as $$
       where i.id between _first_lane((target).id) and _last_lane((target).id)
     ) l
     cross join lateral (
-      (select j.id, j.turn, j.group_key, j.resume_at from job j
-      where j.lane_id = l.id and j.lane_id > 0 and j.run_at = 'infinity'
-      order by j.id
-      limit least(greatest(o.max_backlog, 1000), 100000))
+      select j.id, j.turn, j.group_key, j.resume_at
+      from _first_jobs(l.id, 'infinity', 'infinity', least(greatest(o.max_backlog, 1000), 100000)) j
       union
       (select j.id, j.turn, j.group_key, j.resume_at from job j
       where j.lane_id = l.id and j.lane_id > 0 and j.run_at = 'infinity'
@@ -33618,17 +33488,8 @@ as $$
       and not exists (select from job j where j.id = m.head_id offset 0)
   ) or exists (
     select
-    from lane l
-    left join _watermark(l.id) m on m.tail <= clock
-    cross join lateral (
-      select r.lease_until from job r
-      where r.lane_id = l.id
-        and r.lane_id > 0
-        and r.run_at between coalesce(m.tail, '-infinity') and clock
-      order by r.run_at, r.id
-      limit 1000
-    ) j
-    where l.id between _first_lane(target.id) and _last_lane(target.id) and j.lease_until > clock)
+    from _queue_lanes(target.id, clock) l, _first_jobs(l.id, l.tail, clock, 1000) j
+    where j.lease_until > clock)
 $$;
 
 comment on function _has_recent_claims is 'Private: returns one row, which is true if a consumer has claimed from the queue since the given time, even one that does not call report_worker.';
@@ -33763,36 +33624,20 @@ begin
 
   return query
   with seen as materialized (
-    select l.id as lane_id, q.name, s.*
-    from (select distinct i.id from lane i) l
-    join queue q on q.id = _queue_of(l.id) and q.current
-    left join _watermark(l.id) m on m.tail <= clock
+    select j.lane_id, q.name, j.id, j.attempt, j.run_at, j.lease_until,
+      case when j.token > 0 and j.lease_until is null and j.headers ? 'task'
+        and (select * from _has_unknown_task(j.id, j.token, j.last_error, j.run_at, clock))
+        then left(j.headers ->> 'task', 200)
+      end as task,
+      -- enqueue_outbox sets this header and the largest max_attempts.
+      j.max_attempts = 2147483647 and j.attempt >= 3 and j.headers ? 'queue' as undelivered
+    from queue q
+    cross join _queue_lanes(q.id, clock) l
     cross join lateral (
-      select j.id, j.attempt, j.run_at, j.lease_until,
-        case when j.token > 0 and j.lease_until is null and j.headers ? 'task'
-          and (select * from _has_unknown_task(j.id, j.token, j.last_error, j.run_at, clock))
-          then left(j.headers ->> 'task', 200)
-        end as task,
-        -- enqueue_outbox sets this header and the largest max_attempts.
-        j.max_attempts = 2147483647 and j.attempt >= 3 and j.headers ? 'queue' as undelivered
-      from (
-        (select r.id, r.last_error, r.headers, r.max_attempts, r.attempt, r.lease_until, r.token,
-          r.run_at
-        from job r
-        where r.lane_id = l.id
-          and r.lane_id > 0
-          and r.run_at between coalesce(m.tail, '-infinity') and clock
-        order by r.run_at, r.id
-        limit 250)
-        union all
-        (select r.id, r.last_error, r.headers, r.max_attempts, r.attempt, r.lease_until, r.token,
-          r.run_at
-        from job r
-        where r.lane_id = l.id and r.lane_id > 0 and r.run_at > clock and r.run_at < 'infinity'
-        order by r.run_at, r.id
-        limit 250)
-      ) j
-    ) s
+      values (l.tail, clock), (clock + interval '1 microsecond', '294276-01-01Z')
+    ) r (earliest, latest)
+    cross join _first_jobs(l.id, r.earliest, r.latest, 250) j
+    where q.current
   ), attempted as (
     select s.lane_id, s.id, s.attempt, s.lease_until from seen s where s.attempt > 0
     union all
@@ -34103,21 +33948,13 @@ begin
     cross join lateral (
       select min(x.lease_until) as lease_until, sum(x.ready)::bigint as ready,
         max(x.total) < most as exact, clock - min(x.since) as oldest_ready
-      from (
-        select distinct i.id from lane i where i.id between _first_lane(q.id) and _last_lane(q.id)
-      ) l
-      left join _watermark(l.id) m on m.tail <= clock
+      from _queue_lanes(q.id, clock) l
       cross join lateral (
         select count(*) as total, min(j.lease_until) as lease_until,
           count(*) filter (where j.since <= clock) as ready, min(j.since) as since
         from (
           select r.lease_until, coalesce(r.lease_until, r.run_at) as since
-          from job r
-          where r.lane_id = l.id
-            and r.lane_id > 0
-            and r.run_at between coalesce(m.tail, '-infinity') and clock
-          order by r.run_at, r.id
-          limit most
+          from _first_jobs(l.id, l.tail, clock, most) r
         ) j
       ) x
     ) due
@@ -34465,19 +34302,7 @@ begin
   select h.key from held h where h.idx > 0
   union
   select due.group_key
-  from (
-    select distinct i.id from lane i
-    where i.id between _first_lane(queue_id) and _last_lane(queue_id)
-  ) l
-  left join _watermark(l.id) m on m.tail <= clock
-  cross join lateral (
-    select j.group_key from job j
-    where j.lane_id = l.id
-      and j.lane_id > 0
-      and j.run_at between coalesce(m.tail, '-infinity') and clock
-    order by j.run_at, j.id
-    limit 1000
-  ) due
+  from _queue_lanes(queue_id, clock) l, _first_jobs(l.id, l.tail, clock, 1000) due
   where due.group_key is not null;
 end
 $$;
@@ -34825,19 +34650,9 @@ begin
       ('schedule', s.duration),
       ('unknown_task', (
         select clock - min(j.enqueued_at)
-        from (
-          select distinct i.id from lane i where i.id between _first_lane(q.id) and _last_lane(q.id)
-        ) l
-        left join _watermark(l.id) m on m.tail <= clock
-        cross join lateral (
-          values (coalesce(m.tail, '-infinity'), clock), (clock, '294276-01-01Z')
-        ) r (earliest, latest)
-        cross join lateral (
-          select * from job x
-          where x.lane_id = l.id and x.lane_id > 0 and x.run_at between r.earliest and r.latest
-          order by x.run_at, x.id
-          limit 250
-        ) j
+        from _queue_lanes(q.id, clock) l
+        cross join lateral (values (l.tail, clock), (clock, '294276-01-01Z')) r (earliest, latest)
+        cross join _first_jobs(l.id, r.earliest, r.latest, 250) j
         where j.lease_until is null and j.headers ? 'task'
           and (select * from _has_unknown_task(j.id, j.token, j.last_error, j.run_at, clock))))
   ) k (kind, duration)
@@ -37893,7 +37708,141 @@ begin
 end
 $$;
 
+create or replace function _change_live_batch(
+  action text,
+  filter jsonb,
+  ids bigint[],
+  dry_run boolean
+)
+returns table (job_id bigint, outcome text)
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  selected bigint[] := ids;
+begin
+  if not dry_run then
+    selected := _lock_jobs(ids, descendants => false);
+    selected := _still_matching(filter, selected);
+  end if;
+  foreach job_id in array selected loop
+    outcome := case action
+      when 'promote' then case when dry_run then 'promoted' else promote(job_id) end
+      when 'resume' then case when dry_run then 'resumed' else resume(job_id) end
+      when 'suspend' then case
+        when not dry_run then suspend(job_id)
+        -- A job with an expired lease matches as ready.
+        when _job_state(job_id) = 'running' then 'running'
+        else 'suspended'
+      end
+    end;
+    return next;
+  end loop;
+end
+$$;
+
+create or replace function _count_by_error(filter jsonb, bound integer)
+returns table (
+  origin text,
+  dead_letter_queue text,
+  reason text,
+  pattern text,
+  count bigint,
+  first_dead_at timestamptz,
+  last_dead_at timestamptz,
+  job_id bigint,
+  exact boolean
+)
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  target queue;
+  origin_ids bigint[];
+  letter_queue_ids bigint[];
+begin
+  perform _check_job_filter(filter);
+  perform _check_bound(bound);
+  if not filter ? 'queue' then
+    select array_agg(distinct v.id),
+      array_agg(distinct v.dead_letter_queue_id) filter (where v.current)
+    into origin_ids, letter_queue_ids
+    from queue v;
+  else
+    target := _find_queue(filter ->> 'queue');
+    origin_ids := _queue_ids(target.name);
+    letter_queue_ids := array[target.dead_letter_queue_id, (
+      select target.id from queue o
+      where o.dead_letter_queue_id = target.id and o.current limit 1)];
+  end if;
+  return query
+  with dead as (
+    select q.name, null as letters_in, d.*, count(*) over (partition by q.id) < bound as exact
+    from (select distinct v.id, v.name from queue v where v.id = any (origin_ids)) q
+    cross join lateral (
+      select x.id, x.reason, x.error, x.dead_at
+      from dead_job x where x.queue_id = q.id order by x.dead_at desc limit bound
+    ) d
+    union all
+    select l.origin, q.name, l.id, l.reason, l.error, l.dead_at, l.exact
+    from (select v.id, v.name from queue v where v.id = any (letter_queue_ids) and v.current) q
+    cross join _scan_dead_letters(q.id, bound) l
+    where l.origin is not null and coalesce(target.name, q.name) in (l.origin, q.name)
+  )
+  select d.name, d.letters_in, d.reason, _error_pattern(d.error), count(*), min(d.dead_at),
+    max(d.dead_at), max(d.id), bool_and(d.exact)
+  from dead d
+  where filter - 'queue' = '{}' or d.id in (
+    select s.job_id from _scan_jobs(filter - 'queue', array(select x.id from dead x)) s
+    where s.matches)
+  group by 1, 2, 3, 4
+  order by 5 desc, 8 desc;
+end
+$$;
+
+create or replace function _reschedule_batch(
+  filter jsonb,
+  ids bigint[],
+  dry_run boolean,
+  run_at timestamptz
+)
+returns table (job_id bigint, outcome text)
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  selected bigint[] := ids;
+begin
+  if not dry_run then
+    selected := _lock_jobs(ids, descendants => false);
+    selected := _still_matching(filter, selected);
+  end if;
+  foreach job_id in array selected loop
+    outcome := case
+      when not dry_run then reschedule(job_id, run_at)
+      -- A job with an expired lease matches as ready.
+      when _job_state(job_id) = 'running' then 'running'
+      else 'rescheduled'
+    end;
+    return next;
+  end loop;
+end
+$$;
+
 comment on function _reserve_external_id is 'Private: reserves an external id and returns null, or returns the job that it names.';
+
+comment on function _change_live_batch is 'Private: promotes, suspends or resumes those of the given jobs that still match a filter.';
+
+comment on function _count_by_error is 'Private: counts the latest dead jobs and dead letters that match a filter, by their last error.';
+
+comment on function _reschedule_batch is 'Private: reschedules those of the given jobs that still match a filter.';
 
 do $$ begin perform _finish_release(); end $$;
 

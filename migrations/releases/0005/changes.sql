@@ -525,6 +525,48 @@ begin
 end
 $$;
 
+create or replace function _change_queued_batch(
+  action text,
+  filter jsonb,
+  ids bigint[],
+  dry_run boolean,
+  run_at timestamptz
+)
+returns table (job_id bigint, outcome text)
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  selected bigint[] := ids;
+begin
+  if not dry_run then
+    selected := _lock_jobs(ids, descendants => false);
+    selected := _still_matching(filter, selected);
+  end if;
+  foreach job_id in array selected loop
+    -- A job with an expired lease matches as ready, but counts as running.
+    outcome := case action
+      when 'promote' then case when dry_run then 'promoted' else promote(job_id) end
+      when 'resume' then case when dry_run then 'resumed' else resume(job_id) end
+      when 'reschedule' then case
+        when not dry_run then reschedule(job_id, run_at)
+        when _job_state(job_id) = 'running' then 'running'
+        else 'rescheduled'
+      end
+      when 'suspend' then case
+        when not dry_run then suspend(job_id)
+        when _job_state(job_id) = 'running' then 'running'
+        else 'suspended'
+      end
+    end;
+    return next;
+  end loop;
+end
+$$;
+
+comment on function _change_queued_batch is 'Private: promotes, reschedules, suspends or resumes those of the given jobs that still match a filter. Only reschedule uses run_at.';
+
 create or replace function _check_access(role name, capability text)
 returns void
 language plpgsql
@@ -609,27 +651,12 @@ begin
   union all
   select max(l.line), format('the record repeats line %s', min(l.line))
   from import_line l
-  where l.type in ('queue', 'link', 'error')
-  group by l.fields ->> 'version', l.fields ->> 'job_id', l.fields ->> 'on_id',
-    l.fields ->> 'number'
-  having count(*) > 1
-  union all
-  select max(l.line), format('the record repeats line %s', min(l.line))
-  from import_line l
-  where l.type = 'step_failure'
-  group by l.fields ->> 'job_id', l.fields ->> 'depth', l.fields ->> 'name'
-  having count(*) > 1
-  union all
-  select max(l.line), format('the record repeats line %s', min(l.line))
-  from import_line l
-  where l.type = 'external_id'
-  group by l.fields ->> 'queue', l.fields ->> 'external_id'
-  having count(*) > 1
-  union all
-  select max(l.line), format('the record repeats line %s', min(l.line))
-  from import_line l
-  where l.type in ('group_setting', 'group_starts')
-  group by l.type, l.fields ->> 'queue', l.fields ->> 'group_key'
+  join (
+    values ('queue', '{version}'::text[]), ('link', '{job_id,on_id}'), ('error', '{job_id,number}'),
+      ('step_failure', '{job_id,depth,name}'), ('external_id', '{queue,external_id}'),
+      ('group_setting', '{queue,group_key}'), ('group_starts', '{queue,group_key}')
+  ) k (type, key) on k.type = l.type
+  group by l.type, l.fields ->> k.key[1], l.fields ->> k.key[2], l.fields ->> k.key[3]
   having count(*) > 1
   union all
   select max(s.line), format('the record repeats line %s', min(s.line))
@@ -778,6 +805,42 @@ begin
       using errcode = 'JQ004', detail = split, hint = 'Move both queues together.';
   end if;
   return ids;
+end
+$$;
+
+create or replace function _check_not_null(name text, value anyelement)
+returns void
+language plpgsql
+immutable
+set search_path from current
+as $$
+begin
+  if value is null then
+    raise exception '% must not be null', name using errcode = '22023';
+  end if;
+end
+$$;
+
+comment on function _check_not_null is 'Private: rejects a null argument.';
+
+create or replace function _check_pattern(pattern text)
+returns void
+language plpgsql
+immutable
+set search_path from current
+as $$
+begin
+  perform _check_not_null('pattern', pattern);
+  if octet_length(pattern) > 255
+    or pattern collate "C" !~ '^([A-Za-z0-9_:/-]+|[*#])([.]([A-Za-z0-9_:/-]+|[*#]))*$'
+  then
+    raise exception 'pattern is not valid'
+      using errcode = '22023',
+        detail = format('pattern "%s"', left(pattern, 300)),
+        hint =
+          'A pattern is a topic of at most 255 bytes in which * matches one word and # zero or '
+          'more, such as orders.*.paid or orders.#';
+  end if;
 end
 $$;
 
@@ -946,70 +1009,6 @@ begin
   delete from job_wait w where w.job_id = job_id;
   delete from step_failure f where f.job_id = job_id;
   perform _reset_side_rows(array[job_id], options => true);
-end
-$$;
-
-create or replace function _count_by_error(filter jsonb, bound integer)
-returns table (
-  origin text,
-  dead_letter_queue text,
-  reason text,
-  pattern text,
-  count bigint,
-  first_dead_at timestamptz,
-  last_dead_at timestamptz,
-  job_id bigint,
-  exact boolean
-)
-language plpgsql
-stable
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-declare
-  target queue;
-  origin_ids bigint[];
-  letter_queue_ids bigint[];
-begin
-  perform _check_job_filter(filter);
-  perform _check_bound(bound);
-  if not filter ? 'queue' then
-    select array_agg(distinct v.id),
-      array_agg(distinct v.dead_letter_queue_id) filter (where v.current)
-    into origin_ids, letter_queue_ids
-    from queue v;
-  else
-    target := _find_queue(filter ->> 'queue');
-    origin_ids := _queue_ids(target.name);
-    letter_queue_ids := array[target.dead_letter_queue_id, (
-      select target.id from queue o
-      where o.dead_letter_queue_id = target.id and o.current limit 1)];
-  end if;
-  return query
-  with dead as (
-    select q.name, null as letters_in, d.*, count(*) over (partition by q.id) < bound as exact
-    from (select distinct v.id, v.name from queue v where v.id = any (origin_ids)) q
-    cross join lateral (
-      select x.id, x.reason, x.error, x.dead_at
-      from dead_job x where x.queue_id = q.id order by x.dead_at desc limit bound
-    ) d
-    union all
-    select l.origin, q.name, l.id, l.reason, l.error, l.dead_at, l.exact
-    from (select v.id, v.name from queue v where v.id = any (letter_queue_ids) and v.current) q
-    cross join _scan_dead_letters(q.id, bound) l
-    where l.origin is not null and coalesce(target.name, q.name) in (l.origin, q.name)
-  )
-  select d.name, d.letters_in, d.reason, _error_group(d.error), count(*), min(d.dead_at),
-    max(d.dead_at), max(d.id), bool_and(d.exact)
-  from dead d
-  where filter - 'queue' = '{}' or d.id in (
-    select s.job_id from _scan_jobs(filter - 'queue', array(select x.id from dead x)) s
-    where s.matches)
-  group by 1, 2, 3, 4
-  order by 5 desc, 8 desc;
 end
 $$;
 
@@ -1763,6 +1762,51 @@ begin
 end
 $$;
 
+create or replace function _explain_limits(target queue, clock timestamptz)
+returns table (reason text, detail text, blocking_job_id bigint, until timestamptz)
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  state throttle;
+begin
+  select * into state from throttle t where t.queue_id = target.id order by t.seq desc limit 1;
+  if not found and target.max_running is not null then
+    select array_agg(j.id), array_agg(j.token) into state.job_ids, state.tokens
+    from _queue_lanes(target.id, clock) l
+    cross join _first_jobs(l.id, l.tail, clock, target.max_running::bigint + 1000) j
+    where j.lease_until is not null;
+  end if;
+
+  return query
+  select 'max running',
+    format('the queue has %s running, and max_running is %s', count(*), target.max_running),
+    min(r.id), null::timestamptz
+  from unnest(state.job_ids, state.tokens) r (id, token)
+  cross join lateral (
+    select from job j where j.id = r.id and j.token = r.token and j.lease_until > clock offset 0
+  ) running
+  having count(*) >= target.max_running;
+
+  return query
+  select 'rate limit',
+    format('the queue has reached its rate_limit of %s per %s',
+      target.rate_limit, target.rate_interval),
+    null::bigint, max(s.ends_at)
+  from (
+    select c.ends_at, sum(c.n) over (order by c.ends_at desc) as starts
+    from unnest(state.counted_until, state.counted) c (ends_at, n)
+  ) s
+  where s.starts >= target.rate_limit
+  having max(s.ends_at) > clock;
+end
+$$;
+
 create or replace function _export_records(queue_ids bigint[])
 returns setof text
 language plpgsql
@@ -2104,6 +2148,24 @@ begin
 end
 $$;
 
+create or replace function _first_jobs(
+  lane bigint,
+  earliest timestamptz,
+  latest timestamptz,
+  n bigint
+)
+returns setof job
+language sql
+stable
+as $$
+  select * from job j
+  where j.lane_id = lane and j.lane_id > 0 and j.run_at between earliest and latest
+  order by j.run_at, j.id
+  limit n
+$$;
+
+comment on function _first_jobs is 'Private: returns the first n jobs of a lane in a range of run_at, in claim order.';
+
 create or replace function _follow_up_request(on_failure jsonb)
 returns job_request
 language plpgsql
@@ -2262,10 +2324,8 @@ as $$
       where i.id between _first_lane((target).id) and _last_lane((target).id)
     ) l
     cross join lateral (
-      (select j.id, j.turn, j.group_key, j.resume_at from job j
-      where j.lane_id = l.id and j.lane_id > 0 and j.run_at = 'infinity'
-      order by j.id
-      limit least(greatest(o.max_backlog, 1000), 100000))
+      select j.id, j.turn, j.group_key, j.resume_at
+      from _first_jobs(l.id, 'infinity', 'infinity', least(greatest(o.max_backlog, 1000), 100000)) j
       union
       (select j.id, j.turn, j.group_key, j.resume_at from job j
       where j.lane_id = l.id and j.lane_id > 0 and j.run_at = 'infinity'
@@ -2283,6 +2343,30 @@ as $$
 $$;
 
 comment on function _group_stall is 'Private: returns one row if a backlog of a queue waits for the slots of groups. key is the group with most of these jobs.';
+
+create or replace function _has_recent_claims(target queue, since timestamptz, clock timestamptz)
+returns setof boolean
+language sql
+stable
+as $$
+  select exists (
+    select from mark m
+    where m.lane_id between _first_lane(target.id) and _last_lane(target.id)
+      and m.made_at > since
+      and (m.busy or target.rate_limit is not null)
+  ) or exists (
+    select
+    from lane l
+    cross join _watermark(l.id) m
+    where l.id between _first_lane(target.id) and _last_lane(target.id)
+      and m.made_at > since - interval '5 minutes'
+      and m.head_id <> 0
+      and not exists (select from job j where j.id = m.head_id offset 0)
+  ) or exists (
+    select
+    from _queue_lanes(target.id, clock) l, _first_jobs(l.id, l.tail, clock, 1000) j
+    where j.lease_until > clock)
+$$;
 
 create or replace function _has_unknown_task(
   id bigint,
@@ -2984,36 +3068,20 @@ begin
 
   return query
   with seen as materialized (
-    select l.id as lane_id, q.name, s.*
-    from (select distinct i.id from lane i) l
-    join queue q on q.id = _queue_of(l.id) and q.current
-    left join _watermark(l.id) m on m.tail <= clock
+    select j.lane_id, q.name, j.id, j.attempt, j.run_at, j.lease_until,
+      case when j.token > 0 and j.lease_until is null and j.headers ? 'task'
+        and (select * from _has_unknown_task(j.id, j.token, j.last_error, j.run_at, clock))
+        then left(j.headers ->> 'task', 200)
+      end as task,
+      -- enqueue_outbox sets this header and the largest max_attempts.
+      j.max_attempts = 2147483647 and j.attempt >= 3 and j.headers ? 'queue' as undelivered
+    from queue q
+    cross join _queue_lanes(q.id, clock) l
     cross join lateral (
-      select j.id, j.attempt, j.run_at, j.lease_until,
-        case when j.token > 0 and j.lease_until is null and j.headers ? 'task'
-          and (select * from _has_unknown_task(j.id, j.token, j.last_error, j.run_at, clock))
-          then left(j.headers ->> 'task', 200)
-        end as task,
-        -- enqueue_outbox sets this header and the largest max_attempts.
-        j.max_attempts = 2147483647 and j.attempt >= 3 and j.headers ? 'queue' as undelivered
-      from (
-        (select r.id, r.last_error, r.headers, r.max_attempts, r.attempt, r.lease_until, r.token,
-          r.run_at
-        from job r
-        where r.lane_id = l.id
-          and r.lane_id > 0
-          and r.run_at between coalesce(m.tail, '-infinity') and clock
-        order by r.run_at, r.id
-        limit 250)
-        union all
-        (select r.id, r.last_error, r.headers, r.max_attempts, r.attempt, r.lease_until, r.token,
-          r.run_at
-        from job r
-        where r.lane_id = l.id and r.lane_id > 0 and r.run_at > clock and r.run_at < 'infinity'
-        order by r.run_at, r.id
-        limit 250)
-      ) j
-    ) s
+      values (l.tail, clock), (clock + interval '1 microsecond', '294276-01-01Z')
+    ) r (earliest, latest)
+    cross join _first_jobs(l.id, r.earliest, r.latest, 250) j
+    where q.current
   ), attempted as (
     select s.lane_id, s.id, s.attempt, s.lease_until from seen s where s.attempt > 0
     union all
@@ -4010,21 +4078,13 @@ begin
     cross join lateral (
       select min(x.lease_until) as lease_until, sum(x.ready)::bigint as ready,
         max(x.total) < most as exact, clock - min(x.since) as oldest_ready
-      from (
-        select distinct i.id from lane i where i.id between _first_lane(q.id) and _last_lane(q.id)
-      ) l
-      left join _watermark(l.id) m on m.tail <= clock
+      from _queue_lanes(q.id, clock) l
       cross join lateral (
         select count(*) as total, min(j.lease_until) as lease_until,
           count(*) filter (where j.since <= clock) as ready, min(j.since) as since
         from (
           select r.lease_until, coalesce(r.lease_until, r.run_at) as since
-          from job r
-          where r.lane_id = l.id
-            and r.lane_id > 0
-            and r.run_at between coalesce(m.tail, '-infinity') and clock
-          order by r.run_at, r.id
-          limit most
+          from _first_jobs(l.id, l.tail, clock, most) r
         ) j
       ) x
     ) due
@@ -4060,6 +4120,21 @@ begin
   order by q.name);
 end
 $$;
+
+create or replace function _queue_lanes(queue_id bigint, clock timestamptz)
+returns table (id bigint, tail timestamptz, tail_id bigint)
+language sql
+stable
+as $$
+  select l.id, coalesce(m.tail, '-infinity'), coalesce(m.tail_id, 0)
+  from (
+    select distinct i.id from lane i
+    where i.id between _first_lane(queue_id) and _last_lane(queue_id)
+  ) l
+  left join _watermark(l.id) m on m.tail <= clock
+$$;
+
+comment on function _queue_lanes is 'Private: returns the lanes of a queue, each with the position from which to read its jobs.';
 
 create or replace function _read_dead_letter(letter_id bigint)
 returns dead_job
@@ -4164,6 +4239,26 @@ end
 $$;
 
 comment on function _read_dead_letter is 'Private: returns the dead job that a dead letter describes. Its id is that of _replayed_id.';
+
+create or replace function _ready_jobs(queue_id bigint, n integer, clock timestamptz)
+returns table (since timestamptz)
+language sql
+stable
+as $$
+  select ready.since
+  from _queue_lanes(queue_id, clock) l
+  cross join lateral (
+    select coalesce(j.lease_until, j.run_at) as since
+    from job j
+    where j.lane_id = l.id
+      and j.lane_id > 0
+      and (j.run_at, j.id) >= (l.tail, l.tail_id)
+      and j.run_at <= clock
+      and (j.lease_until is null or j.lease_until <= clock)
+    order by j.run_at, j.id
+    limit n
+  ) ready
+$$;
 
 create or replace function _reconfigure_batch(filter jsonb, ids bigint[], dry_run boolean)
 returns table (job_id bigint, outcome text)
@@ -5145,26 +5240,47 @@ returns table (id bigint, token bigint, task text, duration interval)
 language sql
 stable
 as $$
-  select r.id, r.token, r.task, clock - r.started_at
-  from (
-    select distinct i.id from lane i
-    where i.id between _first_lane(queue_id) and _last_lane(queue_id)
-  ) l
-  left join _watermark(l.id) m on m.tail <= clock
-  cross join lateral (
-    select j.id, j.token, j.lease_until,
-      case when j.lease_until > clock then _tracked_task(j.headers -> 'task') end as task,
-      case when j.lease_until > clock then (select * from _attempt_start(j)) end as started_at
-    from job j
-    where j.lane_id = l.id and j.lane_id > 0
-      and j.run_at between coalesce(m.tail, '-infinity') and due_by
-    order by j.run_at, j.id
-    limit n
-  ) r
-  where r.lease_until > clock
+  select j.id, j.token, _tracked_task(j.headers -> 'task'),
+    clock - (select * from _attempt_start(j))
+  from _queue_lanes(queue_id, clock) l, _first_jobs(l.id, l.tail, due_by, n) j
+  where j.lease_until > clock
+  offset 0
 $$;
 
 comment on function _running_jobs is 'Private: returns the running jobs among the first n jobs of each lane of a queue that were due at due_by, and for how long they have run. That time is null if their start is unknown.';
+
+create or replace function _scan_dead_letters(queue_id bigint, bound integer)
+returns table (id bigint, origin text, reason text, error text, dead_at timestamptz, exact boolean)
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+begin
+  return query
+  select x.id, case when p.schema = 'pgq_sql.dead-letter.v1' then p.queue end, p.reason, p.error,
+    x.enqueued_at, count(*) over () < bound
+  from (
+    select j.*
+    from _queue_lanes(queue_id, clock) l
+    cross join lateral (
+      select r.id, r.enqueued_at, r.payload
+      from job r
+      where r.lane_id = l.id and r.lane_id > 0 and r.run_at >= l.tail
+      order by r.run_at desc, r.id desc
+      limit bound
+    ) j
+    limit bound
+  ) x
+  cross join jsonb_to_record(case when jsonb_typeof(x.payload) = 'object' then x.payload end)
+    p (schema text, queue text, reason text, error text);
+end
+$$;
 
 create or replace function _scan_jobs(
   filter jsonb,
@@ -5451,30 +5567,20 @@ begin
   with scanned as (
     select q.id as queue_id, x.total, x.ids || last.ids as ids
     from unnest(queue_ids) q (id)
+    cross join _queue_lanes(q.id, clock) l
     cross join lateral (
-      select distinct i.id from lane i where i.id between _first_lane(q.id) and _last_lane(q.id)
-    ) l
-    left join _watermark(l.id) m on m.tail <= clock
+      values (l.tail, clock), (clock + interval '1 microsecond', '294276-01-01Z')
+    ) r (earliest, latest)
     cross join lateral (
-      values (coalesce(m.tail, '-infinity'), clock + interval '1 microsecond'),
-        (clock + interval '1 microsecond', 'infinity')
-    ) r (earliest, before)
-    cross join lateral (
-      select count(*) as total, array_agg(s.id) filter (where s.candidate) as ids
-      from (
-        select j.id, _may_have_substate(j, clock) as candidate
-        from job j
-        where j.lane_id = l.id and j.lane_id > 0 and j.run_at >= r.earliest and j.run_at < r.before
-        order by j.run_at, j.id
-        limit bound
-      ) s
+      select count(*) as total, array_agg(j.id) filter (where _may_have_substate(j, clock)) as ids
+      from _first_jobs(l.id, r.earliest, r.latest, bound) j
     ) x
     cross join lateral (
       select array_agg(s.id) filter (where s.candidate) as ids
       from (
         select j.id, _may_have_substate(j, clock) as candidate
         from job j
-        where j.lane_id = l.id and j.lane_id > 0 and j.run_at >= r.earliest and j.run_at < r.before
+        where j.lane_id = l.id and j.lane_id > 0 and j.run_at between r.earliest and r.latest
           and x.total = bound and r.earliest <= clock
         order by j.run_at desc, j.id desc
         limit least(bound, 100)
@@ -5827,6 +5933,66 @@ begin
 end
 $$;
 
+create or replace function _stored_by_task(queue_id bigint, queue text, bound integer)
+returns table (
+  task text, queued bigint, running bigint, retrying bigint, dead bigint, exact boolean
+)
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+  queue_ids constant bigint[] := _queue_ids(queue);
+  has_letters constant boolean := exists (
+    select from queue q where q.dead_letter_queue_id = queue_id);
+begin
+  return query
+  select x.task, count(*) filter (where not x.running), count(*) filter (where x.running),
+    0::bigint, 0::bigint, sum(count(*)) over (partition by l.id, r.n) < bound
+  from _queue_lanes(queue_id, clock) l
+  cross join lateral (
+    values
+      (1, l.tail, clock),
+      (2, clock + interval '1 microsecond', '294276-01-01Z'),
+      (3, 'infinity', 'infinity')
+  ) r (n, earliest, latest)
+  cross join lateral (
+    select _tracked_task(_task_of(j, has_letters)) collate "C" as task,
+      coalesce(j.lease_until > clock, false) as running
+    from _first_jobs(l.id, r.earliest, r.latest, bound) j
+  ) x
+  group by l.id, r.n, x.task;
+
+  return query
+  select x.task, 0::bigint, 0::bigint, count(*), 0::bigint, true
+  from _scan_substates(array[_stored_by_task.queue_id], bound, waits => false) s
+  cross join lateral (
+    select _tracked_task(_task_of(j, has_letters)) collate "C" as task
+    from job j where j.id = s.job_id offset 0
+  ) x
+  where s.substate = 'retrying'
+  group by x.task;
+
+  return query
+  select x.task, 0::bigint, 0::bigint, 0::bigint, count(*), sum(count(*)) over () < bound
+  from (
+    select d.task
+    from unnest(queue_ids) q (id)
+    cross join lateral (
+      select _tracked_task(r.headers -> 'task') collate "C" as task
+      from dead_job r where r.queue_id = q.id order by r.dead_at desc limit bound
+    ) d
+    limit bound
+  ) x
+  group by x.task;
+end
+$$;
+
 create or replace function _sum_of_delays(
   backoff text,
   retries double precision,
@@ -6099,6 +6265,39 @@ begin
     perform _clear_side_rows(letter_id);
   end if;
   return dead.id;
+end
+$$;
+
+create or replace function _waiting_groups(queue_id bigint, clock timestamptz)
+returns setof text
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  return query
+  with recursive held (key, idx) as (
+    select '' collate "C", 0
+    union all
+    select x.group_key, h.idx + 1
+    from held h
+    cross join lateral (
+      select p.group_key from postponed_job p
+      where p.queue_id = _waiting_groups.queue_id and p.group_key > h.key
+      order by p.group_key
+      limit 1
+    ) x
+    where h.idx < 10000
+  )
+  select h.key from held h where h.idx > 0
+  union
+  select due.group_key
+  from _queue_lanes(queue_id, clock) l, _first_jobs(l.id, l.tail, clock, 1000) due
+  where due.group_key is not null;
 end
 $$;
 
@@ -6485,6 +6684,31 @@ Example:
   -- begun
 $comment$;
 
+create or replace function cancel(job_id bigint, cascade boolean default false)
+returns text
+language plpgsql
+volatile
+security definer
+set search_path from current
+as $$
+declare
+  cancelled bigint;
+begin
+  perform _check_caller('cancel');
+  perform _check_not_null('cascade', cascade);
+  loop
+    cancelled := _cancel_subtree(job_id, cascade);
+    if cancelled is null then
+      return 'has children';
+    elsif cancelled > 0 then
+      return 'cancelled';
+    end if;
+    exit when _job_state(job_id) = 'gone';
+  end loop;
+  return 'gone';
+end
+$$;
+
 comment on function cancel is $comment$
 Cancels a job, even if it is running.
 
@@ -6504,6 +6728,29 @@ Example:
   select pgq_sql.cancel(job_id => 2);
   -- cancelled
 $comment$;
+
+create or replace function cancel_tree(job_id bigint)
+returns bigint
+language plpgsql
+volatile
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  root bigint;
+begin
+  perform _check_caller('cancel_tree');
+  perform _check_not_null('job_id', job_id);
+  select (select r.id from job r where r.id = j.tree_id) into root
+  from job j
+  where j.id = cancel_tree.job_id;
+  return _cancel_subtree(coalesce(root, job_id), cascade => true);
+end
+$$;
 
 create or replace function change_jobs(
   action text,
@@ -6568,10 +6815,8 @@ begin
   full join (
     select * from _cancel_batch(selection, ids, dry_run, cascade) where action = 'cancel'
     union all
-    select * from _change_live_batch(action, selection, ids, dry_run)
-    where action in ('promote', 'suspend', 'resume')
-    union all
-    select * from _reschedule_batch(selection, ids, dry_run, new_run_at) where action = 'reschedule'
+    select * from _change_queued_batch(action, selection, ids, dry_run, new_run_at)
+    where action in ('promote', 'reschedule', 'suspend', 'resume')
     union all
     select * from _reconfigure_batch(selection, ids, dry_run) where action = 'reconfigure'
     union all
@@ -6621,6 +6866,36 @@ Example:
   from pgq_sql.change_jobs('cancel', '{"queue": "emails", "state": "ready"}');
   -- 2 | cancelled
 $comment$;
+
+create or replace function child_counts(job_ids bigint[])
+returns table (job_id bigint, total bigint, unfinished bigint, suspended bigint, dead bigint)
+language plpgsql
+stable
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set enable_hashjoin = off
+set enable_mergejoin = off
+set jit = off
+as $$
+#variable_conflict use_column
+begin
+  perform _check_not_null('job_ids', job_ids);
+  return query
+  select l.job_id, count(*), count(*) filter (where l.outcome is null),
+    count(*) filter (where j.run_at = 'infinity' and _is_parked(j.turn) is not true),
+    count(*) filter (where l.outcome = 'dead')
+  from link l
+  left join lateral (
+    select x.run_at, x.turn from job x where x.id = l.on_id offset 0
+  ) j on l.outcome is null
+  where l.job_id = any (job_ids) and l.child
+  group by l.job_id
+  order by l.job_id;
+end
+$$;
 
 create or replace function claim(
   queue text,
@@ -6826,6 +7101,30 @@ Example:
   -- 5000
 $comment$;
 
+create or replace function count_dead_by_error(queue text default null, bound integer default 1000)
+returns table (
+  origin text,
+  dead_letter_queue text,
+  reason text,
+  pattern text,
+  count bigint,
+  first_dead_at timestamptz,
+  last_dead_at timestamptz,
+  job_id bigint,
+  exact boolean
+)
+language plpgsql
+stable
+security definer
+set search_path from current
+as $$
+begin
+  return query
+  select * from count_matching_by_error(
+    jsonb_strip_nulls(jsonb_build_object('queue', queue)), bound);
+end
+$$;
+
 comment on function count_dead_by_error is $comment$
 Counts dead jobs by their last error, most frequent first.
 
@@ -6846,6 +7145,71 @@ Example:
   select origin, count from pgq_sql.count_dead_by_error('emails') where pattern = 'no user #';
   -- emails | 1
 $comment$;
+
+create or replace function count_matching_by_error(filter jsonb, bound integer default 1000)
+returns table (
+  origin text,
+  dead_letter_queue text,
+  reason text,
+  pattern text,
+  count bigint,
+  first_dead_at timestamptz,
+  last_dead_at timestamptz,
+  job_id bigint,
+  exact boolean
+)
+language plpgsql
+stable
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  target queue;
+  origin_ids bigint[];
+  letter_queue_ids bigint[];
+begin
+  perform _check_job_filter(filter);
+  perform _check_bound(bound);
+  if not filter ? 'queue' then
+    select array_agg(distinct v.id),
+      array_agg(distinct v.dead_letter_queue_id) filter (where v.current)
+    into origin_ids, letter_queue_ids
+    from queue v;
+  else
+    target := _find_queue(filter ->> 'queue');
+    origin_ids := _queue_ids(target.name);
+    letter_queue_ids := array[target.dead_letter_queue_id, (
+      select target.id from queue o
+      where o.dead_letter_queue_id = target.id and o.current limit 1)];
+  end if;
+  return query
+  with dead as (
+    select q.name, null as letters_in, d.*, count(*) over (partition by q.id) < bound as exact
+    from (select distinct v.id, v.name from queue v where v.id = any (origin_ids)) q
+    cross join lateral (
+      select x.id, x.reason, x.error, x.dead_at
+      from dead_job x where x.queue_id = q.id order by x.dead_at desc limit bound
+    ) d
+    union all
+    select l.origin, q.name, l.id, l.reason, l.error, l.dead_at, l.exact
+    from (select v.id, v.name from queue v where v.id = any (letter_queue_ids) and v.current) q
+    cross join _scan_dead_letters(q.id, bound) l
+    where l.origin is not null and coalesce(target.name, q.name) in (l.origin, q.name)
+  )
+  select d.name, d.letters_in, d.reason, _error_group(d.error), count(*), min(d.dead_at),
+    max(d.dead_at), max(d.id), bool_and(d.exact)
+  from dead d
+  where filter - 'queue' = '{}' or d.id in (
+    select s.job_id from _scan_jobs(filter - 'queue', array(select x.id from dead x)) s
+    where s.matches)
+  group by 1, 2, 3, 4
+  order by 5 desc, 8 desc;
+end
+$$;
 
 create or replace function count_retrying_by_error(
   filter jsonb default '{}',
@@ -7165,6 +7529,59 @@ see. Later versions may add findings.
 Example:
   select severity, finding, subject, hint from pgq_sql.doctor() where severity <> 'info';
 $comment$;
+
+create or replace function drop_queue(queue text, force boolean default false)
+returns bigint
+language plpgsql
+volatile
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  target queue;
+  other text;
+  dropped bigint := 0::bigint;
+begin
+  perform _check_caller('drop_queue');
+  perform _check_not_null('force', force);
+  perform _lock_queue_table(linking => true);
+  target := _find_queue(queue);
+  select q.name into other from queue q where q.dead_letter_queue_id = target.id and q.current;
+  if found then
+    raise exception 'cannot drop a queue that is in use as a dead_letter_queue'
+      using errcode = 'JQ004',
+        detail = format('queue "%s" receives the dead letters of "%s"', queue, other),
+        hint = 'First change the other queue''s dead_letter_queue with alter_queue.';
+  end if;
+  if not force and exists (
+    select from job j
+    where j.lane_id between _first_lane(target.id) and _last_lane(target.id) and j.lane_id > 0)
+  then
+    raise exception 'the queue has jobs'
+      using errcode = 'JQ004',
+        detail = format('queue "%s"', queue),
+        hint = 'Wait for the jobs to finish, or use force => true.';
+  end if;
+  update queue q set current = false where q.version = target.version;
+  delete from subscription s where s.queue_id = target.id;
+  delete from dedup d where d.queue_id = target.id;
+  if force then
+    dropped := _remove_jobs(target.id, running => true);
+  end if;
+  perform _delete_queue_rows(target.id, null);
+  -- A locked row expires with its minute.
+  delete from queue_minute m
+  where m.ctid = any (array(
+    select o.ctid from queue_minute o
+    where o.minute > '-infinity' and o.queue_id = target.id
+    for update skip locked));
+  return dropped;
+end
+$$;
 
 create or replace function enqueue(
   queue text,
@@ -7725,9 +8142,7 @@ declare
   suspected boolean;
   blocked boolean;
 begin
-  if job_id is null then
-    raise exception 'job_id must not be null' using errcode = '22023';
-  end if;
+  perform _check_not_null('job_id', job_id);
   select * into subject from job j where j.id = explain_job.job_id;
   if not found then
     return query
@@ -8095,6 +8510,147 @@ Example:
   -- 4 | done
 $comment$;
 
+create or replace function get_external_ids(job_id bigint)
+returns text[]
+language plpgsql
+stable
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_variable
+begin
+  perform _check_not_null('job_id', job_id);
+  return array(
+    select e.external_id
+    from (
+      select distinct x.queue_id, x.external_id
+      from job_external_id x
+      -- An id can name the job through one that it succeeds; see _external_id_holder.
+      where x.job_id = any (job_id || array(
+        select f.failed_job_id from job_error f where f.job_id = job_id))
+      offset 0
+    ) e
+    where _external_id_holder(e.queue_id, e.external_id) = job_id
+    order by 1);
+end
+$$;
+
+create or replace function get_job(job_id bigint)
+returns setof all_jobs
+language plpgsql
+stable
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set enable_hashjoin = off
+set enable_mergejoin = off
+set jit = off
+as $$
+begin
+  perform _check_not_null('job_id', job_id);
+  return query select a.* from all_jobs a where a.job_id = get_job.job_id;
+end
+$$;
+
+create or replace function get_job_by_external_id(queue text, external_id text)
+returns setof all_jobs
+language plpgsql
+stable
+security definer
+set search_path from current
+as $$
+declare
+  holder constant bigint := _external_id_holder((_find_queue(queue)).id, external_id);
+begin
+  perform _check_not_null('external_id', external_id);
+  if holder is not null then
+    return query select * from get_job(holder);
+  end if;
+end
+$$;
+
+create or replace function get_job_errors(job_id bigint)
+returns setof job_errors
+language plpgsql
+stable
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set enable_hashjoin = off
+set enable_mergejoin = off
+set jit = off
+as $$
+declare
+  holder bigint;
+begin
+  perform _check_not_null('job_id', job_id);
+  select coalesce(max(x.job_id), get_job_errors.job_id) into holder
+  from (
+    select e.job_id from job_error e
+    where e.failed_job_id = get_job_errors.job_id and e.failed_job_id <> e.job_id
+    offset 0
+  ) x;
+  return query select e.* from job_errors e where e.job_id = holder order by e.number;
+end
+$$;
+
+create or replace function get_keep_dead(job_id bigint)
+returns interval
+language plpgsql
+stable
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+begin
+  perform _check_not_null('job_id', job_id);
+  return _own_keep_dead(job_id, coalesce(
+    (select j.redrives from job j where j.id = get_keep_dead.job_id),
+    (select d.redrives from dead_job d where d.id = get_keep_dead.job_id),
+    (select d.redrives from done_job d
+      where d.id = get_keep_dead.job_id and d.outcome = 'cancelled' and d.keep_until > clock
+      limit 1)));
+end
+$$;
+
+create or replace function get_started_at(job_id bigint)
+returns timestamptz
+language plpgsql
+stable
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+begin
+  perform _check_not_null('job_id', job_id);
+  return coalesce(
+    (select s.started_at from job j, _attempt_start(j) s where j.id = get_started_at.job_id),
+    (select (
+        select s.started_at from attempt_start s where s.job_id = d.id and s.token = d.token)
+      from dead_job d where d.id = get_started_at.job_id and d.worker is not null),
+    (select _start_of_done(d)
+      from done_job d where d.id = get_started_at.job_id and d.keep_until > clock limit 1));
+end
+$$;
+
 create or replace function get_step_failures(job_id bigint)
 returns table (
   name text,
@@ -8256,6 +8812,80 @@ Example:
   select pgq_sql.grant_access('reporting', 'observer');
 $comment$;
 
+create or replace function import_jobs(lines text[], options jsonb default '{}')
+returns table (item text, count bigint)
+language plpgsql
+volatile
+security definer
+set search_path from current
+set timezone = 'UTC'
+set enable_seqscan = off
+set jit = off
+as $$
+declare
+  counter constant text := _setting_name('import');
+  number bigint := coalesce(nullif(current_setting(counter, true), '')::bigint, 0);
+  kind text := (select l.type from import_line l where l.type = 'header');
+  line text;
+  parsed jsonb;
+  known text[];
+  required text[];
+  batch import_line[];
+  cause text;
+  omitted text;
+begin
+  perform _check_caller('import_jobs');
+  perform _check_options(options);
+  perform _require_read_committed('import_jobs');
+  perform _check_not_null('lines', lines);
+  begin
+    foreach line in array lines loop
+      number := number + 1;
+      continue when coalesce(ltrim(line, E' \t\r\n'), '') = '';
+      parsed := line::jsonb;
+      if kind is null and not parsed @> '{"type": "header", "format": "pgq_sql.export"}' then
+        raise exception 'expected the header of a pgq_sql export' using errcode = '22023';
+      elsif kind is null and parsed -> 'version' <> '1' then
+        raise exception 'unsupported format version; this schema reads version 1'
+          using errcode = '22023';
+      elsif kind = 'end' or kind is not null and parsed ->> 'type' = 'header' then
+        raise exception 'the input must contain exactly one export' using errcode = '22023';
+      elsif kind is distinct from parsed ->> 'type' then
+        kind := coalesce(parsed ->> 'type', '');
+        select f.known, f.required into known, required from _record_fields(kind) f;
+      end if;
+      parsed := parsed - 'type';
+      perform _check_record(kind, parsed, known, required);
+      batch := batch || (
+        number, kind, case when kind <> 'queue' then parsed ->> 'id' end, parsed)::import_line;
+    end loop;
+  exception when data_exception or program_limit_exceeded then
+    get stacked diagnostics cause = pg_exception_detail;
+    -- The detail of a JSON syntax error can quote a payload.
+    raise exception 'line %: %', number, left(sqlerrm, 300)
+      using errcode = '22023',
+        detail = case when sqlstate = '22P02' and cause <> ''
+          then 'each line must be one complete JSON object' else cause end;
+  end;
+  set constraints import_committed deferred;
+  insert into import_line select * from unnest(batch);
+  perform set_config(counter, case when kind = 'end' then '' else number::text end, true);
+  if kind = 'end' then
+    select string_agg(format('%s: %s', k.name, o.value), ', ' order by k.name) into omitted
+    from import_line l, unnest('{schedules,subscriptions}'::text[]) k (name),
+      jsonb_path_query(l.fields -> 'omitted' -> k.name, 'strict $ ? (@ > 0)') o (value)
+    where l.type = 'end';
+    return query select * from _apply_import();
+    if omitted is not null then
+      raise warning 'an export has no schedules or subscriptions'
+        using errcode = '01JQ1',
+          detail = format('omitted %s', omitted),
+          hint = 'Create those that this database lacks with schedule and subscribe.';
+    end if;
+  end if;
+end
+$$;
+
 create or replace function job_links(job_id bigint, n integer default 100)
 returns setof job_link
 language plpgsql
@@ -8272,9 +8902,8 @@ declare
   edges job_link[] := '{}'::job_link[];
   edge job_link;
 begin
-  if job_id is null then
-    raise exception 'job_id must not be null' using errcode = '22023';
-  elsif (n between 1 and 1000) is not true then
+  perform _check_not_null('job_id', job_id);
+  if (n between 1 and 1000) is not true then
     raise exception 'n must be between 1 and 1000'
       using errcode = '22023', detail = format('n = %s', n);
   end if;
@@ -8311,6 +8940,77 @@ begin
     end loop;
   end loop;
   return query select * from unnest(edges);
+end
+$$;
+
+create or replace function largest_groups(
+  queue text,
+  n integer default 10,
+  bound integer default 10000
+)
+returns table (
+  group_key text,
+  jobs bigint,
+  running bigint,
+  exact boolean,
+  sampled boolean,
+  reason text,
+  detail text,
+  blocking_job_id bigint,
+  until timestamptz
+)
+language plpgsql
+stable
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+  target constant queue := _find_queue(largest_groups.queue);
+  tail constant timestamptz := _queue_tail(target.id, clock);
+  keys text[];
+  complete boolean;
+  sizes bigint[];
+  share integer := 0;
+  next_share integer;
+  large integer;
+begin
+  if (n between 1 and 100) is not true then
+    raise exception 'n must be between 1 and 100'
+      using errcode = '22023', detail = format('n = %s', n);
+  end if;
+  perform _check_bound(bound);
+  select * into keys, complete from _candidate_groups(target.id, tail);
+  large := cardinality(keys);
+  sizes := array_fill(1, array[large]);
+  for round in 1..3 loop
+    exit when large <= n;
+    next_share := 50000 / large;
+    exit when next_share <= share;
+    sizes := array(
+      select case when g.size <= share then g.size
+        else (select s.jobs from _group_size(target.id, g.key, next_share + 1, tail, clock) s) end
+      from unnest(keys, sizes) with ordinality g (key, size, rank)
+      order by g.rank);
+    share := next_share;
+    large := (select count(*)::integer from unnest(sizes) size where size > share);
+  end loop;
+
+  return query
+  select g.key, least(s.jobs, bound), least(s.running, bound), s.jobs <= bound,
+    not complete or large > n, e.reason, e.detail, e.blocking_job_id, e.until
+  from (
+    select * from unnest(keys, sizes) with ordinality u (key, size, rank)
+    order by u.size desc, u.rank
+    limit n
+  ) g
+  cross join lateral _group_size(target.id, g.key, bound + 1::bigint, tail, clock) s
+  left join lateral _explain_next_in_group(target.id, g.key, tail, clock) e on true
+  order by s.jobs desc, g.size desc, case when s.jobs > bound then g.rank end, g.key collate "C";
 end
 $$;
 
@@ -8376,6 +9076,33 @@ Errors: JQ001, 22023.
 Example:
   select pgq_sql.next_run_at(queue => 'emails');
 $comment$;
+
+create or replace function pause_children(job_id bigint)
+returns bigint
+language plpgsql
+volatile
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set enable_hashjoin = off
+set enable_mergejoin = off
+set jit = off
+as $$
+declare
+  children bigint[];
+begin
+  perform _check_caller('pause_children');
+  perform _check_not_null('job_id', job_id);
+  select array_agg(j.id order by j.id) into children
+  from job j
+  where j.id = any (_linked_children(job_id, 0, null))
+    and j.lease_until is null
+    and (j.run_at < 'infinity' or _is_parked(j.turn));
+  return (select count(*) from unnest(children) c (id) where suspend(c.id) = 'suspended');
+end
+$$;
 
 create or replace function pause_group(
   queue text,
@@ -8599,6 +9326,106 @@ Example:
   -- 1
 $comment$;
 
+create or replace function queue_stats(queue text, bound integer default 10000)
+returns queue_state
+language plpgsql
+stable
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  target constant queue := _find_queue(queue_stats.queue);
+  clock constant timestamptz := _now();
+  limited constant boolean := (select * from _has_group_limits(target.id));
+  lane bigint;
+  tail timestamptz;
+  counts record;
+  due record;
+  postponed bigint := 0::bigint;
+  oldest timestamptz;
+  stats queue_state;
+begin
+  perform _check_bound(bound);
+  stats.queue := target.name;
+  stats.paused := target.paused;
+  stats.ready := 0;
+  stats.scheduled := 0;
+  stats.waiting := 0;
+  stats.suspended := 0;
+  stats.running := 0;
+  stats.exact := true;
+  for lane, tail in select l.id, l.tail from _queue_lanes(target.id, clock) l loop
+    select count(*) as total, count(x.since) filter (where x.free) as ready,
+      min(x.since) filter (where x.free) as oldest
+    into counts
+    from (
+      select coalesce(j.lease_until, j.run_at) as since,
+        j.lease_until is null or j.lease_until <= clock as free
+      from _first_jobs(lane, tail, clock, bound) j
+    ) x;
+    stats.running := stats.running + counts.total - counts.ready;
+    if limited then
+      due := _ready_in_lane(target, lane, counts.ready, clock);
+      stats.ready := stats.ready + due.ready;
+      stats.waiting := stats.waiting + due.held;
+      oldest := least(oldest, due.oldest);
+    else
+      stats.ready := stats.ready + counts.ready;
+      oldest := least(oldest, counts.oldest);
+    end if;
+    stats.exact := stats.exact and counts.total < bound;
+
+    select count(*) as total into counts
+    from (
+      select from job j
+      where j.lane_id = lane and j.lane_id > 0 and j.run_at > clock and j.run_at < 'infinity'
+      limit bound
+    ) x;
+    if limited then
+      select count(*) into postponed
+      from _first_jobs(lane, clock + interval '1 microsecond', '294276-01-01Z', bound) x
+      where x.group_key is not null
+        and (select * from _is_postponed(target.id, x.group_key, x.run_at, x.id));
+    end if;
+    stats.scheduled := stats.scheduled + counts.total - postponed;
+    stats.waiting := stats.waiting + postponed;
+    stats.exact := stats.exact and counts.total < bound;
+
+    select count(*) as total, count(*) filter (where _is_parked(x.turn)) as waiting into counts
+    from _first_jobs(lane, 'infinity', 'infinity', bound) x;
+    stats.waiting := stats.waiting + counts.waiting;
+    stats.suspended := stats.suspended + counts.total - counts.waiting;
+    stats.exact := stats.exact and counts.total < bound;
+  end loop;
+
+  select count(*), count(*) filter (where x.dead_at > clock - interval '1 minute')
+  into stats.dead, stats.dead_last_minute
+  from (
+    select d.dead_at
+    from unnest(_queue_ids(target.name)) q (id)
+    cross join lateral (
+      select r.dead_at from dead_job r where r.queue_id = q.id order by r.dead_at desc limit bound
+    ) d
+    limit bound
+  ) x;
+  if target.keep_done is not null then
+    select count(*) into stats.done_last_minute
+    from (
+      select from (table done_job union all table done_job_legacy) d
+      where d.queue_id = target.id and d.done_at > clock - interval '1 minute'
+      limit bound
+    ) x;
+  end if;
+  stats.exact := stats.exact and stats.dead < bound and coalesce(stats.done_last_minute, 0) < bound;
+  stats.oldest_ready := clock - oldest;
+  return stats;
+end
+$$;
+
 create or replace function redrive(
   dead_ids bigint[] default null,
   queue text default null,
@@ -8622,9 +9449,7 @@ declare
 begin
   perform _check_caller('redrive');
   perform _check_bulk_caller() where dead_ids is null;
-  if dry_run is null then
-    raise exception 'dry_run must not be null' using errcode = '22023';
-  end if;
+  perform _check_not_null('dry_run', dry_run);
   members := _lock_dead_members(_dead_tree_ids(orphans => true,
     ids => array(select d.id from dead_job d where d.id = any (dead_ids))));
   ids := _lock_dead_jobs(dead_ids, queue, n);
@@ -8669,6 +9494,66 @@ Example:
   -- 3 | redriven
 $comment$;
 
+create or replace function redrive_queue(
+  dead_letter_queue text,
+  n integer default null,
+  dry_run boolean default false
+)
+returns table (ordinal bigint, letter_id bigint, queue text, job_id bigint)
+language plpgsql
+volatile
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_column
+declare
+  target constant queue := _find_queue(dead_letter_queue);
+  clock constant timestamptz := _now();
+  selected bigint[];
+  members bigint[];
+begin
+  perform _check_caller('redrive_queue');
+  perform _check_not_null('dry_run', dry_run);
+  if n < 0 then
+    raise exception 'n must not be negative'
+      using errcode = '22023', detail = format('n = %s', n);
+  end if;
+  selected := array(
+    select x.id
+    from (
+      select distinct l.id
+      from lane l
+      where l.id between _first_lane(target.id) and _last_lane(target.id)
+      order by l.id desc
+    ) lane
+    cross join lateral (
+      select j.id
+      from job j
+      where j.lane_id = lane.id
+        and j.lane_id > 0
+        and j.run_at <= clock
+        and j.lease_until is null
+        and _can_replay(j.payload)
+      order by j.run_at, j.id
+      limit n
+      for update skip locked
+    ) x
+    limit n);
+  members := _without_obstacles(_lock_dead_trees(selected), selected);
+  return query
+  select row_number() over (order by s.place, r.letter_id), r.letter_id, r.queue,
+    case when not dry_run then r.job_id end
+  from _redrive_jobs(members, dry_run) r
+  left join unnest(selected) with ordinality s (id, place) on s.id = r.letter_id
+  where r.letter_id is not null
+  order by 1;
+end
+$$;
+
 comment on function redrive_queue is $comment$
 Replays the ready dead letters of a dead-letter queue.
 
@@ -8702,6 +9587,37 @@ Example:
   select ordinal, queue from pgq_sql.redrive_queue('failures');
   -- 1 | emails
 $comment$;
+
+create or replace function release_dedup_key(queue text, dedup_key text)
+returns boolean
+language plpgsql
+volatile
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  target_id bigint;
+  released dedup;
+begin
+  perform _check_caller('release_dedup_key');
+  target_id := (_find_queue(queue)).id;
+  perform _check_not_null('dedup_key', dedup_key);
+  -- This transaction's earlier replacements apply to the old holder, and its later ones do not.
+  perform _apply_replacement(target_id, dedup_key);
+  update replacement r
+  set job_row = null
+  where r.ctid = (select l.row_id from _last_replacement(target_id, dedup_key) l);
+
+  delete from dedup d
+  where d.queue_id = target_id and d.key = dedup_key collate "C"
+  returning d.* into released;
+  return coalesce(released.until > _now(), _can_run(released.job_id));
+end
+$$;
 
 create or replace function reopen_step(job_id bigint, name text)
 returns text
@@ -8897,6 +9813,32 @@ Example:
   select pgq_sql.restore_job(job_id => 2);
   -- restored
 $comment$;
+
+create or replace function resume_children(job_id bigint)
+returns bigint
+language plpgsql
+volatile
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set enable_hashjoin = off
+set enable_mergejoin = off
+set jit = off
+as $$
+declare
+  children bigint[];
+begin
+  perform _check_caller('resume_children');
+  perform _check_not_null('job_id', job_id);
+  select array_agg(j.id order by j.id) into children
+  from job j
+  where j.id = any (_linked_children(job_id, 0, null))
+    and j.run_at = 'infinity' and _is_parked(j.turn) is not true;
+  return (select count(*) from unnest(children) c (id) where resume(c.id) = 'resumed');
+end
+$$;
 
 create or replace function resume_queue(queue text)
 returns boolean
@@ -9465,19 +10407,9 @@ begin
       ('schedule', s.duration),
       ('unknown_task', (
         select clock - min(j.enqueued_at)
-        from (
-          select distinct i.id from lane i where i.id between _first_lane(q.id) and _last_lane(q.id)
-        ) l
-        left join _watermark(l.id) m on m.tail <= clock
-        cross join lateral (
-          values (coalesce(m.tail, '-infinity'), clock), (clock, '294276-01-01Z')
-        ) r (earliest, latest)
-        cross join lateral (
-          select * from job x
-          where x.lane_id = l.id and x.lane_id > 0 and x.run_at between r.earliest and r.latest
-          order by x.run_at, x.id
-          limit 250
-        ) j
+        from _queue_lanes(q.id, clock) l
+        cross join lateral (values (l.tail, clock), (clock, '294276-01-01Z')) r (earliest, latest)
+        cross join _first_jobs(l.id, r.earliest, r.latest, 250) j
         where j.lease_until is null and j.headers ? 'task'
           and (select * from _has_unknown_task(j.id, j.token, j.last_error, j.run_at, clock))))
   ) k (kind, duration)
@@ -9709,6 +10641,62 @@ Example:
   -- 1 | 0
 $comment$;
 
+create or replace function unblock_group(queue text, group_key text)
+returns bigint
+language plpgsql
+volatile
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  target constant queue := _find_queue(queue);
+  ids bigint[];
+begin
+  perform _check_caller('unblock_group');
+  perform _check_not_null('group_key', group_key);
+  with unblocked as (
+    update dead_job d
+    set blocks = false
+    where d.queue_id = target.id and d.group_key = unblock_group.group_key collate "C" and d.blocks
+    returning d.id
+  )
+  select array(table unblocked) into ids;
+  if cardinality(ids) > 0 then
+    perform _start_dead_retention(ids);
+    perform _unpark_group_jobs(array[_slot_item(target.id, group_key)]);
+  end if;
+  return cardinality(ids)::bigint;
+end
+$$;
+
+create or replace function unschedule(name text)
+returns boolean
+language plpgsql
+volatile
+security definer
+set search_path from current
+as $$
+declare
+  existed boolean;
+begin
+  perform _check_caller('unschedule');
+  perform _check_not_null('name', name);
+  delete from schedule s where s.name = unschedule.name collate "C";
+  existed := found;
+  delete from pruned_pause p where p.schedule = unschedule.name collate "C";
+  if not existed then
+    return false;
+  end if;
+  delete from schedule_option o where o.schedule = unschedule.name collate "C";
+  delete from schedule_owner o where o.schedule = unschedule.name collate "C";
+  return true;
+end
+$$;
+
 create or replace function wait_for_children(
   job_id bigint,
   token bigint,
@@ -9845,6 +10833,18 @@ comment on column step_failure.sweep_at is 'When _sweep_step_failures next looks
 comment on column step_failure.token is
   'Token of the run with the last failure, so that a repeated call does not count. 0 in a copy.';
 
+comment on function _change_live_batch is null;
+
+comment on function _count_by_error is null;
+
+comment on function _reschedule_batch is null;
+
 comment on function _reserve_external_id is null;
+
+drop function _change_live_batch;
+
+drop function _count_by_error;
+
+drop function _reschedule_batch;
 
 drop function _reserve_external_id;
