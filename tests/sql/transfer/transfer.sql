@@ -3,7 +3,7 @@ begin;
 set local search_path = pgq_sql, tap, public;
 \ir ../support/frozen_clock.sql
 \ir ../support/helpers.sql
-select plan(31);
+select plan(38);
 
 select create_queue('q', keep_done => '1 day', options => '{"max_backlog": 7}');
 select enqueue_many('q', array['"done"', '"dead"', '"retried"']::jsonb[], max_attempts => 9);
@@ -46,6 +46,23 @@ from (values
   ('dead_job', '{"reason": "none"}', '.*reason'),
   ('end', '{"records": 1}', 'the export should have 1 records')
 ) v (type, edit, message);
+savepoint repeated;
+select create_queue('all', options => '{"group_rate_limit": 9}'), set_group_limits('all', 'g', 2);
+select enqueue('all', group_key => 'g', options => '{"external_id": "e"}');
+select fail_step(job_id, token, 's', max_attempts => 3), retry(job_id, token, error => 'e'),
+  enqueue('all', depends_on => array[job_id])
+from claim('all', 'w');
+select array(select export_jobs('{all}')) as every_type \gset
+rollback to repeated;
+select matches(
+  pg_temp.import(array(
+    select case r ->> 'type' when 'end' then r || jsonb_build_object('records', number - 1)
+      else r end::text
+    from unnest(:'every_type'::jsonb[]) with ordinality e (r, number),
+      generate_series(1, case r ->> 'type' when type then 2 else 1 end)
+    order by number)),
+  '^22023 line \d+: the record repeats line', 'a repeated ' || type || ' is rejected')
+from unnest('{queue,link,error,step_failure,external_id,group_setting,group_starts}'::text[]) type;
 select is(pg_temp.import(null), '22023 lines must not be null', 'null is rejected');
 select is(pg_temp.import(array['', '{"payload": secret']),
   '22023 line 2: invalid input syntax for type json: each line must be one complete JSON object',
