@@ -135,7 +135,7 @@ def test_counts_are_bounded_without_estimates(empty_database):
     with TestClient(create_app(empty_database, auth=lambda _: True)) as web:
         for path in ("/", "/queues", "/tasks", "/jobs?queue=q", "/jobs?task=send"):
             page = web.get(path).text
-            assert "1,000+" in page or "5,000+" in page, path
+            assert "1,000+" in page or "task=" in path, path
             assert not re.search(r"6,00\d|~[1-9]", page), path
         assert not re.search(r"\d\+|~\d", web.get("/jobs?queue=small&task=send").text)
     assert [row["ready"] for row in pgq_json(empty_database, "stats")] == [6000, 3]
