@@ -31,7 +31,7 @@ declare
   max_queues constant integer := greatest(n, case when per_queue then 10000 else 100 end);
   extra_rows constant bigint := case when per_queue then 100000::bigint - n else 0::bigint end;
   renewed bigint := 0::bigint;
-  start bigint := 0::bigint;
+  start bigint;
   queue_ids bigint[];
   covers_all boolean;
   target_id bigint;
@@ -48,16 +48,10 @@ declare
   history bigint;
   next_start bigint;
   unfinished boolean;
-  recorded boolean := true;
 begin
   perform _begin_sweep('sweep', n);
-  begin
-    perform _record_sweep();
-    select c.last_value into start from sweep_cursor c;
-  exception when undefined_table or undefined_function then
-    -- A downgrade has committed since this call began. From here on, it would wait for the call.
-    recorded := false;
-  end;
+  perform _record_sweep();
+  select c.last_value into start from sweep_cursor c;
   queue_ids := _next_queues(abs(start), max_queues + 1::bigint);
   covers_all := cardinality(queue_ids) <= max_queues;
   queue_ids := queue_ids[1:max_queues];
@@ -99,11 +93,9 @@ begin
   fired := _fire_due_schedules(n);
   history := _sweep_history();
   unfinished := unfinished or fired.unfinished or (_budget_left('history')).bytes <= 0;
-  if recorded then
-    perform setval('sweep_cursor', next_start);
-    if unfinished then
-      perform _record_sweep(unfinished => true);
-    end if;
+  perform setval('sweep_cursor', next_start);
+  if unfinished then
+    perform _record_sweep(unfinished => true);
   end if;
   return query values
     ('recovered', recovered), ('exhausted', exhausted), ('late', late), ('expired', expired),
