@@ -16,6 +16,7 @@ set jit = off
 as $$
 begin
   perform _delete_links(ids);
+  perform _reset_side_rows(ids, options => false);
   delete from job_error e
   where e.job_id = any (array(
     select x.job_id from job_error x
@@ -24,9 +25,6 @@ begin
   delete from run_limit r
   where r.ctid = any (array(
     select x.ctid from run_limit x where x.job_id = any (ids) for update skip locked));
-  delete from dead_purge p
-  where p.ctid = any (array(
-    select x.ctid from dead_purge x where x.job_id = any (ids) for update skip locked));
   delete from job_retention r
   where r.ctid = any (array(
     select x.ctid from job_retention x where x.job_id = any (ids) for update skip locked));
@@ -40,8 +38,5 @@ begin
   delete from step_failure f
   where f.ctid = any (array(
     select x.ctid from step_failure x where x.job_id = any (ids) for update skip locked));
-  delete from suspect s
-  where s.ctid = any (array(
-    select x.ctid from suspect x where x.job_id = any (ids) for update skip locked));
 end
 $$;
