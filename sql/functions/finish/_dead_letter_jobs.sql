@@ -35,12 +35,8 @@ begin
     order by 1
   loop
     perform _register_producer(_lane_id(dlq_id));
-    if exists (
-      select from queue q
-      where q.id = dlq_id and q.current and q.policy not in ('standard', 'short'))
-    then
-      perform _add_lane(_lane_id(dlq_id), ordered => true);
-    end if;
+    perform _add_lane(_lane_id(dlq_id), ordered => true)
+    from queue q where q.id = dlq_id and q.current and _policy_serializes(q.policy);
     dlq_ids := dlq_ids || dlq_id;
   end loop;
   if cardinality(dlq_ids) = 0 then

@@ -64,8 +64,7 @@ begin
       _letter_payload(r.whole, _move_to_dead.reason, r.error, clock)
     from removed r
     cross join lateral (
-      select v.version, v.expires_in, v.keep_done,
-        v.policy not in ('standard', 'short') as grouped
+      select v.version, v.expires_in, v.keep_done, _policy_serializes(v.policy) as grouped
       from queue v where v.id = r.dlq_id and v.current offset 0
     ) q
     returning id, (payload -> 'job_id')::bigint as old_id
