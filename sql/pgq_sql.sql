@@ -5217,17 +5217,12 @@ language plpgsql
 stable
 set search_path from current
 as $$
-declare
-  chosen constant record := _retry_settings(
+begin
+  select * into r.max_attempts, r.retry_backoff, r.retry_factor, r.retry_delay, r.retry_max_delay,
+    r.retry_jitter
+  from _retry_settings(
     r.options, coalesce(r.expires_in, target.expires_in), r.max_attempts, r.retry_backoff,
     r.retry_factor, r.retry_delay, r.retry_max_delay, r.retry_jitter);
-begin
-  r.max_attempts := chosen.max_attempts;
-  r.retry_backoff := chosen.retry_backoff;
-  r.retry_factor := chosen.retry_factor;
-  r.retry_delay := chosen.retry_delay;
-  r.retry_max_delay := chosen.retry_max_delay;
-  r.retry_jitter := chosen.retry_jitter;
   return r;
 end
 $$;
@@ -13087,12 +13082,8 @@ begin
     order by 1
   loop
     perform _register_producer(_lane_id(dlq_id));
-    if exists (
-      select from queue q
-      where q.id = dlq_id and q.current and q.policy not in ('standard', 'short'))
-    then
-      perform _add_lane(_lane_id(dlq_id), ordered => true);
-    end if;
+    perform _add_lane(_lane_id(dlq_id), ordered => true)
+    from queue q where q.id = dlq_id and q.current and _policy_serializes(q.policy);
     dlq_ids := dlq_ids || dlq_id;
   end loop;
   if cardinality(dlq_ids) = 0 then
@@ -13205,6 +13196,7 @@ set jit = off
 as $$
 begin
   perform _delete_links(ids);
+  perform _reset_side_rows(ids, options => false);
   delete from job_error e
   where e.job_id = any (array(
     select x.job_id from job_error x
@@ -13213,9 +13205,6 @@ begin
   delete from run_limit r
   where r.ctid = any (array(
     select x.ctid from run_limit x where x.job_id = any (ids) for update skip locked));
-  delete from dead_purge p
-  where p.ctid = any (array(
-    select x.ctid from dead_purge x where x.job_id = any (ids) for update skip locked));
   delete from job_retention r
   where r.ctid = any (array(
     select x.ctid from job_retention x where x.job_id = any (ids) for update skip locked));
@@ -13229,9 +13218,6 @@ begin
   delete from step_failure f
   where f.ctid = any (array(
     select x.ctid from step_failure x where x.job_id = any (ids) for update skip locked));
-  delete from suspect s
-  where s.ctid = any (array(
-    select x.ctid from suspect x where x.job_id = any (ids) for update skip locked));
 end
 $$;
 
@@ -13576,8 +13562,7 @@ begin
       _letter_payload(r.whole, _move_to_dead.reason, r.error, clock)
     from removed r
     cross join lateral (
-      select v.version, v.expires_in, v.keep_done,
-        v.policy not in ('standard', 'short') as grouped
+      select v.version, v.expires_in, v.keep_done, _policy_serializes(v.policy) as grouped
       from queue v where v.id = r.dlq_id and v.current offset 0
     ) q
     returning id, (payload -> 'job_id')::bigint as old_id
@@ -16233,9 +16218,7 @@ set jit = off
 as $$
 #variable_conflict use_column
 begin
-  if child_results.job_id is null then
-    raise exception 'job_id must not be null' using errcode = '22023';
-  end if;
+  perform _check_not_null('job_id', child_results.job_id);
   return query
   select l.on_id, l.outcome, l.result, l.error
   from link l
@@ -19937,9 +19920,7 @@ as $$
 declare
   subject record;
 begin
-  if job_id is null then
-    raise exception 'job_id must not be null' using errcode = '22023';
-  end if;
+  perform _check_not_null('job_id', job_id);
   perform _check_step_name('name', name);
   waiting_for := '{}';
   select j.expires_at <= _now() as expired,
@@ -20174,9 +20155,7 @@ set jit = off
 as $$
 #variable_conflict use_column
 begin
-  if get_step_failures.job_id is null then
-    raise exception 'job_id must not be null' using errcode = '22023';
-  end if;
+  perform _check_not_null('job_id', get_step_failures.job_id);
   return query
   select f.name collate "default",
     case when f.is_final then 'failed'
@@ -20238,9 +20217,7 @@ set jit = off
 as $$
 #variable_conflict use_column
 begin
-  if get_steps.job_id is null then
-    raise exception 'job_id must not be null' using errcode = '22023';
-  end if;
+  perform _check_not_null('job_id', get_steps.job_id);
   return query
   select r.kind, r.name collate "default", r.outcome, r.value, r.signal collate "default",
     r.deadline, r.created_at, r.ended_at
@@ -20362,9 +20339,7 @@ declare
   lease_until timestamptz;
 begin
   perform _check_caller('reopen_step');
-  if job_id is null then
-    raise exception 'job_id must not be null' using errcode = '22023';
-  end if;
+  perform _check_not_null('job_id', job_id);
   perform _check_step_name('name', name);
   loop
     select j.lease_until into lease_until from job j where j.id = job_id for no key update;
@@ -20560,9 +20535,7 @@ declare
   stored_id bigint;
   outcome text;
 begin
-  if job_id is null then
-    raise exception 'job_id must not be null' using errcode = '22023';
-  end if;
+  perform _check_not_null('job_id', job_id);
   perform _check_step_name('name', name);
   perform _apply_job_replacement(job_id);
   loop
@@ -20646,9 +20619,7 @@ declare
   queue_id constant bigint := (_find_queue(queue)).id;
   holder bigint;
 begin
-  if external_id is null then
-    raise exception 'external_id must not be null' using errcode = '22023';
-  end if;
+  perform _check_not_null('external_id', external_id);
   perform _check_step_name('name', name);
   outcome := 'gone';
   loop
@@ -33078,7 +33049,7 @@ declare
   max_queues constant integer := greatest(n, case when per_queue then 10000 else 100 end);
   extra_rows constant bigint := case when per_queue then 100000::bigint - n else 0::bigint end;
   renewed bigint := 0::bigint;
-  start bigint := 0::bigint;
+  start bigint;
   queue_ids bigint[];
   covers_all boolean;
   target_id bigint;
@@ -33095,16 +33066,10 @@ declare
   history bigint;
   next_start bigint;
   unfinished boolean;
-  recorded boolean := true;
 begin
   perform _begin_sweep('sweep', n);
-  begin
-    perform _record_sweep();
-    select c.last_value into start from sweep_cursor c;
-  exception when undefined_table or undefined_function then
-    -- A downgrade has committed since this call began. From here on, it would wait for the call.
-    recorded := false;
-  end;
+  perform _record_sweep();
+  select c.last_value into start from sweep_cursor c;
   queue_ids := _next_queues(abs(start), max_queues + 1::bigint);
   covers_all := cardinality(queue_ids) <= max_queues;
   queue_ids := queue_ids[1:max_queues];
@@ -33146,11 +33111,9 @@ begin
   fired := _fire_due_schedules(n);
   history := _sweep_history();
   unfinished := unfinished or fired.unfinished or (_budget_left('history')).bytes <= 0;
-  if recorded then
-    perform setval('sweep_cursor', next_start);
-    if unfinished then
-      perform _record_sweep(unfinished => true);
-    end if;
+  perform setval('sweep_cursor', next_start);
+  if unfinished then
+    perform _record_sweep(unfinished => true);
   end if;
   return query values
     ('recovered', recovered), ('exhausted', exhausted), ('late', late), ('expired', expired),

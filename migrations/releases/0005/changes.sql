@@ -362,17 +362,12 @@ language plpgsql
 stable
 set search_path from current
 as $$
-declare
-  chosen constant record := _retry_settings(
+begin
+  select * into r.max_attempts, r.retry_backoff, r.retry_factor, r.retry_delay, r.retry_max_delay,
+    r.retry_jitter
+  from _retry_settings(
     r.options, coalesce(r.expires_in, target.expires_in), r.max_attempts, r.retry_backoff,
     r.retry_factor, r.retry_delay, r.retry_max_delay, r.retry_jitter);
-begin
-  r.max_attempts := chosen.max_attempts;
-  r.retry_backoff := chosen.retry_backoff;
-  r.retry_factor := chosen.retry_factor;
-  r.retry_delay := chosen.retry_delay;
-  r.retry_max_delay := chosen.retry_max_delay;
-  r.retry_jitter := chosen.retry_jitter;
   return r;
 end
 $$;
@@ -1078,6 +1073,69 @@ begin
 end
 $$;
 
+create or replace function _dead_letter_jobs(ids bigint[], reason text, errors text[] default null)
+returns bigint
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_column
+declare
+  dlq_ids bigint[] := array[]::bigint[];
+  dlq_id bigint;
+  moved bigint := 0::bigint;
+begin
+  for dlq_id in
+    select distinct x.dlq_id
+    from (
+      select (
+        select q.dead_letter_queue_id from queue q where q.id = _queue_of(j.lane_id) and q.current
+      ) as dlq_id
+      from job j where j.id = any (ids)
+    ) x
+    where x.dlq_id is not null
+    order by 1
+  loop
+    perform _register_producer(_lane_id(dlq_id));
+    perform _add_lane(_lane_id(dlq_id), ordered => true)
+    from queue q where q.id = dlq_id and q.current and _policy_serializes(q.policy);
+    dlq_ids := dlq_ids || dlq_id;
+  end loop;
+  if cardinality(dlq_ids) = 0 then
+    return _move_to_dead(ids, reason, errors, dlq_ids);
+  end if;
+
+  -- An exception block uses a subtransaction, so ordinary jobs avoid it.
+  if not exists (
+    select from job j
+    where j.id = any (ids) and not (_is_small_json(j.payload) and _is_small_json(j.headers)))
+  then
+    moved := _move_to_dead(ids, reason, errors, dlq_ids);
+  else
+    begin
+      moved := _move_to_dead(ids, reason, errors, dlq_ids);
+    exception when program_limit_exceeded then
+      -- The error does not identify the oversized job, so retry each job separately.
+      if cardinality(ids) = 1 then
+        return _move_to_dead(ids, reason, errors, array[]::bigint[]);
+      end if;
+      for i in 1..cardinality(ids) loop
+        moved := moved + _dead_letter_jobs(ids[i:i], reason, errors[i:i]);
+      end loop;
+      return moved;
+    end;
+  end if;
+  foreach dlq_id in array dlq_ids loop
+    perform _notify_if_idle(dlq_id);
+  end loop;
+  return moved;
+end
+$$;
+
 create or replace function _defer_group_unparks(target queue, n bigint default null)
 returns void
 language plpgsql
@@ -1289,6 +1347,7 @@ set jit = off
 as $$
 begin
   perform _delete_links(ids);
+  perform _reset_side_rows(ids, options => false);
   delete from job_error e
   where e.job_id = any (array(
     select x.job_id from job_error x
@@ -1297,9 +1356,6 @@ begin
   delete from run_limit r
   where r.ctid = any (array(
     select x.ctid from run_limit x where x.job_id = any (ids) for update skip locked));
-  delete from dead_purge p
-  where p.ctid = any (array(
-    select x.ctid from dead_purge x where x.job_id = any (ids) for update skip locked));
   delete from job_retention r
   where r.ctid = any (array(
     select x.ctid from job_retention x where x.job_id = any (ids) for update skip locked));
@@ -1313,9 +1369,6 @@ begin
   delete from step_failure f
   where f.ctid = any (array(
     select x.ctid from step_failure x where x.job_id = any (ids) for update skip locked));
-  delete from suspect s
-  where s.ctid = any (array(
-    select x.ctid from suspect x where x.job_id = any (ids) for update skip locked));
 end
 $$;
 
@@ -3686,8 +3739,7 @@ begin
       _letter_payload(r.whole, _move_to_dead.reason, r.error, clock)
     from removed r
     cross join lateral (
-      select v.version, v.expires_in, v.keep_done,
-        v.policy not in ('standard', 'short') as grouped
+      select v.version, v.expires_in, v.keep_done, _policy_serializes(v.policy) as grouped
       from queue v where v.id = r.dlq_id and v.current offset 0
     ) q
     returning id, (payload -> 'job_id')::bigint as old_id
@@ -6982,6 +7034,28 @@ begin
 end
 $$;
 
+create or replace function child_results(job_id bigint)
+returns table (child_id bigint, outcome text, result jsonb, error text)
+language plpgsql
+stable
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_column
+begin
+  perform _check_not_null('job_id', child_results.job_id);
+  return query
+  select l.on_id, l.outcome, l.result, l.error
+  from link l
+  where l.job_id = child_results.job_id and l.child
+  order by l.on_id;
+end
+$$;
+
 create or replace function claim(
   queue text,
   worker text,
@@ -8387,9 +8461,7 @@ as $$
 declare
   subject record;
 begin
-  if job_id is null then
-    raise exception 'job_id must not be null' using errcode = '22023';
-  end if;
+  perform _check_not_null('job_id', job_id);
   perform _check_step_name('name', name);
   waiting_for := '{}';
   select j.expires_at <= _now() as expired,
@@ -8759,9 +8831,7 @@ set jit = off
 as $$
 #variable_conflict use_column
 begin
-  if get_step_failures.job_id is null then
-    raise exception 'job_id must not be null' using errcode = '22023';
-  end if;
+  perform _check_not_null('job_id', get_step_failures.job_id);
   return query
   select f.name collate "default",
     case when f.is_final then 'failed'
@@ -8818,9 +8888,7 @@ set jit = off
 as $$
 #variable_conflict use_column
 begin
-  if get_steps.job_id is null then
-    raise exception 'job_id must not be null' using errcode = '22023';
-  end if;
+  perform _check_not_null('job_id', get_steps.job_id);
   return query
   select r.kind, r.name collate "default", r.outcome, r.value, r.signal collate "default",
     r.deadline, r.created_at, r.ended_at
@@ -9720,9 +9788,7 @@ declare
   lease_until timestamptz;
 begin
   perform _check_caller('reopen_step');
-  if job_id is null then
-    raise exception 'job_id must not be null' using errcode = '22023';
-  end if;
+  perform _check_not_null('job_id', job_id);
   perform _check_step_name('name', name);
   loop
     select j.lease_until into lease_until from job j where j.id = job_id for no key update;
@@ -10399,9 +10465,7 @@ declare
   stored_id bigint;
   outcome text;
 begin
-  if job_id is null then
-    raise exception 'job_id must not be null' using errcode = '22023';
-  end if;
+  perform _check_not_null('job_id', job_id);
   perform _check_step_name('name', name);
   perform _apply_job_replacement(job_id);
   loop
@@ -10462,6 +10526,36 @@ Example:
   select pgq_sql.signal(job_id => 2, name => 'approved', value => '{"by": "ada"}');
   -- stored
 $comment$;
+
+create or replace function signal_by_external_id(
+  queue text,
+  external_id text,
+  name text,
+  value jsonb default null,
+  out job_id bigint,
+  out outcome text
+)
+language plpgsql
+volatile
+security definer
+set search_path from current
+as $$
+declare
+  queue_id constant bigint := (_find_queue(queue)).id;
+  holder bigint;
+begin
+  perform _check_not_null('external_id', external_id);
+  perform _check_step_name('name', name);
+  outcome := 'gone';
+  loop
+    holder := _external_id_holder(queue_id, external_id);
+    exit when holder is null or holder = job_id;
+    job_id := holder;
+    outcome := signal(job_id, name, value);
+    exit when outcome <> 'gone';
+  end loop;
+end
+$$;
 
 create or replace function stall_metrics()
 returns table (queue text, kind text, duration interval)
@@ -10534,7 +10628,7 @@ declare
   max_queues constant integer := greatest(n, case when per_queue then 10000 else 100 end);
   extra_rows constant bigint := case when per_queue then 100000::bigint - n else 0::bigint end;
   renewed bigint := 0::bigint;
-  start bigint := 0::bigint;
+  start bigint;
   queue_ids bigint[];
   covers_all boolean;
   target_id bigint;
@@ -10551,16 +10645,10 @@ declare
   history bigint;
   next_start bigint;
   unfinished boolean;
-  recorded boolean := true;
 begin
   perform _begin_sweep('sweep', n);
-  begin
-    perform _record_sweep();
-    select c.last_value into start from sweep_cursor c;
-  exception when undefined_table or undefined_function then
-    -- A downgrade has committed since this call began. From here on, it would wait for the call.
-    recorded := false;
-  end;
+  perform _record_sweep();
+  select c.last_value into start from sweep_cursor c;
   queue_ids := _next_queues(abs(start), max_queues + 1::bigint);
   covers_all := cardinality(queue_ids) <= max_queues;
   queue_ids := queue_ids[1:max_queues];
@@ -10602,11 +10690,9 @@ begin
   fired := _fire_due_schedules(n);
   history := _sweep_history();
   unfinished := unfinished or fired.unfinished or (_budget_left('history')).bytes <= 0;
-  if recorded then
-    perform setval('sweep_cursor', next_start);
-    if unfinished then
-      perform _record_sweep(unfinished => true);
-    end if;
+  perform setval('sweep_cursor', next_start);
+  if unfinished then
+    perform _record_sweep(unfinished => true);
   end if;
   return query values
     ('recovered', recovered), ('exhausted', exhausted), ('late', late), ('expired', expired),

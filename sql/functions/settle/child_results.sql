@@ -17,9 +17,7 @@ set jit = off
 as $$
 #variable_conflict use_column
 begin
-  if child_results.job_id is null then
-    raise exception 'job_id must not be null' using errcode = '22023';
-  end if;
+  perform _check_not_null('job_id', child_results.job_id);
   return query
   select l.on_id, l.outcome, l.result, l.error
   from link l

@@ -21,9 +21,7 @@ as $$
 declare
   subject record;
 begin
-  if job_id is null then
-    raise exception 'job_id must not be null' using errcode = '22023';
-  end if;
+  perform _check_not_null('job_id', job_id);
   perform _check_step_name('name', name);
   waiting_for := '{}';
   select j.expires_at <= _now() as expired,

@@ -25,9 +25,7 @@ set jit = off
 as $$
 #variable_conflict use_column
 begin
-  if get_step_failures.job_id is null then
-    raise exception 'job_id must not be null' using errcode = '22023';
-  end if;
+  perform _check_not_null('job_id', get_step_failures.job_id);
   return query
   select f.name collate "default",
     case when f.is_final then 'failed'

@@ -25,9 +25,7 @@ set jit = off
 as $$
 #variable_conflict use_column
 begin
-  if get_steps.job_id is null then
-    raise exception 'job_id must not be null' using errcode = '22023';
-  end if;
+  perform _check_not_null('job_id', get_steps.job_id);
   return query
   select r.kind, r.name collate "default", r.outcome, r.value, r.signal collate "default",
     r.deadline, r.created_at, r.ended_at

@@ -19,9 +19,7 @@ declare
   lease_until timestamptz;
 begin
   perform _check_caller('reopen_step');
-  if job_id is null then
-    raise exception 'job_id must not be null' using errcode = '22023';
-  end if;
+  perform _check_not_null('job_id', job_id);
   perform _check_step_name('name', name);
   loop
     select j.lease_until into lease_until from job j where j.id = job_id for no key update;

@@ -23,9 +23,7 @@ declare
   stored_id bigint;
   outcome text;
 begin
-  if job_id is null then
-    raise exception 'job_id must not be null' using errcode = '22023';
-  end if;
+  perform _check_not_null('job_id', job_id);
   perform _check_step_name('name', name);
   perform _apply_job_replacement(job_id);
   loop

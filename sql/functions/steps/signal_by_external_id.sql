@@ -20,9 +20,7 @@ declare
   queue_id constant bigint := (_find_queue(queue)).id;
   holder bigint;
 begin
-  if external_id is null then
-    raise exception 'external_id must not be null' using errcode = '22023';
-  end if;
+  perform _check_not_null('external_id', external_id);
   perform _check_step_name('name', name);
   outcome := 'gone';
   loop
