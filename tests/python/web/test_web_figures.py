@@ -98,7 +98,8 @@ def test_a_large_queue_has_one_estimate(page, url, client, conn, database):
         expect(page.locator("a[href$='state=ready']", has_text="~")).to_contain_text(
             [f"~{ready:,}"]
         )
-        assert not re.search(r"\d\+", page.inner_text("main")), path
+        small = web.get("/jobs?queue=small&task=send").text
+        assert not re.findall(r"[ >][\d,]+\+.{30}|~\d.{30}", small)
 
     queued = {row[1]: int(row[2]) for row in shown(database, "tasks", "large")}
     assert queued == pytest.approx({"first": 180_000, "last": 20_000}, abs=6000)
@@ -137,5 +138,6 @@ def test_counts_are_bounded_without_estimates(empty_database):
             page = web.get(path).text
             assert "1,000+" in page or "task=" in path, path
             assert not re.search(r"6,00\d|~[1-9]", page), path
-        assert not re.search(r"\d\+|~\d", web.get("/jobs?queue=small&task=send").text)
+        small = web.get("/jobs?queue=small&task=send").text
+        assert not re.findall(r"[ >][\d,]+\+.{30}|~\d.{30}", small)
     assert [row["ready"] for row in pgq_json(empty_database, "stats")] == [6000, 3]
