@@ -187,12 +187,7 @@ class Stepping(BaseClient):
     ) -> SentSignal:
         """Send a signal to the job that has this external id. Requires schema release 0003."""
         row = await self._row(
-            conn,
-            "signal_by_external_id",
-            queue=queue,
-            external_id=external_id,
-            name=name,
-            value=value,
+            conn, "signal_by_external_id", **sql_arguments("signal_by_external_id", locals())
         )
         return SentSignal(*row)
 

@@ -27,14 +27,7 @@ class Consuming(BaseClient):
         conn: Joinable | None = None,
     ) -> list[Job]:
         """Lease up to `n` ready jobs and return them in run order. `worker` labels the claim."""
-        rows = self._rows(
-            conn,
-            "claim",
-            queue=queue,
-            worker=worker,
-            n=n,
-            visibility_timeout=visibility_timeout,
-        )
+        rows = self._rows(conn, "claim", **sql_arguments("claim", locals()))
         return [Job(*row) for row in rows]
 
     def claim_group(
@@ -47,14 +40,7 @@ class Consuming(BaseClient):
         conn: Joinable | None = None,
     ) -> list[Job]:
         """Lease up to `n` ready jobs of one group. Settle them in the order returned."""
-        rows = self._rows(
-            conn,
-            "claim_group",
-            queue=queue,
-            worker=worker,
-            n=n,
-            visibility_timeout=visibility_timeout,
-        )
+        rows = self._rows(conn, "claim_group", **sql_arguments("claim_group", locals()))
         return [Job(*row) for row in rows]
 
     def settle_and_claim(
@@ -240,14 +226,7 @@ class Consuming(BaseClient):
         conn: Joinable | None = None,
     ) -> list[Extension]:
         """Apply `heartbeat` to several jobs and return an outcome for each."""
-        rows = self._rows(
-            conn,
-            "heartbeat_many",
-            job_ids=job_ids,
-            tokens=tokens,
-            extends=extends,
-            progresses=progresses,
-        )
+        rows = self._rows(conn, "heartbeat_many", **sql_arguments("heartbeat_many", locals()))
         return [Extension(*row) for row in rows]
 
     def require_lease(self, job_id: int, token: int, *, conn: Joinable) -> None:
