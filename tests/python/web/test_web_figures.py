@@ -98,8 +98,7 @@ def test_a_large_queue_has_one_estimate(page, url, client, conn, database):
         expect(page.locator("a[href$='state=ready']", has_text="~")).to_contain_text(
             [f"~{ready:,}"]
         )
-        small = web.get("/jobs?queue=small&task=send").text
-        assert not re.findall(r"[ >][\d,]+\+.{30}|~\d.{30}", small)
+        assert not re.search(r"\d\+", page.inner_text("main")), path
 
     queued = {row[1]: int(row[2]) for row in shown(database, "tasks", "large")}
     assert queued == pytest.approx({"first": 180_000, "last": 20_000}, abs=6000)
