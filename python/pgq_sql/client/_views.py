@@ -4,9 +4,11 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 from datetime import UTC, datetime, timedelta
+from typing import get_args
 
 from .._sql_interface._catalog import FUNCTIONS
 from ..models import QueueState, RetryWindow
+from ..words import Substate
 from . import Client
 
 _DISTANT = timedelta(days=50 * 365)
@@ -33,6 +35,13 @@ def all_retry_windows(client: Client) -> dict[str, RetryWindow]:
     return {queue: RetryWindow(*times) for queue, *times in client._database.query(query)}
 
 
+def substates(client: Client, job_ids: Sequence[int]) -> dict[int, str]:
+    """Return the substates of those of up to 1,000 jobs that have one, by id."""
+    query = """select j.job_id, name from unnest(%(names)s::text[]) name, {schema}.find_jobs(
+      jsonb_build_object('ids', %(ids)s::bigint[], 'state', name), 0, 1000) j"""
+    return dict(client._database.query(query, names=list(get_args(Substate)), ids=list(job_ids)))
+
+
 def waits_without_deadline(client: Client, run_times: Mapping[int, datetime | None]) -> set[int]:
     """Return the ids of the jobs whose run time only stands for a wait without a deadline."""
     horizon = datetime.now(UTC) + _DISTANT
@@ -45,14 +54,11 @@ def waits_without_deadline(client: Client, run_times: Mapping[int, datetime | No
     return {job_id for (job_id,) in client._database.query(query, ids=ids)}
 
 
-def waiting_jobs(client: Client, job_ids: Sequence[int]) -> dict[int, bool]:
-    """Return the ids of the jobs that have open waits, and whether all of these are sleeps."""
-    if not job_ids:
-        return {}
-    query = """select id, bool_and(w.sleep)
-      from unnest(%(ids)s::bigint[]) id, {schema}.get_waits(id) w
-      where w.outcome = 'waiting' group by id"""
-    return {row[0]: row[1] for row in client._database.query(query, ids=list(job_ids))}
+def waiting_jobs(client: Client, job_ids: Sequence[int]) -> list[int]:
+    """Return the ids of the jobs that have an open wait or sleep, in ascending order."""
+    query = """select distinct id from unnest(%(ids)s::bigint[]) id, {schema}.get_waits(id) w
+      where w.outcome = 'waiting' order by id"""
+    return [job_id for (job_id,) in client._database.query(query, ids=list(job_ids))]
 
 
 def missing_shards(client: Client) -> str:
