@@ -128,10 +128,10 @@ def wait_for_any(cell):
 @operation("fail a step", "fail_step begin_step reopen_step release", slow=True)
 def fail_step(cell):
     job = cell.claim()
-    assert cell.client.fail_step(job.job_id, job.token, "ship", 1).outcome == "failed"
+    assert cell.client.fail_step(job.job_id, job.token, "failing", 1).outcome == "failed"
     assert cell.client.begin_step(job.job_id, job.token) == "begun"
     assert cell.client.release(job.job_id, job.token) == "released"
-    assert cell.client.reopen_step(job.job_id, "ship") == "reopened"
+    assert cell.client.reopen_step(job.job_id, "failing") == "reopened"
     cell.expected.failed_at.append(cell.now)
     cell.expected.attempt -= 1
     cell.expected.run_at = None

@@ -24,7 +24,7 @@ COVERAGE = """
     join pg_language l on l.oid = p.prolang and l.lanname = 'plpgsql'
     where p.pronamespace = 'pgq_sql'::regnamespace and p.proname <> all (%s)
       -- The profiler fails on polymorphic functions.
-      and 'anyarray'::regtype <> all (p.proargtypes::oid[])
+      and not p.proargtypes::regtype[] && '{anyarray,anyelement}'
     order by 3, 4, 1"""
 
 # The arguments of setval that restore each sequence to its present state.
