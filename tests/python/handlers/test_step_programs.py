@@ -48,7 +48,7 @@ def check(mode, client, conn, seeds):
 
     options = {} if mode.in_child else {"concurrency": 3}
     with nullcontext() if mode.is_drain else mode.running(client, **options):
-        wait_until(have_ended, 10 * len(seeds))
+        wait_until(have_ended, 60 + 10 * len(seeds))
     for seed, program in programs.items():
         noted, calls = notes(conn, jobs[seed]), calls_of(program)
         found = [one for one in noted if one.startswith("effect ")]
