@@ -62,6 +62,7 @@ select enqueue('q', '"dependent"', depends_on => array[job_id]) from enqueue('q'
 select enqueue_tree('{"queue": "q", "payload": "parent", "children": [{"payload": "child"}]}')
 select heartbeat(job_id, token, progress => '50') from claim('q', 'w', 100)
 select sweep()
+select pg_sleep_until(max(run_at)) from jobs where queue = 'ticks'
 select enqueue('q', '"ready"', priority => 5, headers => '{"a": "b"}')
 create view public.user_jobs as select * from jobs
 create view public.user_history as select * from done_jobs
