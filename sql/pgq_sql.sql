@@ -14547,7 +14547,8 @@ begin
         hint = 'Restore that job and redrive the failed one. To start again, first remove the '
           'failed job with discard_dead and the cancelled one with discard_done.';
   elsif depends_on is not null or pending is not null then
-    perform _warn_of_failed_dependency(existing.holder);
+    perform _warn_of_failed_dependency(u.id)
+    from unnest(coalesce(pending, array[existing.holder])) u (id);
   end if;
   return existing.holder;
 end

@@ -34,3 +34,15 @@ def test_a_dependency_on_a_dead_letter(client, conn):
 
     client.enqueue("q", depends_on=[letter], conn=conn)
     assert [text.partition(";")[0] for text in warned] == ["depends_on names a dead letter"]
+
+
+def test_an_indirect_dependent_that_no_claim_has_cancelled_yet(client, conn):
+    first = client.enqueue("q").job_id
+    second = client.enqueue("q", depends_on=[first]).job_id
+    client.enqueue("q", depends_on=[second], external_id="report", keep_done=timedelta(hours=1))
+    client.dead_letter_job(first)
+    warned = []
+    conn.add_notice_handler(lambda notice: warned.append(notice.message_detail))
+
+    assert client.enqueue("q", external_id="report", conn=conn).outcome == "existing"
+    assert warned == [f"job {second} waits for job {first}"]
