@@ -30,7 +30,7 @@ BOUND = 250
 """The bound of a count in a large queue. An estimate replaces a count that reaches it."""
 
 UNSAMPLED_BOUND = 1000
-"""The bound of all counts if `estimate_jobs` is unavailable, so that any queue may be large."""
+"""The bound of all counts if `estimate_jobs` is unavailable, because any queue may be large."""
 
 _RECOUNTED = 20
 """The number of smaller queues that get a query of their own beside a large one."""

@@ -57,6 +57,7 @@ def redrive(
     """Requeue dead jobs and reset their attempts.
 
     Exit with 1 if a job is skipped. If a whole queue is selected, only a locked job counts.
+    With --cascade, a dry run counts at most 1,000 dependents for each batch.
     """
     ways = {"ids": dead_ids, "--letters": letters, A_FILTER: None if letters else job_filter}
     check_selection(ways, {"-n": n is not None})

@@ -221,7 +221,8 @@ class Dispatcher:
                 outcomes.append((job.queue, job._state.task, outcome))
                 if settlement.error or outcome != "acked":
                     log_outcome(settlement, outcome, response)
-                    lost += [job] if outcome == "lost" else []
+                if outcome == "lost":
+                    lost.append(job)
         self._leases.drop([settlement.job for settlement in responses])
         with self._lock:
             if lost:

@@ -106,7 +106,10 @@ class RunSteps(Protocol):
         """Return the connection of the step whose function is the caller, or else `default`."""
 
     async def finish(self, job: HeldJob, error: BaseException | None, options: Any) -> None:
-        """Wait for the running steps of a handler that has ended, with `error` if it has failed."""
+        """Wait for the running steps of a handler that has ended, with `error` if it has failed.
+
+        `options` are those of the job's consumer, whose `dead_letter_on` decides about `error`.
+        """
 
 
 @dataclass(slots=True, eq=False)
