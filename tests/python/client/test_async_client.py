@@ -80,12 +80,23 @@ def test_concurrent_calls_respect_the_connection_limit(database, conn):
 
 
 def test_cancelled_call_does_not_affect_the_next(database, conn):
+    def blocks_a_session():
+        return scalar(
+            conn,
+            "select exists (select from pg_locks"
+            " where not granted and pg_backend_pid() = any(pg_blocking_pids(pid)))",
+        )
+
     async def scenario(client):
         job = await client.enqueue("q")
         with conn.transaction():
             conn.execute("select from pgq_sql.job for update")
-            with pytest.raises(asyncio.TimeoutError):
-                await asyncio.wait_for(client.cancel(job.job_id), 0.2)
+            call = asyncio.create_task(client.cancel(job.job_id))
+            # A cancel request has no effect on a statement that has not yet reached the server.
+            await asyncio.to_thread(wait_until, blocks_a_session)
+            call.cancel()
+            with pytest.raises(asyncio.CancelledError):
+                await call
         assert await client.cancel(job.job_id) == "cancelled"
 
     run(database, scenario)
