@@ -61,6 +61,9 @@ WITH_HOOK = """enqueue('q', options => '{"on_failure": {"queue": "hooks"}}')"""
         ([ENQUEUE, CHILD, CLAIM], "ack(2, 1)", 1),
         # This call enqueues a follow-up job.
         (["create_queue('hooks')", WITH_HOOK, CLAIM], DEAD_LETTER, 2),
+        # These calls insert the job with _insert_job, which a plain enqueue does not use.
+        ([], GROUPED, 1),
+        ([], "enqueue('q', dedup_key => 'k', dedup_for => '1 hour')", 1),
     ],
 )
 def test_call_that_sets_run_at_registers_a_producer(stage, given, step, job_id):
