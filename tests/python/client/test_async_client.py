@@ -92,7 +92,7 @@ def test_cancelled_call_does_not_affect_the_next(database, conn):
         with conn.transaction():
             conn.execute("select from pgq_sql.job for update")
             call = asyncio.create_task(client.cancel(job.job_id))
-            # A cancel request has no effect on a statement that has not yet reached the server.
+            # psycopg can interrupt the statement only after it has reached the server.
             await asyncio.to_thread(wait_until, blocks_a_session)
             call.cancel()
             with pytest.raises(asyncio.CancelledError):
