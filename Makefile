@@ -22,7 +22,7 @@ unexport PYTHONDONTWRITEBYTECODE
 
 .DEFAULT_GOAL := help
 .PHONY: help demo cluster test test-full test-versioned test-python test-lowest test-sql test-all
-.PHONY: lab check sql sync reference docs freeze bench format dist clean
+.PHONY: lab check sql sync reference docs open-release freeze bench format dist clean
 
 help: ## list these targets
 	@awk -F ':.*## ' '/^[a-z0-9%-]+:.*## / { printf "  make %-14s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -139,6 +139,10 @@ reference: $(VENV)/.installed-dev ## generate the SQL, Python and command-line r
 
 docs: $(VENV)/.installed-docs $(if $(shell command -v npm),$(MERMAID)) ## build the manual as a site in build/site, and check its links
 	@$(BIN)/python tools/build_docs.py
+
+open-release: $(VENV)/.installed-dev ## begin the release after the frozen one; ARGS is the released commit
+	$(BIN)/python tools/open_release.py $(ARGS)
+	@$(MAKE) --no-print-directory sql reference
 
 freeze: $(VENV)/.installed-dev ## make the current release's files immutable, and write sql/plain
 	$(BIN)/python tools/build_sql.py --freeze

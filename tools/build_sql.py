@@ -306,11 +306,8 @@ def stale(root: Path) -> dict[str, str]:
     }
     release = current(root)
     if different.keys() & checksums:
-        following = f"{int(release) + 1:04}"
         raise BuildError(
-            f"release {release} is frozen and sql/ differs from it. Begin the next one:"
-            f" write {RELEASES}/{following}/up.sql and down.sql, and"
-            f" migrations/versions/{following}_<name>.py; then `make sql`"
+            f"release {release} is frozen and sql/ differs from it. Run: make open-release"
         )
     return different
 

@@ -5,7 +5,12 @@ from pathlib import Path
 
 from bench.harness.server import ROOT
 
-COMMITS = {"0001": "e1616ce", "0002": "b446add", "0003": "3d51cc6", "0004": "96c31e46"}
+COMMITS = {
+    "0001": "e1616ce",
+    "0002": "b446add",
+    "0003": "3d51cc6",
+    "0004": "96c31e46",
+}
 """The commit of the package that introduced each frozen schema release."""
 
 

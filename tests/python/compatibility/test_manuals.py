@@ -11,7 +11,7 @@ import psycopg
 import pytest
 
 from support.install.programs import TIMEOUT, on_main_and
-from support.install.releases import tree
+from support.install.releases import SCHEMAS, tree
 from support.pages import code, queue_is_empty, run_sql, set_clock
 from support.postgres.servers import ROOT, wait_until
 
@@ -130,7 +130,7 @@ OWN_TESTS = {
         "django_app/test_django_example.py",
     ),
 }
-OWN_TESTS["0.4"] = OWN_TESTS["0.3"]
+OWN_TESTS |= {release: OWN_TESTS["0.3"] for release, schema in SCHEMAS.items() if schema > "0003"}
 """The tests with which each release ran its README, its first pages and its examples."""
 
 

@@ -17,7 +17,7 @@ import pytest
 from bench.harness.baseline import COMMITS, extract_old_package
 from support.postgres.servers import ROOT
 
-SCHEMAS = {"0.1": "0001", "0.2": "0002", "0.3": "0003", "0.4": "0004"}
+SCHEMAS = {f"0.{int(schema)}": schema for schema in COMMITS}
 """The schema release of each released package, oldest first."""
 
 MAIN = "main"
