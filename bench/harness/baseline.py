@@ -10,6 +10,7 @@ COMMITS = {
     "0002": "b446add",
     "0003": "3d51cc6",
     "0004": "96c31e46",
+    "0005": "d6b1e830",
 }
 """The commit of the package that introduced each frozen schema release."""
 
