@@ -130,5 +130,7 @@ class Scheduling(BaseClient):
         conn: AsyncJoinable | None = None,
     ) -> list[datetime]:
         """Return the first `n` ticks (default 10) that follow `after` (default now)."""
-        rows = await self._rows(conn, "next_runs", **sql_arguments("next_runs", locals()))
+        rows = await self._rows(
+            conn, "next_runs", cron=cron, every=every, timezone=timezone, n=n, after=after
+        )
         return [run_at for (run_at,) in rows]

@@ -7,7 +7,6 @@ from datetime import datetime, timedelta
 from uuid import UUID
 
 from ..._db._caller_transaction import AsyncJoinable
-from ..._db._job_options import sql_arguments
 from ...models import (
     AnyWait,
     ChildrenWait,
@@ -58,7 +57,18 @@ class Stepping(BaseClient):
     ) -> FailedStep:
         """Record a failed attempt of a claimed job's step. Requires schema release 0005."""
         return FailedStep(
-            *await self._row(conn, "fail_step", **sql_arguments("fail_step", locals()))
+            *await self._row(
+                conn,
+                "fail_step",
+                job_id=job_id,
+                token=token,
+                name=name,
+                max_attempts=max_attempts,
+                exception_name=exception_name,
+                message=message,
+                data=data,
+                error=error,
+            )
         )
 
     async def begin_step(
@@ -107,7 +117,9 @@ class Stepping(BaseClient):
 
         The call does not block. `signal` defaults to `name`. Requires schema release 0003.
         """
-        row = await self._row(conn, "wait_for", **sql_arguments("wait_for", locals()))
+        row = await self._row(
+            conn, "wait_for", job_id=job_id, token=token, name=name, timeout=timeout, signal=signal
+        )
         return Wait(*row)
 
     async def wait_for_any(
@@ -123,7 +135,17 @@ class Stepping(BaseClient):
         conn: AsyncJoinable | None = None,
     ) -> AnyWait:
         """Like `wait_for`, for the first of several signals. Requires schema release 0004."""
-        row = await self._row(conn, "wait_for_any", **sql_arguments("wait_for_any", locals()))
+        row = await self._row(
+            conn,
+            "wait_for_any",
+            job_id=job_id,
+            token=token,
+            name=name,
+            signals=signals,
+            timeout=timeout,
+            until=until,
+            options=options,
+        )
         return AnyWait(*row)
 
     async def wait_for_children(
@@ -187,7 +209,12 @@ class Stepping(BaseClient):
     ) -> SentSignal:
         """Send a signal to the job that has this external id. Requires schema release 0003."""
         row = await self._row(
-            conn, "signal_by_external_id", **sql_arguments("signal_by_external_id", locals())
+            conn,
+            "signal_by_external_id",
+            queue=queue,
+            external_id=external_id,
+            name=name,
+            value=value,
         )
         return SentSignal(*row)
 

@@ -7,7 +7,6 @@ from datetime import datetime, timedelta
 from typing import Any
 
 from ..._db._caller_transaction import Joinable
-from ..._db._job_options import sql_arguments
 from ...errors import UnknownOption
 from ...models import Extension, Heartbeat, Job, Outcome, QueuePoll
 from ...words import Acked, Dead, Released, Retried
@@ -27,7 +26,9 @@ class Consuming(BaseClient):
         conn: Joinable | None = None,
     ) -> list[Job]:
         """Lease up to `n` ready jobs and return them in run order. `worker` labels the claim."""
-        rows = self._rows(conn, "claim", **sql_arguments("claim", locals()))
+        rows = self._rows(
+            conn, "claim", queue=queue, worker=worker, n=n, visibility_timeout=visibility_timeout
+        )
         return [Job(*row) for row in rows]
 
     def claim_group(
@@ -40,7 +41,14 @@ class Consuming(BaseClient):
         conn: Joinable | None = None,
     ) -> list[Job]:
         """Lease up to `n` ready jobs of one group. Settle them in the order returned."""
-        rows = self._rows(conn, "claim_group", **sql_arguments("claim_group", locals()))
+        rows = self._rows(
+            conn,
+            "claim_group",
+            queue=queue,
+            worker=worker,
+            n=n,
+            visibility_timeout=visibility_timeout,
+        )
         return [Job(*row) for row in rows]
 
     def settle_and_claim(
@@ -68,7 +76,27 @@ class Consuming(BaseClient):
         """Settle jobs, then claim up to `n` from `queues`. Return the outcomes and the new jobs."""
         if options and "next_claim" in options:
             raise UnknownOption("next_claim needs SQL", hint="Call claim_delay_ms instead.")
-        rows = self._rows(conn, "settle_and_claim", **sql_arguments("settle_and_claim", locals()))
+        rows = self._rows(
+            conn,
+            "settle_and_claim",
+            queues=queues,
+            worker=worker,
+            n=n,
+            job_ids=job_ids,
+            tokens=tokens,
+            actions=actions,
+            results=results,
+            errors=errors,
+            error_details=error_details,
+            delays=delays,
+            keep_dones=keep_dones,
+            resent=resent,
+            limits=limits,
+            by_group=by_group,
+            max_bytes=max_bytes,
+            visibility_timeout=visibility_timeout,
+            options=options,
+        )
         settled = [Outcome(row[1], row[2], row[0]) for row in rows if row[0] != "claimed"]
         return settled, [Job(*row[2:]) for row in rows[len(settled) :]]
 
@@ -226,7 +254,14 @@ class Consuming(BaseClient):
         conn: Joinable | None = None,
     ) -> list[Extension]:
         """Apply `heartbeat` to several jobs and return an outcome for each."""
-        rows = self._rows(conn, "heartbeat_many", **sql_arguments("heartbeat_many", locals()))
+        rows = self._rows(
+            conn,
+            "heartbeat_many",
+            job_ids=job_ids,
+            tokens=tokens,
+            extends=extends,
+            progresses=progresses,
+        )
         return [Extension(*row) for row in rows]
 
     def require_lease(self, job_id: int, token: int, *, conn: Joinable) -> None:

@@ -6,7 +6,6 @@ from collections.abc import Mapping, Sequence
 from datetime import timedelta
 
 from ..._db._caller_transaction import Joinable
-from ..._db._job_options import sql_arguments
 from ...models import QueueFigures, SeriesPoint, Stall, TaskStats, WorkerState
 from .base import BaseClient
 
@@ -82,6 +81,21 @@ class Monitoring(BaseClient):
         `Worker` and `AsyncWorker` do this by themselves.
         """
         recorded: bool = self._value(
-            conn, "report_worker", **sql_arguments("report_worker", locals())
+            conn,
+            "report_worker",
+            worker=worker,
+            queues=queues,
+            instance=instance,
+            seq=seq,
+            host=host,
+            pid=pid,
+            version=version,
+            concurrency=concurrency,
+            running=running,
+            counts=counts,
+            problem=problem,
+            stopped=stopped,
+            every=every,
+            options=options,
         )
         return recorded

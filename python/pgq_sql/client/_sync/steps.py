@@ -7,7 +7,6 @@ from datetime import datetime, timedelta
 from uuid import UUID
 
 from ..._db._caller_transaction import Joinable
-from ..._db._job_options import sql_arguments
 from ...models import (
     AnyWait,
     ChildrenWait,
@@ -57,7 +56,20 @@ class Stepping(BaseClient):
         conn: Joinable | None = None,
     ) -> FailedStep:
         """Record a failed attempt of a claimed job's step. Requires schema release 0005."""
-        return FailedStep(*self._row(conn, "fail_step", **sql_arguments("fail_step", locals())))
+        return FailedStep(
+            *self._row(
+                conn,
+                "fail_step",
+                job_id=job_id,
+                token=token,
+                name=name,
+                max_attempts=max_attempts,
+                exception_name=exception_name,
+                message=message,
+                data=data,
+                error=error,
+            )
+        )
 
     def begin_step(self, job_id: int, token: int, *, conn: Joinable | None = None) -> Begun:
         """Record that a job goes on after a step's final failure. Requires schema release 0005."""
@@ -99,7 +111,9 @@ class Stepping(BaseClient):
 
         The call does not block. `signal` defaults to `name`. Requires schema release 0003.
         """
-        row = self._row(conn, "wait_for", **sql_arguments("wait_for", locals()))
+        row = self._row(
+            conn, "wait_for", job_id=job_id, token=token, name=name, timeout=timeout, signal=signal
+        )
         return Wait(*row)
 
     def wait_for_any(
@@ -115,7 +129,17 @@ class Stepping(BaseClient):
         conn: Joinable | None = None,
     ) -> AnyWait:
         """Like `wait_for`, for the first of several signals. Requires schema release 0004."""
-        row = self._row(conn, "wait_for_any", **sql_arguments("wait_for_any", locals()))
+        row = self._row(
+            conn,
+            "wait_for_any",
+            job_id=job_id,
+            token=token,
+            name=name,
+            signals=signals,
+            timeout=timeout,
+            until=until,
+            options=options,
+        )
         return AnyWait(*row)
 
     def wait_for_children(
@@ -177,7 +201,12 @@ class Stepping(BaseClient):
     ) -> SentSignal:
         """Send a signal to the job that has this external id. Requires schema release 0003."""
         row = self._row(
-            conn, "signal_by_external_id", **sql_arguments("signal_by_external_id", locals())
+            conn,
+            "signal_by_external_id",
+            queue=queue,
+            external_id=external_id,
+            name=name,
+            value=value,
         )
         return SentSignal(*row)
 
