@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from dataclasses import KW_ONLY, dataclass, field, fields
 from datetime import timedelta
-from typing import Any, Self
+from typing import Any
 
 from .._db._conninfo import with_defaults
 from ..client._new_queues import QueueSettings
@@ -98,12 +98,6 @@ class Options:
     force_schedules: bool
     timings: Timings
     tasks: TaskDeclarations | None = None
-
-    @classmethod
-    def select(cls, arguments: Mapping[str, Any], timings: Timings) -> Self:
-        """Return the options that are among the arguments of a worker's constructor."""
-        values = {**arguments, "schedules": tuple(arguments["schedules"]), "timings": timings}
-        return cls(**{one.name: values[one.name] for one in fields(cls) if one.name != "tasks"})
 
     @property
     def slots(self) -> int:

@@ -296,7 +296,28 @@ class Worker(_Worker):
         prune_schedules: bool = False,
         force_schedules: bool = False,
     ) -> None:
-        super().__init__(client, handlers, worker, Options.select(locals(), self._timings))
+        options = Options(
+            concurrency=concurrency,
+            prefetch=prefetch,
+            poll_interval=poll_interval,
+            drain_timeout=drain_timeout,
+            listen=listen,
+            listener_dsn=listener_dsn,
+            schedules=tuple(schedules),
+            max_abandoned=max_abandoned,
+            processes=processes,
+            max_jobs_per_process=max_jobs_per_process,
+            find_shard=find_shard,
+            max_memory_per_process=max_memory_per_process,
+            renew_interval=renew_interval,
+            report_interval=report_interval,
+            sweep_interval=sweep_interval,
+            create_queues=create_queues,
+            prune_schedules=prune_schedules,
+            force_schedules=force_schedules,
+            timings=self._timings,
+        )
+        super().__init__(client, handlers, worker, options)
         for queue, consumer in self._consumers.items():
             if is_coroutine_function(consumer.handler):
                 raise TypeError(
@@ -371,9 +392,28 @@ class AsyncWorker(_Worker):
         if not isinstance(client, AsyncClient):
             raise TypeError(f"client must be an AsyncClient, not {type(client).__name__}")
         self._async_client = client
-        super().__init__(
-            blocking_client(client), handlers, worker, Options.select(locals(), self._timings)
+        options = Options(
+            concurrency=concurrency,
+            prefetch=prefetch,
+            poll_interval=poll_interval,
+            drain_timeout=drain_timeout,
+            listen=listen,
+            listener_dsn=listener_dsn,
+            schedules=tuple(schedules),
+            max_abandoned=max_abandoned,
+            processes=processes,
+            max_jobs_per_process=max_jobs_per_process,
+            find_shard=find_shard,
+            max_memory_per_process=max_memory_per_process,
+            renew_interval=renew_interval,
+            report_interval=report_interval,
+            sweep_interval=sweep_interval,
+            create_queues=create_queues,
+            prune_schedules=prune_schedules,
+            force_schedules=force_schedules,
+            timings=self._timings,
         )
+        super().__init__(blocking_client(client), handlers, worker, options)
         self._application = Application(client, self._consumers)
 
     async def run(self, *, signals: bool = False, until_idle: bool = False) -> Report:

@@ -157,7 +157,6 @@ def worker(
     It runs until SIGTERM or Ctrl-C, and then prints a summary. A second signal stops the worker
     without waiting for its handlers.
     """
-    values = dict(locals())
     limit = ctx.cleanup.enter_context(ExitLimit(drain_timeout))
     if health_port is None:
         ctx.reject("without --health-port", "health_host")
@@ -179,7 +178,7 @@ def worker(
     configure_logging(log_level, is_given=ctx.is_given("log_level"))
     # The other flags have the names of the worker's options.
     names = {one.name for one in fields(options_of(loaded))}
-    given = {name: values[name] for name in names & values.keys() if ctx.is_given(name)}
+    given = {name: ctx.context.params[name] for name in names if ctx.is_given(name)}
     if reload:
         # Undoing an edit restores a list of schedules that was replaced a moment ago.
         given["force_schedules"] = True
