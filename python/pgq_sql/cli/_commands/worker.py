@@ -1,7 +1,6 @@
 """Commands that run a worker: `pgq worker` and `pgq outbox`."""
 
 from collections.abc import Mapping
-from dataclasses import fields
 from typing import Annotated, Any, Literal
 
 import typer
@@ -176,9 +175,27 @@ def worker(
     else:
         ctx.reject("without --processes", "max_jobs_per_process", "max_memory_per_process")
     configure_logging(log_level, is_given=ctx.is_given("log_level"))
-    # The other flags have the names of the worker's options.
-    names = {one.name for one in fields(options_of(loaded))}
-    given = {name: ctx.context.params[name] for name in names if ctx.is_given(name)}
+    options = {
+        "concurrency": concurrency,
+        "processes": processes,
+        "max_jobs_per_process": max_jobs_per_process,
+        "max_memory_per_process": max_memory_per_process,
+        "max_abandoned": max_abandoned,
+        "prefetch": prefetch,
+        "poll_interval": poll_interval,
+        "renew_interval": renew_interval,
+        "report_interval": report_interval,
+        "sweep_interval": sweep_interval,
+        "drain_timeout": drain_timeout,
+        "listen": listen,
+        "listener_dsn": listener_dsn,
+        "prune_schedules": prune_schedules,
+        "force_schedules": force_schedules,
+        "create_queues": create_queues,
+        "find_shard": find_shard,
+    }
+    # The default of a flag must not replace an option of an imported worker.
+    given = {name: value for name, value in options.items() if ctx.is_given(name)}
     if reload:
         # Undoing an edit restores a list of schedules that was replaced a moment ago.
         given["force_schedules"] = True
