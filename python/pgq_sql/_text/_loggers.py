@@ -12,7 +12,25 @@ from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
 from copy import copy
 from functools import partial
-from typing import Any, NamedTuple
+from typing import Any, NamedTuple, TypeVar
+
+Function = TypeVar("Function", bound=Callable[..., Any])
+
+_LINE_OFFSET = 100_000
+"""Exceeds the length of the module `logging`, so that a traceback quotes none of its lines."""
+
+
+def as_logging_frame(function: Function) -> Function:
+    """Give the file name of `logging` to a function that runs between a logger and a log handler.
+
+    A log handler, such as the bridge to loguru, takes the first frame outside that file for the
+    code that has logged. These frames cannot be avoided, because they catch its exceptions.
+    """
+    code = function.__code__
+    function.__code__ = code.replace(
+        co_filename=logging.__file__, co_firstlineno=code.co_firstlineno + _LINE_OFFSET
+    )
+    return function
 
 
 def safe_logger(name: str) -> logging.Logger:
@@ -52,6 +70,7 @@ def chain(logger: logging.Logger) -> Iterator[logging.Logger]:
         yield from chain(logger.parent)
 
 
+@as_logging_frame
 def _make_record(logger: logging.Logger, *values: Any, **named: Any) -> logging.LogRecord | None:
     try:
         return type(logger).makeRecord(logger, *values, **named)
@@ -61,11 +80,13 @@ def _make_record(logger: logging.Logger, *values: Any, **named: Any) -> logging.
         return None
 
 
+@as_logging_frame
 def _handle(logger: logging.Logger, record: logging.LogRecord | None) -> None:
     if record is not None:
         _deliver(partial(type(logger).handle, logger), record)
 
 
+@as_logging_frame
 def _deliver(handle: Callable[[logging.LogRecord], object], record: logging.LogRecord) -> None:
     """After a failure, try once more without the exception, on which filters can fail."""
     with reporting_errors(record):
@@ -82,10 +103,12 @@ class _SafeHandler(NamedTuple):
     level: int
     handler: logging.Handler
 
+    @as_logging_frame
     def handle(self, record: logging.LogRecord) -> None:
         _deliver(self.handler.handle, record)
 
 
+@as_logging_frame
 def _call_handlers(logger: logging.Logger, record: logging.LogRecord) -> None:
     """Pass the record to a copy of the logger, in which one log handler cannot skip the others."""
     handlers = [_SafeHandler(it.level, it) for one in chain(logger) for it in one.handlers]

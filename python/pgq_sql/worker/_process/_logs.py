@@ -19,7 +19,7 @@ from contextlib import closing, suppress
 from functools import partial
 from typing import Any, NamedTuple, TypeAlias
 
-from ..._text._loggers import chain, reporting_errors
+from ..._text._loggers import as_logging_frame, chain, reporting_errors
 from .._job._traceback import is_library
 from .._runtime._log import escape_controls, protect_library_loggers
 from ._channel import Channel
@@ -76,7 +76,8 @@ def forward_logs(settings: Mapping[str, LoggerSettings], channel: Channel) -> No
     logging.root.addHandler(logging.NullHandler())
     logging.lastResort = logging.NullHandler()
     # A log handler would miss the records of the loggers that do not propagate.
-    logging.Logger.handle = lambda self, record: forwarder.handle(self, record)  # type: ignore[method-assign]
+    handle = as_logging_frame(lambda self, record: forwarder.handle(self, record))
+    logging.Logger.handle = handle  # type: ignore[method-assign]
     os.register_at_fork(after_in_child=forwarder.disconnect)
 
 
@@ -190,6 +191,7 @@ class _Forwarder:
         self._shared[logger] = shared
         logger.handlers = [handler for _, handler, writes_text in shared if not writes_text]
 
+    @as_logging_frame
     def handle(self, logger: logging.Logger, record: logging.LogRecord) -> None:
         """Pass a record to the filters and log handlers of both processes."""
         thread = self._thread
@@ -208,6 +210,7 @@ class _Forwarder:
             logger.handlers = [handler for _, handler, _ in shared]
         logging.basicConfig()
 
+    @as_logging_frame
     def _forward(self, logger: logging.Logger, given: logging.LogRecord) -> None:
         if escape_controls in logger.filters:
             escape_controls(given)  # it replaces a traceback that is unsafe to format
