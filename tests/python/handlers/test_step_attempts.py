@@ -374,6 +374,27 @@ def test_an_error_after_a_replayed_failure_names_the_step(mode, client):
     assert "Step 'ada' was not called again, because" in client.get_job(job_id).last_error
 
 
+async def gives_a_reason(job):
+    with suppress(ValueError):
+        await resolved(job.step("card", partial(int, "x")))
+    await resolved(job.step("invoice", list))
+    if job.attempt == 1:
+        raise Retry
+    raise {
+        "dead letter": DeadLetter("unpaid"),
+        "retry": Retry(reason="unpaid"),
+        "group": ExceptionGroup("one", [DeadLetter("unpaid")]),
+    }[job.payload]
+
+
+@in_runners("threads", "loop", "processes", "drain")
+def test_a_reason_after_a_replayed_failure_is_stored_unchanged(mode, client, caplog):
+    jobs = client.enqueue_many("q", ["dead letter", "retry", "group"], max_attempts=2)
+    mode.run(client, gives_a_reason)
+    assert [client.get_job(one.job_id).last_error for one in jobs] == ["unpaid"] * 3
+    assert sum("Step 'card' was not called again" in one for one in caplog.messages) == 3
+
+
 def test_a_step_with_conn_needs_no_other_connection(client, database):
     def handle(job):
         with pool.connection() as own, own.transaction():

@@ -25,6 +25,8 @@ def log_failures(settlements: Iterable[Settlement]) -> None:
         with suppress(BaseException):
             log_outcome(one, expected)
             one.logged = expected
+            if one.advice:
+                log_job(logging.WARNING, one.job, "%s", one.advice)
         one.failure = None
 
 

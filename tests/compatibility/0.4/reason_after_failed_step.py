@@ -1,0 +1,26 @@
+"""The reason of `DeadLetter` is the job's whole error, also after a step's replayed failure."""
+
+from datetime import timedelta
+
+from pgq_sql import Client, DeadLetter
+from pgq_sql.testing import drain
+
+
+def charge():
+    raise ValueError("declined")
+
+
+def collect(job):
+    try:
+        job.step("card", charge)
+    except ValueError:
+        job.sleep("term of payment", timedelta(days=14))
+    raise DeadLetter("unpaid")
+
+
+client = Client()
+client.create_queue("orders")
+job_id = client.enqueue("orders", {}).job_id
+drain(client, {"orders": collect}, with_scheduled=True)
+error = client.get_result(job_id).error
+assert error == "unpaid", error
