@@ -4,26 +4,37 @@ from __future__ import annotations
 
 import math
 import time
-from collections.abc import Callable, Iterable
+from collections.abc import Iterable
 from contextvars import ContextVar
 from datetime import timedelta
 from typing import Any, Protocol
 
 from ..errors import InvalidArgument, JobCancelled, JobFailed, ResultNotKept, WaitTimeout
-from ..models import JobResult
+from ..models import ChildCount, JobResult
 
 MIN_PAUSE, MAX_PAUSE = 0.005, 0.5
 
-end_observer: ContextVar[Callable[[Iterable[int]], None] | None] = ContextVar(
-    "pgq_sql.end_observer", default=None
-)
-"""Receives the ids of the jobs whose end the running handler has seen."""
+
+class EndObserver(Protocol):
+    """Collects what the running handler has seen of the ends of other jobs."""
+
+    ended_jobs: set[int]
+    ended_children: dict[int, int]
+
+
+end_observer: ContextVar[EndObserver | None] = ContextVar("pgq_sql.end_observer", default=None)
 
 
 def report_ended(job_ids: Iterable[int]) -> None:
     """Tell the worker, if it has asked, that the caller knows the outcomes of these jobs."""
     if observer := end_observer.get():
-        observer(job_ids)
+        observer.ended_jobs.update(job_ids)
+
+
+def report_child_counts(counts: Iterable[ChildCount]) -> None:
+    """Tell the worker, if it has asked, which parents the caller knows to have no child left."""
+    if observer := end_observer.get():
+        observer.ended_children |= {one.job_id: one.total for one in counts if not one.unfinished}
 
 
 class WaitHook(Protocol):

@@ -1,6 +1,7 @@
 """A handler gets its children's results once, whether they end early or late."""
 
 import asyncio
+from dataclasses import replace
 from functools import partial
 
 import psycopg
@@ -234,6 +235,57 @@ def test_a_handler_that_expects_no_second_part_runs_once(mode, client, conn):
     mode.run(client, runs_once)
     runs = {how: notes(conn, job_id).count("run") for how, job_id in jobs.items()}
     assert runs == dict.fromkeys(kinds, 1)
+
+
+LOOKUPS = {
+    "child_counts": lambda client, parent: client.child_counts([parent]),
+    "find_jobs": lambda client, parent: client.find_jobs({"parent_id": parent, "state": "done"}),
+    "list_jobs": lambda client, _: client.list_jobs(queue="parts", state="done"),
+    "external id": lambda client, parent: client.get_job_by_external_id("parts", str(parent)),
+}
+
+
+async def looks_up_its_child(job):
+    if replace(job).children is not None:
+        return "second run"
+    lookup, when = job.payload
+    with Client() as client:
+        client.enqueue("parts", 1, parent_id=job.job_id, external_id=str(job.job_id))
+        if when != "before its end":
+            finish_parts()
+        LOOKUPS[lookup](client, job.job_id)
+    if when == "before another child":
+        add(job, [2])
+    finish_parts()
+    return "first run"
+
+
+@in_runners("threads", "loop", "processes", "drain")
+def test_a_lookup_counts_only_for_the_children_that_have_ended(mode, client):
+    last_runs = {
+        "after its end": "first run",
+        "before its end": "second run",
+        "before another child": "second run",
+    }
+    expected = {(lookup, when): run for lookup in LOOKUPS for when, run in last_runs.items()}
+    jobs = {case: client.enqueue("q", list(case)).job_id for case in expected}
+    mode.run(client, looks_up_its_child)
+    assert {case: client.wait(job_id, 0) for case, job_id in jobs.items()} == expected
+
+
+def test_the_counts_of_another_parent_do_not_prevent_the_second_part(client):
+    client.create_queue("others")
+    other = client.enqueue("others")
+    add(other, [1])
+
+    def handle(job):
+        if job.children is None:
+            add(job, [1])
+            finish_parts()
+            assert client.child_counts([other.job_id])[0].unfinished == 0
+
+    client.enqueue("q")
+    assert outcomes(testing.drain(client, {"q": handle})) == {"acked": 2}
 
 
 @pytest.mark.parametrize("in_transaction", [False, True])

@@ -28,12 +28,14 @@ from ...models import (
     WaitReason,
 )
 from ...words import State
-from .._waiting import report_ended
+from .._waiting import report_child_counts, report_ended
 from .base import BaseClient
 from .database import Row
 
 OLDEST_RELEASE = "0001"
 """The oldest release of the schema that this client supports."""
+
+_ENDED = ("done", "dead", "cancelled")
 
 
 def _child(row: Row) -> Child:
@@ -52,6 +54,14 @@ def _job_state(row: Row) -> JobState:
     return replace(job, retry_jitter=(float(jitter.lower), float(jitter.upper)))
 
 
+def _seen_jobs(rows: Sequence[Row]) -> list[JobState]:
+    """Return the jobs, and report those that are children and have ended."""
+    jobs = [_job_state(row) for row in rows]
+    children = (job for job in jobs if job.parent_id is not None)
+    report_ended(job.job_id for job in children if job.state in _ENDED)
+    return jobs
+
+
 class Inspecting(BaseClient):
     """Inspects jobs, queues and the schema, and runs maintenance."""
 
@@ -59,7 +69,7 @@ class Inspecting(BaseClient):
         """Return a live, dead or done job, or None if it does not exist."""
         rows = self._rows(conn, "get_job", job_id=job_id)
         found = _job_state(rows[0]) if rows else None
-        if found is None or found.state in ("done", "dead", "cancelled"):
+        if found is None or found.state in _ENDED:
             report_ended([job_id])
         return found
 
@@ -68,7 +78,7 @@ class Inspecting(BaseClient):
     ) -> JobState | None:
         """Return the job that an external id names, or None. Requires schema release 0002."""
         rows = self._rows(conn, "get_job_by_external_id", queue=queue, external_id=external_id)
-        return _job_state(rows[0]) if rows else None
+        return _seen_jobs(rows)[0] if rows else None
 
     def get_external_ids(self, job_id: int, *, conn: Joinable | None = None) -> list[str]:
         """Return the external ids of a job, sorted. Requires schema release 0002."""
@@ -122,7 +132,9 @@ class Inspecting(BaseClient):
     ) -> list[ChildCount]:
         """Count the children of each job. Jobs without children are omitted."""
         rows = self._rows(conn, "child_counts", job_ids=job_ids)
-        return [ChildCount(*row) for row in rows]
+        counts = [ChildCount(*row) for row in rows]
+        report_child_counts(counts)
+        return counts
 
     def list_jobs(
         self,
@@ -149,7 +161,7 @@ class Inspecting(BaseClient):
             after=after,
             n=n,
         )
-        return [_job_state(row) for row in rows]
+        return _seen_jobs(rows)
 
     def count_jobs(
         self,

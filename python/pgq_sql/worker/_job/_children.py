@@ -21,6 +21,7 @@ async def acked_for_rerun(job: HeldJob, call: Callable[[str, Mapping[str, object
     if release < FUNCTIONS[FUNCTION].release:
         return False
     job_id, token = job.key
-    arguments = {"job_id": job_id, "token": token, "known": state.known_children}
+    known = max(state.known_children, state.ended_children.get(job_id, 0))
+    arguments = {"job_id": job_id, "token": token, "known": known}
     ((outcome,),) = await resolved(call(FUNCTION, arguments | {"seen": [*state.ended_jobs]}))
     return bool(outcome == "acked")

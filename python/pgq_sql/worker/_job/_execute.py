@@ -100,7 +100,7 @@ def _handler_call(
     """
     work = batch_of(jobs) if isinstance(consumer, BatchConsumer) else jobs[0]
     current_work.set(work)
-    end_observer.set(jobs[0]._state.ended_jobs.update)
+    end_observer.set(jobs[0]._state)
     run = _run_blocking_handler if isinstance(jobs[0], RunningJob) else _run_async_handler
     return partial(run, consumer, jobs), work
 
