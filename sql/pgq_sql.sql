@@ -2861,6 +2861,45 @@ $$;
 
 comment on function _check_caller is 'Private: rejects a caller that can execute a function only because it is open to PUBLIC.';
 
+-- _option_keys: returns one row for each key that the `options` of a job, batch or queue may have.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  `make sql` copies the rows to the Python package.
+--         type is the SQL type that the JSON value represents.
+--         release is the first release that has the key.
+--         in_follow_up says whether the job that on_failure enqueues may have the option.
+create or replace function _option_keys()
+returns table (name text, type text, release text, applies_to text[], in_follow_up boolean)
+language sql
+immutable
+set search_path from current
+as $$
+  select v.name, v.type, v.release, v.applies_to::text[], v.in_follow_up
+  from (
+    values
+      ('attempt', 'integer', '0002', '{jobs}', false),
+      ('child_results', 'jsonb', '0002', '{jobs}', false),
+      ('dedup_aligned', 'boolean', '0002', '{jobs}', false),
+      ('dedup_offset', 'interval', '0002', '{jobs}', false),
+      ('external_id', 'text', '0002', '{jobs}', false),
+      ('group_order', 'text', '0002', '{queues}', false),
+      ('group_rate_interval', 'interval', '0003', '{queues}', false),
+      ('group_rate_limit', 'integer', '0003', '{queues}', false),
+      ('items', 'jsonb', '0002', '{batches}', false),
+      ('keep_dead', 'interval', '0003', '{jobs}', true),
+      ('keep_done', 'interval', '0002', '{jobs}', true),
+      ('last_error', 'text', '0002', '{jobs}', false),
+      ('max_backlog', 'integer', '0002', '{queues}', false),
+      ('max_run_time', 'interval', '0002', '{queues,jobs}', true),
+      ('on_failure', 'jsonb', '0005', '{jobs}', false),
+      ('retry_for', 'interval', '0005', '{queues,jobs}', true),
+      ('suspended', 'boolean', '0002', '{jobs}', false)
+  ) v (name, type, release, applies_to, in_follow_up)
+$$;
+
+comment on function _option_keys is 'Private: returns one row for each key that the `options` of a job, batch or queue may have.';
+
 -- _role_capabilities: returns the rows of access_grant whose role still exists.
 --
 -- Locks:  none.
@@ -6127,6 +6166,18 @@ return octet_length(value::text) <= max_bytes;
 
 comment on function _fits is 'Private: returns whether the JSON text of a value has at most max_bytes bytes.';
 
+-- _follow_up_option_names: returns the keys that the `options` of on_failure may have.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _follow_up_option_names()
+returns text[]
+language sql
+immutable
+return array(select o.name from _option_keys() o where o.in_follow_up);
+
+comment on function _follow_up_option_names is 'Private: returns the keys that the `options` of on_failure may have.';
+
 -- _follow_up_request: validates the option on_failure, and returns the request that it describes.
 --
 -- Locks:  none.
@@ -6164,7 +6215,7 @@ begin
       visibility_timeout, expires_in, retry_backoff, retry_factor, retry_delay, retry_max_delay,
       retry_jitter, options}'::text[])
     union all
-    select jsonb_object_keys(r.options - '{keep_done,keep_dead,max_run_time,retry_for}'::text[])
+    select jsonb_object_keys(r.options - _follow_up_option_names())
   ) u (key);
   if unknown is not null then
     raise exception 'on_failure does not accept "%"', left(unknown, 200) using errcode = 'JQ005';
@@ -6253,13 +6304,13 @@ comment on function _is_valid_run_at is 'Private: returns whether a run time is 
 --
 -- Locks:  none.
 -- Raises: nothing.
--- Notes:  A new option also needs a check in _apply_job_options.
+-- Notes:  The planner replaces a call with its result, so enqueue does not run the query. Every
+--         migration replaces this function, which invalidates those plans.
 create or replace function _job_option_names()
 returns text[]
 language sql
 immutable
-return '{attempt, child_results, dedup_aligned, dedup_offset, external_id, keep_dead, keep_done,
-  last_error, max_run_time, on_failure, retry_for, suspended}'::text[];
+return array(select o.name from _option_keys() o where 'jobs' = any (o.applies_to));
 
 comment on function _job_option_names is 'Private: returns the keys that the `options` of a job may have.';
 
@@ -22469,12 +22520,14 @@ comment on function _check_queue_options is 'Private: validates `options` of cre
 -- Locks:  none.
 -- Raises: nothing.
 -- Notes:  A new option also needs a check in _check_queue_options.
+--         retry_for is omitted, because a queue stores only the retry settings that it chooses.
 create or replace function _queue_option_names()
 returns text[]
 language sql
 immutable
-return array[
-  'group_order', 'group_rate_interval', 'group_rate_limit', 'max_backlog', 'max_run_time'];
+return array(
+  select o.name from _option_keys() o
+  where 'queues' = any (o.applies_to) and o.name <> 'retry_for');
 
 comment on function _queue_option_names is 'Private: returns the keys that `options` of create_queue and alter_queue may have.';
 

@@ -8,8 +8,7 @@ from typing import Any
 
 import psycopg
 
-from ._sql_interface._catalog import FUNCTIONS
-from ._sql_interface._options import OPTIONS
+from ._sql_interface._catalog import FUNCTIONS, OPTIONS
 
 
 class PgqError(Exception):
@@ -247,7 +246,7 @@ def _version_hint(sqlstate: str, message: str, detail: str | None) -> str | None
             # A current schema raises the same error for an option of another function.
             if detail == f'option "{name}"':
                 return (
-                    f"It applies to {option.applies_to} and requires schema release "
+                    f"It applies to {' and '.join(option.applies_to)} and requires schema release "
                     f"{option.release}. If the schema is older, run `pgq migrate`."
                 )
     if sqlstate == "22007" and "interval" in message and "infinity" in message:

@@ -6,8 +6,8 @@ from collections.abc import Mapping
 from datetime import datetime, timedelta
 from typing import Any
 
-from .._sql_interface._catalog import FUNCTIONS
-from .._sql_interface._options import JOB_OPTIONS, OPTIONS
+from .._sql_interface._catalog import FUNCTIONS, OPTIONS
+from .._sql_interface._options import JOB_OPTIONS
 from ..batches import BatchItem
 from ..errors import InvalidArgument
 from ._statements import ADAPTERS, LONGEST_MS, aware, sent_as_null
@@ -21,6 +21,9 @@ def sql_arguments(function: str, given: Mapping[str, object]) -> dict[str, objec
 
     The keywords for which the function has no argument are added to its `options`. Arguments that
     the statement would omit are left out.
+
+    Only the methods that have such keywords use this function, so that their signatures are their
+    only lists of options. Other methods pass their arguments by name.
     """
     names, always = FUNCTIONS[function].arguments, sent_as_null(function)
     arguments, keywords = {}, {}

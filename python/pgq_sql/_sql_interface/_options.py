@@ -1,17 +1,14 @@
-"""The options of jobs and queues.
-
-To add an enqueue option, add it to one of the types here, to `OPTIONS`, and to the signature of
-each client method that accepts it.
-"""
+"""The types of the keywords that set a job's options. `_option_keys()` declares the SQL keys."""
 
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 from datetime import datetime, timedelta
-from typing import Final, NamedTuple, TypedDict
+from typing import Final, TypedDict
 from uuid import UUID
 
 from ..words import Backoff, DedupMode, OnDead
+from ._catalog import OPTIONS
 
 UNLIMITED: Final = 1_000_000_000
 """Stands for no limit in `group_limit`, and in the `rate_limit` of `set_group_limits`."""
@@ -65,34 +62,5 @@ class EnqueueOptions(OutboxOptions, total=False):
     options: Mapping[str, object] | None
 
 
-class Option(NamedTuple):
-    """A key of the SQL argument `options`."""
-
-    type: str
-    """The SQL type of the value. A `jsonb` value is sent unchanged."""
-    release: str
-    """The first release that has the key."""
-    applies_to: str = "jobs"
-
-
-OPTIONS = {
-    "attempt": Option("integer", "0002"),
-    "child_results": Option("jsonb", "0002"),
-    "dedup_aligned": Option("boolean", "0002"),
-    "dedup_offset": Option("interval", "0002"),
-    "external_id": Option("text", "0002"),
-    "group_order": Option("text", "0002", "queues"),
-    "group_rate_interval": Option("interval", "0003", "queues"),
-    "group_rate_limit": Option("integer", "0003", "queues"),
-    "items": Option("jsonb", "0002", "batches"),
-    "keep_dead": Option("interval", "0003"),
-    "keep_done": Option("interval", "0002"),
-    "last_error": Option("text", "0002"),
-    "max_backlog": Option("integer", "0002", "queues"),
-    "max_run_time": Option("interval", "0002", "queues and jobs"),
-    "on_failure": Option("jsonb", "0005", "tasks"),
-    "retry_for": Option("interval", "0005", "queues and jobs"),
-    "suspended": Option("boolean", "0002"),
-}
-
-JOB_OPTIONS = tuple(name for name, option in OPTIONS.items() if "jobs" in option.applies_to)
+JOB_OPTIONS = tuple(name for name in OPTIONS if name in ItemOptions.__annotations__)
+"""The keys of `options` that are also keywords of `Client.enqueue`."""

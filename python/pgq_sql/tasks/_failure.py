@@ -7,13 +7,13 @@ from dataclasses import dataclass
 from typing import Any
 
 from .._db._job_options import plain_tree, with_options
+from .._sql_interface._catalog import OPTIONS
 from ..errors import InvalidArgument
 
 FOLLOW_UP_OPTIONS = frozenset(
     """queue headers priority delay max_attempts visibility_timeout expires_in retry_backoff
-    retry_factor retry_delay retry_max_delay retry_jitter retry_for keep_done keep_dead
-    max_run_time options""".split()  # noqa: SIM905
-)
+    retry_factor retry_delay retry_max_delay retry_jitter options""".split()  # noqa: SIM905
+) | {name for name, option in OPTIONS.items() if option.in_follow_up}
 
 
 @dataclass(frozen=True, slots=True)

@@ -51,6 +51,7 @@ class Schedule:
     options: Mapping[str, object] | None = None
     keep_dead: timedelta | None = None
     retry_for: timedelta | None = None
+    # Add new fields here, because a pickle stores the values by position.
 
 
 def _unpickle_schedule(self: Schedule, values: list[Any]) -> None:

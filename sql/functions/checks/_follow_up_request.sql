@@ -35,7 +35,7 @@ begin
       visibility_timeout, expires_in, retry_backoff, retry_factor, retry_delay, retry_max_delay,
       retry_jitter, options}'::text[])
     union all
-    select jsonb_object_keys(r.options - '{keep_done,keep_dead,max_run_time,retry_for}'::text[])
+    select jsonb_object_keys(r.options - _follow_up_option_names())
   ) u (key);
   if unknown is not null then
     raise exception 'on_failure does not accept "%"', left(unknown, 200) using errcode = 'JQ005';

@@ -2,10 +2,10 @@
 --
 -- Locks:  none.
 -- Raises: nothing.
--- Notes:  A new option also needs a check in _apply_job_options.
+-- Notes:  The planner replaces a call with its result, so enqueue does not run the query. Every
+--         migration replaces this function, which invalidates those plans.
 create or replace function _job_option_names()
 returns text[]
 language sql
 immutable
-return '{attempt, child_results, dedup_aligned, dedup_offset, external_id, keep_dead, keep_done,
-  last_error, max_run_time, on_failure, retry_for, suspended}'::text[];
+return array(select o.name from _option_keys() o where 'jobs' = any (o.applies_to));

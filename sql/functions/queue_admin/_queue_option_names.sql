@@ -3,9 +3,11 @@
 -- Locks:  none.
 -- Raises: nothing.
 -- Notes:  A new option also needs a check in _check_queue_options.
+--         retry_for is omitted, because a queue stores only the retry settings that it chooses.
 create or replace function _queue_option_names()
 returns text[]
 language sql
 immutable
-return array[
-  'group_order', 'group_rate_interval', 'group_rate_limit', 'max_backlog', 'max_run_time'];
+return array(
+  select o.name from _option_keys() o
+  where 'queues' = any (o.applies_to) and o.name <> 'retry_for');

@@ -5,8 +5,8 @@ import inspect
 from typing import get_args, get_type_hints
 
 from pgq_sql import Client, Job, Tree
-from pgq_sql._sql_interface._catalog import FUNCTIONS
-from pgq_sql._sql_interface._options import JOB_OPTIONS, EnqueueOptions, OutboxOptions
+from pgq_sql._sql_interface._catalog import FUNCTIONS, OPTIONS
+from pgq_sql._sql_interface._options import EnqueueOptions, OutboxOptions
 from pgq_sql.tasks import JobOptions
 
 # Methods without a SQL function.
@@ -36,18 +36,12 @@ def test_every_function_is_a_method_and_the_reverse():
 
 def test_arguments_have_the_same_names():
     functions = {name: list(function.arguments) for name, function in FUNCTIONS.items()}
-    functions["enqueue"] += JOB_OPTIONS
-    functions["enqueue_many"] += {*JOB_OPTIONS, "items"} - {"external_id"}
-    functions["publish"] += set(JOB_OPTIONS) - {"attempt", "last_error", "child_results"}
-    functions["schedule"] += ["keep_dead", "keep_done", "max_run_time", "retry_for"]
     functions["pause_queue"] = functions.pop("pause_queue_until")
     functions["change_jobs"] += ["run_at", "delay"]
-    for function in ("create_queue", "alter_queue"):
-        functions[function] += ["max_run_time", "group_rate_limit", "group_rate_interval"]
-        functions[function] += ["retry_for"]
-    assert {name: sorted(names) for name, names in functions.items()} == {
-        name: sorted(set(names) - {"conn"}) for name, names in methods().items()
-    }
+    for name, arguments in methods().items():
+        # test_option_declarations.py checks the keywords that become keys of `options`.
+        keywords = OPTIONS.keys() - functions[name] if "options" in arguments else set()
+        assert set(arguments) - keywords - {"conn"} == set(functions[name]), name
 
 
 def test_outbox_accepts_the_arguments_of_enqueue_except_links():

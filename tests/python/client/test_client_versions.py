@@ -11,6 +11,7 @@ import pytest
 from pgq_sql import AsyncClient, AsyncWorker, Client, UnknownOption, VersionMismatch, Worker
 from pgq_sql._schema import _install
 from pgq_sql._schema._versions import PACKAGE
+from pgq_sql._sql_interface._catalog import OPTIONS
 from support.commands.cli import pgq
 from support.install.install_methods import NEWEST
 from support.install.upgrade import OLDER
@@ -122,18 +123,13 @@ def test_newer_feature_names_the_release_that_it_requires(oldest):
             assert "pgq migrate" in caught.value.hint
 
 
-def test_every_added_option_names_its_release(oldest, conn):
-    (names,) = conn.execute(
-        "select pgq_sql._job_option_names() || pgq_sql._queue_option_names()"
-    ).fetchone()
-    later = dict.fromkeys(("keep_dead", "group_rate_limit", "group_rate_interval"), "0003")
-    later |= dict.fromkeys(("retry_for", "on_failure"), "0005")
+def test_every_added_option_names_its_release(oldest):
     with Client(oldest) as client:
         client.create_queue("q")
-        for name in [*names, "items", "misspelled"]:
+        for name in [*OPTIONS, "misspelled"]:
             with pytest.raises(UnknownOption) as caught:
                 client.enqueue("q", options={name: 1})
-            release = later.get(name, "0002")
+            release = OPTIONS[name].release if name in OPTIONS else ""
             named = f"requires schema release {release}" in caught.value.hint
             assert named == (name != "misspelled")
 

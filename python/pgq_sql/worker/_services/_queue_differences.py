@@ -9,8 +9,8 @@ from typing import Any
 
 from ..._db._statements import LONGEST_MS
 from ..._schema._install import SCHEMA
-from ..._sql_interface._catalog import FUNCTIONS
-from ..._sql_interface._options import OPTIONS, UNLIMITED
+from ..._sql_interface._catalog import FUNCTIONS, OPTIONS
+from ..._sql_interface._options import UNLIMITED
 from ..._text._durations import format_duration
 from ...client._new_queues import QueueSettings
 from .._core._access import DatabaseAccess

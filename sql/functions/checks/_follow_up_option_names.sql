@@ -1,0 +1,9 @@
+-- _follow_up_option_names: returns the keys that the `options` of on_failure may have.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _follow_up_option_names()
+returns text[]
+language sql
+immutable
+return array(select o.name from _option_keys() o where o.in_follow_up);
