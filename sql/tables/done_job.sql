@@ -1,4 +1,4 @@
--- done_job: finished and cancelled jobs with keep_done. Only _obtain_external_id updates a row.
+-- done_job: finished and cancelled jobs with keep_done. Only _supersede updates a row.
 --
 -- keep_until is the time at which the job ended plus its keep_done. The set of
 -- partitions is fixed (done_job_expiring, done_job_permanent): a table created at run time would

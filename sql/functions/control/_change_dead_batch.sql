@@ -64,7 +64,10 @@ begin
     members := array(select unnest(members) except select unnest(rejected) order by 1);
     return query select unnest(rejected), outcome;
   end loop;
-  if not dry_run then
+  if dry_run then
+    perform _warn_of_repeated_work(
+      array(select coalesce(_job_of_letter(u.id), u.id) from unnest(members) u (id)));
+  else
     members := _lock_dead_members(members);
     perform _redrive_jobs(members, dry_run => false);
   end if;

@@ -5,7 +5,7 @@
 --         as _lock_jobs; as _change_dead_batch and restore_job. None in a dry run.
 -- Raises: as _change_dead_batch.
 -- Notes:  A dependent stays cancelled unless one of its prerequisites has returned. So the jobs
---         behind a duplicate are skipped. A dry run does not find duplicates.
+--         behind a duplicate are skipped. A dry run does not examine dedup keys.
 create or replace function _redrive_with_dependents(
   action text,
   filter jsonb,
@@ -51,7 +51,7 @@ begin
         or d.parent_id <> all (returned)
           and exists (select from dead_job p where p.id = d.parent_id offset 0)
         then 'parent ended'
-      when dry_run then 'restored'
+      when dry_run then case when _is_superseded(d.id) then 'duplicate' else 'restored' end
       when exists (
         select from link l, lateral (select from job j where j.id = l.on_id offset 0) p
         where l.job_id = d.id)

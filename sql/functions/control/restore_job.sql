@@ -29,7 +29,7 @@ begin
     return _live_dead_or_gone(job_id);
   elsif ended.outcome = 'acked' then
     return 'done';
-  elsif ended.restore_data ? 'resubmitted' then
+  elsif _is_superseded(job_id) then
     return 'duplicate';
   end if;
 
@@ -45,6 +45,10 @@ begin
       return 'duplicate';
     end if;
     perform _assign_key(target.id, ended.dedup_key, job_id, _now(), null);
+  end if;
+  -- A job that on_dead has cancelled waits for the failed job, whose return gives the warning.
+  if _cancelled_by(ended.restore_data) is null then
+    perform _warn_of_repeated_work(array[job_id]);
   end if;
   perform _delete_done_job(job_id);
   return _insert_restored_job(ended);
@@ -64,7 +68,8 @@ The job keeps a future run time, but not its progress or dedup window. Its expir
 joins the end of its queue and group. Its parent and held dependents wait for it again.
 
 The other results change nothing: `duplicate` if another job holds the dedup key or has taken the
-external id; `live`, `dead` or `done` if the job is not cancelled; and `gone` if it is not stored.
+external id of the job or an ancestor; `live`, `dead` or `done` if the job is not cancelled;
+and `gone` if it is not stored.
 
 Arguments:
   job_id: The cancelled job.

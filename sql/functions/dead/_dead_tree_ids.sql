@@ -40,7 +40,7 @@ begin
       where u.id in (select unnest(letter_jobs))
         or not exists (select from _dead_member(u.parent_id))
           and (orphans or u.parent_id is null or u.stored_id <> u.id
-            or _linked_parent(u.id) is not null
+            or _linked_parent(u.id) is not null and not _is_superseded(u.parent_id)
             or exists (select from job j where j.id = u.parent_id offset 0))
       union
       select l.on_id, m.stored_id

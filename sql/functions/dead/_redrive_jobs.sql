@@ -4,7 +4,7 @@
 -- Locks:  the live parents FOR KEY SHARE, in id order; as _unwrap_dead_letter, _register_producer,
 --         _reset_side_rows and _restore_links.
 -- Raises: as _read_dead_letter; JQ001 if a job's queue was dropped; JQ003 if a job's parent has
---         ended.
+--         ended; as _warn_of_repeated_work.
 -- Notes:  A dead letter first becomes a dead job, so that both return in the same state. A queue
 --         policy rejects neither; the job waits in its group instead.
 --         A failed step gets new attempts, unless the job has gone on after it.
@@ -66,6 +66,7 @@ begin
     return next;
   end loop;
   if dry_run then
+    perform _warn_of_repeated_work(members);
     return;
   end if;
 
@@ -97,6 +98,7 @@ begin
   if exists (select from job j where j.id = any (ids) and num_nonnulls(j.linked, j.parent_id) > 0)
   then
     perform _restore_links(ids);
+    perform _warn_of_repeated_work(members);
   end if;
   perform _notify_job_queues(ids);
   perform _store_job_options(array[u.id], u.options)

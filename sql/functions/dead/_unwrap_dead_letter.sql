@@ -27,6 +27,7 @@ begin
     dead.parent_id := _linked_parent(dead.id);
     if dead.parent_id <> all (members)
       and exists (select from dead_job d where d.id = dead.parent_id)
+      or _is_superseded(dead.parent_id)
     then
       dead.parent_id := null;
     end if;

@@ -1,14 +1,12 @@
 -- _obtain_external_id: reserves an external id and returns null, or returns the job that it names.
 --
--- Locks:  the history row of a job that yields the id; a free external id. Waits for another
+-- Locks:  as _supersede for a job that yields the id; a free external id. Waits for another
 --         transaction that has reserved the id. Call it before locking dedup keys and jobs.
 --         If the next claims would cancel the job that has the id: the rows of that job and of its
 --         unfinished prerequisites, in id order; as _apply_on_dead.
 -- Raises: 40001 above READ COMMITTED if the id was taken or swept after the snapshot; the
---         warning 01JQ1 if it names a job that on_dead has cancelled.
+--         warning 01JQ1 if it names a job that on_dead has cancelled; as _supersede.
 -- Notes:  After reserving, the caller inserts the job and calls _assign_external_id.
---         A job that loses its id is marked as resubmitted, so that restore_job does not repeat
---         the work of the new job.
 create or replace function _obtain_external_id(
   queue_id bigint,
   external_id text,
@@ -63,9 +61,7 @@ begin
       exit when existing.job_id = _no_job()
         or existing.holder is not null and existing.yields is not true;
       if existing.yields then
-        update done_job d set restore_data = d.restore_data || '{"resubmitted": true}'
-        where d.id = existing.holder;
-        continue when not found;
+        continue when not _supersede(existing.holder);
       end if;
       -- `is not distinct from` keeps the planner from using the index on job_id.
       perform from job_external_id x

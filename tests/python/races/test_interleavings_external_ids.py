@@ -19,6 +19,17 @@ CANCELLED = [
     "cancel(1)",
     "count(*) from claim('q', 'w')",
 ]
+# Job 1 has the id, and on_dead cancels it because its child has died.
+DEAD_CHILD = [
+    "alter_queue('q', keep_done => '0')",
+    PUT.replace("options", "on_dead => 'cancel', options"),
+    "job_id from enqueue('q', parent_id => 1)",
+    "dead_letter_job(2)",
+    "count(*) from claim('q', 'w')",
+]
+REDRIVE = "job_id from redrive('{2}')"
+SUPERSEDED = [(1, "cancelled", 0, 0), (2, "dead", 0, 0), (3, "ready", 0, 0)]
+REPEATED = [(1, "cancelled", 0, 0), (2, "ready", 0, 0), (3, "ready", 0, 0)]
 RESTORE, DISCARD = "restore_job(2)", "discard_done(2)"
 RESTORED, RESUBMITTED = [(2, "suspended", 0, 0)], [(2, "cancelled", 0, 0), (3, "ready", 0, 0)]
 
@@ -40,6 +51,8 @@ RESTORED, RESUBMITTED = [(2, "suspended", 0, 0)], [(2, "cancelled", 0, 0), (3, "
         Race(CANCELLED, RESTORE, PUT, 2, RESTORED, waits=True),
         Race(CANCELLED, RESTORE, PUT, "40001", RESTORED, waits=True, isolation="repeatable read"),
         Race(CANCELLED, DISCARD, PUT, 3, RESUBMITTED[1:], waits=True),
+        Race(DEAD_CHILD, PUT, REDRIVE, "JQ003", SUPERSEDED, waits=True),
+        Race(DEAD_CHILD, REDRIVE, PUT, 3, REPEATED, waits=True),
         Race(
             [*WITH_DLQ, PUT, CLAIM],
             SWEEP,

@@ -1,0 +1,28 @@
+-- _is_superseded: returns whether a job is cancelled, and a new job has taken its external id or
+-- that of an ancestor. Such a job cannot return, because the new tree does its work.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  _supersede marks only the job that had the id, as release 0005 did.
+create or replace function _is_superseded(job_id bigint)
+returns boolean
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  return exists (select from done_job d where d.id = job_id) and exists (
+    with recursive lineage (id) as (
+      select job_id
+      union
+      select _linked_parent(a.id) from lineage a where a.id is not null
+    )
+    select
+    from lineage a, lateral (select x.restore_data from done_job x where x.id = a.id offset 0) d
+    where d.restore_data ? 'resubmitted');
+end
+$$;
