@@ -1197,7 +1197,7 @@ comment on column dead_scan.writer is 'Transaction id, which distinguishes concu
 comment on column dead_scan.waits is
   'Whether the transactions that were open when the row was written must end first.';
 
--- done_job: finished and cancelled jobs with keep_done. Only _obtain_external_id updates a row.
+-- done_job: finished and cancelled jobs with keep_done. Only _supersede updates a row.
 --
 -- keep_until is the time at which the job ended plus its keep_done. The set of
 -- partitions is fixed (done_job_expiring, done_job_permanent): a table created at run time would
@@ -11235,6 +11235,37 @@ $$;
 
 comment on function _has_unmet_deps is 'Private: returns whether an unfinished or failed job prevents this job from running.';
 
+-- _is_superseded: returns whether a job is cancelled, and a new job has taken its external id or
+-- that of an ancestor. Such a job cannot return, because the new tree does its work.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  _supersede marks only the job that had the id, as release 0005 did.
+create or replace function _is_superseded(job_id bigint)
+returns boolean
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  return exists (select from done_job d where d.id = job_id) and exists (
+    with recursive lineage (id) as (
+      select job_id
+      union
+      select _linked_parent(a.id) from lineage a where a.id is not null
+    )
+    select
+    from lineage a, lateral (select x.restore_data from done_job x where x.id = a.id offset 0) d
+    where d.restore_data ? 'resubmitted');
+end
+$$;
+
+comment on function _is_superseded is 'Private: returns whether a job is cancelled, and a new job has taken its external id or that of an ancestor. Such a job cannot return, because the new tree does its work.';
+
 -- _link_lock_key: returns the key of the advisory lock held by transactions that used depends_on.
 --
 -- Locks:  none.
@@ -11576,7 +11607,7 @@ comment on function _reinsert_parents is 'Private: inserts running jobs that the
 -- for returning children in case it returns too. Returns false for any other parent.
 --
 -- Locks:  the links of the children, whose rows the caller has just inserted.
--- Raises: nothing.
+-- Raises: JQ003 if the parent is superseded.
 create or replace function _rejoin_absent_parent(ids bigint[], parent_id bigint)
 returns boolean
 language plpgsql
@@ -11593,6 +11624,12 @@ declare
 begin
   if exists (select from _stored_job(parent_id, _now()) s where s.state <> 'cancelled') then
     return false;
+  end if;
+  if _is_superseded(parent_id) then
+    raise exception 'cannot redrive a job whose tree was enqueued again'
+      using errcode = 'JQ003',
+        detail = format('job %s', ids[1]),
+        hint = 'A new job has taken the external id of its ancestor. Discard the dead job.';
   end if;
   update link l
   set outcome = null, error = null
@@ -11834,6 +11871,53 @@ $$;
 
 comment on function _subtree_ids is 'Private: returns the jobs and all their live descendants, in lock order.';
 
+-- _supersede: records that a new job takes the external id of a cancelled job. Returns false if
+-- that job has left history.
+--
+-- Locks:  the history row; the job's descendants in dead_job FOR KEY SHARE, in id order.
+-- Raises: the warning 01JQ1 if a descendant is live.
+create or replace function _supersede(job_id bigint)
+returns boolean
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  members bigint[];
+  live_ids bigint[];
+begin
+  update done_job d set restore_data = d.restore_data || '{"resubmitted": true}'
+  where d.id = _supersede.job_id;
+  if not found then
+    return false;
+  end if;
+  members := array(
+    with recursive tree (id) as (
+      select _supersede.job_id
+      union
+      select l.on_id
+      from tree t, lateral (select x.on_id from link x where x.job_id = t.id and x.child offset 0) l
+    )
+    select t.id from tree t);
+  -- Either a concurrent redrive sees the mark, or the next statement sees the redriven job.
+  perform from dead_job d where d.id = any (members) order by d.id for key share;
+  live_ids := array(select j.id from job j where j.id = any (members) order by j.id);
+  if live_ids <> '{}' then
+    raise warning 'the new job supersedes a tree that has live jobs, so work may be done twice'
+      using errcode = '01JQ1',
+        detail = format('job %s is a live descendant of job %s', live_ids[1], job_id),
+        hint = 'Cancel the live jobs of the earlier tree if the new tree does their work.';
+  end if;
+  return true;
+end
+$$;
+
+comment on function _supersede is 'Private: records that a new job takes the external id of a cancelled job. Returns false if that job has left history.';
+
 -- _unpark_batch: the number of a job's dependents that one row of passed_over covers.
 --
 -- Locks:  none.
@@ -12028,6 +12112,54 @@ end
 $$;
 
 comment on function _warn_of_failed_dependency is 'Private: warns a producer that the existing job which it gets will not run.';
+
+-- _warn_of_repeated_work: warns if a superseded job has waited, directly or through other jobs, for
+-- one of the jobs that return to their queues.
+--
+-- Locks:  none.
+-- Raises: the warning 01JQ1.
+-- Notes:  A dependency can serve other jobs too, and a dead letter needs no parent, so both return.
+--         The search reads the nearest 100 waiting jobs of each, and ends at the tenth finding.
+create or replace function _warn_of_repeated_work(ids bigint[])
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  findings constant text[] := array(
+    select format('job %s waited for job %s', superseded.id, returning_job.id)
+    from unnest(ids) returning_job (id)
+    cross join lateral (
+      with recursive waiting (id) as (
+        select l.job_id from link l where l.on_id = returning_job.id and l.on_id > 0
+        union
+        select l.job_id
+        from waiting w,
+          lateral (select x.job_id from link x where x.on_id = w.id and x.on_id > 0 offset 0) l
+      )
+      select w.id
+      from (select x.id from waiting x limit 100) w,
+        lateral (select x.restore_data from done_job x where x.id = w.id offset 0) d
+      where d.restore_data ? 'resubmitted'
+      limit 1
+    ) superseded
+    limit 10);
+begin
+  if findings <> '{}' then
+    raise warning 'a waiting job was cancelled and enqueued again, so work may be done twice'
+      using errcode = '01JQ1',
+        detail = array_to_string(findings, ', '),
+        hint = 'Look up the new job by its external id, and check what it has waited for.';
+  end if;
+end
+$$;
+
+comment on function _warn_of_repeated_work is 'Private: warns if a superseded job has waited, directly or through other jobs, for one of the jobs that return to their queues.';
 
 -- _enforce_group_limits: updates the locked groups after a round of a claim has leased its jobs.
 -- `started` has the group of each attempt that began at `clock`.
@@ -14514,15 +14646,13 @@ comment on function _insert_plain_batch is 'Private: does the same as _insert_ba
 
 -- _obtain_external_id: reserves an external id and returns null, or returns the job that it names.
 --
--- Locks:  the history row of a job that yields the id; a free external id. Waits for another
+-- Locks:  as _supersede for a job that yields the id; a free external id. Waits for another
 --         transaction that has reserved the id. Call it before locking dedup keys and jobs.
 --         If the next claims would cancel the job that has the id: the rows of that job and of its
 --         unfinished prerequisites, in id order; as _apply_on_dead.
 -- Raises: 40001 above READ COMMITTED if the id was taken or swept after the snapshot; the
---         warning 01JQ1 if it names a job that on_dead has cancelled.
+--         warning 01JQ1 if it names a job that on_dead has cancelled; as _supersede.
 -- Notes:  After reserving, the caller inserts the job and calls _assign_external_id.
---         A job that loses its id is marked as resubmitted, so that restore_job does not repeat
---         the work of the new job.
 create or replace function _obtain_external_id(
   queue_id bigint,
   external_id text,
@@ -14577,9 +14707,7 @@ begin
       exit when existing.job_id = _no_job()
         or existing.holder is not null and existing.yields is not true;
       if existing.yields then
-        update done_job d set restore_data = d.restore_data || '{"resubmitted": true}'
-        where d.id = existing.holder;
-        continue when not found;
+        continue when not _supersede(existing.holder);
       end if;
       -- `is not distinct from` keeps the planner from using the index on job_id.
       perform from job_external_id x
@@ -21071,7 +21199,7 @@ begin
       where u.id in (select unnest(letter_jobs))
         or not exists (select from _dead_member(u.parent_id))
           and (orphans or u.parent_id is null or u.stored_id <> u.id
-            or _linked_parent(u.id) is not null
+            or _linked_parent(u.id) is not null and not _is_superseded(u.parent_id)
             or exists (select from job j where j.id = u.parent_id offset 0))
       union
       select l.on_id, m.stored_id
@@ -21705,7 +21833,7 @@ comment on function _recheck_dead_jobs is 'Private: examines up to n jobs in the
 -- Locks:  the live parents FOR KEY SHARE, in id order; as _unwrap_dead_letter, _register_producer,
 --         _reset_side_rows and _restore_links.
 -- Raises: as _read_dead_letter; JQ001 if a job's queue was dropped; JQ003 if a job's parent has
---         ended.
+--         ended; as _warn_of_repeated_work.
 -- Notes:  A dead letter first becomes a dead job, so that both return in the same state. A queue
 --         policy rejects neither; the job waits in its group instead.
 --         A failed step gets new attempts, unless the job has gone on after it.
@@ -21767,6 +21895,7 @@ begin
     return next;
   end loop;
   if dry_run then
+    perform _warn_of_repeated_work(members);
     return;
   end if;
 
@@ -21798,6 +21927,7 @@ begin
   if exists (select from job j where j.id = any (ids) and num_nonnulls(j.linked, j.parent_id) > 0)
   then
     perform _restore_links(ids);
+    perform _warn_of_repeated_work(members);
   end if;
   perform _notify_job_queues(ids);
   perform _store_job_options(array[u.id], u.options)
@@ -21936,6 +22066,7 @@ begin
     dead.parent_id := _linked_parent(dead.id);
     if dead.parent_id <> all (members)
       and exists (select from dead_job d where d.id = dead.parent_id)
+      or _is_superseded(dead.parent_id)
     then
       dead.parent_id := null;
     end if;
@@ -26880,7 +27011,10 @@ begin
     members := array(select unnest(members) except select unnest(rejected) order by 1);
     return query select unnest(rejected), outcome;
   end loop;
-  if not dry_run then
+  if dry_run then
+    perform _warn_of_repeated_work(
+      array(select coalesce(_job_of_letter(u.id), u.id) from unnest(members) u (id)));
+  else
     members := _lock_dead_members(members);
     perform _redrive_jobs(members, dry_run => false);
   end if;
@@ -27238,7 +27372,7 @@ comment on function _reconfigure_batch is 'Private: gives those of the given job
 --         as _lock_jobs; as _change_dead_batch and restore_job. None in a dry run.
 -- Raises: as _change_dead_batch.
 -- Notes:  A dependent stays cancelled unless one of its prerequisites has returned. So the jobs
---         behind a duplicate are skipped. A dry run does not find duplicates.
+--         behind a duplicate are skipped. A dry run does not examine dedup keys.
 create or replace function _redrive_with_dependents(
   action text,
   filter jsonb,
@@ -27284,7 +27418,7 @@ begin
         or d.parent_id <> all (returned)
           and exists (select from dead_job p where p.id = d.parent_id offset 0)
         then 'parent ended'
-      when dry_run then 'restored'
+      when dry_run then case when _is_superseded(d.id) then 'duplicate' else 'restored' end
       when exists (
         select from link l, lateral (select from job j where j.id = l.on_id offset 0) p
         where l.job_id = d.id)
@@ -28088,7 +28222,7 @@ begin
     return _live_dead_or_gone(job_id);
   elsif ended.outcome = 'acked' then
     return 'done';
-  elsif ended.restore_data ? 'resubmitted' then
+  elsif _is_superseded(job_id) then
     return 'duplicate';
   end if;
 
@@ -28104,6 +28238,10 @@ begin
       return 'duplicate';
     end if;
     perform _assign_key(target.id, ended.dedup_key, job_id, _now(), null);
+  end if;
+  -- A job that on_dead has cancelled waits for the failed job, whose return gives the warning.
+  if _cancelled_by(ended.restore_data) is null then
+    perform _warn_of_repeated_work(array[job_id]);
   end if;
   perform _delete_done_job(job_id);
   return _insert_restored_job(ended);
@@ -28123,7 +28261,8 @@ The job keeps a future run time, but not its progress or dedup window. Its expir
 joins the end of its queue and group. Its parent and held dependents wait for it again.
 
 The other results change nothing: `duplicate` if another job holds the dedup key or has taken the
-external id; `live`, `dead` or `done` if the job is not cancelled; and `gone` if it is not stored.
+external id of the job or an ancestor; `live`, `dead` or `done` if the job is not cancelled;
+and `gone` if it is not stored.
 
 Arguments:
   job_id: The cancelled job.

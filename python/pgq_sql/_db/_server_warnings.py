@@ -43,6 +43,17 @@ def _log_once(text: str, _period: float) -> None:
 
 
 @contextmanager
+def collected_warnings() -> Iterator[list[str]]:
+    """Add the warnings of the block to a list instead of the log."""
+    warnings: list[str] = []
+    token = show_warning.set(warnings.append)
+    try:
+        yield warnings
+    finally:
+        show_warning.reset(token)
+
+
+@contextmanager
 def logging_warnings(conn: Any) -> Iterator[None]:
     """Log the warnings that a caller's connection receives in the block, if it is psycopg's."""
     if not hasattr(conn, "add_notice_handler"):

@@ -236,7 +236,8 @@ _UsageError = cast("type[typer.BadParameter]", typer.BadParameter.__base__)
 
 def run(arguments: Sequence[str] | None, host: Host | None) -> NoReturn:
     """Run a command, by default that in `sys.argv`, and raise SystemExit with its status."""
-    token, shown = current_host.set(host), show_warning.set(warn)
+    # A command that begins with a dry run receives the same warning twice.
+    token, shown = current_host.set(host), show_warning.set(cache(warn))
     try:
         # In standalone mode, typer would print errors in multi-line boxes.
         sys.exit(app(arguments, host.name if host else None, standalone_mode=False))

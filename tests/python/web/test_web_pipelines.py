@@ -59,3 +59,32 @@ def test_the_dashboard_leaves_many_dependents_to_the_command(database, client):
     assert "pgq redrive --cascade" in page
     assert "and restore" not in page
     assert pgq_json(database, "redrive", "--cascade", str(first))["restored"] == 1001
+
+
+@pytest.fixture
+def superseded(client):
+    """Job 5 is superseded. Its dependency 4 and its child 6 are dead."""
+    client.enqueue("q")
+    client.enqueue("q", depends_on=[4], external_id="e")
+    client.enqueue("q", parent_id=5)
+    client.dead_letter_job(4)
+    client.dead_letter_job(6)
+    assert client.enqueue("q", external_id="e").outcome == "inserted"
+
+
+REPEATED_WORK = "work may be done twice: job 5 waited for job 4"
+
+
+def test_the_command_reports_a_superseded_tree(database, superseded):
+    assert "(parent ended): 6" in pgq(database, "redrive", "6", fails=True).err
+    assert pgq(database, "redrive", "4").err.count(REPEATED_WORK) == 1
+
+
+def test_the_dashboard_reports_a_superseded_tree(database, superseded):
+    with TestClient(create_app(database, auth=lambda _: True)) as web:
+        assert "/jobs/6/redrive" not in web.get("/jobs/6").text
+        assert "the parent has ended" in web.get("/jobs/6/redrive").text
+        assert 'href="/jobs/4/redrive"' in web.get("/jobs/4").text
+        page = web.get("/jobs/4/redrive").text
+    assert REPEATED_WORK in page
+    assert "and restore" not in page

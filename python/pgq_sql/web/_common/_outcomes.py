@@ -25,7 +25,7 @@ _REASONS = {
     "already cancelled": "already cancelled",
     "has children": "its unfinished children must be cancelled with it",
     "parent ended": "the parent has ended",
-    "duplicate": "a newer job has its dedup key or external id",
+    "duplicate": "a newer job has its dedup key or external id, or supersedes its tree",
     "queue dropped": "the queue was dropped",
     "too large": "the payload exceeds the max_payload of its queue",
     "invalid": "not a valid dead letter",

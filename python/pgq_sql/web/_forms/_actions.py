@@ -11,6 +11,7 @@ from starlette.exceptions import HTTPException
 from starlette.requests import Request
 
 from ..._db._conninfo import Connection
+from ..._db._server_warnings import collected_warnings
 from ..._sql_interface._action_outcomes import ACTION_OUTCOMES, RESTORED
 from ..._sql_interface._catalog import FUNCTIONS
 from ...client._figures import LIVE
@@ -157,11 +158,13 @@ def offered_for_job(request: Request, job: Row) -> dict[str, tuple[str, bool]]:
     found, allowed = {}, request.state.allowed
     has_children = False
     for name, action in offered(request, [job["state"]], [job]).items():
-        outcomes = [outcome for outcome, _ in preview(request, name, job)]
+        with collected_warnings() as warnings:
+            outcomes = [outcome for outcome, _ in preview(request, name, job)]
         has_children |= "has children" in outcomes
         if count := outcomes.count(ACTION_OUTCOMES[name]):
             has_others = count > 1 or RESTORED in outcomes
-            found[name] = (name, bool(action.warning) or action.needs_time or has_others)
+            warns = bool(action.warning or warnings)
+            found[name] = (name, warns or action.needs_time or has_others)
     if has_children and job["parent_id"]:
         found["cancel-subtree"] = ("cancel with descendants", True)
     if "cancel tree" in allowed and job["state"] in LIVE and (has_children or job["parent_id"]):

@@ -78,6 +78,7 @@ def ask_about_jobs(
     button = f"{name.capitalize()} {jobs(len(ids))}"
     if (dependents := sum(outcome == RESTORED for outcome, _ in outcomes)) >= _MAX_DEPENDENTS:
         dependents, notes = 0, [*notes, _MANY_DEPENDENTS]
+    warnings = [f"Warning: {text}" for text in request.state.server_warnings]
     return ask(
         request,
         f"{button}?" if ids else f"No jobs to {name}",
@@ -88,7 +89,7 @@ def ask_about_jobs(
         warning=action.warning,
         needs_time=action.needs_time,
         dependents=dependents,
-        notes=[*messages(skipped), *notes],
+        notes=[*warnings, *messages(skipped), *notes],
         fields={**fields, "confirmed": " ".join(map(str, ids)) if len(ids) <= _LISTED else ""},
     )
 

@@ -10,6 +10,7 @@ from starlette.requests import Request
 from starlette.responses import Response
 from starlette.routing import Route
 
+from ..._db._server_warnings import collected_warnings
 from ..._sql_interface._catalog import FUNCTIONS
 from .._access import _audit
 from .._common._database import OLDEST_RELEASE, Access
@@ -54,7 +55,10 @@ class Action:
     def _respond(self, request: Request) -> Response:
         if self.ask and request.method != "POST":
             self._check(request)
-            return self.ask(request)
+            # The confirmation page shows the warnings of its dry run.
+            with collected_warnings() as warnings:
+                request.state.server_warnings = warnings
+                return self.ask(request)
         name = self.name.replace("change", request.path_params.get("action", "change"))
         try:
             self._check(request)

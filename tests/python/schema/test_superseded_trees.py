@@ -1,0 +1,144 @@
+"""The jobs of a tree that was enqueued again stay dead, or return with a warning."""
+
+from datetime import timedelta
+
+import pytest
+
+from pgq_sql import Client, PgqError
+from pgq_sql._db._server_warnings import collected_warnings
+from pgq_sql._schema import _install
+
+
+@pytest.fixture
+def warnings():
+    with collected_warnings() as collected:
+        yield collected
+
+
+def chain(client, names="abc"):
+    """Enqueue each job as the child of the next. The last one has an external id."""
+    ids, options = {}, {"external_id": "e"}
+    for name in reversed(names):
+        ids[name] = client.enqueue("q", name, on_dead="cancel", **options).job_id
+        options = {"parent_id": ids[name]}
+    return ids
+
+
+def work(client):
+    return "".join(job.payload for _ in range(6) for job in client.pop("q"))
+
+
+def superseded(client, names="abc", dies="a"):
+    """Return the ids of a failed chain whose repetition has finished."""
+    ids = chain(client, names)
+    client.dead_letter_job(ids[dies])
+    chain(client, names)
+    assert work(client) == names
+    return ids
+
+
+def change(client, action, queue="q", **options):
+    changes = client.change_jobs(action, {"queue": queue}, **options)
+    return {one.job_id: one.outcome for one in changes}
+
+
+def assert_warned(warnings, detail):
+    assert len(warnings) == 1
+    assert f"work may be done twice: {detail}." in warnings.pop()
+
+
+@pytest.mark.parametrize(("names", "dead"), [("ab", "a"), ("abcd", "a"), ("abcd", "ab")])
+def test_no_call_returns_a_member(client, warnings, names, dead):
+    ids = superseded(client, names, dies=dead[-1])
+    for name in names.removeprefix(dead):
+        assert client.restore_job(ids[name]) == "duplicate"
+    skipped = {ids[name]: "parent ended" for name in dead}
+    for dry_run in (True, False):
+        assert client.redrive(queue="q", dry_run=dry_run) == []
+        for cascade in (True, False):
+            assert change(client, "redrive", dry_run=dry_run, cascade=cascade) == skipped
+    with pytest.raises(PgqError, match="tree was enqueued again") as raised:
+        client.redrive([ids["a"]])
+    assert raised.value.sqlstate == "JQ003"
+    assert (work(client), warnings) == ("", [])
+    assert change(client, "discard") == dict.fromkeys(skipped, "discarded")
+
+
+def test_only_the_latest_of_several_failed_trees_is_resumed(client, warnings):
+    for _ in range(3):
+        client.dead_letter_job(chain(client)["a"])
+        assert work(client) == ""
+    change(client, "redrive", cascade=True)
+    assert (work(client), warnings) == ("abc", [])
+
+
+def test_a_child_that_a_user_has_cancelled_is_not_restored(client):
+    root = chain(client, "b")["b"]
+    child = client.enqueue("q", "a", parent_id=root, keep_done=timedelta(hours=1)).job_id
+    client.cancel(child)
+    chain(client, "ab")
+    assert client.restore_job(child) == "duplicate"
+    assert work(client) == "ab"
+
+
+@pytest.mark.parametrize("way", ["queue", "filter", "cascade"])
+@pytest.mark.parametrize("dead", ["a", "ab"])
+def test_a_dead_letter_returns_without_its_parent(client, warnings, way, dead):
+    client.create_queue("letters")
+    client.alter_queue("q", dead_letter_queue="letters")
+    ids = superseded(client, dies=dead[-1])
+    for dry_run in (True, False):
+        if way == "queue":
+            client.redrive_queue("letters", dry_run=dry_run)
+        else:
+            changes = change(client, "replay", "letters", dry_run=dry_run, cascade=way == "cascade")
+            assert "restored" not in changes.values()
+        assert f"job {ids['c']} waited for job {ids['a']}" in warnings.pop()
+    assert client.get_job(ids[dead[-1]]).parent_id is None
+    assert (work(client), warnings) == (dead, [])
+
+
+@pytest.mark.parametrize("way", ["redrive", "restore"])
+def test_a_dependency_returns(client, warnings, way):
+    a = client.enqueue("q", "a", keep_done=timedelta(hours=1)).job_id
+    b = client.enqueue("q", "b", depends_on=[a]).job_id
+    c = client.enqueue("q", "c", depends_on=[b], external_id="e").job_id
+    (client.dead_letter_job if way == "redrive" else client.cancel)(a)
+    chain(client)
+    assert work(client) == "abc"
+    assert client.restore_job(b) == "suspended"
+    if way == "redrive":
+        client.redrive([a])
+    else:
+        client.restore_job(a)
+    assert_warned(warnings, f"job {c} waited for job {a}")
+    assert work(client) == "ab"
+
+
+def test_a_producer_is_warned_of_a_member_that_has_already_returned(client, warnings):
+    ids = chain(client)
+    client.dead_letter_job(ids["a"])
+    assert work(client) == ""
+    client.redrive([ids["a"]])
+    chain(client)
+    assert_warned(warnings, f"job {ids['a']} is a live descendant of job {ids['c']}")
+    assert work(client) == "aabc"
+
+
+def test_a_tree_stays_superseded_after_an_import(client, empty_database):
+    superseded(client)
+    _install.migrate(empty_database)
+    with Client(empty_database) as target:
+        target.import_jobs(client.export_jobs())
+        assert len(target.list_jobs(state="cancelled")) == 2
+        assert list(change(target, "redrive").values()) == ["parent ended"]
+
+
+def test_a_tree_that_release_0005_has_superseded_stays_dead(empty_database):
+    _install.migrate(empty_database, to="0005")
+    with Client(empty_database) as client:
+        client.create_queue("q")
+        ids = superseded(client)
+        _install.migrate(empty_database)
+        assert client.restore_job(ids["b"]) == "duplicate"
+        assert change(client, "redrive") == {ids["a"]: "parent ended"}
