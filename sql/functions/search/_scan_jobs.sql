@@ -141,8 +141,8 @@ begin
         or s.source = 'job' and _is_dead_letter(s.payload)
           and _reconfigured_letter(s.payload) is not null)
       and (only_pattern is null or (
-        select only_pattern = coalesce(
-          case when by_address then _error_group(e.error) else _error_pattern(e.error) end, '')
+        -- The second form is that of package 0.4, and the third that of _unambiguous_pattern.
+        select only_pattern in (p.pattern, _without_causes(p.pattern), p.pattern || ': <0 causes>')
         from (
           select case
             when s.source = 'dead_job' then coalesce(s.last_error, '')
@@ -153,6 +153,11 @@ begin
           end
           offset 0
         ) e (error)
+        cross join lateral (
+          select coalesce(
+            case when by_address then _error_group(e.error) else _error_pattern(e.error) end, '')
+          offset 0
+        ) p (pattern)
         where e.error is not null) is true)
   from scanned s
   -- The common case avoids the call, as in _scan_substates.

@@ -57,13 +57,16 @@ begin
     cross join _scan_dead_letters(q.id, bound) l
     where l.origin is not null and coalesce(target.name, q.name) in (l.origin, q.name)
   )
-  select d.name, d.letters_in, d.reason, _error_group(d.error), count(*), min(d.dead_at),
-    max(d.dead_at), max(d.id), bool_and(d.exact)
+  select d.name, d.letters_in, d.reason,
+    _unambiguous_pattern(
+      g.pattern, max(length(g.pattern)) over (partition by _without_causes(g.pattern))),
+    count(*), min(d.dead_at), max(d.dead_at), max(d.id), bool_and(d.exact)
   from dead d
+  cross join lateral (select _error_group(d.error)) g (pattern)
   where filter - 'queue' = '{}' or d.id in (
     select s.job_id from _scan_jobs(filter - 'queue', array(select x.id from dead x)) s
     where s.matches)
-  group by 1, 2, 3, 4
+  group by 1, 2, 3, g.pattern
   order by 5 desc, 8 desc;
 end
 $$;

@@ -49,7 +49,10 @@ begin
       where s.matches);
   end if;
   return query
-  select (select q.name from queue q where q.id = g.queue_id and q.current), g.pattern, g.count,
+  select (select q.name from queue q where q.id = g.queue_id and q.current),
+    _unambiguous_pattern(
+      g.pattern, max(length(g.pattern)) over (partition by _without_causes(g.pattern))),
+    g.count,
     (select _error_message(_retry_error(j.id, j.lease_until, j.last_error))
       from job j where j.id = g.job_id) collate "default",
     g.job_id, g.max_attempt, g.next_run_at, g.queue_id <> all (inexact)

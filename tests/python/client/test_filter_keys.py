@@ -1,5 +1,8 @@
 """The filter keys that select an error group, listed jobs, or the children of a job."""
 
+from datetime import timedelta
+from functools import partial
+
 import psycopg
 import pytest
 
@@ -81,3 +84,35 @@ def test_ids_and_parent_id(client, conn):
         with pytest.raises((PgqError, psycopg.Error)) as raised:
             client.count_matching({"ids": ids})
         assert raised.value.sqlstate == "22023"
+
+
+@pytest.mark.parametrize("kind", ["dead", "letter", "retrying"])
+@pytest.mark.parametrize("members", ["1 sub-exception", "2 sub-exceptions"])
+def test_the_patterns_of_an_exception_group(client, kind, members):
+    client.create_queue("dlq")
+    client.create_queue("q", dead_letter_queue="dlq" if kind == "letter" else None)
+    scope = {"state": "retrying"} if kind == "retrying" else {}
+    count = client.count_retrying_by_error if scope else client.count_matching_by_error
+    error, pattern = f"Group: all ({members})", f"Group: all (#{members[1:]})"
+
+    def fail(*errors):
+        client.enqueue_many("q", list(errors))
+        for job in client.claim("q", "w", len(errors)):
+            settle = partial(client.retry, delay=timedelta(days=1)) if scope else client.dead_letter
+            settle(job.job_id, job.token, error=job.payload)
+
+    def selected_by(text):
+        return client.count_matching(scope | {"error_pattern": text})
+
+    fail(error)
+    assert [group.pattern for group in count({})] == [pattern]
+
+    fail(f"{error}: OSError: down\nTraceback", f"{error}: KeyError: a@example.com", f"{error} too")
+    assert (selected_by(pattern), selected_by("Group"), selected_by(f"{pattern}: OSError")) == (
+        3,
+        0,
+        0,
+    )
+    ends = [": <0 causes>", ": OSError: down", ": KeyError: <1 address>", " too"]
+    selected = {group.pattern: selected_by(group.pattern) for group in count({})}
+    assert selected == {pattern + end: 1 for end in ends}

@@ -1,0 +1,11 @@
+-- _without_causes: removes the causes from the error pattern of a Python exception group.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  Workers before package 0.5 stored no causes, so this is the pattern that their errors had.
+--         Other patterns are unchanged. A pattern that was truncated can end with the colon.
+create or replace function _without_causes(pattern text)
+returns text
+language sql
+immutable
+return regexp_replace(pattern collate "C", '(?<=[(]# sub-exceptions?[)]):.*', '');
