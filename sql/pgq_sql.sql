@@ -24494,8 +24494,8 @@ begin
         or s.source = 'job' and _is_dead_letter(s.payload)
           and _reconfigured_letter(s.payload) is not null)
       and (only_pattern is null or (
-        select only_pattern = coalesce(
-          case when by_address then _error_group(e.error) else _error_pattern(e.error) end, '')
+        -- The second form is that of package 0.4, and the third that of _unambiguous_pattern.
+        select only_pattern in (p.pattern, _without_causes(p.pattern), p.pattern || ': <0 causes>')
         from (
           select case
             when s.source = 'dead_job' then coalesce(s.last_error, '')
@@ -24506,6 +24506,11 @@ begin
           end
           offset 0
         ) e (error)
+        cross join lateral (
+          select coalesce(
+            case when by_address then _error_group(e.error) else _error_pattern(e.error) end, '')
+          offset 0
+        ) p (pattern)
         where e.error is not null) is true)
   from scanned s
   -- The common case avoids the call, as in _scan_substates.
@@ -24846,6 +24851,22 @@ return coalesce(j.headers -> 'task',
 
 comment on function _task_of is 'Private: returns the header `task` of a live job.';
 
+-- _without_causes: removes the causes from the error pattern of a Python exception group.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  Workers before package 0.5 stored no causes, so this is the pattern that their errors had.
+--         Other patterns are unchanged. A pattern that was truncated can end with the colon.
+--         strpos spares most patterns the regular expression, which is much slower.
+create or replace function _without_causes(pattern text)
+returns text
+language sql
+immutable
+return case when strpos(pattern collate "C", 'sub-exception') = 0 then pattern collate "C"
+  else regexp_replace(pattern collate "C", '(?<=[(]# sub-exceptions?[)]):.*', '') end;
+
+comment on function _without_causes is 'Private: removes the causes from the error pattern of a Python exception group.';
+
 -- count_dead_by_error: counts the latest dead jobs and dead letters by their last error.
 --
 -- Locks:  none.
@@ -25101,13 +25122,16 @@ begin
     cross join _scan_dead_letters(q.id, bound) l
     where l.origin is not null and coalesce(target.name, q.name) in (l.origin, q.name)
   )
-  select d.name, d.letters_in, d.reason, _error_group(d.error), count(*), min(d.dead_at),
-    max(d.dead_at), max(d.id), bool_and(d.exact)
+  select d.name, d.letters_in, d.reason,
+    _unambiguous_pattern(
+      g.pattern, max(length(g.pattern)) over (partition by _without_causes(g.pattern))),
+    count(*), min(d.dead_at), max(d.dead_at), max(d.id), bool_and(d.exact)
   from dead d
+  cross join lateral (select _error_group(d.error)) g (pattern)
   where filter - 'queue' = '{}' or d.id in (
     select s.job_id from _scan_jobs(filter - 'queue', array(select x.id from dead x)) s
     where s.matches)
-  group by 1, 2, 3, 4
+  group by 1, 2, 3, g.pattern
   order by 5 desc, 8 desc;
 end
 $$;
@@ -25181,7 +25205,10 @@ begin
       where s.matches);
   end if;
   return query
-  select (select q.name from queue q where q.id = g.queue_id and q.current), g.pattern, g.count,
+  select (select q.name from queue q where q.id = g.queue_id and q.current),
+    _unambiguous_pattern(
+      g.pattern, max(length(g.pattern)) over (partition by _without_causes(g.pattern))),
+    g.count,
     (select _error_message(_retry_error(j.id, j.lease_until, j.last_error))
       from job j where j.id = g.job_id) collate "default",
     g.job_id, g.max_attempt, g.next_run_at, g.queue_id <> all (inexact)
@@ -25609,6 +25636,23 @@ return nullif(rtrim(left(regexp_replace(
   '#', 'g'), 200), E' \t' || chr(13)), '');
 
 comment on function _error_pattern is 'Private: returns the message of an error, with # in place of ids and numbers.';
+
+-- _unambiguous_pattern: returns a pattern with which a filter selects only its own error group.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  `longest` is the greatest length of the counted patterns that differ only in their causes.
+--         A pattern without causes selects all of those groups, so that discarding its row would
+--         discard the others too. The suffix prevents that; see _scan_jobs.
+create or replace function _unambiguous_pattern(pattern text, longest integer)
+returns text
+language sql
+immutable
+return case when length(pattern) < longest and pattern = _without_causes(pattern)
+  then pattern || ': <0 causes>'
+  else pattern end;
+
+comment on function _unambiguous_pattern is 'Private: returns a pattern with which a filter selects only its own error group.';
 
 -- _error_group: returns the pattern of an error, with <1 address> in place of e-mail addresses.
 --

@@ -522,6 +522,163 @@ begin
 end
 $$;
 
+create or replace function _scan_jobs(
+  filter jsonb,
+  ids bigint[] default null,
+  after bigint default null,
+  n integer default null,
+  sources text[] default null
+)
+returns table (job_id bigint, job_state text, matches boolean)
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set enable_sort = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+  above constant bigint := case _filter_direction(filter) when 1 then after end;
+  below constant bigint := case _filter_direction(filter) when -1 then after end;
+  queue_name constant text := filter ->> 'queue';
+  queue_ids constant bigint[] := _queue_ids(queue_name);
+  only_sources constant text[] := coalesce(sources, _filter_sources(filter));
+  states constant jsonb := nullif(filter -> 'state', 'null');
+  also_states constant jsonb := nullif(filter -> 'also_state', 'null');
+  by_substate constant boolean := states ?| _substate_names();
+  payload_has constant jsonb := filter -> 'payload_has';
+  headers_has constant jsonb := filter -> 'headers_has';
+  error_has constant text := filter ->> 'error_has';
+  only_ids constant bigint[] := _jobs_with_external_id(filter ->> 'external_id');
+  listed_ids constant bigint[] := _filter_ids(filter);
+  only_key constant text := filter ->> 'dedup_key';
+  holders constant bigint[] :=
+    case when only_key is not null then _key_holders(only_key, queue_ids) end;
+  outdated constant bigint[] :=
+    case when filter ? 'outdated' then _outdated_versions(queue_ids) end;
+  only_parent constant bigint := (filter ->> 'parent_id')::bigint;
+  only_pattern constant text := filter ->> 'error_pattern';
+  by_address constant boolean := strpos(only_pattern, '<1 address>') > 0;
+  only_reason constant text := filter ->> 'reason';
+  only_task constant jsonb := filter -> 'task';
+  only_group constant text := filter ->> 'group_key';
+  only_worker constant text := filter ->> 'worker';
+  older_than constant interval := _fixed_interval((filter ->> 'older_than')::interval);
+  newer_than constant interval := _fixed_interval((filter ->> 'newer_than')::interval);
+begin
+  return query
+  with stored as not materialized (
+    select 'job' as source, j.id, _queue_of(j.lane_id) as queue_id, j.lane_id, true as visible,
+      _live_state(j, clock) as state,
+      j.worker, j.payload, j.headers, j.last_error, j.group_key, j.enqueued_at, j.parent_id,
+      null as reason, j.lease_until, _may_have_substate(j, clock) as may_have_substate,
+      j.dedup_key, j.settings, j.attempt
+    from job j
+    union all
+    select 'dead_job', d.id, d.queue_id, null, true, 'dead',
+      d.worker, d.payload, d.headers, d.error, d.group_key, d.enqueued_at, d.parent_id, d.reason,
+      null, false, d.dedup_key, d.settings, null
+    from dead_job d
+    union all
+    select d.source, d.id, d.queue_id, null, d.keep_until > clock,
+      case d.outcome when 'acked' then 'done' else d.outcome end,
+      d.worker, d.payload, d.headers, d.last_error, d.group_key, d.enqueued_at, d.parent_id, null,
+      null, false, d.dedup_key, d.settings, null
+    from (
+      select 'done_job' as source, * from done_job
+      union all
+      select 'done_job_legacy', * from done_job_legacy
+    ) d
+  ),
+  selected as not materialized (
+    select s.* from stored s where s.source = any (only_sources)
+  ),
+  scanned as (
+    select s.* from selected s where ids is not null and s.id = any (ids)
+    union all
+    (select s.* from selected s where above is not null and s.id > above order by s.id limit n)
+    union all
+    (select s.* from selected s where below is not null and s.id < below order by s.id desc limit n)
+    union all
+    (select x.*
+      from unnest(queue_ids) q (id)
+      cross join lateral (
+        select s.* from selected s
+        where case s.source
+          when 'job' then
+            s.lane_id between _first_lane(q.id) and _last_lane(q.id) and s.lane_id > 0
+          else s.queue_id = q.id
+        end
+        offset 0
+      ) x
+      where after is null and ids is null
+      limit n)
+  )
+  select s.id, s.state,
+    s.visible
+      and (queue_name is null or s.queue_id = any (queue_ids))
+      and (states is null or states ? s.state
+        or by_substate and s.may_have_substate and (states ? u.substate) is true)
+      and (also_states is null or also_states ? s.state
+        or s.may_have_substate and (also_states ? u.substate) is true)
+      and (only_worker is null or s.worker = only_worker)
+      and (only_group is null or s.group_key = only_group collate "C")
+      and (older_than is null or clock - s.enqueued_at >= older_than)
+      and (newer_than is null or clock - s.enqueued_at < newer_than)
+      and (error_has is null or strpos(s.last_error, error_has) > 0
+        or s.payload ->> 'schema' = 'pgq_sql.dead-letter.v1'
+          and strpos(s.payload ->> 'error', error_has) > 0)
+      and (only_ids is null or s.id = any (only_ids))
+      and (only_key is null
+        or s.dedup_key = only_key collate "C" and (s.source <> 'job' or s.id = any (holders)))
+      and (listed_ids is null or s.id = any (listed_ids))
+      and (only_parent is null or s.parent_id = only_parent)
+      and (only_task is null or only_task = coalesce(s.headers -> 'task',
+        case s.payload ->> 'schema'
+          when 'pgq_sql.dead-letter.v1' then s.payload -> 'headers' -> 'task'
+        end))
+      and (headers_has is null or s.headers @> headers_has)
+      and (payload_has is null or s.payload @> payload_has)
+      and (only_reason is null or only_reason = case
+        when s.source = 'job' and _is_dead_letter(s.payload) then s.payload ->> 'reason'
+        else s.reason
+      end)
+      -- These come last, because they cost the most.
+      and (outdated is null or s.settings = any (outdated)
+        or s.source = 'job' and _is_dead_letter(s.payload)
+          and _reconfigured_letter(s.payload) is not null)
+      and (only_pattern is null or (
+        -- The second form is that of package 0.4, and the third that of _unambiguous_pattern.
+        select only_pattern in (p.pattern, _without_causes(p.pattern), p.pattern || ': <0 causes>')
+        from (
+          select case
+            when s.source = 'dead_job' then coalesce(s.last_error, '')
+            when states ? 'retrying' and s.may_have_substate and u.substate = 'retrying'
+              then coalesce(_retry_error(s.id, s.lease_until, s.last_error), '')
+            when s.source = 'job' and _is_dead_letter(s.payload)
+              then coalesce(s.payload ->> 'error', '')
+          end
+          offset 0
+        ) e (error)
+        cross join lateral (
+          select coalesce(
+            case when by_address then _error_group(e.error) else _error_pattern(e.error) end, '')
+          offset 0
+        ) p (pattern)
+        where e.error is not null) is true)
+  from scanned s
+  -- The common case avoids the call, as in _scan_substates.
+  cross join lateral (
+    select case when s.attempt > 0 and s.lease_until is null
+      and not exists (select from job_step t where t.job_id = s.id and t.depth = 0 offset 0)
+    then 'retrying' else _substate(s.id, clock) end
+  ) u (substate);
+end
+$$;
+
 create or replace function _supersede(job_id bigint)
 returns boolean
 language plpgsql
@@ -563,6 +720,16 @@ end
 $$;
 
 comment on function _supersede is 'Private: records that a new job takes the external id of a cancelled job. Returns false if that job has left history.';
+
+create or replace function _unambiguous_pattern(pattern text, longest integer)
+returns text
+language sql
+immutable
+return case when length(pattern) < longest and pattern = _without_causes(pattern)
+  then pattern || ': <0 causes>'
+  else pattern end;
+
+comment on function _unambiguous_pattern is 'Private: returns a pattern with which a filter selects only its own error group.';
 
 create or replace function _unwrap_dead_letter(letter_id bigint, members bigint[])
 returns bigint
@@ -657,6 +824,150 @@ end
 $$;
 
 comment on function _warn_of_repeated_work is 'Private: warns if a superseded job has waited, directly or through other jobs, for one of the jobs that return to their queues.';
+
+create or replace function _without_causes(pattern text)
+returns text
+language sql
+immutable
+return case when strpos(pattern collate "C", 'sub-exception') = 0 then pattern collate "C"
+  else regexp_replace(pattern collate "C", '(?<=[(]# sub-exceptions?[)]):.*', '') end;
+
+comment on function _without_causes is 'Private: removes the causes from the error pattern of a Python exception group.';
+
+create or replace function count_matching_by_error(filter jsonb, bound integer default 1000)
+returns table (
+  origin text,
+  dead_letter_queue text,
+  reason text,
+  pattern text,
+  count bigint,
+  first_dead_at timestamptz,
+  last_dead_at timestamptz,
+  job_id bigint,
+  exact boolean
+)
+language plpgsql
+stable
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  target queue;
+  origin_ids bigint[];
+  letter_queue_ids bigint[];
+begin
+  perform _check_job_filter(filter);
+  perform _check_bound(bound);
+  if not filter ? 'queue' then
+    select array_agg(distinct v.id),
+      array_agg(distinct v.dead_letter_queue_id) filter (where v.current)
+    into origin_ids, letter_queue_ids
+    from queue v;
+  else
+    target := _find_queue(filter ->> 'queue');
+    origin_ids := _queue_ids(target.name);
+    letter_queue_ids := array[target.dead_letter_queue_id, (
+      select target.id from queue o
+      where o.dead_letter_queue_id = target.id and o.current limit 1)];
+  end if;
+  return query
+  with dead as (
+    select q.name, null as letters_in, d.*, count(*) over (partition by q.id) < bound as exact
+    from (select distinct v.id, v.name from queue v where v.id = any (origin_ids)) q
+    cross join lateral (
+      select x.id, x.reason, x.error, x.dead_at
+      from dead_job x where x.queue_id = q.id order by x.dead_at desc limit bound
+    ) d
+    union all
+    select l.origin, q.name, l.id, l.reason, l.error, l.dead_at, l.exact
+    from (select v.id, v.name from queue v where v.id = any (letter_queue_ids) and v.current) q
+    cross join _scan_dead_letters(q.id, bound) l
+    where l.origin is not null and coalesce(target.name, q.name) in (l.origin, q.name)
+  )
+  select d.name, d.letters_in, d.reason,
+    _unambiguous_pattern(
+      g.pattern, max(length(g.pattern)) over (partition by _without_causes(g.pattern))),
+    count(*), min(d.dead_at), max(d.dead_at), max(d.id), bool_and(d.exact)
+  from dead d
+  cross join lateral (select _error_group(d.error)) g (pattern)
+  where filter - 'queue' = '{}' or d.id in (
+    select s.job_id from _scan_jobs(filter - 'queue', array(select x.id from dead x)) s
+    where s.matches)
+  group by 1, 2, 3, g.pattern
+  order by 5 desc, 8 desc;
+end
+$$;
+
+create or replace function count_retrying_by_error(
+  filter jsonb default '{}',
+  bound integer default 1000
+)
+returns table (
+  queue text,
+  pattern text,
+  count bigint,
+  example text,
+  job_id bigint,
+  max_attempt integer,
+  next_run_at timestamptz,
+  exact boolean
+)
+language plpgsql
+stable
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  queue_ids bigint[];
+  ids bigint[];
+  inexact bigint[];
+begin
+  perform _check_job_filter(filter);
+  perform _check_bound(bound);
+  if filter ? 'queue' then
+    queue_ids := _queue_ids(filter ->> 'queue');
+  else
+    queue_ids := array(select q.id from queue q where q.current);
+  end if;
+  select coalesce(array_agg(s.job_id) filter (where s.substate = 'retrying'), '{}'),
+    coalesce(array_agg(s.queue_id) filter (where s.job_id is null), '{}')
+  into ids, inexact
+  from _scan_substates(queue_ids, bound, waits => false) s;
+  if filter - 'queue' <> '{}' then
+    ids := array(
+      select s.job_id
+      from _scan_jobs(
+        filter || jsonb_build_object('state', 'retrying', 'also_state', filter -> 'state'), ids) s
+      where s.matches);
+  end if;
+  return query
+  select (select q.name from queue q where q.id = g.queue_id and q.current),
+    _unambiguous_pattern(
+      g.pattern, max(length(g.pattern)) over (partition by _without_causes(g.pattern))),
+    g.count,
+    (select _error_message(_retry_error(j.id, j.lease_until, j.last_error))
+      from job j where j.id = g.job_id) collate "default",
+    g.job_id, g.max_attempt, g.next_run_at, g.queue_id <> all (inexact)
+  from (
+    select _queue_of(j.lane_id) as queue_id,
+      _error_group(_retry_error(j.id, j.lease_until, j.last_error)) as pattern, count(*) as count,
+      max(j.id) as job_id, max(j.attempt) as max_attempt,
+      min(coalesce(_lease_end(j), j.run_at)) as next_run_at
+    from job j
+    where j.id = any (ids)
+    group by 1, 2
+  ) g
+  order by g.count desc, g.job_id desc;
+end
+$$;
 
 create or replace function restore_job(job_id bigint)
 returns text

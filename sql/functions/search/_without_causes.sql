@@ -4,8 +4,10 @@
 -- Raises: nothing.
 -- Notes:  Workers before package 0.5 stored no causes, so this is the pattern that their errors had.
 --         Other patterns are unchanged. A pattern that was truncated can end with the colon.
+--         strpos spares most patterns the regular expression, which is much slower.
 create or replace function _without_causes(pattern text)
 returns text
 language sql
 immutable
-return regexp_replace(pattern collate "C", '(?<=[(]# sub-exceptions?[)]):.*', '');
+return case when strpos(pattern collate "C", 'sub-exception') = 0 then pattern collate "C"
+  else regexp_replace(pattern collate "C", '(?<=[(]# sub-exceptions?[)]):.*', '') end;
