@@ -9,6 +9,7 @@ from typing import Any
 import psycopg
 
 from ._sql_interface._catalog import FUNCTIONS, OPTIONS
+from ._sql_interface._later_values import UPGRADE_HINT, rejected_value, release_of_filter_key
 
 
 class PgqError(Exception):
@@ -169,6 +170,10 @@ class MethodTaskWarning(PgqError, TypeError, UserWarning):
     """A task is a method, but a job does not store its instance or class."""
 
 
+class _ArgumentVersionMismatch(VersionMismatch, InvalidArgument):
+    """An argument needs a later schema. Programs for 0.5 and earlier catch `InvalidArgument`."""
+
+
 _BY_SQLSTATE = {
     error.code: error
     for error in (
@@ -219,6 +224,12 @@ def from_database(error: BaseException) -> PgqError | None:
         return InvalidArgument(str(error)) if isinstance(error, psycopg.DataError) else None
     if sqlstate in {"42883", "42P01"} and (missing := _missing_feature(sqlstate, message or "")):
         return missing
+    if sqlstate == InvalidArgument.code and (value := rejected_value(message or "", detail or "")):
+        return _ArgumentVersionMismatch(
+            f"{value.description} requires schema release {value.release} or later",
+            sqlstate=sqlstate,
+            hint=UPGRADE_HINT,
+        )
     if sqlstate == "22P02" and ROUTER_REJECTION in (message or ""):
         return InvalidState(
             "conn= must not be connected to a router, because a rollback would not undo the call",
@@ -242,9 +253,12 @@ def _version_hint(sqlstate: str, message: str, detail: str | None) -> str | None
     if _BY_SQLSTATE.get(sqlstate) is VersionMismatch:
         return MIGRATE
     if sqlstate == UnknownOption.code:
+        if release := release_of_filter_key(message, detail or ""):
+            return f"It requires schema release {release} or later. {UPGRADE_HINT}"
         for name, option in OPTIONS.items():
             # A current schema raises the same error for an option of another function.
-            if detail == f'option "{name}"':
+            # In a batch or a tree, the detail begins with the job's position.
+            if detail and detail.endswith(f'option "{name}"'):
                 return (
                     f"It applies to {' and '.join(option.applies_to)} and requires schema release "
                     f"{option.release}. If the schema is older, run `pgq migrate`."
@@ -268,7 +282,7 @@ def _missing_feature(sqlstate: str, message: str) -> VersionMismatch | None:
                 f"{name.removesuffix('(')}() requires schema release {release} or later",
                 sqlstate=sqlstate,
                 detail=message,
-                hint="Run `pgq migrate` (--schema NAME) to upgrade the schema.",
+                hint=UPGRADE_HINT,
             )
     return None
 

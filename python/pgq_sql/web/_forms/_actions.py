@@ -86,8 +86,11 @@ def change_jobs(request: Request, conn: Connection | None, **values: object) -> 
     The dry run of a redrive includes the cancelled dependents, so that a page can offer them.
     """
     time = {}
-    if values["action"] in ("redrive", "replay") and has_release(request, "0005"):
-        values["cascade"] = request.method != "POST" or "cascade" in request.state.form
+    if values["action"] in ("redrive", "replay"):
+        if request.method == "POST":
+            values["cascade"] = "cascade" in request.state.form
+        else:
+            values["cascade"] = has_release(request, "0005")
     if JOB_ACTIONS[str(values["action"])].needs_time:
         time = entered_time(request) if request.method == "POST" else {"new_delay": "0"}
     columns = FUNCTIONS["change_jobs"].columns
