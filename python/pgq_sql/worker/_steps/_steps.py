@@ -14,7 +14,16 @@ from functools import partial
 from typing import Any, cast
 
 from ..._db import _fork
-from ...errors import InvalidArgument, InvalidState, LeaseLost, LimitExceeded, PayloadTooLarge
+from ..._sql_interface._catalog import FUNCTIONS
+from ..._sql_interface._later_values import UPGRADE_HINT
+from ...errors import (
+    InvalidArgument,
+    InvalidState,
+    LeaseLost,
+    LimitExceeded,
+    PayloadTooLarge,
+    VersionMismatch,
+)
 from .._job._ack import require_not_waiting
 from .._job._error_text import type_name
 from .._job._held_job import HeldJob, Savepoints, context_of, current_work, lease_lost
@@ -137,6 +146,7 @@ class Steps:
             stored = await self._stored(name, "step", conn)
             self._replay_failure(name)
             if stored is None:
+                await self._require_schema(name, conn)
                 await self._stop_for_shutdown(name, conn)
                 await self._follow_failures()
                 failure = None
@@ -160,6 +170,22 @@ class Steps:
             raise
         finally:
             state.running.discard(name)
+
+    async def _require_schema(self, name: str, conn: object) -> None:
+        """Reject an option that the schema lacks, before the step's function has any effect.
+
+        The error is not permanent, because a retry succeeds after the migration.
+        """
+        for option, value, function in (
+            ("max_attempts", self._max_attempts, "fail_step"),
+            ("restart_attempts", self._restart_attempts, "restart_attempts"),
+        ):
+            if value and not await self._calls.has_function(function, conn):
+                release = FUNCTIONS[function].release
+                raise VersionMismatch(
+                    f"step {name!r}: {option} requires schema release {release} or later",
+                    hint=UPGRADE_HINT,
+                )
 
     def _begin(self, name: str) -> bool:
         """Mark the step as running, unless a wait is being sent."""
@@ -200,7 +226,9 @@ class Steps:
         job = self._job
         if job.lost or not self._counts(error):
             return None
-        with self._permanent(InvalidArgument, LimitExceeded, PayloadTooLarge):
+        # A function can raise StepFailed on a schema that cannot store it. A retry of the job
+        # would then repeat a step that has failed for good.
+        with self._permanent(InvalidArgument, LimitExceeded, PayloadTooLarge, VersionMismatch):
             outcome = await _step_attempts.record(
                 job, self._calls, name, self._max_attempts or 1, error
             )
