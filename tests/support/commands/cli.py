@@ -22,7 +22,7 @@ COMMAND = typer.main.get_command(_app.app)
 
 
 def pgq(dsn, *arguments, text=None, env=None, fails=False):
-    """Run the entry point with `text` as stdin. It must succeed unless `fails` is set."""
+    """Run the entry point with `text` as stdin. `fails` is the expected outcome, or None."""
     with (
         patch.object(_app, "app", lambda *_, **options: COMMAND(arguments, "pgq", **options)),
         CliRunner().isolation(text, {"PGQ_DSN": dsn, **(env or {})}) as (out, err, _),
@@ -31,7 +31,7 @@ def pgq(dsn, *arguments, text=None, env=None, fails=False):
             _app.main()
         sys.stderr.flush()
         result = Done(exited.value.code or 0, out.getvalue().decode(), err.getvalue().decode())
-    assert (result.code != 0) == fails, (arguments, result)
+    assert fails in (None, result.code != 0), (arguments, result)
     return result
 
 
