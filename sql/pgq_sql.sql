@@ -2459,6 +2459,18 @@ $$;
 
 comment on function _budget_left is 'Private: returns the rows and bytes that a maintenance task may still handle in this call.';
 
+-- _is_read_committed: returns whether the transaction's isolation level is READ COMMITTED.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _is_read_committed()
+returns boolean
+language sql
+stable
+return current_setting('transaction_isolation') = 'read committed';
+
+comment on function _is_read_committed is 'Private: returns whether the transaction''s isolation level is READ COMMITTED.';
+
 -- _now: returns the time used for all leases, run times and watermarks.
 --
 -- Locks:  none.
@@ -2485,7 +2497,7 @@ stable
 set search_path from current
 as $$
 begin
-  if current_setting('transaction_isolation') <> 'read committed' then
+  if not _is_read_committed() then
     raise exception '% requires a READ COMMITTED transaction', what
       using errcode = '25001',
         hint = 'At higher isolation levels, the snapshot can miss concurrent changes.';
@@ -7734,7 +7746,7 @@ begin
     select from attempt_start s
     where s.job_id = _record_start.job_id and s.token = _record_start.token)
   on conflict do nothing;
-  if found and current_setting('transaction_isolation') = 'read committed' then
+  if found and _is_read_committed() then
     perform _sweep_attempt_starts(2);
   end if;
 end
@@ -11544,7 +11556,7 @@ begin
     perform _unpark_dependents(ids);
   end if;
   if _record_link_outcome.outcome <> 'acked'
-    and not (current_setting('transaction_isolation') = 'read committed'
+    and not (_is_read_committed()
       and pg_try_advisory_lock(_link_lock_key()) and pg_advisory_unlock(_link_lock_key()))
   then
     insert into link (job_id, on_id, child, outcome, error)
@@ -13180,7 +13192,7 @@ as $$
 #variable_conflict use_variable
 declare
   this_minute constant timestamptz := date_bin('1 minute', clock, 'epoch');
-  shares_rows constant boolean := current_setting('transaction_isolation') = 'read committed';
+  shares_rows constant boolean := _is_read_committed();
   absorbed bigint;
   latest timestamptz;
 begin
@@ -13555,7 +13567,7 @@ begin
   on conflict do nothing;
   if not exists (select from job_step s where s.job_id = old_id) then
     return;
-  elsif current_setting('transaction_isolation') <> 'read committed' then
+  elsif not _is_read_committed() then
     raise warning 'signals sent to job % since this transaction began are not passed to job %',
       old_id, new_id
       using errcode = '01JQ1', hint = 'Create and replay dead letters at READ COMMITTED.';

@@ -70,6 +70,49 @@ begin
 end
 $$;
 
+create or replace function _count_deaths(queue text, deaths bigint, clock timestamptz)
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_variable
+declare
+  this_minute constant timestamptz := date_bin('1 minute', clock, 'epoch');
+  shares_rows constant boolean := _is_read_committed();
+  absorbed bigint;
+  latest timestamptz;
+begin
+  update death_count d
+  set deaths = d.deaths + deaths, last_at = greatest(d.last_at, clock)
+  where d.ctid = (
+    select o.ctid from death_count o
+    where o.queue = queue collate "C" and o.minute = this_minute
+      and (shares_rows or o.xact = pg_current_xact_id()::text::bigint)
+    limit 1
+    for update skip locked);
+  if found then
+    return;
+  end if;
+  if shares_rows then
+    select * into absorbed, latest from _take_death_counts(queue);
+  else
+    -- An exception block uses a subtransaction, so ordinary transactions avoid it.
+    begin
+      select * into absorbed, latest from _take_death_counts(queue);
+    exception when serialization_failure then
+      absorbed := 0;
+    end;
+  end if;
+  insert into death_count (queue, minute, deaths, last_at)
+  values (queue, this_minute, deaths + coalesce(absorbed, 0), greatest(latest, clock));
+end
+$$;
+
 create or replace function _dead_tree_ids(ids bigint[], orphans boolean)
 returns bigint[]
 language plpgsql
@@ -177,6 +220,58 @@ begin
   return r;
 end
 $$;
+
+create or replace function _forward_steps(old_id bigint, new_id bigint, shift integer)
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  insert into step_failure (
+    job_id, failed_at, sweep_at, depth, attempts, max_attempts, is_final, is_followed, name,
+    exception, message, data)
+  select new_id, f.failed_at, _now(), f.depth + shift, f.attempts, f.max_attempts, f.is_final,
+    f.is_followed, f.name, f.exception, f.message, f.data
+  from step_failure f
+  where f.job_id = old_id and f.depth + shift >= 0
+  on conflict do nothing;
+  if not exists (select from job_step s where s.job_id = old_id) then
+    return;
+  elsif not _is_read_committed() then
+    raise warning 'signals sent to job % since this transaction began are not passed to job %',
+      old_id, new_id
+      using errcode = '01JQ1', hint = 'Create and replay dead letters at READ COMMITTED.';
+  end if;
+  update job_step s
+  set job_id = new_id, depth = s.depth + shift
+  where s.job_id = old_id and s.depth + shift >= 0 and s.sweep_at is null;
+  update job_wait w
+  set job_id = new_id, depth = w.depth + shift
+  where w.job_id = old_id and w.depth + shift >= 0;
+  insert into job_step (
+    job_id, created_at, sweep_at, deadline, ended_at, bytes, depth, is_signal, name, signal,
+    outcome, value)
+  select new_id, s.created_at, _now(), s.deadline, s.ended_at, s.bytes,
+    greatest(s.depth + shift, 0), s.is_signal, s.name, s.signal, s.outcome, s.value
+  from job_step s
+  where s.job_id = old_id and (s.depth + shift >= 0 or s.is_signal and s.outcome is null)
+  order by s.depth desc
+  on conflict do nothing;
+end
+$$;
+
+create or replace function _is_read_committed()
+returns boolean
+language sql
+stable
+return current_setting('transaction_isolation') = 'read committed';
+
+comment on function _is_read_committed is 'Private: returns whether the transaction''s isolation level is READ COMMITTED.';
 
 create or replace function _is_superseded(job_id bigint)
 returns boolean
@@ -327,6 +422,86 @@ immutable
 return array(
   select o.name from _option_keys() o
   where 'queues' = any (o.applies_to) and o.name <> 'retry_for');
+
+create or replace function _record_link_outcome(
+  ids bigint[],
+  outcome text,
+  results jsonb[] default null,
+  errors text[] default null
+)
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_column
+declare
+  affected bigint;
+begin
+  with recorded as (
+    update link l
+    set outcome = _record_link_outcome.outcome,
+      result = results[width_bucket(l.on_id, ids)],
+      error = left(errors[width_bucket(l.on_id, ids)], 8192)
+    where l.on_id = any (ids)
+      and l.on_id > 0
+      and (l.child or _record_link_outcome.outcome <> 'acked')
+    returning l.job_id
+  ), dependents as (
+    select n.job_id from recorded n
+    union
+    select l.job_id from link l where l.on_id = any (ids) and l.on_id > 0 and not l.child
+  )
+  select count(*) into affected
+  from dependents w
+  cross join lateral (
+    select from job j
+    where j.id = w.job_id
+      and (j.waits_for = ids[width_bucket(j.waits_for, ids)]
+        or j.run_at < 'infinity' and j.lease_until is null)
+    offset 0
+  ) j;
+  if affected > 0 then
+    perform _unpark_dependents(ids);
+  end if;
+  if _record_link_outcome.outcome <> 'acked'
+    and not (_is_read_committed()
+      and pg_try_advisory_lock(_link_lock_key()) and pg_advisory_unlock(_link_lock_key()))
+  then
+    insert into link (job_id, on_id, child, outcome, error)
+    select _tombstone(), u.id, false, _record_link_outcome.outcome, left(errors[u.idx], 8192)
+    from unnest(ids) with ordinality u (id, idx)
+    on conflict do nothing;
+  end if;
+end
+$$;
+
+create or replace function _record_start(job_id bigint, token bigint, started_at timestamptz)
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  insert into attempt_start (job_id, token, started_at, sweep_at)
+  select job_id, token, started_at, _now() + interval '1 minute'
+  where not exists (
+    select from attempt_start s
+    where s.job_id = _record_start.job_id and s.token = _record_start.token)
+  on conflict do nothing;
+  if found and _is_read_committed() then
+    perform _sweep_attempt_starts(2);
+  end if;
+end
+$$;
 
 create or replace function _redrive_jobs(ids bigint[], dry_run boolean)
 returns table (letter_id bigint, queue text, job_id bigint)
@@ -519,6 +694,21 @@ begin
   end loop;
   update job j set tree_id = root where j.id = any (ids);
   return true;
+end
+$$;
+
+create or replace function _require_read_committed(what text)
+returns void
+language plpgsql
+stable
+set search_path from current
+as $$
+begin
+  if not _is_read_committed() then
+    raise exception '% requires a READ COMMITTED transaction', what
+      using errcode = '25001',
+        hint = 'At higher isolation levels, the snapshot can miss concurrent changes.';
+  end if;
 end
 $$;
 

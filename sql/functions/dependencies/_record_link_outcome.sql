@@ -54,7 +54,7 @@ begin
     perform _unpark_dependents(ids);
   end if;
   if _record_link_outcome.outcome <> 'acked'
-    and not (current_setting('transaction_isolation') = 'read committed'
+    and not (_is_read_committed()
       and pg_try_advisory_lock(_link_lock_key()) and pg_advisory_unlock(_link_lock_key()))
   then
     insert into link (job_id, on_id, child, outcome, error)

@@ -17,7 +17,7 @@ as $$
 #variable_conflict use_variable
 declare
   this_minute constant timestamptz := date_bin('1 minute', clock, 'epoch');
-  shares_rows constant boolean := current_setting('transaction_isolation') = 'read committed';
+  shares_rows constant boolean := _is_read_committed();
   absorbed bigint;
   latest timestamptz;
 begin

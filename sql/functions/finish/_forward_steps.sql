@@ -29,7 +29,7 @@ begin
   on conflict do nothing;
   if not exists (select from job_step s where s.job_id = old_id) then
     return;
-  elsif current_setting('transaction_isolation') <> 'read committed' then
+  elsif not _is_read_committed() then
     raise warning 'signals sent to job % since this transaction began are not passed to job %',
       old_id, new_id
       using errcode = '01JQ1', hint = 'Create and replay dead letters at READ COMMITTED.';

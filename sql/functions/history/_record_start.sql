@@ -22,7 +22,7 @@ begin
     select from attempt_start s
     where s.job_id = _record_start.job_id and s.token = _record_start.token)
   on conflict do nothing;
-  if found and current_setting('transaction_isolation') = 'read committed' then
+  if found and _is_read_committed() then
     perform _sweep_attempt_starts(2);
   end if;
 end

@@ -10,7 +10,7 @@ stable
 set search_path from current
 as $$
 begin
-  if current_setting('transaction_isolation') <> 'read committed' then
+  if not _is_read_committed() then
     raise exception '% requires a READ COMMITTED transaction', what
       using errcode = '25001',
         hint = 'At higher isolation levels, the snapshot can miss concurrent changes.';
