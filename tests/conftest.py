@@ -24,6 +24,7 @@ from support.postgres.cluster import routed_cluster, server_with_plproxy
 from support.postgres.proxy import Proxy
 from support.postgres.servers import Choice, install, wait_until
 from support.schema import pgtap
+from support.shared_server import SharedServer
 
 pytest.register_assert_rewrite(
     "harness.lifecycle",
@@ -62,6 +63,10 @@ def pytest_configure(config):
         for name in list(os.environ):
             if name == "PGQ_DSN" or (name.startswith("PG") and not name.startswith("PGQ_")):
                 del os.environ[name]
+    elif "PYTEST_CURRENT_TEST" not in os.environ and config.getoption("--mutant") is None:
+        # A test that runs pytest already holds the lock. The mutation runner would take a long
+        # wait for the lock for an effect of the mutant.
+        config.pluginmanager.register(SharedServer(config.stash[CHOICE].dsn))
 
 
 def _target(config):

@@ -111,6 +111,7 @@ class TestReasons:
         assert held(client) == ("suspended", 1)
 
 
+@pytest.mark.alone
 def test_a_large_group_is_found_among_many_small_ones_with_bounded_work(database, client):
     def grow(first):
         add(client, [f"a{number}" for number in range(first, first + 2000)])

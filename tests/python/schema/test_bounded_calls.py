@@ -55,6 +55,7 @@ def add_tree(conn, children):
           'children', array_fill('1'::jsonb, '{{{children}}}'), parent_id => root.job_id)""")
 
 
+@pytest.mark.alone
 def test_a_claim_does_not_read_all_of_a_large_tree(db):
     db.execute("select create_queue('children')")
     work = []
@@ -68,6 +69,7 @@ def test_a_claim_does_not_read_all_of_a_large_tree(db):
     assert work[1] < 1.5 * work[0]
 
 
+@pytest.mark.alone
 def test_a_new_child_of_a_job_in_a_wait_does_not_read_the_other_children(db):
     db.execute("select create_queue('children'), enqueue('q'), claim('q', 'w')")
     db.execute("""
@@ -113,6 +115,7 @@ def test_dependents_are_unparked_a_few_at_a_time_in_order(db):
     assert scalar(db, "select count(*) from passed_over") == 0
 
 
+@pytest.mark.alone
 def test_a_later_batch_of_dependents_reads_no_other_batch(db):
     fan_out(db, 300)
     db.execute("select ack(1, 1); select sweep_queue('q', 200)")
@@ -194,6 +197,7 @@ def expire_run(conn, jobs):
 
 
 @pytest.mark.parametrize("function", ["claim", "claim_group"])
+@pytest.mark.alone
 def test_claims_pass_a_run_of_expired_jobs_in_steps(db, function):
     expire_run(db, 950)
     claim = f"select count(*) from {function}('q', 'w')"
@@ -203,6 +207,7 @@ def test_claims_pass_a_run_of_expired_jobs_in_steps(db, function):
     assert scalar(db, claim) == 1
 
 
+@pytest.mark.alone
 def test_a_sweep_does_not_read_all_expired_jobs_below_the_head(db):
     expire_run(db, 2000)
     assert any(scalar(db, CLAIM) for _ in range(30))

@@ -35,6 +35,7 @@ def test_it_selects_the_holder_and_the_jobs_that_ended_with_the_key(client):
         ids(client, dedup_key="")
 
 
+@pytest.mark.alone
 def test_it_does_not_read_the_backlog(client, conn):
     client.enqueue_many("q", [1] * 2000)
     job_id = client.enqueue("q", dedup_key="k").job_id

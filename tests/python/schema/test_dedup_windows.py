@@ -41,6 +41,7 @@ def pages(session, query):
     return session.plans(query)[-1].buffers
 
 
+@pytest.mark.alone
 def test_frequently_reused_key(held):
     held.execute(USE.encode())
     session = warm_session(held)
@@ -52,6 +53,7 @@ def test_frequently_reused_key(held):
 
 
 @pytest.mark.slow
+@pytest.mark.alone
 def test_detects_a_scan_from_the_oldest_entry(held):
     inject(held, replace_at("dedup key order", "order by d.key limit 1;"))
     held.execute(USE.encode())
@@ -81,6 +83,7 @@ def test_busy_key_keeps_its_row_until_it_is_swept(admin):
         assert [job for (job,) in admin.execute("select job_id from pgq_sql.dedup")] == holders
 
 
+@pytest.mark.alone
 def test_limit_usage_skips_superseded_rows(held):
     held.execute("select pgq_sql.alter_queue('q', max_running => 5, rate_limit => 10000)")
     session = PlanRecorder(held)
@@ -96,6 +99,7 @@ def test_limit_usage_skips_superseded_rows(held):
     assert session.run("select count(*) from pgq_sql.throttle") == [(1,)]
 
 
+@pytest.mark.alone
 def test_sweeps_resume_at_the_watermark(held):
     held.execute(CLOCK.read_bytes())
     held.execute(

@@ -90,6 +90,7 @@ def test_a_backlog_counts_the_ready_jobs_of_all_priorities(later, conn):
     assert backlog() == ["1003 ready or more"]
 
 
+@pytest.mark.alone
 def test_doctor_reads_few_pages_for_each_queue(later):
     def pages():
         return buffers(later, "select * from pgq_sql.doctor()", warm_up=True)

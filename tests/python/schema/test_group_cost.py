@@ -4,7 +4,10 @@ import pytest
 
 from harness.races.interleaving import CLOCK
 from support.postgres.sql import scalar
+from support.schema.cost import buffers
 from support.schema.groups import GROUP_LOCKS, PARKED, advance_tail, fill, prepare, stop_groups
+
+pytestmark = pytest.mark.alone
 
 LOAD = """select from enqueue_many(
     'q', array_fill('1'::jsonb, '{2100}'), group_keys => array_fill('g'::text, '{2100}'))"""
@@ -19,11 +22,6 @@ def claim_and_count_locks(conn, function="claim"):
     with conn.transaction():
         jobs = scalar(conn, f"select array_agg(job_id) from {function}('q', 'w', 1)")
         return jobs, scalar(conn, GROUP_LOCKS)
-
-
-def buffers(conn, query):
-    plan = scalar(conn, f"explain (analyze, buffers, format json) {query}")[0]["Plan"]
-    return plan["Shared Hit Blocks"] + plan["Shared Read Blocks"]
 
 
 @pytest.mark.parametrize("groups", [40, pytest.param(400, marks=pytest.mark.slow)])

@@ -277,6 +277,7 @@ def entries_read(conn, n):
         return claim(conn, n), scalar(conn, ENTRIES) - before
 
 
+@pytest.mark.alone
 def test_a_widened_scan_does_not_read_the_scheduled_retries_of_an_unlimited_group(q):
     alter(q, UNLIMITED)
     add(q, "a", 200)
@@ -292,6 +293,7 @@ def test_a_widened_scan_does_not_read_the_scheduled_retries_of_an_unlimited_grou
 
 
 @pytest.mark.parametrize("delay", ["0", "1 hour"])
+@pytest.mark.alone
 def test_a_claim_does_not_read_all_retries_of_an_unlimited_group(q, delay):
     alter(q, UNLIMITED)
     add(q, "a", 1500)
@@ -306,6 +308,7 @@ def test_a_claim_does_not_read_all_retries_of_an_unlimited_group(q, delay):
 
 
 @pytest.mark.parametrize("rate", [None, 1000])
+@pytest.mark.alone
 def test_a_claim_reads_few_jobs_of_each_unlimited_group(q, rate):
     alter(q, UNLIMITED, **({"group_rate_limit": rate} if rate else {}))
     add(q, "small")
@@ -317,6 +320,7 @@ def test_a_claim_reads_few_jobs_of_each_unlimited_group(q, rate):
 
 
 @pytest.mark.parametrize("analyzed", [False, True])
+@pytest.mark.alone
 def test_a_claim_reads_only_the_starts_of_its_groups(q, analyzed):
     alter(q, group_rate_limit=1000, group_rate_interval="1 hour")
     add(q, "first", 2)

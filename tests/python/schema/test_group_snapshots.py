@@ -62,6 +62,7 @@ def entries_read(conn):
         (load_and_park, 3),
     ],
 )
+@pytest.mark.alone
 def test_reads_per_finished_job(conn, client, connect, scenario, reads):
     prepare(conn)
     client.alter_queue("q", dead_group="skip")

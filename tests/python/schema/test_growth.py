@@ -12,8 +12,10 @@ import pytest
 from psycopg import sql
 
 from support.postgres.sql import scalar
-from support.schema.cost import buffers
-from support.schema.injection import inject, redefine
+from support.schema.cost import STOPPED_CLOCK, buffers
+from support.schema.injection import inject
+
+pytestmark = pytest.mark.alone
 
 # The smaller size is the least number of queues that one sweep visits.
 SIZES = (100, 1000)
@@ -271,8 +273,7 @@ LOCKS = "select count(*) from pg_locks where pid = pg_backend_pid()"
 
 def build(conn, size, role):
     """Fill a database, and return the values that the calls refer to."""
-    now = "return timestamptz '2100-01-01Z' + current_setting('test.seconds')::interval;"
-    inject(conn, redefine("_now", now))
+    inject(conn, STOPPED_CLOCK)
     conn.execute("""
         set search_path = pgq_sql; set test.seconds = '1 s';
         select create_queue('q', keep_done => '1 day', dead_group => 'block');

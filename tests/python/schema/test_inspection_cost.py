@@ -5,6 +5,8 @@ import pytest
 from support.schema.cost import buffers
 from support.schema.injection import redefine
 
+pytestmark = pytest.mark.alone
+
 
 @pytest.fixture
 def conn(conn):

@@ -96,6 +96,7 @@ def test_an_invalid_value_is_named(q, value):
         add(q, value)
 
 
+@pytest.mark.alone
 def test_kept_jobs_are_passed_in_bounded_steps_and_not_read_again(q):
     kept = [job for _ in range(10) for job in die(q, "30 days", 50)]
     plain = die(q)

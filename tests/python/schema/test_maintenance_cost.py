@@ -4,8 +4,10 @@ import pytest
 
 from pgq_sql._schema import _install
 from support.postgres.sql import scalar
-from support.schema.cost import buffers
-from support.schema.injection import inject, redefine, wrap
+from support.schema.cost import STOPPED_CLOCK, buffers
+from support.schema.injection import inject, wrap
+
+pytestmark = pytest.mark.alone
 
 CLAIM = "select count(*) from claim('q', 'w')"
 LOCKS = "select count(*) from pg_locks where locktype = 'advisory' and pid = pg_backend_pid()"
@@ -20,8 +22,7 @@ def set_clock(conn, seconds):
 @pytest.fixture
 def db(conn):
     """A connection to a database with the queue "q" and a clock that only set_clock moves."""
-    now = "return timestamptz '2100-01-01Z' + current_setting('test.seconds')::interval;"
-    inject(conn, redefine("_now", now))
+    inject(conn, STOPPED_CLOCK)
     set_clock(conn, 0)
     conn.execute("select create_queue('q')")
     return conn

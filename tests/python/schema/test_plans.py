@@ -2,14 +2,18 @@
 
 A queue table can be empty when it is analysed and huge a minute later, while cached plans remain.
 Each case therefore runs in a session that cached its plans before the load and in a new session.
-Autovacuum is off, because new statistics would hide a bad plan.
+Autovacuum is off, because new statistics would hide a bad plan. The clock advances by a fixed time
+for each call, so the same leases expire and the same sweeps are due on a machine of any speed.
 """
 
 import pytest
 from psycopg.types.json import Jsonb
 
+from support.schema.cost import STOPPED_CLOCK
 from support.schema.injection import inject, redefine
 from support.schema.plans import PlanRecorder
+
+pytestmark = pytest.mark.alone
 
 LOAD = 100_000
 QUICK_LOAD = 20_000
@@ -117,9 +121,24 @@ CASES = {
 }
 
 
+class Session(PlanRecorder):
+    """A recorder whose clock starts at `seconds` and advances by 10 ms for each query."""
+
+    def __init__(self, conn, seconds=0):
+        super().__init__(conn)
+        self.seconds = seconds
+
+    def run(self, query, parameters=()):
+        self.seconds += 0.01
+        self.conn.execute(f"set test.seconds = '{self.seconds:.2f} s'")
+        return super().run(query, parameters)
+
+
 @pytest.fixture
 def admin(admin):
-    """The administrator's connection, with queues created and autovacuum disabled."""
+    """The administrator's connection, with queues, a stopped clock and no autovacuum."""
+    inject(admin, STOPPED_CLOCK)
+    admin.execute("set test.seconds = '0 s'")
     admin.execute(
         "select pgq_sql.create_queue(queue, visibility_timeout => '10 min')"
         " from unnest(array['q', 'failed', 'letters']) queue"
@@ -156,13 +175,13 @@ def load(conn, count):
         [count // 5],
     )
     columns = "id, queue_id, priority, run_at, enqueued_at, settings, token, attempt, payload"
-    values = "nextval('pgq_sql.job_id_seq'), id, 0, now(), now(), version, 1, 1, '1', now()"
+    values = "nextval('pgq_sql.job_id_seq'), id, 0, clock, clock, version, 1, 1, '1', clock"
     for table, query, queue in (
         ("dead_job", f"({columns}, dead_at, reason) select {values}, 'failed'", "failed"),
         (
             "done_job",
             f"({columns}, done_at, outcome, keep_until) select {values}, 'acked',"
-            " now() + interval '7 days'",
+            " clock + interval '7 days'",
             "kept",
         ),
         ("dedup", "(queue_id, key, job_id) select id, gen_random_uuid(), 0", "kept"),
@@ -170,14 +189,14 @@ def load(conn, count):
         conn.execute(
             (
                 f"insert into pgq_sql.{table} {query}"
-                " from pgq_sql.queue, generate_series(1, %s) where name = %s"
+                " from pgq_sql.queue, pgq_sql._now() clock, generate_series(1, %s) where name = %s"
             ).encode(),
             [count // 5, queue],
         )
     conn.execute(
         "insert into pgq_sql.job_step (job_id, created_at, sweep_at, bytes, is_signal, name, value)"
-        " select id, now(), now() + '1 day', 1, true, 'loaded', '1' from pgq_sql.dead_job"
-        " where %s > 0 on conflict do nothing",
+        " select id, clock, clock + '1 day', 1, true, 'loaded', '1'"
+        " from pgq_sql.dead_job, pgq_sql._now() clock where %s > 0 on conflict do nothing",
         [count],
     )
     conn.execute(
@@ -467,17 +486,17 @@ def prepare(admin, case, size=QUICK_LOAD):
     """Set up a case, and return a session that cached its plans before the load."""
     rows, loaded, analysed = CASES[case]
     load(admin, rows)
-    # Otherwise a sweep would sample the backlog whenever a minute begins during the test.
+    # Otherwise the first sweep in each minute would sample the backlog.
     admin.execute(
         "select pgq_sql._add_to_series(0, t, '{}')"
-        " from generate_series(now(), now() + '1 hour', '1 minute') t"
+        " from generate_series(pgq_sql._now(), pgq_sql._now() + '1 hour', '1 minute') t"
     )
     if analysed == "before":
         admin.execute("analyze")
     if analysed == "drained":
         admin.execute("delete from pgq_sql.job where id % 20000 > 0")
         admin.execute("vacuum analyze")
-    session = PlanRecorder(admin)
+    session = Session(admin)
     session.recording = False
     for _ in range(7):  # PostgreSQL may switch to a generic plan after five executions
         calls(session)
@@ -493,7 +512,7 @@ def prepare(admin, case, size=QUICK_LOAD):
     "case", ["loaded with statistics of an empty table", "loaded and analysed"]
 )
 def test_round_robin_scans_are_bounded(admin, case):
-    session = PlanRecorder(admin)
+    session = Session(admin)
     session.run(
         """select pgq_sql.alter_queue('grouped', options => '{"group_order": "round_robin"}')"""
     )
@@ -521,14 +540,20 @@ def test_round_robin_scans_are_bounded(admin, case):
     ],
 )
 def test_every_scan_is_bounded(admin, server, connect, case, size):
-    old = prepare(admin, case, size)
-    new = PlanRecorder(connect(server.dsn(admin.info.dbname)))
-    for session in (old, new):
+    def check(session):
         assert excessive_scans(calls(session)) == []
         # Pages are counted on the second call, because the first also reads the catalogs.
         again = calls(session)
         assert excessive_scans(again) == []
         assert excessive_pages(again) == {}
+
+    old = prepare(admin, case, size)
+    check(old)
+    new = Session(connect(server.dsn(admin.info.dbname)), old.seconds)
+    check(new)
+    # Leases have now expired and history is due for a sweep. The page limits exclude that work.
+    new.seconds += 90
+    assert excessive_scans(calls(new)) == []
 
 
 @pytest.mark.parametrize("rows", [0, 3])
@@ -536,7 +561,7 @@ def test_step_scans_are_bounded(admin, rows):
     """The plans are made from the statistics of an empty or nearly empty job_step."""
     load(admin, 5 * rows)
     admin.execute("vacuum analyze")
-    session = PlanRecorder(admin)
+    session = Session(admin)
     step_calls(session)
     load(admin, 5000)
     plans = step_calls(session)
@@ -588,7 +613,7 @@ def test_the_calls_exercise_every_index(admin):
 
 def test_claims_skip_finished_jobs(admin, connect):
     """The hardest case is a single consumer, which has no running job when it claims."""
-    consumer = PlanRecorder(admin)
+    consumer = Session(admin)
     holder = connect(autocommit=False)
     holder.execute("set transaction isolation level repeatable read")
     holder.execute("select")  # nothing can be vacuumed from here on
@@ -604,7 +629,7 @@ def test_claims_skip_finished_jobs(admin, connect):
     load(admin, 100)
     for _ in range(4):  # watermarks advance at most every 50 ms, and a sweep may be due
         assert work(10)
-        consumer.run("select pg_sleep(0.06)")
+        consumer.seconds += 0.06
     # One of these may include the sweep that passes the finished jobs once.
     claims = [consumer.plans("select * from pgq_sql.claim('q', 'w', 10)") for _ in range(3)]
 

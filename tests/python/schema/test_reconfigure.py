@@ -100,6 +100,7 @@ def test_dead_letters(client, conn, lists_own_settings, replay_first):
     assert conn.execute(SETTINGS).fetchall() == [(30, HOUR), (2, HOUR)]
 
 
+@pytest.mark.alone
 def test_a_range_of_one_id_reads_no_later_jobs(client, conn):
     client.enqueue_many("q", [1] * 2000)
     with conn.transaction():

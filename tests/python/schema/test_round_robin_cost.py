@@ -6,6 +6,8 @@ from support.postgres.sql import scalar
 from support.schema.cost import buffers
 from support.schema.injection import inject, redefine
 
+pytestmark = pytest.mark.alone
+
 RUN = "select ack(job_id, token) from {}('q', 'w', 1)"
 FILL = """select count(*) from enqueue_many(
     'q', array_fill('1'::jsonb, array[%(n)s::int]),

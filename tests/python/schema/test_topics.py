@@ -74,6 +74,7 @@ def subscribed(admin):
     return admin
 
 
+@pytest.mark.alone
 def test_publish_does_not_scan_all_subscriptions(subscribed):
     session = PlanRecorder(subscribed)
     for _ in range(7):  # PostgreSQL may switch to a generic plan after five executions

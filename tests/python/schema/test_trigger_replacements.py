@@ -25,6 +25,7 @@ def install(conn, options, keys=1):
 
 
 @pytest.mark.parametrize("options", [REPLACE, DEBOUNCE])
+@pytest.mark.alone
 def test_cost_per_row_is_constant(admin, options):
     install(admin, options, keys=2)
     session = PlanRecorder(admin)

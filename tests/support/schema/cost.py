@@ -1,6 +1,15 @@
 """Counts the work of a statement in units that do not depend on the machine's load."""
 
 from ..postgres.sql import scalar
+from .injection import redefine
+
+STOPPED_CLOCK = redefine(
+    "_now", "return timestamptz '2100-01-01Z' + current_setting('test.seconds')::interval;"
+)
+"""Makes the setting test.seconds the clock of each session.
+
+A call also does the maintenance that is due. With the real clock, more is due on a slow machine.
+"""
 
 
 def buffers(conn, query, *, warm_up=False):
