@@ -16,6 +16,7 @@ from psycopg.conninfo import conninfo_to_dict
 
 from harness.mutation.mutations import install_mutant, named
 from pgq_sql import Client
+from pgq_sql.worker._runtime._timings import TIMINGS
 from pgq_sql.worker._services._sweeper import Sweeper
 from pgq_sql.worker._steps import _waits  # noqa: F401  # or it would load within a short timeout
 from support import targets
@@ -25,6 +26,7 @@ from support.postgres.proxy import Proxy
 from support.postgres.servers import Choice, install, wait_until
 from support.schema import pgtap
 from support.shared_server import SharedServer
+from support.worker.workers import NEVER, set_timings
 
 pytest.register_assert_rewrite(
     "harness.lifecycle",
@@ -162,6 +164,23 @@ def no_sweeps():
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr(Sweeper, "start", lambda _: None)
         yield start
+
+
+@pytest.fixture(scope="session", autouse=True)
+def no_prefetch_releases():
+    """Keeps this process's workers from releasing the jobs that a busy machine starts late.
+
+    A release changes the order of the jobs and the counts of the worker's report.
+    """
+    with pytest.MonkeyPatch.context() as patch:
+        set_timings(patch, max_prefetch_wait=NEVER)
+        yield
+
+
+@pytest.fixture
+def prefetch_releases(monkeypatch):
+    """Lets the test's workers release the jobs that have not started after the usual time."""
+    set_timings(monkeypatch, max_prefetch_wait=TIMINGS.max_prefetch_wait)
 
 
 @pytest.fixture(autouse=True)

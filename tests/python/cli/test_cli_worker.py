@@ -147,7 +147,9 @@ def wait_for_handlers(folder, count=1):
 def test_until_idle(database, client, folder):
     client.enqueue_many("mails", ["ok", "fail", "ok"])
     result = worker(database, folder, "jobs:HANDLERS", "--until-idle")
-    report = Report(claimed=3, acked=2, dead=1)
+    # On a busy machine, the worker may release a job that starts late and claim it again.
+    released = int(re.search(r"released (\d+)", result.out)[1])
+    report = Report(claimed=3 + released, acked=2, dead=1, released=released)
     assert result.out == ", ".join(f"{name} {n}" for name, n in asdict(report).items()) + "\n"
     assert re.search(r"ERROR pgq_sql.worker: job \d+ .*dead-lettered: ValueError", result.err)
     (dead,) = client.list_jobs()
@@ -309,7 +311,9 @@ def test_concurrency(database, client, folder):
 def test_handler_kinds(name, database, client, folder):
     client.enqueue_many("mails", [1, 2, 3])
     result = worker(database, folder, f"jobs:{name}", "--until-idle", "--json")
-    assert json.loads(result.out) == asdict(Report(claimed=3, acked=3))
+    report = json.loads(result.out)
+    released = report["released"]  # the jobs that started late on a busy machine
+    assert report == asdict(Report(claimed=3 + released, acked=3, released=released))
 
 
 def test_signal_lets_running_coroutines_finish(database, client, folder):

@@ -16,7 +16,7 @@ from pgq_sql import AsyncClient, AsyncWorker, Client, Worker
 from support.client.forks import exit_code, needs_fork
 from support.fixtures import dbname_of
 from support.postgres.sql import scalar
-from support.worker.workers import WAIT_TIMEOUT
+from support.worker.workers import PROGRAM_TIMEOUT
 
 pytestmark = pytest.mark.skipif(psycopg_pool.__version__ < "3.3", reason="needs psycopg_pool 3.3")
 
@@ -193,5 +193,5 @@ def test_child_processes_with_a_null_pool(client, database, tmp_path, prefix):
     command += ["--client", f"app:{prefix}client", "--processes", "1"]
     env = os.environ | {"DSN": database}
     assert b"acked 1" in subprocess.check_output(
-        command, cwd=tmp_path, env=env, timeout=WAIT_TIMEOUT
+        command, cwd=tmp_path, env=env, timeout=PROGRAM_TIMEOUT
     )

@@ -10,7 +10,7 @@ import pytest
 from pgq_sql.testing import drain
 from support.install.releases import tree, versions
 from support.pages import code
-from support.worker.resources import WAIT_TIMEOUT
+from support.worker.workers import PROGRAM_TIMEOUT
 
 
 @pytest.fixture
@@ -79,7 +79,9 @@ def test_example_program(database, monkeypatch, written_for):
     monkeypatch.setenv("PGQ_DSN", database)
     command = [sys.executable, examples / "steps/fulfil.py"]
 
-    done = subprocess.run(command, capture_output=True, text=True, timeout=WAIT_TIMEOUT, check=True)
+    done = subprocess.run(
+        command, capture_output=True, text=True, timeout=PROGRAM_TIMEOUT, check=True
+    )
 
     assert len(done.stdout.splitlines()) == 5
     assert f"fulfil.py\n{done.stdout}```" in (examples / "README.md").read_text()

@@ -37,3 +37,8 @@ def private_database(private, private_template):
 def pool(database):
     """An actor pool whose sessions have pgq_sql on their search_path."""
     return ActorPool(f"{database}&options=-csearch_path%3Dpgq_sql", seed=1, reconnect=False)
+
+
+@pytest.fixture(autouse=True)
+def usual_releases(prefetch_releases):
+    """The guarantees must also hold while workers release the jobs that start late."""

@@ -23,7 +23,6 @@ from support.worker.handlers import (
     wait_for_note,
     write,
 )
-from support.worker.workers import NEVER, set_timings
 
 QUEUE_OPTIONS = {"max_attempts": 3}
 
@@ -131,8 +130,7 @@ async def write_slowly(job):
 
 
 @in_runners("threads", "loop")
-def test_open_transactions_leave_connections_for_the_worker(mode, client, conn, monkeypatch):
-    set_timings(monkeypatch, max_prefetch_wait=NEVER)  # a busy machine starts threads slowly
+def test_open_transactions_leave_connections_for_the_worker(mode, client, conn):
     client.enqueue_many("q", list(range(31)))
     assert outcomes(mode.run(client, write_slowly, concurrency=20)) == {"acked": 31}
     assert conn.execute("select count(*) from notes").fetchone() == (31,)

@@ -17,6 +17,7 @@ from support.client.drivers import django_on
 from support.postgres.servers import wait_until
 from support.worker.proxied_worker import Work, both, running_worker
 from support.worker.resources import WAIT_TIMEOUT
+from support.worker.workers import PROGRAM_TIMEOUT
 
 PROGRAM = """
 import asyncio
@@ -65,7 +66,9 @@ def test_a_broken_connection_fails_one_job(client, database, orm, tmp_path, run,
     path = tmp_path / "program.py"
     path.write_text(PROGRAM.format(settings=orm.settings_dict, run=run.format(option)))
     env = {**os.environ, "PGQ_DSN": database}
-    assert subprocess.check_output([sys.executable, path], env=env, timeout=WAIT_TIMEOUT) == b"2\n"
+    assert (
+        subprocess.check_output([sys.executable, path], env=env, timeout=PROGRAM_TIMEOUT) == b"2\n"
+    )
 
 
 @pytest.mark.parametrize(("max_age", "count"), [(0, 2), (None, 1)])

@@ -13,7 +13,7 @@ from pgq_sql import AsyncClient, Client, Worker
 from pgq_sql.tasks import Tasks
 from support.pages import code
 from support.postgres.servers import LIBPQ_VARIABLES, ROOT
-from support.worker.workers import WAIT_TIMEOUT
+from support.worker.workers import PROGRAM_TIMEOUT
 
 
 @pytest.fixture(autouse=True)
@@ -91,7 +91,7 @@ def test_the_guides_application_factory(client, database, tmp_path):
         env=os.environ | {"FLASK_DATABASE_URL": database},
         capture_output=True,
         text=True,
-        timeout=4 * WAIT_TIMEOUT,
+        timeout=PROGRAM_TIMEOUT,
         check=False,
     )
     assert "acked 1" in done.stdout, done.stderr

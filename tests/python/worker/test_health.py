@@ -17,7 +17,6 @@ from support.postgres.servers import wait_until
 from support.schema.consumers import run_async
 from support.worker.proxied_worker import Work, both, running_worker
 from support.worker.workers import (
-    NEVER,
     WAIT_TIMEOUT,
     Gate,
     Record,
@@ -83,7 +82,6 @@ def test_loop_blocked_past_timeout_is_unhealthy(client, database):
 def test_timeout_covers_only_the_handler(client, database, monkeypatch, django):
     """The second coroutine blocks the loop until it times out. Its neighbours are acked."""
     monkeypatch.setattr(_django, "_connections", lambda: ConnectionHandler({}) if django else None)
-    set_timings(monkeypatch, max_prefetch_wait=NEVER)
 
     async def handle(job):
         if job.payload == 2:

@@ -10,7 +10,7 @@ from pgq_sql import Client, InvalidArgument, Worker
 from pgq_sql.health import _Request, _Server, serve_health
 from support.postgres.servers import wait_until
 from support.worker.probes import probe
-from support.worker.workers import NEVER, WAIT_TIMEOUT, running
+from support.worker.workers import NEVER, PROGRAM_TIMEOUT, running
 
 
 @pytest.fixture
@@ -70,4 +70,4 @@ print(os.wait()[1])
 
 
 def test_forked_child_does_not_keep_the_port():
-    assert subprocess.check_output([sys.executable, "-c", FORK], timeout=WAIT_TIMEOUT) == b"0\n"
+    assert subprocess.check_output([sys.executable, "-c", FORK], timeout=PROGRAM_TIMEOUT) == b"0\n"

@@ -12,7 +12,7 @@ from pgq_sql.worker._runners._threads import ThreadRunner
 from pgq_sql.worker._runtime._watchdog import Bell
 from support.postgres.servers import wait_until
 from support.worker.proxied_worker import Work, both, running_worker
-from support.worker.workers import NEVER, WAIT_TIMEOUT, Record, running, set_timings, states
+from support.worker.workers import WAIT_TIMEOUT, Record, running, set_timings, states
 
 
 @pytest.fixture
@@ -29,6 +29,7 @@ def after_fast_jobs(monkeypatch):
 
 
 @both
+@pytest.mark.usefixtures("prefetch_releases")
 def test_releases_jobs_behind_slow_handlers(client, conn, database, kind, after_fast_jobs):
     client.enqueue_many("q", list(range(10)))
     work = Work()
@@ -58,8 +59,7 @@ def test_blocked_loop_holds_one_waiting_job(client, conn, database, monkeypatch)
 
 
 @both
-def test_last_attempt_never_waits(client, conn, database, kind, after_fast_jobs, monkeypatch):
-    set_timings(monkeypatch, max_prefetch_wait=NEVER)
+def test_last_attempt_never_waits(client, conn, database, kind, after_fast_jobs):
     client.enqueue("q", "has attempts left")
     client.enqueue_many("q", [1, 2, 3], max_attempts=1)
     work = Work()
@@ -73,8 +73,7 @@ def test_last_attempt_never_waits(client, conn, database, kind, after_fast_jobs,
         worker.wait(acked=4)
 
 
-def test_single_attempt_queue_keeps_its_order(client, monkeypatch):
-    set_timings(monkeypatch, max_prefetch_wait=NEVER)
+def test_single_attempt_queue_keeps_its_order(client):
     client.enqueue_many("q", list(range(60)), max_attempts=1)
     record = Record()
     assert Worker(client, {"q": record}, concurrency=1).run(until_idle=True).released == 0
@@ -83,7 +82,6 @@ def test_single_attempt_queue_keeps_its_order(client, monkeypatch):
 
 def test_large_payloads_reduce_prefetch(client, database, after_fast_jobs, monkeypatch):
     monkeypatch.setattr(_prefetch, "PREFETCH_BYTES", 35_000)
-    set_timings(monkeypatch, max_prefetch_wait=NEVER)
     work = Work()
     work.go.clear()
     client.enqueue("q", "x" * 10_000)
@@ -108,7 +106,6 @@ def test_a_start_wakes_a_dispatcher_that_waits_for_room(client, database, monkey
             wake(*pending.pop()[1:])
         wait(self, seconds)
 
-    set_timings(monkeypatch, max_prefetch_wait=NEVER)
     monkeypatch.setattr(Prefetch, "__init__", after_a_release)
     monkeypatch.setattr(Bell, "wait", start_handlers_and_wait)
     monkeypatch.setattr(
@@ -133,8 +130,7 @@ def test_a_long_pause_ends_when_the_backlog_is_gone(client):
         wait_until(lambda: prefetch._paused_until < time.monotonic() + 60, WAIT_TIMEOUT)
 
 
-def test_unexpected_large_payloads_end_the_claim(client, database, after_fast_jobs, monkeypatch):
-    set_timings(monkeypatch, max_prefetch_wait=NEVER)
+def test_unexpected_large_payloads_end_the_claim(client, database, after_fast_jobs):
     client.enqueue_many("q", ["x" * 900_000] * 8)
     work = Work()
     work.go.clear()

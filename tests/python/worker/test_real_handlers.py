@@ -8,7 +8,7 @@ from datetime import timedelta
 import pytest
 
 from support.postgres.servers import wait_until
-from support.worker.workers import WAIT_TIMEOUT
+from support.worker.workers import PROGRAM_TIMEOUT
 
 HANDLERS = """
 import asyncio, multiprocessing, os, signal, time
@@ -37,7 +37,7 @@ def run_worker(request, database, tmp_path):
     command = [sys.executable, "-m", "pgq_sql", "worker", f"handlers:{request.param}"]
     command += ["--dsn", database, "--until-idle", "--json"]
     return lambda: subprocess.run(
-        command, cwd=tmp_path, capture_output=True, text=True, timeout=WAIT_TIMEOUT, check=False
+        command, cwd=tmp_path, capture_output=True, text=True, timeout=PROGRAM_TIMEOUT, check=False
     )
 
 

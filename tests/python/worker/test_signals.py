@@ -9,10 +9,10 @@ import threading
 
 from pgq_sql import AsyncClient, AsyncWorker, Report
 from support.postgres.servers import wait_until
-from support.worker.workers import WAIT_TIMEOUT
+from support.worker.workers import PROGRAM_TIMEOUT
 
 FORKS = """
-import asyncio, os, signal, sys
+import asyncio, json, os, signal, sys
 
 early = None
 # This hook precedes the package's, so the signal arrives before the child has reset anything.
@@ -35,7 +35,7 @@ def fork(before=None, after=None):
 def handle(job):
     codes = [fork(**{job.payload: n}) for n in (signal.SIGTERM, signal.SIGINT, signal.SIGWINCH)]
     assert signal.pthread_sigmask(signal.SIG_BLOCK, []) == {signal.SIGUSR2}
-    print(codes, flush=True)
+    print(json.dumps([job.payload, codes]), flush=True)
 
 async def main():
     async def in_loop(job):
@@ -58,9 +58,13 @@ print(fork(after=signal.SIGTERM))
 
 def test_forked_children_have_default_handlers(client, database):
     command = [sys.executable, "-c", FORKS, database]
-    output = subprocess.check_output(command, timeout=WAIT_TIMEOUT)
+    output = subprocess.check_output(command, timeout=PROGRAM_TIMEOUT)
     *during, afterwards = map(json.loads, output.splitlines())
-    assert during == 2 * [[-signal.SIGTERM, -signal.SIGINT, 0], [-signal.SIGTERM, 130, 0]]
+    before = ["before", [-signal.SIGTERM, -signal.SIGINT, 0]]
+    after = ["after", [-signal.SIGTERM, 130, 0]]
+    # A worker releases a job that it cannot start soon, so the jobs can run in either order.
+    for of_one_worker in (during[:2], during[2:]):
+        assert of_one_worker in ([before, after], [after, before])
     # Without a running worker, the child keeps the application's handler.
     assert afterwards == 7
 

@@ -24,7 +24,6 @@ from support.worker.workers import (
     listening,
     messages,
     running,
-    set_timings,
 )
 
 FOREVER = timedelta(seconds=NEVER)
@@ -156,8 +155,7 @@ def test_a_full_worker_ends_the_deferral_of_the_others(client, conn, monkeypatch
 
 
 @pytest.mark.usefixtures("no_polling")
-def test_a_burst_fills_every_slot_of_an_idle_worker(client, conn, monkeypatch):
-    set_timings(monkeypatch, max_prefetch_wait=NEVER)
+def test_a_burst_fills_every_slot_of_an_idle_worker(client, conn):
     gate = Gate()
     with running(Worker(client, {"q": gate}, concurrency=12, poll_interval=FOREVER)):
         wait_until(lambda: listening(conn), WAIT_TIMEOUT)

@@ -20,6 +20,8 @@ from support.postgres.servers import Connection, wait_until
 
 WAIT_TIMEOUT = 20.0
 """The timeout, in seconds, for conditions that normally hold almost immediately."""
+PROGRAM_TIMEOUT = 4 * WAIT_TIMEOUT
+"""The timeout for a wait that includes the start of an interpreter and its imports."""
 NEVER = 1000.0
 """An interval, in seconds, that does not elapse during a test."""
 SECOND = timedelta(seconds=1)
@@ -77,7 +79,6 @@ def set_timings(monkeypatch, **seconds):
 def force_prefetch(monkeypatch, held):
     """Make workers hold `held` units, as they would after a run of fast jobs."""
     monkeypatch.setattr(HandlerCalls, "wanted", property(lambda self: held - self.active))
-    set_timings(monkeypatch, max_prefetch_wait=NEVER)
 
 
 def states(conn: Connection) -> list[tuple[object, ...]]:
