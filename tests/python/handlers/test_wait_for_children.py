@@ -261,13 +261,16 @@ async def looks_up_its_child(job):
 
 
 @in_runners("threads", "loop", "processes", "drain")
-def test_a_lookup_counts_only_for_the_children_that_have_ended(mode, client):
-    last_runs = {
-        "after its end": "first run",
-        "before its end": "second run",
-        "before another child": "second run",
+def test_only_a_count_after_the_last_end_prevents_the_second_part(mode, client):
+    expected = {
+        ("child_counts", "after its end"): "first run",
+        ("child_counts", "before its end"): "second run",
+        ("child_counts", "before another child"): "second run",
+        # The manual of 0.5 promises the second run after these calls.
+        ("find_jobs", "after its end"): "second run",
+        ("list_jobs", "after its end"): "second run",
+        ("external id", "after its end"): "second run",
     }
-    expected = {(lookup, when): run for lookup in LOOKUPS for when, run in last_runs.items()}
     jobs = {case: client.enqueue("q", list(case)).job_id for case in expected}
     mode.run(client, looks_up_its_child)
     assert {case: client.wait(job_id, 0) for case, job_id in jobs.items()} == expected

@@ -13,7 +13,7 @@ from ...filters import JobFilter
 from ...models import ErrorCount, JobChange, JobEstimate, JobState, RetryingCount, SubstateCount
 from ...words import JobAction
 from .base import BaseClient
-from .inspect import _seen_jobs
+from .inspect import _job_state
 
 
 class Filtering(BaseClient):
@@ -24,7 +24,7 @@ class Filtering(BaseClient):
     ) -> list[JobState]:
         """Return up to `n` matching jobs with ids greater than `after`, ordered by id."""
         rows = self._rows(conn, "find_jobs", filter=filter, after=after, n=n)
-        return _seen_jobs(rows)
+        return [_job_state(row) for row in rows]
 
     def count_matching(
         self, filter: JobFilter, *, bound: int | None = None, conn: Joinable | None = None

@@ -35,8 +35,6 @@ from .database import Row
 OLDEST_RELEASE = "0001"
 """The oldest release of the schema that this client supports."""
 
-_ENDED = ("done", "dead", "cancelled")
-
 
 def _child(row: Row) -> Child:
     child_id, outcome, result, error = row
@@ -54,14 +52,6 @@ def _job_state(row: Row) -> JobState:
     return replace(job, retry_jitter=(float(jitter.lower), float(jitter.upper)))
 
 
-def _seen_jobs(rows: Sequence[Row]) -> list[JobState]:
-    """Return the jobs, and report those that are children and have ended."""
-    jobs = [_job_state(row) for row in rows]
-    children = (job for job in jobs if job.parent_id is not None)
-    report_ended(job.job_id for job in children if job.state in _ENDED)
-    return jobs
-
-
 class Inspecting(BaseClient):
     """Inspects jobs, queues and the schema, and runs maintenance."""
 
@@ -69,7 +59,7 @@ class Inspecting(BaseClient):
         """Return a live, dead or done job, or None if it does not exist."""
         rows = self._rows(conn, "get_job", job_id=job_id)
         found = _job_state(rows[0]) if rows else None
-        if found is None or found.state in _ENDED:
+        if found is None or found.state in ("done", "dead", "cancelled"):
             report_ended([job_id])
         return found
 
@@ -78,7 +68,7 @@ class Inspecting(BaseClient):
     ) -> JobState | None:
         """Return the job that an external id names, or None. Requires schema release 0002."""
         rows = self._rows(conn, "get_job_by_external_id", queue=queue, external_id=external_id)
-        return _seen_jobs(rows)[0] if rows else None
+        return _job_state(rows[0]) if rows else None
 
     def get_external_ids(self, job_id: int, *, conn: Joinable | None = None) -> list[str]:
         """Return the external ids of a job, sorted. Requires schema release 0002."""
@@ -161,7 +151,7 @@ class Inspecting(BaseClient):
             after=after,
             n=n,
         )
-        return _seen_jobs(rows)
+        return [_job_state(row) for row in rows]
 
     def count_jobs(
         self,
