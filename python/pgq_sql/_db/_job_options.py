@@ -35,12 +35,12 @@ def sql_arguments(function: str, given: Mapping[str, object]) -> dict[str, objec
         elif name in OPTIONS:
             keywords[name] = value
     if keywords or "options" in arguments:
-        arguments["options"] = with_options(_plain_durations(given["options"]), keywords)
+        arguments["options"] = with_options(plain_options(given["options"]), keywords)
     return arguments
 
 
-def _plain_durations(options: object) -> object:
-    """Convert the timedelta values of known options to JSON values."""
+def plain_options(options: object) -> object:
+    """Convert any mapping to a dict, and the timedelta values of known options to JSON values."""
     if not isinstance(options, Mapping):
         return options
     return {

@@ -7,6 +7,7 @@ from datetime import datetime, timedelta
 from typing import Any
 
 from ..._db._caller_transaction import AsyncJoinable
+from ..._db._job_options import plain_options
 from ...errors import UnknownOption
 from ...models import Extension, Heartbeat, Job, Outcome, QueuePoll
 from ...words import Acked, Dead, Released, Retried
@@ -95,7 +96,7 @@ class Consuming(BaseClient):
             by_group=by_group,
             max_bytes=max_bytes,
             visibility_timeout=visibility_timeout,
-            options=options,
+            options=plain_options(options),
         )
         settled = [Outcome(row[1], row[2], row[0]) for row in rows if row[0] != "claimed"]
         return settled, [Job(*row[2:]) for row in rows[len(settled) :]]

@@ -6,6 +6,7 @@ from collections.abc import Mapping, Sequence
 from datetime import timedelta
 
 from ..._db._caller_transaction import AsyncJoinable
+from ..._db._job_options import plain_options
 from ...models import QueueFigures, SeriesPoint, Stall, TaskStats, WorkerState
 from .base import BaseClient
 
@@ -96,6 +97,6 @@ class Monitoring(BaseClient):
             problem=problem,
             stopped=stopped,
             every=every,
-            options=options,
+            options=plain_options(options),
         )
         return recorded

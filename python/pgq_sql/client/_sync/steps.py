@@ -7,6 +7,7 @@ from datetime import datetime, timedelta
 from uuid import UUID
 
 from ..._db._caller_transaction import Joinable
+from ..._db._job_options import plain_options
 from ...models import (
     AnyWait,
     ChildrenWait,
@@ -138,7 +139,7 @@ class Stepping(BaseClient):
             signals=signals,
             timeout=timeout,
             until=until,
-            options=options,
+            options=plain_options(options),
         )
         return AnyWait(*row)
 
