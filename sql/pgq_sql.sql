@@ -11268,7 +11268,11 @@ begin
     with recursive lineage (id) as (
       select job_id
       union
-      select _linked_parent(a.id) from lineage a where a.id is not null
+      -- A cascade repeats this walk for each job, so it avoids the calls of _linked_parent.
+      select l.job_id
+      from lineage a, lateral (
+        select x.job_id from link x where x.on_id = a.id and x.on_id > 0 and x.child limit 1
+      ) l
     )
     select
     from lineage a, lateral (select x.restore_data from done_job x where x.id = a.id offset 0) d
@@ -11886,8 +11890,9 @@ comment on function _subtree_ids is 'Private: returns the jobs and all their liv
 -- _supersede: records that a new job takes the external id of a cancelled job. Returns false if
 -- that job has left history.
 --
--- Locks:  the history row; the job's descendants in dead_job FOR KEY SHARE, in id order.
--- Raises: the warning 01JQ1 if a descendant is live.
+-- Locks:  the history row; the job's descendants in dead_job FOR KEY SHARE SKIP LOCKED.
+-- Raises: the warning 01JQ1 if a descendant is live, or if another transaction may be redriving it.
+-- Notes:  It reads the links of the whole tree, as _yields_external_ids has just done.
 create or replace function _supersede(job_id bigint)
 returns boolean
 language plpgsql
@@ -11900,7 +11905,8 @@ set jit = off
 as $$
 declare
   members bigint[];
-  live_ids bigint[];
+  staying_dead bigint[];
+  live_id bigint;
 begin
   update done_job d set restore_data = d.restore_data || '{"resubmitted": true}'
   where d.id = _supersede.job_id;
@@ -11915,13 +11921,22 @@ begin
       from tree t, lateral (select x.on_id from link x where x.job_id = t.id and x.child offset 0) l
     )
     select t.id from tree t);
-  -- Either a concurrent redrive sees the mark, or the next statement sees the redriven job.
-  perform from dead_job d where d.id = any (members) order by d.id for key share;
-  live_ids := array(select j.id from job j where j.id = any (members) order by j.id);
-  if live_ids <> '{}' then
-    raise warning 'the new job supersedes a tree that has live jobs, so work may be done twice'
+  -- A later redrive waits for these locks and then sees the mark. Waiting for an earlier redrive
+  -- could deadlock, because the caller may have locked the parent, which a redrive locks next.
+  staying_dead := array(
+    select d.id from dead_job d where d.id = any (members) for key share skip locked);
+  select min(u.id) into live_id
+  from (
+    select j.id from job j where j.id = any (members)
+    union
+    select d.id from dead_job d where d.id = any (members)
+    except
+    select unnest(staying_dead)
+  ) u;
+  if live_id is not null then
+    raise warning 'the new job supersedes a tree that can still run, so work may be done twice'
       using errcode = '01JQ1',
-        detail = format('job %s is a live descendant of job %s', live_ids[1], job_id),
+        detail = format('job %s is a descendant of job %s', live_id, job_id),
         hint = 'Cancel the live jobs of the earlier tree if the new tree does their work.';
   end if;
   return true;
@@ -21907,7 +21922,10 @@ begin
     return next;
   end loop;
   if dry_run then
-    perform _warn_of_repeated_work(members);
+    -- The dead children of a superseded job would be rejected, so they repeat no work.
+    perform _warn_of_repeated_work(array(
+      select coalesce(_job_of_letter(u.id), u.id)
+      from unnest(_dead_tree_ids(ids, orphans => false)) u (id)));
     return;
   end if;
 
@@ -27006,7 +27024,8 @@ comment on function _cancel_subtree is 'Private: cancels a job and its descendan
 --
 -- Locks:  as _lock_dead_members; unless it discards, the live parents, so that none ends; as
 --         _redrive_jobs and discard_dead. None in a dry run.
--- Raises: during the call, JQ001 if a queue is dropped, and JQ003 if a parent dies and is removed.
+-- Raises: during the call, JQ001 if a queue is dropped, and JQ003 if a parent dies and is removed,
+--         or is superseded.
 -- Notes:  A tree that _redrive_jobs would reject gets an outcome instead, so that it cannot keep
 --         the caller from reaching later jobs.
 create or replace function _change_dead_batch(

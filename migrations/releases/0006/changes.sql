@@ -288,7 +288,11 @@ begin
     with recursive lineage (id) as (
       select job_id
       union
-      select _linked_parent(a.id) from lineage a where a.id is not null
+      -- A cascade repeats this walk for each job, so it avoids the calls of _linked_parent.
+      select l.job_id
+      from lineage a, lateral (
+        select x.job_id from link x where x.on_id = a.id and x.on_id > 0 and x.child limit 1
+      ) l
     )
     select
     from lineage a, lateral (select x.restore_data from done_job x where x.id = a.id offset 0) d
@@ -561,7 +565,10 @@ begin
     return next;
   end loop;
   if dry_run then
-    perform _warn_of_repeated_work(members);
+    -- The dead children of a superseded job would be rejected, so they repeat no work.
+    perform _warn_of_repeated_work(array(
+      select coalesce(_job_of_letter(u.id), u.id)
+      from unnest(_dead_tree_ids(ids, orphans => false)) u (id)));
     return;
   end if;
 
@@ -881,7 +888,8 @@ set jit = off
 as $$
 declare
   members bigint[];
-  live_ids bigint[];
+  staying_dead bigint[];
+  live_id bigint;
 begin
   update done_job d set restore_data = d.restore_data || '{"resubmitted": true}'
   where d.id = _supersede.job_id;
@@ -896,13 +904,22 @@ begin
       from tree t, lateral (select x.on_id from link x where x.job_id = t.id and x.child offset 0) l
     )
     select t.id from tree t);
-  -- Either a concurrent redrive sees the mark, or the next statement sees the redriven job.
-  perform from dead_job d where d.id = any (members) order by d.id for key share;
-  live_ids := array(select j.id from job j where j.id = any (members) order by j.id);
-  if live_ids <> '{}' then
-    raise warning 'the new job supersedes a tree that has live jobs, so work may be done twice'
+  -- A later redrive waits for these locks and then sees the mark. Waiting for an earlier redrive
+  -- could deadlock, because the caller may have locked the parent, which a redrive locks next.
+  staying_dead := array(
+    select d.id from dead_job d where d.id = any (members) for key share skip locked);
+  select min(u.id) into live_id
+  from (
+    select j.id from job j where j.id = any (members)
+    union
+    select d.id from dead_job d where d.id = any (members)
+    except
+    select unnest(staying_dead)
+  ) u;
+  if live_id is not null then
+    raise warning 'the new job supersedes a tree that can still run, so work may be done twice'
       using errcode = '01JQ1',
-        detail = format('job %s is a live descendant of job %s', live_ids[1], job_id),
+        detail = format('job %s is a descendant of job %s', live_id, job_id),
         hint = 'Cancel the live jobs of the earlier tree if the new tree does their work.';
   end if;
   return true;

@@ -3,7 +3,8 @@
 --
 -- Locks:  as _lock_dead_members; unless it discards, the live parents, so that none ends; as
 --         _redrive_jobs and discard_dead. None in a dry run.
--- Raises: during the call, JQ001 if a queue is dropped, and JQ003 if a parent dies and is removed.
+-- Raises: during the call, JQ001 if a queue is dropped, and JQ003 if a parent dies and is removed,
+--         or is superseded.
 -- Notes:  A tree that _redrive_jobs would reject gets an outcome instead, so that it cannot keep
 --         the caller from reaching later jobs.
 create or replace function _change_dead_batch(

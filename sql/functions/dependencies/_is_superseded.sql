@@ -19,7 +19,11 @@ begin
     with recursive lineage (id) as (
       select job_id
       union
-      select _linked_parent(a.id) from lineage a where a.id is not null
+      -- A cascade repeats this walk for each job, so it avoids the calls of _linked_parent.
+      select l.job_id
+      from lineage a, lateral (
+        select x.job_id from link x where x.on_id = a.id and x.on_id > 0 and x.child limit 1
+      ) l
     )
     select
     from lineage a, lateral (select x.restore_data from done_job x where x.id = a.id offset 0) d

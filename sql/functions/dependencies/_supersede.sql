@@ -1,8 +1,9 @@
 -- _supersede: records that a new job takes the external id of a cancelled job. Returns false if
 -- that job has left history.
 --
--- Locks:  the history row; the job's descendants in dead_job FOR KEY SHARE, in id order.
--- Raises: the warning 01JQ1 if a descendant is live.
+-- Locks:  the history row; the job's descendants in dead_job FOR KEY SHARE SKIP LOCKED.
+-- Raises: the warning 01JQ1 if a descendant is live, or if another transaction may be redriving it.
+-- Notes:  It reads the links of the whole tree, as _yields_external_ids has just done.
 create or replace function _supersede(job_id bigint)
 returns boolean
 language plpgsql
@@ -15,7 +16,8 @@ set jit = off
 as $$
 declare
   members bigint[];
-  live_ids bigint[];
+  staying_dead bigint[];
+  live_id bigint;
 begin
   update done_job d set restore_data = d.restore_data || '{"resubmitted": true}'
   where d.id = _supersede.job_id;
@@ -30,13 +32,22 @@ begin
       from tree t, lateral (select x.on_id from link x where x.job_id = t.id and x.child offset 0) l
     )
     select t.id from tree t);
-  -- Either a concurrent redrive sees the mark, or the next statement sees the redriven job.
-  perform from dead_job d where d.id = any (members) order by d.id for key share;
-  live_ids := array(select j.id from job j where j.id = any (members) order by j.id);
-  if live_ids <> '{}' then
-    raise warning 'the new job supersedes a tree that has live jobs, so work may be done twice'
+  -- A later redrive waits for these locks and then sees the mark. Waiting for an earlier redrive
+  -- could deadlock, because the caller may have locked the parent, which a redrive locks next.
+  staying_dead := array(
+    select d.id from dead_job d where d.id = any (members) for key share skip locked);
+  select min(u.id) into live_id
+  from (
+    select j.id from job j where j.id = any (members)
+    union
+    select d.id from dead_job d where d.id = any (members)
+    except
+    select unnest(staying_dead)
+  ) u;
+  if live_id is not null then
+    raise warning 'the new job supersedes a tree that can still run, so work may be done twice'
       using errcode = '01JQ1',
-        detail = format('job %s is a live descendant of job %s', live_ids[1], job_id),
+        detail = format('job %s is a descendant of job %s', live_id, job_id),
         hint = 'Cancel the live jobs of the earlier tree if the new tree does their work.';
   end if;
   return true;

@@ -1,5 +1,6 @@
 """The jobs of a tree that was enqueued again stay dead, or return with a warning."""
 
+from concurrent.futures import ThreadPoolExecutor
 from datetime import timedelta
 
 import pytest
@@ -7,6 +8,7 @@ import pytest
 from pgq_sql import Client, PgqError
 from pgq_sql._db._server_warnings import collected_warnings
 from pgq_sql._schema import _install
+from support.postgres.servers import wait_for_lock
 
 
 @pytest.fixture
@@ -57,6 +59,7 @@ def test_no_call_returns_a_member(client, warnings, names, dead):
         assert client.redrive(queue="q", dry_run=dry_run) == []
         for cascade in (True, False):
             assert change(client, "redrive", dry_run=dry_run, cascade=cascade) == skipped
+    client.redrive([ids["a"]], dry_run=True)  # must not warn
     with pytest.raises(PgqError, match="tree was enqueued again") as raised:
         client.redrive([ids["a"]])
     assert raised.value.sqlstate == "JQ003"
@@ -121,7 +124,7 @@ def test_a_producer_is_warned_of_a_member_that_has_already_returned(client, warn
     assert work(client) == ""
     client.redrive([ids["a"]])
     chain(client)
-    assert_warned(warnings, f"job {ids['a']} is a live descendant of job {ids['c']}")
+    assert_warned(warnings, f"job {ids['a']} is a descendant of job {ids['c']}")
     assert work(client) == "aabc"
 
 
@@ -142,3 +145,23 @@ def test_a_tree_that_release_0005_has_superseded_stays_dead(empty_database):
         _install.migrate(empty_database)
         assert client.restore_job(ids["b"]) == "duplicate"
         assert change(client, "redrive") == {ids["a"]: "parent ended"}
+
+
+@pytest.mark.parametrize("is_cancelled", [False, True])
+def test_a_producer_does_not_deadlock_with_a_bulk_redrive(client, connect, warnings, is_cancelled):
+    ids = chain(client, "ab")
+    other = client.enqueue("q", "x").job_id
+    for job_id in (ids["a"], other):
+        client.dead_letter_job(job_id)
+    if is_cancelled:
+        assert work(client) == ""
+    holder, operator, producer = connect(), connect(), connect()
+    producer.execute("set lock_timeout = '5s'")
+    with ThreadPoolExecutor() as pool, holder.transaction(force_rollback=True):
+        # The redrive stops after it has locked the child, and before it locks the parent.
+        client.discard_dead([other], conn=holder)
+        redrive = pool.submit(change, client, "redrive", conn=operator)
+        wait_for_lock(producer, operator.info.backend_pid)
+        client.enqueue("q", "b", external_id="e", conn=producer)
+    assert redrive.result() == {ids["a"]: "parent ended", other: "redriven"}
+    assert_warned(warnings, f"job {ids['a']} is a descendant of job {ids['b']}")
