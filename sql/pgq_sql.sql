@@ -4753,6 +4753,18 @@ return 'timeline'::regclass::bigint << 31;
 
 comment on function _epoch_lock_key is 'Private: returns the key of the advisory lock that protects a change of the epoch.';
 
+-- _failover_is_checked: returns whether this session has called _handle_failover.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _failover_is_checked()
+returns boolean
+language sql
+stable
+return (current_setting(_setting_name('timeline'), true) <> '') is true;
+
+comment on function _failover_is_checked is 'Private: returns whether this session has called _handle_failover.';
+
 -- _flush_wal: flushes the WAL to disk without a commit.
 --
 -- Locks:  none.
@@ -5046,6 +5058,18 @@ end
 $$;
 
 comment on function _budget_is_spent is 'Private: returns whether a task of _sweep_queue, or another task that handles the rows of one queue, has reached its limit in this call.';
+
+-- _claim_budget_rows: the rows that each maintenance task may handle in a claim.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _claim_budget_rows()
+returns integer
+language sql
+immutable
+return 1000;
+
+comment on function _claim_budget_rows is 'Private: the rows that each maintenance task may handle in a claim.';
 
 -- _job_bytes: returns the size of a live job's JSON values, or 0 if there is no such job.
 --
@@ -6563,6 +6587,114 @@ $$;
 
 comment on function _add_lane is 'Private: inserts a lane unless it exists with the given flags.';
 
+-- _advance_heads: advances the head of each lane of a queue in which claims have progressed. It
+-- returns whether a head is behind, that is, still within a run of expired jobs.
+--
+-- Locks:  as _producer_horizon; tries the import lock, and does nothing during an import.
+-- Raises: nothing.
+-- Notes:  Requires READ COMMITTED: with an old snapshot, the head could pass unseen jobs.
+create or replace function _advance_heads(queue_id bigint)
+returns boolean
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_column
+declare
+  clock constant timestamptz := _now();
+  lane record;
+  horizon timestamptz;
+  first_ready record;
+  behind boolean;
+  any_behind boolean := false;
+begin
+  for lane in
+    select l.id, m.sweep_at, coalesce(first_job.passed, false) as passed,
+      coalesce(m.head, '-infinity') as head,
+      coalesce(m.head_id, 0) as head_id,
+      coalesce(m.tail,
+        (select case when min(v.created_at) <= clock then min(v.created_at) else '-infinity' end
+         from queue v where v.id = _advance_heads.queue_id)) as tail,
+      coalesce(m.tail_id, 0) as tail_id
+    from (
+      select distinct i.id from lane i
+      where i.id between _first_lane(_advance_heads.queue_id)
+        and _last_lane(_advance_heads.queue_id)
+    ) l
+    left join _watermark(l.id) m on m.head <= clock + interval '1 second'
+    left join lateral (
+      select j.lease_until is not null
+        or j.expires_at <= clock
+        -- The job at the head has ended. A single consumer has nothing running when it claims.
+        or (j.run_at, j.id) > (coalesce(m.head, '-infinity'), coalesce(m.head_id, 0)) as passed
+      from job j
+      where j.lane_id = l.id
+        and j.lane_id > 0
+        and (j.run_at, j.id) >= (coalesce(m.head, '-infinity'), coalesce(m.head_id, 0))
+        and j.run_at <= clock
+      order by j.run_at, j.id
+      limit 1
+    ) first_job on true
+    where (m.made_at is null or not m.made_at between clock - interval '50 ms' and clock)
+      -- A lane that becomes idle gets one final watermark and then no more.
+      and (first_job.passed or m.busy)
+  loop
+    -- Sweeps would recover imported jobs below the head, but not in their order.
+    exit when not _lock_is_free(_import_lock_key(_advance_heads.queue_id));
+    -- The head waits only 2 seconds for an open producer. Sweeps find the jobs of a slower one,
+    -- because the tail never passes them.
+    horizon := _producer_horizon(lane.id, greatest(lane.head, clock - interval '2 seconds'));
+
+    -- This new snapshot sees the commits before the horizon. The statement must not skip locked
+    -- jobs, because an uncommitted claim can roll back.
+    select j.run_at, j.id, j.expires_at <= clock as expired into first_ready
+    from job j
+    where j.lane_id = lane.id
+      and j.lane_id > 0
+      and (j.run_at, j.id) >= (lane.head, lane.head_id)
+      and j.run_at < horizon
+      and j.lease_until is null
+    order by j.run_at, j.id
+    -- test point: watermark limit
+    limit 1;
+    -- The head passes expired jobs: there can be many, and _expire_in_queue finds them below it.
+    if first_ready.expired then
+      select x.run_at, x.id, x.expired into first_ready
+      from (
+        select e.run_at, e.id, e.expires_at <= clock as expired,
+          e.lease_until is null and (e.expires_at is null or e.expires_at > clock) as ready,
+          row_number() over (order by e.run_at, e.id rows unbounded preceding) as position
+        from job e
+        where e.lane_id = lane.id
+          and e.lane_id > 0
+          and (e.run_at, e.id) >= (first_ready.run_at, first_ready.id)
+          and e.run_at < horizon
+      ) x
+      where x.ready or x.expired and x.position > _max_expired_run()
+      limit 1;
+    end if;
+
+    behind := coalesce(first_ready.expired, false);
+    any_behind := any_behind or behind;
+    insert into mark (lane_id, head, head_id, tail, tail_id, made_at, sweep_at, busy)
+    values (
+      lane.id, coalesce(first_ready.run_at, horizon), coalesce(first_ready.id, 0), lane.tail,
+      lane.tail_id,
+      -- A backdated watermark makes the next claim of any session continue at once.
+      case when behind then clock - interval '100 ms' else clock end,
+      coalesce(lane.sweep_at, clock), lane.passed
+    );
+  end loop;
+  return any_behind;
+end
+$$;
+
+comment on function _advance_heads is 'Private: advances the head of each lane of a queue in which claims have progressed. It returns whether a head is behind, that is, still within a run of expired jobs.';
+
 -- _advance_tail: appends the watermark that ends a lane sweep, and prunes old watermarks.
 --
 -- Locks:  watermark rows older than 10 seconds (SKIP LOCKED).
@@ -6627,111 +6759,6 @@ end
 $$;
 
 comment on function _advance_tail is 'Private: appends the watermark that ends a lane sweep, and prunes old watermarks.';
-
--- _advance_watermarks: advances the head of each lane of a queue in which claims have progressed.
---
--- Locks:  as _producer_horizon; tries the import lock, and does nothing during an import.
--- Raises: nothing.
--- Notes:  Requires READ COMMITTED: with an old snapshot, the head could pass unseen jobs.
---         1. Select the lanes whose first job is running, expired or no longer at the head. The
---            last case covers a single consumer, which has nothing running when it claims. A lane
---            that becomes idle gets one final watermark and then no more.
---         2. Compute the producer horizon, ignoring producers open for more than 2 seconds. Sweeps
---            find their jobs below the head, because the tail never passes them.
---         3. In a new snapshot, move the head to the first unclaimed job or to the horizon.
---         Step 3 must not use SKIP LOCKED, because an uncommitted claim can roll back. It does pass
---         expired jobs: there can be many, and _expire_in_queue finds them below the head.
---         It stops after _max_expired_run of them. Such a watermark is backdated, so that the next
---         claim of any session continues at once.
-create or replace function _advance_watermarks(queue_id bigint)
-returns void
-language plpgsql
-volatile
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-#variable_conflict use_column
-declare
-  clock constant timestamptz := _now();
-  lane record;
-  horizon timestamptz;
-  first_ready record;
-  behind boolean;
-begin
-  for lane in
-    select l.id, m.sweep_at, coalesce(first_job.passed, false) as passed,
-      coalesce(m.head, '-infinity') as head,
-      coalesce(m.head_id, 0) as head_id,
-      coalesce(m.tail,
-        (select case when min(v.created_at) <= clock then min(v.created_at) else '-infinity' end
-         from queue v where v.id = _advance_watermarks.queue_id)) as tail,
-      coalesce(m.tail_id, 0) as tail_id
-    from (
-      select distinct i.id from lane i
-      where i.id between _first_lane(_advance_watermarks.queue_id)
-        and _last_lane(_advance_watermarks.queue_id)
-    ) l
-    left join _watermark(l.id) m on m.head <= clock + interval '1 second'
-    left join lateral (
-      select j.lease_until is not null
-        or j.expires_at <= clock
-        or (j.run_at, j.id) > (coalesce(m.head, '-infinity'), coalesce(m.head_id, 0)) as passed
-      from job j
-      where j.lane_id = l.id
-        and j.lane_id > 0
-        and (j.run_at, j.id) >= (coalesce(m.head, '-infinity'), coalesce(m.head_id, 0))
-        and j.run_at <= clock
-      order by j.run_at, j.id
-      limit 1
-    ) first_job on true
-    where (m.made_at is null or not m.made_at between clock - interval '50 ms' and clock)
-      and (first_job.passed or m.busy)
-  loop
-    exit when not _lock_is_free(_import_lock_key(_advance_watermarks.queue_id));
-    horizon := _producer_horizon(lane.id, greatest(lane.head, clock - interval '2 seconds'));
-    select j.run_at, j.id, j.expires_at <= clock as expired into first_ready
-    from job j
-    where j.lane_id = lane.id
-      and j.lane_id > 0
-      and (j.run_at, j.id) >= (lane.head, lane.head_id)
-      and j.run_at < horizon
-      and j.lease_until is null
-    order by j.run_at, j.id
-    -- test point: watermark limit
-    limit 1;
-    if first_ready.expired then
-      select x.run_at, x.id, x.expired into first_ready
-      from (
-        select e.run_at, e.id, e.expires_at <= clock as expired,
-          e.lease_until is null and (e.expires_at is null or e.expires_at > clock) as ready,
-          row_number() over (order by e.run_at, e.id rows unbounded preceding) as position
-        from job e
-        where e.lane_id = lane.id
-          and e.lane_id > 0
-          and (e.run_at, e.id) >= (first_ready.run_at, first_ready.id)
-          and e.run_at < horizon
-      ) x
-      where x.ready or x.expired and x.position > _max_expired_run()
-      limit 1;
-    end if;
-    behind := coalesce(first_ready.expired, false);
-    if behind then
-      perform set_config(_setting_name('behind'), 'on', true);
-    end if;
-    insert into mark (lane_id, head, head_id, tail, tail_id, made_at, sweep_at, busy)
-    values (
-      lane.id, coalesce(first_ready.run_at, horizon), coalesce(first_ready.id, 0), lane.tail,
-      lane.tail_id, case when behind then clock - interval '100 ms' else clock end,
-      coalesce(lane.sweep_at, clock), lane.passed
-    );
-  end loop;
-end
-$$;
-
-comment on function _advance_watermarks is 'Private: advances the head of each lane of a queue in which claims have progressed.';
 
 -- _lane_lock_key: returns the key of the advisory lock that every open producer of a lane holds.
 --
@@ -6799,21 +6826,6 @@ $$;
 
 comment on function _flag_queue_side_rows is 'Private: makes the claims of a queue read its options; see _lane_has_side_rows.';
 
--- _head_is_behind: returns whether this claim's maintenance left a head within a run of expired
--- jobs.
---
--- Locks:  none.
--- Raises: nothing.
--- Notes:  The claim then returns no jobs, because its scan would read the rest of the run.
---         _maintain_queue clears the setting, and _advance_watermarks sets it.
-create or replace function _head_is_behind()
-returns boolean
-language sql
-stable
-return current_setting(_setting_name('behind'), true) is not distinct from 'on';
-
-comment on function _head_is_behind is 'Private: returns whether this claim''s maintenance left a head within a run of expired jobs.';
-
 -- _kept_lane: returns the rows of a lane that cannot be removed before the transaction ends.
 --
 -- Locks:  none. The caller must already be registered as a producer of the lane, or hold one of its
@@ -6833,6 +6845,20 @@ as $$
 $$;
 
 comment on function _kept_lane is 'Private: returns the rows of a lane that cannot be removed before the transaction ends.';
+
+-- _lane_sweep_is_due: returns whether a claim should sweep the lane with this watermark.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _lane_sweep_is_due(watermark mark, clock timestamptz)
+returns boolean
+language sql
+stable
+return (watermark.tail, watermark.tail_id) < (watermark.head, watermark.head_id)
+  -- A time more than an hour ahead means that the clock was set back.
+  and not watermark.sweep_at between clock and clock + interval '1 hour';
+
+comment on function _lane_sweep_is_due is 'Private: returns whether a claim should sweep the lane with this watermark.';
 
 -- _lock_is_free: returns whether no other session holds an advisory lock.
 --
@@ -6858,6 +6884,19 @@ volatile
 return pg_try_advisory_lock_shared(key) and pg_advisory_unlock_shared(key);
 
 comment on function _lock_is_shareable is 'Private: returns whether no other session holds or awaits an advisory lock in exclusive mode.';
+
+-- _max_drained_lanes: the number of lanes without jobs that a queue may keep, besides that of
+-- priority 0.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _max_drained_lanes()
+returns integer
+language sql
+immutable
+return 8;
+
+comment on function _max_drained_lanes is 'Private: the number of lanes without jobs that a queue may keep, besides that of priority 0.';
 
 -- _max_expired_run: the number of expired jobs that one scan of a lane may pass.
 --
@@ -18019,7 +18058,7 @@ comment on function _find_schedule is 'Private: locks and returns the schedule w
 -- Locks:  rows of schedule, skipping those that another transaction is firing.
 -- Raises: nothing, because claims call this. An error is stored in the schedule's row, and the tick
 --         is retried a minute later.
--- Notes:  Includes the ticks of the next 50 ms, because claims may not run _maintain_queue again
+-- Notes:  Includes the ticks of the next 50 ms, because claims may not run maintenance again
 --         for that long. Requires READ COMMITTED, to see a row that another transaction advanced.
 --         An enqueue may block on the dedup key of an uncommitted producer. Claims must not block,
 --         so lock_timeout leaves that tick to the next call.
@@ -32148,7 +32187,7 @@ comment on function _dead_letter_expired is 'Private: dead-letters as many of th
 -- Raises: nothing.
 -- Notes:  All queues share the index job_expires, so the function reads only its latest entries:
 --         100, or 10 * n with `whole`. If there are more, it also searches the queue's own lanes.
---         A claim searches between tail and head, where _advance_watermarks leaves expired jobs. It
+--         A claim searches between tail and head, where _advance_heads leaves expired jobs. It
 --         also does so once a minute, for jobs that had expired before they were committed.
 --         A claim also expires the jobs that become its queue's dead letters (_expires_for). With
 --         the rest of its budget, it expires the other entries that it has read, because their
@@ -32373,19 +32412,14 @@ return coalesce(nullif(least(
 
 comment on function _expiry_checked_at is 'Private: returns when this session last finished expiring the jobs of a queue, or -infinity if it has not, or if the clock was set back.';
 
--- _maintain_queue: runs the bounded maintenance of one queue during a claim, unless another session
--- has just done so.
+-- _maintain_for_claim: runs the bounded maintenance of one queue, unless another session has just
+-- done so. It returns whether the claim may proceed.
 --
--- Locks:  as _run_maintenance.
+-- Locks:  as _run_maintenance_steps.
 -- Raises: nothing.
--- Notes:  A session calls this again after 50 ms (_next_maintenance_at), or in its next claim if
---         work is left. Its first call in each second sweeps. Seconds begin 50 ms early, so that
---         schedules fire on time.
---         A watermark from the last 50 ms shows that maintenance has just run. It must be from the
---         current second, so that at least one session sweeps in each second.
---         extra_float_digits keeps the times exact that are stored as text in session settings.
-create or replace function _maintain_queue(queue_id bigint)
-returns void
+-- Notes:  Call it if _maintenance_is_due. _set_next_maintenance needs extra_float_digits.
+create or replace function _maintain_for_claim(queue_id bigint)
+returns boolean
 language plpgsql
 volatile
 set search_path from current
@@ -32396,45 +32430,87 @@ set jit = off
 set extra_float_digits = 1
 as $$
 declare
-  before constant double precision := _next_maintenance_at(queue_id);
   clock constant double precision := date_part('epoch', _now());
-  this_second constant double precision := floor(clock + 0.05);
-  sweep_due constant boolean := floor(before) <> this_second;
-  next_at double precision := clock + 0.05;
+  due_at constant double precision := _next_maintenance_at(queue_id);
+  first_or_unfinished constant boolean := due_at = 0;
+  -- A session's first call in each second sweeps.
+  sweep_due constant boolean := floor(due_at) <> _sweep_second(clock);
+  next_at double precision := clock + _maintenance_interval();
   lanes_idle boolean;
+  outcome text := 'finished';
 begin
-  perform set_config(_setting_name('behind'), '', true) where _head_is_behind();
+  -- A watermark from the last interval shows that maintenance has just run. It must be from the
+  -- current second, so that at least one session sweeps in each second.
   perform
   from lane l
   cross join _watermark(l.id) m
   where l.id between _first_lane(queue_id) and _last_lane(queue_id)
-    and date_part('epoch', m.made_at) between greatest(clock, this_second) - 0.05 and next_at;
-  if before = 0 or not found then
-    -- More than nine lanes may include some for _remove_drained_lanes.
-    select count(*) <= 9 and not bool_or(
-      (m.busy or (m.tail, m.tail_id) < (m.head, m.head_id)) is true or exists (
-        select from job j
-        where j.lane_id = l.id
-          and j.lane_id > 0
-          and (j.run_at, j.id) >= (coalesce(m.tail, '-infinity'), coalesce(m.tail_id, 0))
-          and j.run_at <= to_timestamp(clock)
-        offset 0))
-    into lanes_idle
-    from lane l
-    left join _watermark(l.id) m on m.head <= to_timestamp(clock)
-    where l.id between _first_lane(queue_id) and _last_lane(queue_id);
-    if (sweep_due or not lanes_idle) and _run_maintenance(queue_id, sweep_due, lanes_idle) then
-      next_at := 0;
-    elsif date_part('epoch', _now()) > clock + 0.025 then
-      -- A single consumer needs time to work between long sweeps.
-      next_at := date_part('epoch', _now()) + 0.05;
-    end if;
+    and date_part('epoch', m.made_at)
+      between greatest(clock, _sweep_second(clock)) - _maintenance_interval() and next_at;
+  if found and not first_or_unfinished then
+    perform _set_next_maintenance(queue_id, next_at);
+    return true;
   end if;
-  perform set_config(_setting_name('tended') || '_' || queue_id, next_at::text, false);
+
+  -- The lanes are idle if none can be removed, needs a new watermark or has a due job.
+  select count(*) <= 1 + _max_drained_lanes() and not bool_or(
+    (m.busy or (m.tail, m.tail_id) < (m.head, m.head_id)) is true or exists (
+      select from job j
+      where j.lane_id = l.id
+        and j.lane_id > 0
+        and (j.run_at, j.id) >= (coalesce(m.tail, '-infinity'), coalesce(m.tail_id, 0))
+        and j.run_at <= to_timestamp(clock)
+      offset 0))
+  into lanes_idle
+  from lane l
+  left join _watermark(l.id) m on m.head <= to_timestamp(clock)
+  where l.id between _first_lane(queue_id) and _last_lane(queue_id);
+  if sweep_due or not lanes_idle then
+    outcome := _run_maintenance_steps(queue_id, sweep_due, lanes_idle);
+  end if;
+
+  if outcome <> 'finished' then
+    perform _record_unfinished_maintenance(queue_id);
+    -- A claim that starts within a run of expired jobs would read the rest of the run.
+    return outcome <> 'head behind';
+  end if;
+  -- A single consumer needs time to work between long sweeps.
+  if date_part('epoch', _now()) > clock + _maintenance_interval() / 2 then
+    next_at := date_part('epoch', _now()) + _maintenance_interval();
+  end if;
+  perform _set_next_maintenance(queue_id, next_at);
+  return true;
 end
 $$;
 
-comment on function _maintain_queue is 'Private: runs the bounded maintenance of one queue during a claim, unless another session has just done so.';
+comment on function _maintain_for_claim is 'Private: runs the bounded maintenance of one queue, unless another session has just done so. It returns whether the claim may proceed.';
+
+-- _maintenance_failed_at: returns when the maintenance of a queue last failed in this session, or
+-- null if it has not.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _maintenance_failed_at(queue_id bigint)
+returns timestamptz
+language sql
+stable
+return to_timestamp(
+  nullif(current_setting(_setting_name('failed_' || queue_id::text), true), '')::double precision);
+
+comment on function _maintenance_failed_at is 'Private: returns when the maintenance of a queue last failed in this session, or null if it has not.';
+
+-- _maintenance_interval: the seconds for which a session's claims skip maintenance after they have
+-- run it.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _maintenance_interval()
+returns double precision
+language sql
+immutable
+return 0.05;
+
+comment on function _maintenance_interval is 'Private: the seconds for which a session''s claims skip maintenance after they have run it.';
 
 -- _next_maintenance_at: returns when this session should next maintain a queue, as Unix time. It
 -- returns 0 before the first time and while work is left.
@@ -32560,6 +32636,19 @@ return set_config(_setting_name('expiry') || '_' || queue_id::text,
 
 comment on function _record_expiry_check is 'Private: sets the time that _expiry_checked_at returns, in whole seconds.';
 
+-- _record_maintenance_failure: records when the maintenance of a queue failed in this session.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _record_maintenance_failure(queue_id bigint, clock timestamptz)
+returns text
+language sql
+volatile
+return set_config(
+  _setting_name('failed_' || queue_id::text), extract(epoch from clock)::text, false);
+
+comment on function _record_maintenance_failure is 'Private: records when the maintenance of a queue failed in this session.';
+
 -- _record_sweep: records that a sweep starts now, or that a sweep has left work undone.
 --
 -- Locks:  none.
@@ -32575,6 +32664,19 @@ as $$
 $$;
 
 comment on function _record_sweep is 'Private: records that a sweep starts now, or that a sweep has left work undone.';
+
+-- _set_next_maintenance: sets the time that _next_maintenance_at returns.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  The caller sets extra_float_digits, so that the stored text is exact.
+create or replace function _set_next_maintenance(queue_id bigint, unix_time double precision)
+returns text
+language sql
+volatile
+return set_config(_setting_name('tended') || '_' || queue_id::text, unix_time::text, false);
+
+comment on function _set_next_maintenance is 'Private: sets the time that _next_maintenance_at returns.';
 
 -- _repair_job_links: removes stale links and repairs the jobs that they affect. It handles up to n
 -- of each kind and returns the number of jobs repaired.
@@ -32700,22 +32802,20 @@ $$;
 
 comment on function _repair_job_links is 'Private: removes stale links and repairs the jobs that they affect. It handles up to n of each kind and returns the number of jobs repaired.';
 
--- _run_maintenance: runs the steps of _maintain_queue, and returns whether work is left.
+-- _run_maintenance_steps: advances a queue's heads, sweeps the queue and fires its schedules for a
+-- claim.
 --
--- Locks:  as _try_sweep_lock, _sweep_batch and _fire_due_schedules.
--- Raises: nothing. A step that fails, or waits 100 ms for a lock, is rolled back and the claim
---         continues. Leases are still recovered if possible. The session gets a warning and skips
---         maintenance for a second; sweep raises the error itself.
--- Notes:  Unless the lanes are idle and there is nothing else to sweep:
---         1. Advance the watermarks, because the sweep scans below them. Stop if a head is still
---            within a run of expired jobs.
---         2. Stop unless sweep_due is true or a lane is due.
---         3. Sweep the queue and fire its schedules, within the budget of _open_claim_budget.
---         This order lets the first claim after any pause recover an expired lease.
---         Above READ COMMITTED nothing is done, because a watermark could pass jobs that the
---         snapshot does not see. Such callers depend on other claims or on sweep.
-create or replace function _run_maintenance(queue_id bigint, sweep_due boolean, lanes_idle boolean)
-returns boolean
+-- Locks:  as _advance_heads, _try_sweep_lock, _sweep_batch and _fire_due_schedules.
+-- Raises: nothing. A step that fails, or waits 100 ms for a lock, is rolled back with a warning,
+--         and the claim continues.
+-- Notes:  Returns `head behind` if a head is still within a run of expired jobs, `unfinished` if
+--         the next claim should continue other work, and otherwise `finished`.
+create or replace function _run_maintenance_steps(
+  queue_id bigint,
+  sweep_due boolean,
+  lanes_idle boolean
+)
+returns text
 language plpgsql
 volatile
 set search_path from current
@@ -32727,74 +32827,85 @@ set lock_timeout = '100 ms'
 as $$
 declare
   clock constant timestamptz := _now();
-  until constant double precision := date_part('epoch', clock) + 0.05;
-  failed_at constant text := _setting_name(concat('failed_', queue_id));
+  max_ticks constant integer := 100;
+  head_is_behind boolean;
   unfinished boolean := false;
   failure text;
 begin
-  if coalesce(current_setting(_setting_name('timeline'), true), '') = '' then
+  if not _failover_is_checked() then
     perform _handle_failover();
   end if;
+  -- Above READ COMMITTED, a watermark could pass jobs that the snapshot does not see. Such callers
+  -- depend on other claims or on sweep.
   -- test point: maintenance isolation check
   if current_setting('transaction_isolation') <> 'read committed'
-    or until - nullif(current_setting(failed_at, true), '')::double precision between 0 and 1
+    -- A lasting failure must not delay every claim.
+    or _maintenance_failed_at(queue_id) between clock - interval '1 second' and clock
   then
-    return false;
+    return 'finished';
   end if;
+
+  -- For an idle queue, one query replaces all the steps.
   begin
     if lanes_idle and _nothing_to_sweep(queue_id, clock) then
       perform _record_expiry_check(queue_id, clock);
-      return false;
+      return 'finished';
     end if;
   exception when others then
     failure := sqlerrm;
   end;
+
+  -- The heads move first, because the sweep scans below them. The first claim after any pause can
+  -- then recover an expired lease.
   begin
-    perform _advance_watermarks(queue_id);
-    if _head_is_behind() then
-      return true;
+    head_is_behind := _advance_heads(queue_id);
+    if head_is_behind then
+      return 'head behind';
     end if;
   exception when others then
     failure := sqlerrm;
   end;
+
   if (sweep_due or exists (
       select
       from lane l
       cross join _watermark(l.id) m
       where l.id between _first_lane(queue_id) and _last_lane(queue_id)
-        and (m.tail, m.tail_id) < (m.head, m.head_id)
-        and not m.sweep_at between clock and clock + interval '1 hour'))
-    and _try_sweep_lock(queue_id, floor(until))
+        and _lane_sweep_is_due(m, clock)))
+    and _try_sweep_lock(queue_id, _sweep_second(date_part('epoch', clock)))
   then
     perform _open_claim_budget();
     begin
-      unfinished := _sweep_batch(queue_id, 1000);
+      unfinished := _sweep_batch(queue_id, _claim_budget_rows());
     exception when others then
       failure := sqlerrm;
+      -- The failure of another task must not prevent the recovery of leases.
       begin
-        perform _sweep_lanes(queue_id, 1000);
+        perform _sweep_lanes(queue_id, _claim_budget_rows());
       exception when others then
+        -- The warning reports the failure of the batch.
         null;
       end;
     end;
     begin
-      if (_fire_due_schedules(100, queue_id)).unfinished then
+      if (_fire_due_schedules(max_ticks, queue_id)).unfinished then
         unfinished := true;
       end if;
     exception when others then
       failure := sqlerrm;
     end;
   end if;
+
   if failure is not null then
-    perform set_config(failed_at, until::text, false);
+    perform _record_maintenance_failure(queue_id, clock);
     raise warning 'queue maintenance failed: %', failure
       using errcode = 'JQ004', hint = 'Call sweep() to see the whole error.';
   end if;
-  return unfinished;
+  return case when unfinished then 'unfinished' else 'finished' end;
 end
 $$;
 
-comment on function _run_maintenance is 'Private: runs the steps of _maintain_queue, and returns whether work is left.';
+comment on function _run_maintenance_steps is 'Private: advances a queue''s heads, sweeps the queue and fires its schedules for a claim.';
 
 -- _sweep_batch: sweeps a queue for a claim, and returns whether a task stopped at its limit.
 --
@@ -33168,7 +33279,7 @@ comment on function _sweep_queue is 'Private: sweeps a queue''s lanes, dead jobs
 -- _sweep_whole_queue: runs the steps that sweep and sweep_queue share for one queue, and returns
 -- the counts of _sweep_queue.
 --
--- Locks:  as _remove_drained_lanes, _advance_watermarks and _sweep_queue; tries table queue if the
+-- Locks:  as _remove_drained_lanes, _advance_heads and _sweep_queue; tries table queue if the
 --         queue's pause has reached its end.
 -- Raises: nothing.
 create or replace function _sweep_whole_queue(
@@ -33201,7 +33312,7 @@ begin
   end if;
   perform _restore_queue_lanes(queue_id);
   perform _spend_budget('lanes', _remove_drained_lanes(queue_id, (_budget_left('lanes')).n));
-  perform _advance_watermarks(queue_id);
+  perform _advance_heads(queue_id);
   select s.recovered, s.exhausted, s.late, s.purged, s.stranded
   into recovered, exhausted, late, purged, stranded
   from _sweep_queue(queue_id, n, whole => true) s;
@@ -33478,6 +33589,47 @@ Errors: JQ001, 22023; 25001 above READ COMMITTED.
 Example:
   select * from pgq_sql.sweep_queue(queue => 'emails');
 $comment$;
+
+-- _sweep_second: returns the second of Unix time to which a claim's sweep belongs.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  Each second begins one interval early, so that schedules fire on time.
+create or replace function _sweep_second(unix_time double precision)
+returns double precision
+language sql
+immutable
+return floor(unix_time + _maintenance_interval());
+
+comment on function _sweep_second is 'Private: returns the second of Unix time to which a claim''s sweep belongs.';
+
+-- _maintenance_is_due: returns whether a claim must call _maintain_for_claim.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  Maintenance is due unless its time lies within the next interval. A later time means that
+--         the clock was set back. Unlike BETWEEN, width_bucket evaluates its operand once.
+create or replace function _maintenance_is_due(queue_id bigint, clock timestamptz)
+returns boolean
+language sql
+stable
+return width_bucket(
+  _next_maintenance_at(queue_id) - date_part('epoch', clock), 0, _maintenance_interval(), 1) <> 1;
+
+comment on function _maintenance_is_due is 'Private: returns whether a claim must call _maintain_for_claim.';
+
+-- _record_unfinished_maintenance: makes this session's next claim from a queue continue its
+-- maintenance.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _record_unfinished_maintenance(queue_id bigint)
+returns text
+language sql
+volatile
+return _set_next_maintenance(queue_id, 0);
+
+comment on function _record_unfinished_maintenance is 'Private: makes this session''s next claim from a queue continue its maintenance.';
 
 -- _backlog_hint: returns doctor's advice for a backlog, which differs for a dead-letter queue.
 --
@@ -36281,7 +36433,7 @@ comment on function _limited_until is 'Private: returns when rate_limit and max_
 --         locks it. The delay is then 50, so that the consumer does not claim in a tight loop.
 --         Dependents whose unpark is deferred have that delay too.
 --         The outcome is `again` only once after each claim that made progress, for the same
---         reason. The session settings of _record_progress and _maintain_queue show that.
+--         reason. The session settings of _record_progress and _maintain_for_claim show that.
 create or replace function _next_claim(
   target queue,
   out outcome text,
@@ -36469,7 +36621,7 @@ $comment$;
 --
 -- Locks:  none.
 -- Raises: 22023 if queues is null, is not one-dimensional or contains a null.
--- Notes:  Claims also run maintenance, so a queue is due if any task of _maintain_queue may have
+-- Notes:  Claims also run maintenance, so a queue is due if any of its tasks may have
 --         work. A running job counts, because only a sweep checks its lease. This costs a few index
 --         probes per queue, a small part of an empty claim. No name contains ~, which sorts last.
 --         An expired job also makes its dead-letter queue due, in case only that has a consumer.
@@ -36655,7 +36807,7 @@ $comment$;
 --            max_running it is flagged as awaited, so that the end of its lease notifies.
 --         3. Apply the pauses and rates of the groups, if the queue has any.
 --         4. If the round took too few jobs or skipped many, park the backlog, so that an idle
---            consumer is notified when a slot is freed. _maintain_queue parks the rest.
+--            consumer is notified when a slot is freed. _maintain_for_claim parks the rest.
 --         5. Repeat if it took too few jobs, and jobs may remain or parking has moved some.
 create or replace function _claim_grouped(
   queue text,
@@ -37379,7 +37531,7 @@ comment on function _within_lock_share is 'Private: returns n, reduced so that a
 -- Locks:  the claimed rows (SKIP LOCKED); as _defer_suspects and _claim_past_suspects.
 -- Raises: JQ001 if the queue does not exist; 22023 for a null queue or an invalid worker or
 --         visibility_timeout; as _claim_grouped.
--- Notes:  Runs _maintain_queue first, even for a paused queue. Queues with limits continue in
+-- Notes:  Runs _maintain_for_claim first, even for a paused queue. Queues with limits continue in
 --         _claim_limited, and queues with groups in _claim_grouped.
 --         Each lane is scanned from its watermark, which skips the index entries of finished jobs.
 --         The ctid array and the planner settings force range scans of job_claim regardless of
@@ -37440,11 +37592,8 @@ begin
     end if;
   end if;
 
-  if n > 0
-    and not _next_maintenance_at(target.id) - date_part('epoch', clock) between 0 and 0.05
-  then
-    perform _maintain_queue(target.id);
-    if _head_is_behind() then
+  if n > 0 and _maintenance_is_due(target.id, clock) then
+    if not _maintain_for_claim(target.id) then
       return;
     end if;
     clock := _now();
@@ -37587,9 +37736,8 @@ begin
   perform claim(queue, worker, 0, visibility_timeout);
   visibility_timeout := _fixed_interval(visibility_timeout);
   if n > 0 then
-    if not _next_maintenance_at(target.id) - date_part('epoch', _now()) between 0 and 0.05 then
-      perform _maintain_queue(target.id);
-      if _head_is_behind() then
+    if _maintenance_is_due(target.id, _now()) then
+      if not _maintain_for_claim(target.id) then
         return;
       end if;
     end if;
@@ -37927,6 +38075,242 @@ Example:
     queues => '{emails}', worker => 'worker-1', n => 10, job_ids => '{1}', tokens => '{1}');
   -- {acked,claimed} | {1,2}
 $comment$;
+
+-- Retired functions, which only calls of the previous release use.
+
+set local check_function_bodies = off;
+
+create or replace function _advance_watermarks(queue_id bigint)
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_column
+declare
+  clock constant timestamptz := _now();
+  lane record;
+  horizon timestamptz;
+  first_ready record;
+  behind boolean;
+begin
+  for lane in
+    select l.id, m.sweep_at, coalesce(first_job.passed, false) as passed,
+      coalesce(m.head, '-infinity') as head,
+      coalesce(m.head_id, 0) as head_id,
+      coalesce(m.tail,
+        (select case when min(v.created_at) <= clock then min(v.created_at) else '-infinity' end
+         from queue v where v.id = _advance_watermarks.queue_id)) as tail,
+      coalesce(m.tail_id, 0) as tail_id
+    from (
+      select distinct i.id from lane i
+      where i.id between _first_lane(_advance_watermarks.queue_id)
+        and _last_lane(_advance_watermarks.queue_id)
+    ) l
+    left join _watermark(l.id) m on m.head <= clock + interval '1 second'
+    left join lateral (
+      select j.lease_until is not null
+        or j.expires_at <= clock
+        or (j.run_at, j.id) > (coalesce(m.head, '-infinity'), coalesce(m.head_id, 0)) as passed
+      from job j
+      where j.lane_id = l.id
+        and j.lane_id > 0
+        and (j.run_at, j.id) >= (coalesce(m.head, '-infinity'), coalesce(m.head_id, 0))
+        and j.run_at <= clock
+      order by j.run_at, j.id
+      limit 1
+    ) first_job on true
+    where (m.made_at is null or not m.made_at between clock - interval '50 ms' and clock)
+      and (first_job.passed or m.busy)
+  loop
+    exit when not _lock_is_free(_import_lock_key(_advance_watermarks.queue_id));
+    horizon := _producer_horizon(lane.id, greatest(lane.head, clock - interval '2 seconds'));
+    select j.run_at, j.id, j.expires_at <= clock as expired into first_ready
+    from job j
+    where j.lane_id = lane.id
+      and j.lane_id > 0
+      and (j.run_at, j.id) >= (lane.head, lane.head_id)
+      and j.run_at < horizon
+      and j.lease_until is null
+    order by j.run_at, j.id
+    -- test point: watermark limit
+    limit 1;
+    if first_ready.expired then
+      select x.run_at, x.id, x.expired into first_ready
+      from (
+        select e.run_at, e.id, e.expires_at <= clock as expired,
+          e.lease_until is null and (e.expires_at is null or e.expires_at > clock) as ready,
+          row_number() over (order by e.run_at, e.id rows unbounded preceding) as position
+        from job e
+        where e.lane_id = lane.id
+          and e.lane_id > 0
+          and (e.run_at, e.id) >= (first_ready.run_at, first_ready.id)
+          and e.run_at < horizon
+      ) x
+      where x.ready or x.expired and x.position > _max_expired_run()
+      limit 1;
+    end if;
+    behind := coalesce(first_ready.expired, false);
+    if behind then
+      perform set_config(_setting_name('behind'), 'on', true);
+    end if;
+    insert into mark (lane_id, head, head_id, tail, tail_id, made_at, sweep_at, busy)
+    values (
+      lane.id, coalesce(first_ready.run_at, horizon), coalesce(first_ready.id, 0), lane.tail,
+      lane.tail_id, case when behind then clock - interval '100 ms' else clock end,
+      coalesce(lane.sweep_at, clock), lane.passed
+    );
+  end loop;
+end
+$$;
+
+create or replace function _maintain_queue(queue_id bigint)
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+set extra_float_digits = 1
+as $$
+declare
+  before constant double precision := _next_maintenance_at(queue_id);
+  clock constant double precision := date_part('epoch', _now());
+  this_second constant double precision := floor(clock + 0.05);
+  sweep_due constant boolean := floor(before) <> this_second;
+  next_at double precision := clock + 0.05;
+  lanes_idle boolean;
+begin
+  perform set_config(_setting_name('behind'), '', true) where _head_is_behind();
+  perform
+  from lane l
+  cross join _watermark(l.id) m
+  where l.id between _first_lane(queue_id) and _last_lane(queue_id)
+    and date_part('epoch', m.made_at) between greatest(clock, this_second) - 0.05 and next_at;
+  if before = 0 or not found then
+    -- More than nine lanes may include some for _remove_drained_lanes.
+    select count(*) <= 9 and not bool_or(
+      (m.busy or (m.tail, m.tail_id) < (m.head, m.head_id)) is true or exists (
+        select from job j
+        where j.lane_id = l.id
+          and j.lane_id > 0
+          and (j.run_at, j.id) >= (coalesce(m.tail, '-infinity'), coalesce(m.tail_id, 0))
+          and j.run_at <= to_timestamp(clock)
+        offset 0))
+    into lanes_idle
+    from lane l
+    left join _watermark(l.id) m on m.head <= to_timestamp(clock)
+    where l.id between _first_lane(queue_id) and _last_lane(queue_id);
+    if (sweep_due or not lanes_idle) and _run_maintenance(queue_id, sweep_due, lanes_idle) then
+      next_at := 0;
+    elsif date_part('epoch', _now()) > clock + 0.025 then
+      -- A single consumer needs time to work between long sweeps.
+      next_at := date_part('epoch', _now()) + 0.05;
+    end if;
+  end if;
+  perform set_config(_setting_name('tended') || '_' || queue_id, next_at::text, false);
+end
+$$;
+
+create or replace function _run_maintenance(queue_id bigint, sweep_due boolean, lanes_idle boolean)
+returns boolean
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+set lock_timeout = '100 ms'
+as $$
+declare
+  clock constant timestamptz := _now();
+  until constant double precision := date_part('epoch', clock) + 0.05;
+  failed_at constant text := _setting_name(concat('failed_', queue_id));
+  unfinished boolean := false;
+  failure text;
+begin
+  if coalesce(current_setting(_setting_name('timeline'), true), '') = '' then
+    perform _handle_failover();
+  end if;
+  -- test point: maintenance isolation check
+  if current_setting('transaction_isolation') <> 'read committed'
+    or until - nullif(current_setting(failed_at, true), '')::double precision between 0 and 1
+  then
+    return false;
+  end if;
+  begin
+    if lanes_idle and _nothing_to_sweep(queue_id, clock) then
+      perform _record_expiry_check(queue_id, clock);
+      return false;
+    end if;
+  exception when others then
+    failure := sqlerrm;
+  end;
+  begin
+    perform _advance_watermarks(queue_id);
+    if _head_is_behind() then
+      return true;
+    end if;
+  exception when others then
+    failure := sqlerrm;
+  end;
+  if (sweep_due or exists (
+      select
+      from lane l
+      cross join _watermark(l.id) m
+      where l.id between _first_lane(queue_id) and _last_lane(queue_id)
+        and (m.tail, m.tail_id) < (m.head, m.head_id)
+        and not m.sweep_at between clock and clock + interval '1 hour'))
+    and _try_sweep_lock(queue_id, floor(until))
+  then
+    perform _open_claim_budget();
+    begin
+      unfinished := _sweep_batch(queue_id, 1000);
+    exception when others then
+      failure := sqlerrm;
+      begin
+        perform _sweep_lanes(queue_id, 1000);
+      exception when others then
+        null;
+      end;
+    end;
+    begin
+      if (_fire_due_schedules(100, queue_id)).unfinished then
+        unfinished := true;
+      end if;
+    exception when others then
+      failure := sqlerrm;
+    end;
+  end if;
+  if failure is not null then
+    perform set_config(failed_at, until::text, false);
+    raise warning 'queue maintenance failed: %', failure
+      using errcode = 'JQ004', hint = 'Call sweep() to see the whole error.';
+  end if;
+  return unfinished;
+end
+$$;
+
+create or replace function _head_is_behind()
+returns boolean
+language sql
+stable
+return current_setting(_setting_name('behind'), true) is not distinct from 'on';
+
+comment on function _advance_watermarks is 'Private: advances the head of each lane of a queue in which claims have progressed.';
+
+comment on function _maintain_queue is 'Private: runs the bounded maintenance of one queue during a claim, unless another session has just done so.';
+
+comment on function _run_maintenance is 'Private: runs the steps of _maintain_queue, and returns whether work is left.';
+
+comment on function _head_is_behind is 'Private: returns whether this claim''s maintenance left a head within a run of expired jobs.';
 
 do $$ begin perform _finish_release(); end $$;
 

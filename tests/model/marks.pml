@@ -142,7 +142,7 @@ end:
   :: atomic { can_be_locked(0) -> job[0].locked = me }
   :: atomic { can_be_locked(1) -> job[1].locked = me }
 
-  /* _advance_watermarks takes its snapshot after it has tested the bucket locks. */
+  /* _advance_heads takes its snapshot after it has tested the bucket locks. */
 #ifdef OLD_SNAPSHOT
   :: take_snapshot(); test_buckets();
 #else

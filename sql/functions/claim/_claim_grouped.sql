@@ -11,7 +11,7 @@
 --            max_running it is flagged as awaited, so that the end of its lease notifies.
 --         3. Apply the pauses and rates of the groups, if the queue has any.
 --         4. If the round took too few jobs or skipped many, park the backlog, so that an idle
---            consumer is notified when a slot is freed. _maintain_queue parks the rest.
+--            consumer is notified when a slot is freed. _maintain_for_claim parks the rest.
 --         5. Repeat if it took too few jobs, and jobs may remain or parking has moved some.
 create or replace function _claim_grouped(
   queue text,

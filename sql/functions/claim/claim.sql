@@ -3,7 +3,7 @@
 -- Locks:  the claimed rows (SKIP LOCKED); as _defer_suspects and _claim_past_suspects.
 -- Raises: JQ001 if the queue does not exist; 22023 for a null queue or an invalid worker or
 --         visibility_timeout; as _claim_grouped.
--- Notes:  Runs _maintain_queue first, even for a paused queue. Queues with limits continue in
+-- Notes:  Runs _maintain_for_claim first, even for a paused queue. Queues with limits continue in
 --         _claim_limited, and queues with groups in _claim_grouped.
 --         Each lane is scanned from its watermark, which skips the index entries of finished jobs.
 --         The ctid array and the planner settings force range scans of job_claim regardless of
@@ -64,11 +64,8 @@ begin
     end if;
   end if;
 
-  if n > 0
-    and not _next_maintenance_at(target.id) - date_part('epoch', clock) between 0 and 0.05
-  then
-    perform _maintain_queue(target.id);
-    if _head_is_behind() then
+  if n > 0 and _maintenance_is_due(target.id, clock) then
+    if not _maintain_for_claim(target.id) then
       return;
     end if;
     clock := _now();

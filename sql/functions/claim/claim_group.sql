@@ -26,9 +26,8 @@ begin
   perform claim(queue, worker, 0, visibility_timeout);
   visibility_timeout := _fixed_interval(visibility_timeout);
   if n > 0 then
-    if not _next_maintenance_at(target.id) - date_part('epoch', _now()) between 0 and 0.05 then
-      perform _maintain_queue(target.id);
-      if _head_is_behind() then
+    if _maintenance_is_due(target.id, _now()) then
+      if not _maintain_for_claim(target.id) then
         return;
       end if;
     end if;

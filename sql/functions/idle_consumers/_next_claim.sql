@@ -8,7 +8,7 @@
 --         locks it. The delay is then 50, so that the consumer does not claim in a tight loop.
 --         Dependents whose unpark is deferred have that delay too.
 --         The outcome is `again` only once after each claim that made progress, for the same
---         reason. The session settings of _record_progress and _maintain_queue show that.
+--         reason. The session settings of _record_progress and _maintain_for_claim show that.
 create or replace function _next_claim(
   target queue,
   out outcome text,

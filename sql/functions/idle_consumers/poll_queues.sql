@@ -2,7 +2,7 @@
 --
 -- Locks:  none.
 -- Raises: 22023 if queues is null, is not one-dimensional or contains a null.
--- Notes:  Claims also run maintenance, so a queue is due if any task of _maintain_queue may have
+-- Notes:  Claims also run maintenance, so a queue is due if any of its tasks may have
 --         work. A running job counts, because only a sweep checks its lease. This costs a few index
 --         probes per queue, a small part of an empty claim. No name contains ~, which sorts last.
 --         An expired job also makes its dead-letter queue due, in case only that has a consumer.

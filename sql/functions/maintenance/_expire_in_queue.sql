@@ -4,7 +4,7 @@
 -- Raises: nothing.
 -- Notes:  All queues share the index job_expires, so the function reads only its latest entries:
 --         100, or 10 * n with `whole`. If there are more, it also searches the queue's own lanes.
---         A claim searches between tail and head, where _advance_watermarks leaves expired jobs. It
+--         A claim searches between tail and head, where _advance_heads leaves expired jobs. It
 --         also does so once a minute, for jobs that had expired before they were committed.
 --         A claim also expires the jobs that become its queue's dead letters (_expires_for). With
 --         the rest of its budget, it expires the other entries that it has read, because their

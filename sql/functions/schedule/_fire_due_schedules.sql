@@ -4,7 +4,7 @@
 -- Locks:  rows of schedule, skipping those that another transaction is firing.
 -- Raises: nothing, because claims call this. An error is stored in the schedule's row, and the tick
 --         is retried a minute later.
--- Notes:  Includes the ticks of the next 50 ms, because claims may not run _maintain_queue again
+-- Notes:  Includes the ticks of the next 50 ms, because claims may not run maintenance again
 --         for that long. Requires READ COMMITTED, to see a row that another transaction advanced.
 --         An enqueue may block on the dedup key of an uncommitted producer. Claims must not block,
 --         so lock_timeout leaves that tick to the next call.

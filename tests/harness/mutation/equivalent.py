@@ -11,13 +11,13 @@ EQUIVALENT = {
         "the tail equals the head either way"
     ),
     "_advance_tail/comparison/oldest <= horizon": "a lower id only lengthens the next sweep",
-    "_advance_watermarks/comparison/(j.run_at, j.id) > (coalesce(m.head, '-infinity'), coalesce(m.head_id, 0))": (
+    "_advance_heads/comparison/(j.run_at, j.id) > (coalesce(m.head, '-infinity'), coalesce(m.head_id, 0))": (
         "writes a redundant watermark"
     ),
-    "_advance_watermarks/comparison/(j.run_at, j.id) >= (coalesce(m.head, '-infinity'), coalesce(m.head_id, 0))": (
+    "_advance_heads/comparison/(j.run_at, j.id) >= (coalesce(m.head, '-infinity'), coalesce(m.head_id, 0))": (
         "only delays the next watermark"
     ),
-    "_advance_watermarks/comparison/j.run_at < horizon": "moves a boundary by one microsecond",
+    "_advance_heads/comparison/j.run_at < horizon": "moves a boundary by one microsecond",
     "_apply_import/clock/_now() (after r.depth) = 1 then)": "due for a sweep either way",
     "_apply_import/clock/_now() (after r.number = 1 then)": "due for a sweep either way",
     "_apply_import/clock/_now() (after select _imported_id(r.job_id), r.failed_at,)": (

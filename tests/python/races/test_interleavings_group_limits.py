@@ -56,7 +56,7 @@ def _injected(opened: Stage) -> None:
         insert_at(point, f"if current_setting('test.point', true) = '{point}' then {BLOCK} end if;")
         for point in POINTS
     ]
-    inject(opened.conn, redefine("_maintain_queue", "return;"), *blocks)
+    inject(opened.conn, redefine("_maintain_for_claim", "return true;"), *blocks)
 
 
 @pytest.fixture(params=[1, 3])

@@ -46,7 +46,9 @@ def enqueue(key: str, count: int) -> str:
 def _injected(opened: Stage) -> None:
     block = f"if current_setting('test.blocks', true) = 'on' then {BLOCK} end if;"
     inject(
-        opened.conn, redefine("_maintain_queue", "return;"), insert_at("park backlog lock", block)
+        opened.conn,
+        redefine("_maintain_for_claim", "return true;"),
+        insert_at("park backlog lock", block),
     )
 
 

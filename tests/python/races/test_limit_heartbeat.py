@@ -19,7 +19,7 @@ HEARTBEAT = "select outcome from pgq_sql.heartbeat(1, 1, '5 hours')"
 
 def test_heartbeat_that_began_before_the_expiry_is_lost(conn, connect):
     conn.execute(SHARED_CLOCK)
-    inject(conn, redefine("_maintain_queue", "return;"))
+    inject(conn, redefine("_maintain_for_claim", "return true;"))
     conn.execute("select pgq_sql.create_queue('q', max_running => 1)")
     conn.execute("select pgq_sql.enqueue_many('q', '{1,2}')")
     assert scalar(conn, CLAIM) == 1

@@ -31,7 +31,7 @@ limits = pytest.mark.parametrize("limit", LIMITS.values(), ids=LIMITS)
 def _injected(opened: Stage) -> None:
     block = f"if current_setting('test.blocks', true) = 'on' then {BLOCK} end if;"
     point = insert_at("lock candidates in order", block)
-    inject(opened.conn, redefine("_maintain_queue", "return;"), point)
+    inject(opened.conn, redefine("_maintain_for_claim", "return true;"), point)
 
 
 def started(stage: Stage, claim: str = CLAIM) -> list[int]:

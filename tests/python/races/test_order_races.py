@@ -50,7 +50,7 @@ def test_job_unparked_during_a_claim_is_not_overtaken(queue, connect):
     wait_until(lambda: scalar(queue, CLAIM) is None and scalar(queue, PASSED, first), 5)
     scalar(queue, ENQUEUE)
     # Maintenance could lock the first job until the claim ends, which would block the ack.
-    inject(queue, redefine("_maintain_queue", "return;"))
+    inject(queue, redefine("_maintain_for_claim", "return true;"))
     with blocked_call(queue, connect(), CLAIM) as claim:
         assert scalar(queue, ACK, first) == "acked"
     assert claim.end() in (None, second)
@@ -72,7 +72,9 @@ def test_older_job_commits_while_a_claim_is_open(queue, connect, locks):
 
 def test_job_resumed_after_a_claim_began_is_not_overtaken(queue, connect):
     """The claim evaluates a group with a clock value read under the group's lock."""
-    inject(queue, wrap("_scan_in_order", before=BLOCK), redefine("_maintain_queue", "return;"))
+    inject(
+        queue, wrap("_scan_in_order", before=BLOCK), redefine("_maintain_for_claim", "return true;")
+    )
     first, _ = scalar(queue, ENQUEUE), scalar(queue, ENQUEUE)
     scalar(queue, "select pgq_sql.suspend(%s)", first)
     with blocked_call(queue, connect(), CLAIM) as claim:

@@ -113,7 +113,7 @@ def test_the_next_claim_continues_unfinished_work(db, task):
 
 def test_only_one_session_maintains_a_busy_queue(db, connect):
     db.execute(f"create sequence runs; {MANY})")
-    inject(db, wrap("_run_maintenance", before="perform nextval('runs');"))
+    inject(db, wrap("_run_maintenance_steps", before="perform nextval('runs');"))
     sessions = [db, connect(), connect()]
     runs = []
     for seconds in (0.2, 0.4, 1.2):

@@ -17,7 +17,7 @@ FILL = """select count(*) from enqueue_many(
 @pytest.mark.parametrize("size", [5000, pytest.param(100_000, marks=pytest.mark.slow)])
 @pytest.mark.parametrize("parked", [False, True])
 def test_new_groups_behind_a_backlog(conn, client, size, parked):
-    inject(conn, redefine("_maintain_queue", "return;"))
+    inject(conn, redefine("_maintain_for_claim", "return true;"))
     conn.execute("set search_path = pgq_sql")
     conn.execute(FILL, {"n": size, "key": "m"})
     if parked:

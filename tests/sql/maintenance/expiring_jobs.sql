@@ -21,7 +21,7 @@ create or replace function _max_expired_run() returns integer immutable return 2
 
 -- Advances the head of a queue, and returns the payload of the job on which it stops.
 create function pg_temp.head(queue text) returns text language sql as $$
-  select _advance_watermarks((_find_queue(queue)).id);
+  select _advance_heads((_find_queue(queue)).id);
   select j.payload #>> '{}'
   from _watermark(_lane_id((_find_queue(queue)).id)) m left join job j on j.id = m.head_id
 $$;

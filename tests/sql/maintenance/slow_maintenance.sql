@@ -3,11 +3,11 @@ begin;
 set local search_path = pgq_sql, tap, public;
 select plan(3);
 
-create or replace function _run_maintenance(queue_id bigint, sweep_due boolean, lanes_idle boolean)
-returns boolean language sql as $$
+create or replace function _run_maintenance_steps(queue_id bigint, sweep_due boolean, lanes_idle boolean)
+returns text language sql as $$
   select pg_sleep(0.03);
   select set_config('test.maintained_at', _now()::text, true);
-  select false;
+  select 'finished';
 $$;
 
 select create_queue('q', visibility_timeout => '1 min'), enqueue('q');

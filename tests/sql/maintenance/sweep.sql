@@ -77,7 +77,7 @@ declare
   lane constant bigint := (select l.id from lane l order by l.id desc limit 1);
 begin
   perform set_config('test.ahead', (interval '1 year' + later)::text, true);
-  perform _advance_watermarks(_queue_of(lane));
+  perform _advance_heads(_queue_of(lane));
   return (select recovered from _sweep_lane(lane, 100, false));
 end
 $$;

@@ -20,7 +20,7 @@ CONSUME = {
 
 def prepare(conn):
     """Stops the maintenance of claims, which depends on the time. Returns the connection."""
-    inject(conn, redefine("_maintain_queue", "return;"))
+    inject(conn, redefine("_maintain_for_claim", "return true;"))
     conn.execute("set search_path = pgq_sql")
     conn.execute("select alter_queue('q', visibility_timeout => '1 hour', dead_group => 'block')")
     return conn

@@ -1,20 +1,11 @@
--- _advance_watermarks: advances the head of each lane of a queue in which claims have progressed.
+-- _advance_heads: advances the head of each lane of a queue in which claims have progressed. It
+-- returns whether a head is behind, that is, still within a run of expired jobs.
 --
 -- Locks:  as _producer_horizon; tries the import lock, and does nothing during an import.
 -- Raises: nothing.
 -- Notes:  Requires READ COMMITTED: with an old snapshot, the head could pass unseen jobs.
---         1. Select the lanes whose first job is running, expired or no longer at the head. The
---            last case covers a single consumer, which has nothing running when it claims. A lane
---            that becomes idle gets one final watermark and then no more.
---         2. Compute the producer horizon, ignoring producers open for more than 2 seconds. Sweeps
---            find their jobs below the head, because the tail never passes them.
---         3. In a new snapshot, move the head to the first unclaimed job or to the horizon.
---         Step 3 must not use SKIP LOCKED, because an uncommitted claim can roll back. It does pass
---         expired jobs: there can be many, and _expire_in_queue finds them below the head.
---         It stops after _max_expired_run of them. Such a watermark is backdated, so that the next
---         claim of any session continues at once.
-create or replace function _advance_watermarks(queue_id bigint)
-returns void
+create or replace function _advance_heads(queue_id bigint)
+returns boolean
 language plpgsql
 volatile
 set search_path from current
@@ -30,6 +21,7 @@ declare
   horizon timestamptz;
   first_ready record;
   behind boolean;
+  any_behind boolean := false;
 begin
   for lane in
     select l.id, m.sweep_at, coalesce(first_job.passed, false) as passed,
@@ -37,17 +29,18 @@ begin
       coalesce(m.head_id, 0) as head_id,
       coalesce(m.tail,
         (select case when min(v.created_at) <= clock then min(v.created_at) else '-infinity' end
-         from queue v where v.id = _advance_watermarks.queue_id)) as tail,
+         from queue v where v.id = _advance_heads.queue_id)) as tail,
       coalesce(m.tail_id, 0) as tail_id
     from (
       select distinct i.id from lane i
-      where i.id between _first_lane(_advance_watermarks.queue_id)
-        and _last_lane(_advance_watermarks.queue_id)
+      where i.id between _first_lane(_advance_heads.queue_id)
+        and _last_lane(_advance_heads.queue_id)
     ) l
     left join _watermark(l.id) m on m.head <= clock + interval '1 second'
     left join lateral (
       select j.lease_until is not null
         or j.expires_at <= clock
+        -- The job at the head has ended. A single consumer has nothing running when it claims.
         or (j.run_at, j.id) > (coalesce(m.head, '-infinity'), coalesce(m.head_id, 0)) as passed
       from job j
       where j.lane_id = l.id
@@ -58,10 +51,17 @@ begin
       limit 1
     ) first_job on true
     where (m.made_at is null or not m.made_at between clock - interval '50 ms' and clock)
+      -- A lane that becomes idle gets one final watermark and then no more.
       and (first_job.passed or m.busy)
   loop
-    exit when not _lock_is_free(_import_lock_key(_advance_watermarks.queue_id));
+    -- Sweeps would recover imported jobs below the head, but not in their order.
+    exit when not _lock_is_free(_import_lock_key(_advance_heads.queue_id));
+    -- The head waits only 2 seconds for an open producer. Sweeps find the jobs of a slower one,
+    -- because the tail never passes them.
     horizon := _producer_horizon(lane.id, greatest(lane.head, clock - interval '2 seconds'));
+
+    -- This new snapshot sees the commits before the horizon. The statement must not skip locked
+    -- jobs, because an uncommitted claim can roll back.
     select j.run_at, j.id, j.expires_at <= clock as expired into first_ready
     from job j
     where j.lane_id = lane.id
@@ -72,6 +72,7 @@ begin
     order by j.run_at, j.id
     -- test point: watermark limit
     limit 1;
+    -- The head passes expired jobs: there can be many, and _expire_in_queue finds them below it.
     if first_ready.expired then
       select x.run_at, x.id, x.expired into first_ready
       from (
@@ -87,16 +88,18 @@ begin
       where x.ready or x.expired and x.position > _max_expired_run()
       limit 1;
     end if;
+
     behind := coalesce(first_ready.expired, false);
-    if behind then
-      perform set_config(_setting_name('behind'), 'on', true);
-    end if;
+    any_behind := any_behind or behind;
     insert into mark (lane_id, head, head_id, tail, tail_id, made_at, sweep_at, busy)
     values (
       lane.id, coalesce(first_ready.run_at, horizon), coalesce(first_ready.id, 0), lane.tail,
-      lane.tail_id, case when behind then clock - interval '100 ms' else clock end,
+      lane.tail_id,
+      -- A backdated watermark makes the next claim of any session continue at once.
+      case when behind then clock - interval '100 ms' else clock end,
       coalesce(lane.sweep_at, clock), lane.passed
     );
   end loop;
+  return any_behind;
 end
 $$;

@@ -1,0 +1,9 @@
+-- _failover_is_checked: returns whether this session has called _handle_failover.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _failover_is_checked()
+returns boolean
+language sql
+stable
+return (current_setting(_setting_name('timeline'), true) <> '') is true;
