@@ -230,6 +230,7 @@ def template(request, server):
         if mutant := request.config.getoption("--mutant"):
             with psycopg.connect(server.dsn(name, server.owner)) as conn:
                 install_mutant(conn, named(mutant))
+        server.compact_catalogs(name)
         yield name
 
 

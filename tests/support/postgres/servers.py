@@ -104,6 +104,18 @@ class Server:
             drop = sql.SQL("drop database if exists {} with (force)")
             self.execute(drop.format(sql.Identifier(name)))
 
+    def compact_catalogs(self, dbname):
+        """Remove the dead rows that an installation leaves, so that clones need not copy them."""
+        # The schema's own tables are left alone, because vacuum would give them statistics.
+        with self.admin(dbname) as admin:
+            admin.execute(
+                "vacuum full pg_attribute, pg_class, pg_depend, pg_description, pg_proc,"
+                " pg_rewrite, pg_type"
+            )
+        # The next session rebuilds the relation cache file, which the clones then inherit.
+        self.admin(dbname).close()
+        wait_until(lambda: not self.sessions(dbname), 60, message="the end of the sessions")
+
     def create_role(self, prefix="pgq_role"):
         """Create an ordinary login role and return its name and password."""
         name, password = f"{prefix}_{secrets.token_hex(6)}", secrets.token_hex(12)
