@@ -49,11 +49,15 @@ $(VENV)/.installed-docs: pyproject.toml | $(BIN)/python
 	$(PIP) --editable '.[docs]'
 	@touch $@
 
+$(VENV)/.installed-test: pyproject.toml | $(BIN)/python
+	$(PIP) --editable '.[dev-test]'
+	@touch $@ $(VENV)/.installed-demo $(VENV)/.installed-web
+
 # pgqueuer also installs a `pgq` command. The second installation restores ours.
 $(VENV)/.installed-dev: pyproject.toml | $(BIN)/python
 	$(PIP) --editable '.[dev]'
 	$(PIP) --force-reinstall --no-deps --editable .
-	@touch $@ $(VENV)/.installed-demo $(VENV)/.installed-web $(VENV)/.installed-docs
+	@touch $@ $(VENV)/.installed-demo $(VENV)/.installed-web $(VENV)/.installed-docs $(VENV)/.installed-test
 
 $(VENV)/.installed-bench: $(VENV)/.installed-dev
 	$(PIP) --editable '.[bench-peers]'
@@ -92,11 +96,11 @@ cluster: ## run the demo through a router and three shards; requires PL/Proxy
 	@$(MAKE) --no-print-directory demo ARGS='--cluster $(ARGS)'
 
 # tests/support/targets.py assigns the tests to these four targets.
-test: $(VENV)/.installed-dev ## run the quick tests: SQL, client, worker and CLI
+test: $(VENV)/.installed-test ## run the quick tests: SQL, migrations, client, workers, tasks and CLI
 	$(PYTEST) --target=quick $(ARGS)
 
 # xdist would start the files with the fewest tests last, and here those take the longest.
-test-full: $(VENV)/.installed-dev ## run the other tests: installation, faults, integrations
+test-full: $(VENV)/.installed-dev ## run the other tests: races, installation, faults, integrations
 	$(PYTEST) --target=full --no-loadscope-reorder $(ARGS)
 
 test-versioned: $(VENV)/.installed-dev ## run the tests that depend on the server's version
@@ -113,7 +117,7 @@ test-lowest: $(LOWEST_VENV)/.installed ## run a smoke test with the lowest decla
 test-%: $(VENV)/.installed-dev ## run test and test-full on one major version: make test-15
 	$(PYTEST) --pg=$* $(ARGS)
 
-test-sql: $(VENV)/.installed-dev ## run only the SQL tests
+test-sql: $(VENV)/.installed-test ## run only the SQL tests
 	$(PYTEST) -n 0 tests/python/schema/test_pgtap.py $(ARGS)
 
 test-all: test-15 test-18 ## run test and test-full on PostgreSQL 15 and 18
@@ -124,7 +128,7 @@ lab: $(VENV)/.installed-dev ## run the slow tests and fault experiments: ARGS='w
 check: $(VENV)/.installed-node ## run the linters and type checkers, and verify generated files
 	@$(BIN)/python tools/check.py $(ARGS)
 
-sql: $(VENV)/.installed-dev ## build the installation files and the Python description of sql/
+sql: $(VENV)/.installed-test ## build the installation files and the Python description of sql/
 	$(BIN)/python tools/build_sql_indexes.py
 	$(BIN)/python tools/build_sql.py
 	$(BIN)/python tools/build_sql_interface.py
@@ -144,7 +148,7 @@ open-release: $(VENV)/.installed-dev ## begin the release after the frozen one; 
 	$(BIN)/python tools/open_release.py $(ARGS)
 	@$(MAKE) --no-print-directory sql reference
 
-freeze: $(VENV)/.installed-dev ## make the current release's files immutable, and write sql/plain
+freeze: $(VENV)/.installed-test ## make the current release's files immutable, and write sql/plain
 	$(BIN)/python tools/build_sql.py --freeze
 	$(BIN)/python tools/build_plain_sql.py
 

@@ -47,7 +47,7 @@ def pytest_addoption(parser):
     parser.addoption(
         "--target",
         choices=targets.NAMES,
-        help="run only the tests of this make target, unless paths, -k or -m select tests",
+        help="run only the tests of this make target; see docs/internals/testing.md",
     )
     parser.addoption("--mutant", help="apply this mutation to the schema")
 
@@ -72,13 +72,19 @@ def pytest_configure(config):
 
 
 def _target(config):
-    """Return the value of --target, or None if the command line selects tests in another way."""
-    selects = (
-        config.args_source is pytest.Config.ArgsSource.ARGS
-        or config.getoption("keyword")
-        or config.getoption("markexpr") != "not slow"
-    )
-    return None if selects else config.getoption("--target")
+    """Return the target that limits the run, or None if the command line overrides --target."""
+    target = config.getoption("--target")
+    if target == "quick":
+        # Other tests may need packages that `make test` does not install. So folders, -k and -m
+        # select among the quick tests.
+        overridden = all(path.partition("::")[0].endswith(".py") for path in config.args)
+    else:
+        overridden = (
+            config.args_source is pytest.Config.ArgsSource.ARGS
+            or config.getoption("keyword")
+            or config.getoption("markexpr") != "not slow"
+        )
+    return None if overridden else target
 
 
 @pytest.hookimpl(wrapper=True)
@@ -97,11 +103,10 @@ def pytest_ignore_collect(collection_path, config):
     target = _target(config)
     if target and collection_path.match("test_*.py"):
         return not targets.may_include(target, collection_path) or None
-    if target == "python" and collection_path.parent == targets.TESTS and collection_path.is_dir():
+    if target and collection_path.parent == targets.TESTS and collection_path.is_dir():
         # The conftest.py of another folder may import packages that this target does not install.
-        return (
-            all(path.partition("/")[0] != collection_path.name for path in targets.PYTHON) or None
-        )
+        files = collection_path.rglob("test_*.py")
+        return not any(targets.may_include(target, file) for file in files) or None
     return None
 
 
@@ -155,6 +160,15 @@ def pytest_terminal_summary(terminalreporter, config):
             terminalreporter.write_line(text.format(sum(counts), len(counts)))
     if LABEL in config.stash:
         terminalreporter.write_line(f"tested on {config.stash[LABEL]}")
+    if _target(config) == "quick":
+        terminalreporter.write_line("only quick tests were selected: see also `make test-full`")
+    elif config.getoption("--target") == "quick" and _lacked_a_module(terminalreporter):
+        terminalreporter.write_line("a module is missing: run these files with `make test-full`")
+
+
+def _lacked_a_module(terminalreporter):
+    reports = [*terminalreporter.getreports("error"), *terminalreporter.getreports("failed")]
+    return any("No module named" in report.longreprtext for report in reports)
 
 
 @pytest.fixture(scope="session", autouse=True)

@@ -4,7 +4,7 @@ import tomllib
 from pathlib import Path
 
 PYPROJECT = Path(__file__).resolve().parents[1] / "pyproject.toml"
-OMITTED = ("bench", "bench-peers", "dev", "dev-python", "docs", "embedded")
+OMITTED = ("bench", "bench-peers", "dev", "dev-python", "dev-test", "docs", "embedded")
 """The extras for developers, and the one that only adds a PostgreSQL server."""
 
 

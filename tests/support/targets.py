@@ -14,49 +14,69 @@ TESTS = Path(__file__).resolve().parents[1] / "python"
 
 NAMES = ("quick", "full", "versioned", "python")
 
-FULL = (
-    "compatibility",
-    "django_app",
-    "docs",
-    "faults",
-    "install",
-    "integrations",
-    "router",
-    "web",
-    # These files start servers or interpreters, wait on timers, or run thousands of statements.
-    "cli/test_cli_child_metrics.py",
-    "cli/test_demo.py",
-    "client/test_client_versions.py",
-    "client/test_driver_values.py",
-    "client/test_encodings.py",
-    "client/test_pool_options.py",
-    "client/test_session_settings.py",
-    "handlers/test_after_the_ack.py",
-    "handlers/test_locked_jobs.py",
-    "schema/test_arguments.py",
-    "schema/test_cron.py",
-    "schema/test_dedup_windows.py",
-    "schema/test_epoch.py",
-    "schema/test_excess_privileges.py",
-    "schema/test_explain.py",
-    "schema/test_group_limits.py",
-    "schema/test_growth.py",
-    "schema/test_inspection_cost.py",
-    "schema/test_lifecycle_matrix.py",
-    "schema/test_maintenance_budget.py",
-    "schema/test_subtransactions.py",
-    "tooling/test_build.py",
-    "tooling/test_interface.py",
-    "tooling/test_launcher.py",
-    "worker/test_declarations.py",
-    "worker/test_leaks.py",
-    "worker/test_network_lost_responses.py",
-    "worker/test_network_unresponsive.py",
-    "worker/test_real_handlers.py",
-    "worker/test_unusual_exceptions.py",
-    "worker/test_worker_neighbours.py",
+QUICK = (
+    "cli/test_cli_conventions.py",
+    "cli/test_cli_enqueue.py",
+    "cli/test_cli_manage.py",
+    "cli/test_cli_parsing.py",
+    "cli/test_cli_queues.py",
+    "cli/test_cli_reference.py",
+    "client/test_async_client.py",
+    "client/test_client.py",
+    "client/test_client_columns.py",
+    "client/test_client_connections.py",
+    "client/test_client_errors.py",
+    "client/test_client_lifecycle.py",
+    "client/test_client_parity.py",
+    "client/test_enqueue_options.py",
+    "client/test_filter_keys.py",
+    "client/test_filters.py",
+    "client/test_json.py",
+    "client/test_option_declarations.py",
+    "client/test_results.py",
+    "client/test_transfer.py",
+    "client/test_trees.py",
+    "handlers/test_cancel.py",
+    "handlers/test_failures.py",
+    "handlers/test_lost_leases.py",
+    "handlers/test_outcomes.py",
+    "handlers/test_progress.py",
+    "handlers/test_settlements.py",
+    "handlers/test_transactions.py",
+    "handlers/test_values.py",
+    "integrations/test_task_arguments.py",
+    "integrations/test_task_definitions.py",
+    "integrations/test_task_schedules.py",
+    "integrations/test_task_shortcuts.py",
+    "integrations/test_task_signatures.py",
+    "integrations/test_tasks.py",
+    "races/test_interleavings.py",
+    "races/test_interleavings_dedup.py",
+    "races/test_interleavings_groups.py",
+    "races/test_interleavings_trees.py",
+    "schema/test_catalog.py",
+    "schema/test_enqueue_paths.py",
+    "schema/test_lifecycle.py",
+    "schema/test_pgtap.py",
+    "tooling/test_findings_listed.py",
+    "tooling/test_reference.py",
+    "tooling/test_style.py",
+    "tooling/test_targets.py",
+    "worker/test_async_worker.py",
+    "worker/test_claim.py",
+    "worker/test_consumers.py",
+    "worker/test_listener.py",
+    "worker/test_steps.py",
+    "worker/test_worker.py",
+    "worker/test_worker_contract.py",
+    "worker/test_worker_stop.py",
+    "worker/test_worker_transaction.py",
 )
-"""Tests outside these paths are quick. The markers `quick` and `full` make exceptions."""
+"""The main tests of each part, and those that report an incomplete change.
+
+They may use only the packages of the extra `dev-test`. The tests of all other files are full. The
+markers `quick` and `full` make exceptions for single tests.
+"""
 
 VERSIONED = (
     "client/test_client_errors.py",
@@ -147,10 +167,10 @@ def includes(target, item):
         return target == only
     if target in ("versioned", "python"):
         return may_include(target, item.path) and not marker("one_version")
-    if _is_below(item.path, FULL):
-        quick = bool(marker("quick")) and may_include("quick", item.path)
-    else:
+    if _is_listed(item.path, QUICK):
         quick = not marker("full")
+    else:
+        quick = bool(marker("quick")) and may_include("quick", item.path)
     return quick == (target == "quick")
 
 
@@ -158,11 +178,11 @@ def includes(target, item):
 def may_include(target, file):
     """Return whether a file can have tests of the target. The others need not be imported."""
     if target == "python":
-        return _is_below(file, PYTHON)
+        return _is_listed(file, PYTHON)
     source = file.read_text("utf-8")
     if target == "versioned":
-        return _is_below(file, VERSIONED) or bool(_READS_THE_VERSION.search(source))
-    return target == "full" or not _is_below(file, FULL) or "mark.quick" in source
+        return _is_listed(file, VERSIONED) or bool(_READS_THE_VERSION.search(source))
+    return target == "full" or _is_listed(file, QUICK) or "mark.quick" in source
 
 
 def _runner(item):
@@ -171,5 +191,6 @@ def _runner(item):
     return getattr(mode, "runner", None)
 
 
-def _is_below(file, paths):
-    return any(file.is_relative_to(TESTS / path) for path in paths)
+def _is_listed(file, paths):
+    # This runs for every collected test. Comparing Path objects would dominate the collection.
+    return f"{file.parent.name}/{file.name}" in paths

@@ -59,6 +59,16 @@ def test_two_schemas_in_one_database(empty_database: str, empty: Connection) -> 
     assert catalog.read(empty, "Jobs") == {}
 
 
+@pytest.mark.quick
+def test_alembic_installs_and_removes_the_schema(
+    empty_database: str, empty: Connection, conn: Connection
+) -> None:
+    alembic(empty_database, "upgrade", "head")
+    assert catalog.read(empty) == catalog.read(conn)
+    alembic(empty_database, "downgrade", "base")
+    assert catalog.leftovers(empty) == {}
+
+
 def test_alembic_takes_over_from_psql(database: str, conn: Connection) -> None:
     before = catalog.read(conn)
     assert NEWEST in alembic(database, "current").out

@@ -51,8 +51,6 @@ from support.integrations.task_values import (
     echo,
 )
 
-pytestmark = pytest.mark.quick
-
 
 @pytest.fixture
 def client(client):

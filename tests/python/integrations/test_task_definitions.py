@@ -11,8 +11,6 @@ from pgq_sql import Client, InvalidArgument, MethodTaskWarning
 from pgq_sql.tasks import Tasks
 from pgq_sql.testing import drain
 
-pytestmark = pytest.mark.quick
-
 # Before Python 3.14, only an annotation in quotes may name something that is not defined yet.
 QUOTES = ['"', ""] if sys.version_info >= (3, 14) else ['"']
 
@@ -159,6 +157,7 @@ def test_a_partial_binds_a_resource_by_keyword(client, annotation):
 
 
 @pytest.mark.parametrize("marker", ["Depends", "Security"])
+@pytest.mark.full  # `make test` does not install FastAPI
 def test_a_fastapi_dependency_causes_a_warning(marker):
     default, tasks = getattr(pytest.importorskip("fastapi"), marker)(Mailer), Tasks(Client())
 

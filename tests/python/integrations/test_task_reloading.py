@@ -11,8 +11,6 @@ from pgq_sql import InvalidArgument
 from pgq_sql.tasks import Tasks
 from pgq_sql.testing import drain
 
-pytestmark = pytest.mark.quick
-
 TASK = """
 @tasks.task(queue="q")
 def greet():

@@ -10,8 +10,6 @@ from pgq_sql import AsyncClient, InvalidArgument
 from pgq_sql.tasks import Tasks
 from pgq_sql.testing import drain
 
-pytestmark = pytest.mark.quick
-
 DAY = timedelta(days=1)
 
 

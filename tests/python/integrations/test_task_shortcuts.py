@@ -12,8 +12,6 @@ from pgq_sql._values._field import Field
 from pgq_sql.tasks import Tasks
 from pgq_sql.tasks._codec import Codec
 
-pytestmark = pytest.mark.quick
-
 SCALARS = [
     *(None, True, 0, -1, 2**53, 10**30, IntEnum("Number", "ONE").ONE),
     *(0.1, -0.0, 1e23, 5e-324, 0.1 + 0.2, float("nan"), float("inf")),

@@ -18,8 +18,6 @@ from pgq_sql.tasks import Tasks
 from pgq_sql.testing import assert_enqueued, drain
 from support.integrations.task_values import Patch, describe, echo
 
-pytestmark = pytest.mark.quick
-
 DAY = date(2030, 1, 2)
 HOUR = timedelta(hours=1)
 P = ParamSpec("P")

@@ -24,8 +24,6 @@ from pgq_sql.tasks import JobOptions, Tasks, async_current_job, current_job
 from pgq_sql.testing import assert_enqueued, assert_not_enqueued, async_drain, drain, enqueued
 from support.postgres.servers import wait_until
 
-pytestmark = pytest.mark.quick
-
 MINUTE = timedelta(minutes=1)
 
 

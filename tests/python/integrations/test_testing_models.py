@@ -10,8 +10,6 @@ from pgq_sql.tasks import Tasks
 from pgq_sql.testing import async_enqueued, enqueued
 from support.integrations.task_values import OpenPatch, Patch, Point, StrictPatch, echo
 
-pytestmark = pytest.mark.quick
-
 KINDS = [Patch, StrictPatch, OpenPatch]
 DUMP = {"name": "Anne", "eMail": None, "active": True, "tags": []}
 

@@ -169,18 +169,20 @@ def test_cell(request, shards, operation, feature):
         raise
 
 
-def test_every_function_that_can_change_a_job_is_an_operation(shards):
+@pytest.mark.quick
+def test_every_function_that_can_change_a_job_is_an_operation(conn):
     query = """
         select i.name from pgq_sql._interface() i join pg_proc p on p.proname = i.name
         where p.pronamespace = 'pgq_sql'::regnamespace and p.provolatile = 'v'
           and not 'observer' = any (i.capabilities)"""
     listed = {name for row in OPERATIONS.values() for name in row.functions}
     listed |= {name for names in OTHER_FUNCTIONS.values() for name in names.split()}
-    assert {name for (name,) in shards.conns[0].execute(query)} == listed
+    assert {name for (name,) in conn.execute(query)} == listed
 
 
 @pytest.mark.parametrize(("function", "kind"), [("enqueue", "job"), ("create_queue", "queue")])
-def test_every_argument_and_option_belongs_to_a_feature(shards, function, kind):
+@pytest.mark.quick
+def test_every_argument_and_option_belongs_to_a_feature(conn, function, kind):
     query = f"""
         select unnest(p.proargnames[:p.pronargs] || pgq_sql._{kind}_option_names())
         from pg_proc p where p.oid = 'pgq_sql.{function}'::regproc"""
@@ -192,4 +194,4 @@ def test_every_argument_and_option_belongs_to_a_feature(shards, function, kind):
             *arguments.get("options", ()),
             *(feature.links if kind == "job" else ()),
         }
-    assert {name for (name,) in shards.conns[0].execute(query)} == used
+    assert {name for (name,) in conn.execute(query)} == used

@@ -9,28 +9,28 @@ from support import targets
 QUICK = "pytest.mark.quick"
 
 
-def test_the_listed_paths_exist():
-    listed = (*targets.FULL, *targets.VERSIONED, *targets.PYTHON)
-    assert [path for path in listed if not (targets.TESTS / path).exists()] == []
+def test_the_listed_files_exist():
+    listed = (*targets.QUICK, *targets.VERSIONED, *targets.PYTHON)
+    assert [path for path in listed if not (targets.TESTS / path).is_file()] == []
 
 
 @pytest.mark.parametrize(
     ("path", "source", "marker", "expected"),
     [
-        ("new/test_new.py", "", None, {"quick"}),
-        ("new/test_new.py", "", "full", {"full"}),
+        ("client/test_client.py", "", None, {"quick"}),
+        ("client/test_client.py", "", "full", {"full"}),
         ("install/test_new.py", "", None, {"full"}),
         ("install/test_new.py", QUICK, None, {"full"}),
         ("install/test_new.py", QUICK, "quick", {"quick"}),
         # The quick target does not import this file, so the full target must run the test.
         ("install/test_new.py", "a marker imported from elsewhere", "quick", {"full"}),
-        ("handlers/test_exits.py", "", None, {"quick", "python"}),
-        ("handlers/test_exits.py", "", "one_version", {"quick"}),
-        ("races/test_timeline.py", "", None, {"quick", "versioned"}),
-        ("races/test_timeline.py", "", "one_version", {"quick"}),
-        ("new/test_new.py", "if server.version < 170000:", None, {"quick", "versioned"}),
+        ("handlers/test_failures.py", "", None, {"quick", "python"}),
+        ("handlers/test_failures.py", "", "one_version", {"quick"}),
+        ("races/test_interleavings.py", "", None, {"quick", "versioned"}),
+        ("races/test_interleavings.py", "", "one_version", {"quick"}),
+        ("new/test_new.py", "if server.version < 170000:", None, {"full", "versioned"}),
         ("web/test_new.py", "conn.info.server_version", None, {"full", "versioned"}),
-        ("new/test_new.py", "show server_version_num", None, {"quick", "versioned"}),
+        ("new/test_new.py", "show server_version_num", None, {"full", "versioned"}),
     ],
 )
 def test_targets_of_a_test(path, source, marker, expected, tmp_path, monkeypatch):
@@ -46,9 +46,9 @@ def test_targets_of_a_test(path, source, marker, expected, tmp_path, monkeypatch
 @pytest.mark.parametrize(
     ("file", "runner", "expected"),
     [
-        ("handlers/test_exits.py", "threads", {"quick", "python"}),
-        ("handlers/test_exits.py", "processes", {"full"}),
-        ("handlers/test_exits.py", "loop in processes", {"python"}),
+        ("handlers/test_failures.py", "threads", {"quick", "python"}),
+        ("handlers/test_failures.py", "processes", {"full"}),
+        ("handlers/test_failures.py", "loop in processes", {"python"}),
         ("worker/test_steps.py", "processes", {"full"}),
     ],
 )
@@ -78,7 +78,7 @@ def test_ci_runs_every_nth_of_the_cases_that_are_not_slow():
 
 
 def test_a_case_for_the_second_python_is_slow_if_that_target_omits_its_file():
-    listed = case("test", "handlers/test_exits.py", "loop in processes")
+    listed = case("test", "handlers/test_failures.py", "loop in processes")
     omitted = case("test", "handlers/test_outcomes.py", "loop in processes")
     assert list(targets.slow_cases([listed, omitted, case("test", runner="processes")])) == [
         omitted

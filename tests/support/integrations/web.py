@@ -11,7 +11,6 @@ from contextlib import contextmanager, suppress
 from pathlib import Path
 
 import pytest
-from playwright.sync_api import sync_playwright
 
 from support.postgres.servers import wait_until
 
@@ -29,6 +28,9 @@ def chromium():
     program = os.environ.get("PGQ_TEST_CHROMIUM") or shutil.which("chromium")
     if program is None:
         pytest.skip("install chromium or set PGQ_TEST_CHROMIUM")
+    # Imported here because `make test` does not install Playwright, and uses the other helpers.
+    from playwright.sync_api import sync_playwright
+
     with (
         sync_playwright() as playwright,
         playwright.chromium.launch(executable_path=program, args=OFFLINE) as browser,
