@@ -15,8 +15,6 @@ from support.postgres.servers import wait_until
 from support.worker.probes import probe
 from support.worker.workers import SECOND, WAIT_TIMEOUT
 
-pytestmark = pytest.mark.full
-
 APP = """
 import pathlib, time
 

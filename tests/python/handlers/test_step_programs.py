@@ -17,7 +17,6 @@ from support.worker.step_programs import (
 )
 
 QUEUE_OPTIONS = {"max_attempts": 30}
-pytestmark = pytest.mark.full
 
 
 def unblock(client, job_id, signals, deaths):

@@ -535,7 +535,7 @@ def test_round_robin_scans_are_bounded(admin, case):
     ("case", "size"),
     [
         ("loaded with statistics of an empty table", QUICK_LOAD),
-        pytest.param("loaded and analysed", QUICK_LOAD, marks=pytest.mark.full),
+        ("loaded and analysed", QUICK_LOAD),
         *(pytest.param(case, LOAD, marks=pytest.mark.slow) for case in CASES),
     ],
 )
@@ -637,7 +637,6 @@ def test_claims_skip_finished_jobs(admin, connect):
     assert sorted(pages)[1] < MAX_PAGES
 
 
-@pytest.mark.full
 def test_detects_missing_planner_settings(admin):
     functions = {"claim", "ack_many", "heartbeat_many"}
     for function in functions:

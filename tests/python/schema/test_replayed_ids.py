@@ -90,7 +90,6 @@ def test_an_imported_dead_letter_does_not_get_the_id_of_its_export(client):
     assert replay(client) > job_id + 1
 
 
-@pytest.mark.full
 def test_dead_letters_and_dependents_of_release_0004_return_with_their_ids(server):
     failed = """
         select create_queue('letters'), create_queue('q', dead_letter_queue => 'letters');

@@ -11,8 +11,6 @@ import build_sql
 import open_release
 from support.postgres.servers import ROOT
 
-pytestmark = pytest.mark.full
-
 FROZEN = build_sql.current(ROOT)
 OLD, NEW = int(FROZEN), int(FROZEN) + 1
 OPENED = f"{NEW:04}"

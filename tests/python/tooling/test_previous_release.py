@@ -129,7 +129,6 @@ def root(tmp_path):
     return folder
 
 
-@pytest.mark.full
 def test_a_break_in_the_schema_is_found(root, tmp_path, capsys):
     with (root / "sql/pgq_sql.sql").open("a") as schema:
         schema.write("alter function pgq_sql.pop rename to take;")
@@ -144,7 +143,6 @@ def test_a_break_in_the_schema_is_found(root, tmp_path, capsys):
     ]
 
 
-@pytest.mark.full
 def test_the_run_is_refused_if_python_imports_another_package(root, capsys):
     (root / "python").unlink()
     (root / "python/pgq_sql").mkdir(parents=True)

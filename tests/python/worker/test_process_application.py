@@ -14,7 +14,6 @@ from support.install.install_methods import pgq
 from support.worker.workers import SECOND
 
 QUEUE_OPTIONS = {"max_attempts": 1, "keep_done": 600 * SECOND}
-pytestmark = pytest.mark.full
 
 
 def results(conn):

@@ -12,7 +12,6 @@ from support.postgres.servers import wait_until
 from support.worker.workers import WAIT_TIMEOUT, states
 
 QUEUE_OPTIONS = {"max_attempts": 1}
-pytestmark = pytest.mark.full
 
 APP = """
 import asyncio, atexit, logging.handlers, multiprocessing, os, sys, threading, time

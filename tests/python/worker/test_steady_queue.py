@@ -174,7 +174,6 @@ def test_the_load_includes_every_queue(simulation):
     assert simulation.queues.watched() == set()
 
 
-@pytest.mark.full
 def test_a_downgrade_does_not_interrupt_the_claims(client, conn, caplog):
     record = Record()
     with running(Worker(client, {"q": record}, poll_interval=FOREVER, report_interval=None)):
@@ -219,7 +218,6 @@ def test_a_job_runs_after_the_listener_has_lost_its_connection(client, conn):
         record.wait(1)
 
 
-@pytest.mark.full
 def test_a_job_that_commits_behind_the_watermark_runs_without_another_notification(
     client, conn, connect
 ):

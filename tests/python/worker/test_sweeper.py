@@ -93,7 +93,6 @@ def test_forwarder_sweeps_unless_turned_off(client, conn, database):
     assert dead_jobs(conn) == 0
 
 
-@pytest.mark.full
 @pytest.mark.skipif(PROGRAM is None, reason="pgbouncer is not installed")
 def test_sweep_behind_a_transaction_pooler(client, conn, server):
     add_old_dead_jobs(client, conn, 1)
@@ -148,7 +147,6 @@ def test_failing_sweep_is_logged_once(client, conn, caplog):
     assert warning.startswith("cannot sweep: QueryCanceled")
 
 
-@pytest.mark.full
 @pytest.mark.parametrize("release", ["0001", "0002"])
 def test_sweeps_begin_after_the_upgrade(empty_database, server, connect, caplog, release):
     conn = connect(empty_database)
