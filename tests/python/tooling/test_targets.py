@@ -1,10 +1,13 @@
 """Every test belongs to the right targets of the Makefile."""
 
+import subprocess
+import sys
 from types import SimpleNamespace
 
 import pytest
 
 from support import targets
+from support.postgres.servers import ROOT
 
 QUICK = "pytest.mark.quick"
 
@@ -83,3 +86,22 @@ def test_a_case_for_the_second_python_is_slow_if_that_target_omits_its_file():
     assert list(targets.slow_cases([listed, omitted, case("test", runner="processes")])) == [
         omitted
     ]
+
+
+@pytest.mark.full
+@pytest.mark.parametrize(
+    ("target", "path", "selects_full_tests"),
+    [
+        ("quick", "install", False),
+        ("quick", "install/test_install.py", True),
+        ("full", "install", True),
+    ],
+)
+def test_what_the_command_line_selects(target, path, selects_full_tests):
+    options = [f"--target={target}", "--collect-only", "-q", "-k", "alembic", targets.TESTS / path]
+    listed = subprocess.check_output(
+        [sys.executable, "-m", "pytest", *options], cwd=ROOT, text=True
+    )
+    assert "::test_alembic_installs_and_removes_the_schema" in listed
+    assert ("::test_alembic_takes_over_from_psql" in listed) == selects_full_tests
+    assert "::test_installed_schema_works" not in listed
