@@ -24924,7 +24924,7 @@ comment on function _task_of is 'Private: returns the header `task` of a live jo
 --
 -- Locks:  none.
 -- Raises: nothing.
--- Notes:  Workers before package 0.5 stored no causes, so this is the pattern that their errors had.
+-- Notes:  Workers before package 0.5 stored no causes, so their errors had this pattern.
 --         Other patterns are unchanged. A pattern that was truncated can end with the colon.
 --         strpos spares most patterns the regular expression, which is much slower.
 create or replace function _without_causes(pattern text)
@@ -25710,7 +25710,7 @@ comment on function _error_pattern is 'Private: returns the message of an error,
 --
 -- Locks:  none.
 -- Raises: nothing.
--- Notes:  `longest` is the greatest length of the counted patterns that differ only in their causes.
+-- Notes:  `longest` is the greatest length of the counted patterns that differ only in causes.
 --         A pattern without causes selects all of those groups, so that discarding its row would
 --         discard the others too. The suffix prevents that; see _scan_jobs.
 create or replace function _unambiguous_pattern(pattern text, longest integer)

@@ -2,7 +2,7 @@
 --
 -- Locks:  none.
 -- Raises: nothing.
--- Notes:  `longest` is the greatest length of the counted patterns that differ only in their causes.
+-- Notes:  `longest` is the greatest length of the counted patterns that differ only in causes.
 --         A pattern without causes selects all of those groups, so that discarding its row would
 --         discard the others too. The suffix prevents that; see _scan_jobs.
 create or replace function _unambiguous_pattern(pattern text, longest integer)
