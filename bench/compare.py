@@ -26,6 +26,12 @@ CALLS_PER_ROUND = 20
 ROUNDS_PER_SESSION = 10
 """Backend processes differ in speed by a few percent, so each schema uses many of them."""
 
+RECOMMENDED = (
+    """headers => '{"task": "send"}', options => '{"retry_for": "1 day", "keep_done": "1 day","""
+    """ "on_failure": {"queue": "plain", "headers": {"task": "give_up"}}}'"""
+)
+"""The arguments of a task with the options that the guides recommend."""
+
 # Name: arguments of create_queue, the call that enqueues, and the number of jobs per call.
 WORKLOADS = {
     "plain": ("", "enqueue(%s)", 1),
@@ -33,6 +39,7 @@ WORKLOADS = {
     "dedup": ("", "enqueue(%s, dedup_key => random()::text)", 1),
     "group": ("", "enqueue(%s, group_key => (random() * 5)::int::text)", 1),
     "history": (", keep_done => '1 day'", "enqueue(%s)", 1),
+    "task": ("", f"enqueue(%s, {RECOMMENDED})", 1),
     "batch": ("", "enqueue_many(%s, array_fill('{}'::jsonb, '{50}'))", 50),
 }
 
@@ -55,6 +62,14 @@ def install(server: Server, revision: str) -> None:
     with server.connect() as conn:
         for name, (settings, _, _) in WORKLOADS.items():
             conn.execute(f"select pgq_sql.create_queue(%s{settings})".encode(), [name])
+
+
+def time_first_enqueue(conn: Connection, queue: str) -> float:
+    """Return the time of an enqueue on a new connection, which must compile the functions."""
+    _, enqueue, _ = WORKLOADS[queue]
+    start = time.perf_counter()
+    conn.execute(f"select * from pgq_sql.{enqueue}".encode(), [queue])
+    return time.perf_counter() - start
 
 
 def run_round(conn: Connection, queue: str) -> dict[str, float]:
@@ -85,7 +100,8 @@ def compare(servers: dict[str, Server], queue: str, sessions: int) -> None:
     for _ in range(sessions):
         with ExitStack() as stack:
             turns = [(name, stack.enter_context(each.connect())) for name, each in servers.items()]
-            for _, conn in turns:
+            for name, conn in turns:
+                times["first enqueue"][name].append(time_first_enqueue(conn, queue))
                 run_round(conn, queue)  # Compiles the functions and plans their statements.
             for _ in range(ROUNDS_PER_SESSION):
                 turns.append(turns.pop(0))
@@ -104,7 +120,7 @@ def compare(servers: dict[str, Server], queue: str, sessions: int) -> None:
 def main() -> None:
     """Run from the command line."""
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("revisions", nargs="+", help="Git revisions to compare with")
+    parser.add_argument("revisions", nargs="+", help="Git revisions with release 0005 or later")
     parser.add_argument("--sessions", type=int, default=12, help="per schema and workload")
     options = parser.parse_args()
     with Server.temporary() as server:

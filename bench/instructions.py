@@ -17,7 +17,7 @@ from collections import defaultdict
 from collections.abc import Iterator
 from pathlib import Path
 
-from bench.compare import TREE, schema_script
+from bench.compare import RECOMMENDED, TREE, schema_script
 from bench.harness.contenders import PAYLOAD, bare_insert
 from bench.harness.server import Server
 from pgq_sql._db._launcher import Cluster, as_account, find_bindir
@@ -27,6 +27,9 @@ WARM_UP = 7
 """The first calls of each kind are not counted, because PostgreSQL plans them again."""
 EXTERNAL_ID = "jsonb_build_object('external_id', $1::text)"
 HUNDRED = "array_fill('{}'::jsonb, '{100}')"
+ITEMS = """jsonb_build_object('items', array_fill('{"max_attempts": 3}'::jsonb, '{100}'))"""
+PREVIOUS_JOB = f"array[$1 + {7 * CALLS - 1}], '{{1}}'"
+AS_WORKER = """max_bytes => 1000000, options => '{"next_claim": true}'"""
 
 
 def job(phase: int) -> str:
@@ -36,7 +39,7 @@ def job(phase: int) -> str:
 
 def batch(phase: int) -> str:
     """Return the ids and tokens of a call's 100 jobs, from one of the phases that follow those."""
-    last = f"$1 * 100 + {(5 + phase * 100) * CALLS}"
+    last = f"$1 * 100 + {(9 + phase * 100) * CALLS}"
     return f"array(select generate_series({last} - 99, {last})), array_fill(1::bigint, '{{100}}')"
 
 
@@ -48,6 +51,10 @@ PHASES = (
     {"": "enqueue('plain')"},
     {"": "enqueue('kept')"},
     {"": "enqueue('kept')"},
+    {"enqueue, recommended options": f"enqueue('tasks', {RECOMMENDED})"},
+    {"enqueue, headers": """enqueue('tasks', headers => '{"task": "send"}')"""},
+    {"": "enqueue('tasks')"},
+    {"": "enqueue('other')"},
     {"enqueue_many of 100": f"enqueue_many('plain', {HUNDRED})"},
     {"": f"enqueue_many('plain', {HUNDRED})"},
     {"": f"enqueue_many('kept', {HUNDRED})"},
@@ -62,9 +69,21 @@ PHASES = (
     {"": "claim('kept', 'w')", "ack, history": f"ack({job(3)})"},
     {"": "claim('kept', 'w')", "first heartbeat": f"heartbeat({job(4)})"},
     {"later heartbeat": f"heartbeat({job(4)})", "": f"ack({job(4)})"},
+    {
+        "claim, recommended options": "claim('tasks', 'w')",
+        "ack, recommended options": f"ack({job(5)})",
+    },
+    {"": "claim('tasks', 'w')", "dead_letter": f"dead_letter({job(6)})"},
+    # Each call acks the job that the call before it has claimed.
+    {"settle_and_claim": f"settle_and_claim('{{tasks}}', 'w', 1, {PREVIOUS_JOB}, {AS_WORKER})"},
+    {"": f"ack({job(7)})"},
+    {"": "claim('other', 'w')", "retry": f"retry({job(8)}, 'failed')"},
     {"claim of 100": "claim('plain', 'w', 100)", "ack_many of 100": f"ack_many({batch(0)})"},
     {"claim of 100, own timeout": "claim('plain', 'w', 100, '1 min')", "": f"ack_many({batch(1)})"},
     {"": "claim('kept', 'w', 100)", "ack_many of 100, history": f"ack_many({batch(2)})"},
+    {"enqueue_many of 100, items": f"enqueue_many('other', {HUNDRED}, options => {ITEMS})"},
+    {"sweep without work": "sweep()"},
+    {"_sweep_lane without work": "_sweep_lane(pgq_sql._lane_id(1), 100, false)"},
 )
 # The overhead of enqueue_many depends on the payload, because it measures the length of its text.
 BATCHES = {"empty objects": HUNDRED, "objects of 60 bytes": f"array_fill({PAYLOAD}, '{{100}}')"}
@@ -72,7 +91,7 @@ BATCHES = {"empty objects": HUNDRED, "objects of 60 bytes": f"array_fill({PAYLOA
 SETUP = b"""
 create or replace function pgq_sql._now() returns timestamptz return timestamptz '2030-01-01 UTC';
 select pgq_sql.create_queue(name, visibility_timeout => '1 hour')
-from unnest('{plain,group,other}'::text[]) name;
+from unnest('{plain,group,other,tasks}'::text[]) name;
 select pgq_sql.create_queue('kept', visibility_timeout => '1 hour', keep_done => '1 day');"""
 OTHER = 3
 """The id and version of the queue `other`."""
@@ -130,7 +149,7 @@ def count(cluster: Cluster, database: str) -> dict[str, int]:
 def main() -> None:
     """Run from the command line."""
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("revision", help="a Git revision with release 0002 or later")
+    parser.add_argument("revision", help="a Git revision with release 0005 or later")
     revision = parser.parse_args().revision
     if not shutil.which("valgrind"):
         raise SystemExit("valgrind is not installed")

@@ -5,6 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 
 from bench.report.results import Comparison
+from bench.scenarios import task_options
 
 
 @dataclass(frozen=True)
@@ -42,6 +43,10 @@ TABLES = {
             Line(f"Under load: {work}", "task-latency", f"1,000 tasks/s offered: {work}")
             for work in ("achieved rate", "latency p50", "latency p99", "CPU time per job")
         ),
+    ],
+    "options": [
+        Line("Warm connection", "task-options", task_options.WARM),
+        Line("New connection", "task-options", task_options.NEW),
     ],
     "steady": [
         Line(f"{label}, {rate} jobs/s: {work}", scenario, f"{worker}, {rate} jobs/s: {work}")

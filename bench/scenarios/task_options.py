@@ -1,0 +1,135 @@
+"""Measures the server's CPU time for the enqueue of a task with the recommended options.
+
+These are `retry_for`, `keep_done`, and an `on_failure` task in another queue. A bare task has no
+options. Each enqueue uses `conn=` and commits. procrastinate's SQL function gets the same job.
+
+On a warm connection, the contenders alternate in slices of 100 calls. A new connection first
+inserts a row, as a request would, and then enqueues once. The value is the median CPU time of the
+server's process per enqueue. Commits do not wait for the disk.
+"""
+
+from __future__ import annotations
+
+import statistics
+import time
+from collections import defaultdict
+from collections.abc import Callable
+from contextlib import ExitStack
+from dataclasses import dataclass
+from datetime import timedelta
+from importlib.metadata import distribution
+from pathlib import Path
+
+from psycopg.types.json import Jsonb
+
+from bench.compare import TREE, schema_script
+from bench.harness import task_queues
+from bench.harness.baseline import COMMITS
+from bench.harness.scenario import Round, Row, Scenario, shuffled
+from bench.harness.server import Connection, Server
+from bench.scenarios.task_cpu import ADDRESS, ITEMS, NO_DISK_WAIT, send_receipt
+from pgq_sql import Client
+from pgq_sql.tasks import Failure, Tasks
+
+SLICES = 20
+CALLS = 100
+"""The calls in a slice."""
+DAY = timedelta(days=1)
+APPLICATION = f"create table orders (id serial primary key);\n{NO_DISK_WAIT}\n"
+DEFER = """select unnest(procrastinate_defer_jobs_v1(
+    array[row('mails', 'send_receipt', 0, null, null, %s, null)::procrastinate_job_to_defer_v1]))"""
+
+
+@dataclass(frozen=True)
+class Producer:
+    """A database, and a function that enqueues one job on a connection to it."""
+
+    database: Server
+    enqueue: Callable[[Connection], object]
+
+
+def give_up(failure: Failure) -> None:
+    """The follow-up task, which never runs."""
+
+
+def _our_producers(stack: ExitStack, server: Server, revision: str) -> tuple[Producer, Producer]:
+    """Return the producers of the bare task and of the recommended one, on a revision's schema."""
+    database = stack.enter_context(server.database(APPLICATION + schema_script(revision).decode()))
+    tasks = Tasks(stack.enter_context(Client(database.dsn)))
+    bare = tasks.task(name="bare", queue="mails")(send_receipt)
+    follow_up = tasks.task(queue="failures")(give_up)
+    recommended = tasks.task(
+        name="recommended", queue="mails", retry_for=DAY, keep_done=DAY, on_failure=follow_up
+    )(send_receipt)
+    tasks.create_queues()
+    return (
+        Producer(database, lambda conn: bare.using(conn=conn).enqueue(7, ADDRESS, ITEMS)),
+        Producer(database, lambda conn: recommended.using(conn=conn).enqueue(7, ADDRESS, ITEMS)),
+    )
+
+
+def _procrastinate(stack: ExitStack, server: Server) -> Producer:
+    schema = distribution("procrastinate").locate_file("procrastinate/sql/schema.sql").read_text()
+    database = stack.enter_context(server.database(APPLICATION + schema))
+    arguments = Jsonb({"order_id": 7, "address": ADDRESS, "items": ITEMS})
+    return Producer(database, lambda conn: conn.execute(DEFER, [arguments]).fetchone())
+
+
+def _server_microseconds(conn: Connection) -> float:
+    process = Path(f"/proc/{conn.info.backend_pid}")
+    # The kernel adds a process's last time slice when that process goes to sleep.
+    while "(running)" in (process / "status").read_text():
+        time.sleep(0.001)
+    return int((process / "schedstat").read_text().split()[0]) / 1000
+
+
+def _microseconds_per_call(producer: Producer, conn: Connection, calls: int) -> float:
+    before = _server_microseconds(conn)
+    for _ in range(calls):
+        producer.enqueue(conn)
+    return (_server_microseconds(conn) - before) / calls
+
+
+def measure(server: Server, scale: float) -> Round:
+    """Return each contender's server CPU time per call, on a warm and on a new connection."""
+    times: dict[str, list[float]] = defaultdict(list)
+    with ExitStack() as stack:
+        producers: dict[str, Producer] = {}
+        for suffix, revision in {"": TREE, " of 0.5": COMMITS["0005"]}.items():
+            bare, recommended = _our_producers(stack, server, revision)
+            producers |= {f"bare{suffix}": bare, f"recommended{suffix}": recommended}
+        if "procrastinate" in task_queues.peer_versions():
+            producers["procrastinate"] = _procrastinate(stack, server)
+        warm = {name: stack.enter_context(it.database.connect()) for name, it in producers.items()}
+        for name, producer in producers.items():
+            _microseconds_per_call(producer, warm[name], CALLS)  # compiles and plans
+        for _ in range(max(round(SLICES * scale), 1)):
+            for name in shuffled(producers):
+                producer = producers[name]
+                times[name].append(_microseconds_per_call(producer, warm[name], CALLS))
+                with producer.database.connect() as conn:
+                    conn.execute("insert into orders default values")
+                    times[f"{name}, new"].append(_microseconds_per_call(producer, conn, 1))
+    return {name: statistics.median(each) for name, each in times.items()}
+
+
+WARM = "server CPU of an enqueue with the recommended options"
+NEW = "the same on a new connection"
+
+SCENARIOS = [
+    Scenario(
+        "task-options",
+        measure,
+        [
+            Row(WARM, "recommended", "procrastinate"),
+            Row(NEW, "recommended, new", "procrastinate, new", 3),
+            Row("recommended options against 0.5", "recommended", "bare of 0.5", 1.8),
+            Row("recommended options against 0.5", "recommended", "recommended of 0.5"),
+            Row("new connection against 0.5", "recommended, new", "recommended of 0.5, new"),
+            Row("bare task against 0.5", "bare", "bare of 0.5"),
+            Row("bare task on a new connection against 0.5", "bare, new", "bare of 0.5, new"),
+        ],
+        unit="µs/job",
+        lower_is_better=True,
+    )
+]
