@@ -901,7 +901,7 @@ comment on column job_external_id.external_id is 'The producer''s id, 1 to 1000 
 --
 -- PostgreSQL cannot remove a row version before the transaction that deleted it ends, and each new
 -- version of a job checks all earlier ones in job_pkey. Replacing one job for every row of a large
--- statement would therefore take quadratic time. After 100 replacements of a key, _insert_job only
+-- statement would therefore take quadratic time. After 100 replacements of a key, enqueue only
 -- appends the arguments here, and the last call is applied at commit. The transaction has locked
 -- the key and the job by then, so no other transaction can observe the difference.
 --
@@ -962,7 +962,7 @@ execute function _replacement_committed();
 
 comment on function _replacement_committed is 'Applies a deferred replacement at commit. Private.';
 comment on table replacement is
-  'Replacements made by triggers. Appended by _insert_job and deleted at commit.';
+  'Replacements made by triggers. Appended by enqueue and deleted at commit.';
 comment on column replacement.xact is 'The transaction that made the call.';
 comment on column replacement.queue_id is 'Id of the queue.';
 comment on column replacement.key is 'The dedup key.';
@@ -2176,6 +2176,30 @@ $$;
 
 comment on function _array_select is 'Private: returns the elements at the given indexes, in that order. If either argument is null, it returns elements unchanged.';
 
+-- _ceil_to_ms: rounds seconds up to a whole number of milliseconds.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _ceil_to_ms(seconds double precision)
+returns double precision
+language sql
+immutable
+return ceil(1000 * seconds) / 1000;
+
+comment on function _ceil_to_ms is 'Private: rounds seconds up to a whole number of milliseconds.';
+
+-- _doublings: returns how many of the numbers 1, 2, 4 and so on are below a bound.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _doublings(bound double precision)
+returns double precision
+language sql
+immutable
+return ceil(ln(bound) / ln(2));
+
+comment on function _doublings is 'Private: returns how many of the numbers 1, 2, 4 and so on are below a bound.';
+
 -- _first_lane: returns the lowest possible lane id of a queue.
 --
 -- Locks:  none.
@@ -2282,6 +2306,51 @@ return interval '9007199254740 ms';
 
 comment on function _longest_duration is 'Private: returns the longest valid duration. As keep_dead it means forever, because intervals are finite before PostgreSQL 17.';
 
+-- _lowest_sufficient: returns the lowest value of one retry setting at which the delays add up to
+-- `needed` seconds, or `high` if there is none. The caller passes null for that setting.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _lowest_sufficient(
+  needed double precision,
+  backoff text,
+  retries double precision,
+  factor double precision,
+  longest double precision,
+  first double precision,
+  low double precision,
+  high double precision,
+  steps_per_unit double precision
+)
+returns double precision
+language plpgsql
+immutable
+set search_path from current
+as $$
+declare
+  low_step double precision := ceil(steps_per_unit * low);
+  high_step double precision := ceil(steps_per_unit * high);
+  middle double precision;
+  tried double precision;
+begin
+  -- Bisection works because the sum grows with each setting.
+  while low_step < high_step loop
+    middle := floor((low_step + high_step) / 2);
+    tried := middle / steps_per_unit;
+    if needed <= _sum_of_delays(backoff, coalesce(retries, tried), coalesce(factor, tried),
+      coalesce(longest, tried), coalesce(first, tried))
+    then
+      high_step := middle;
+    else
+      low_step := middle + 1;
+    end if;
+  end loop;
+  return high_step / steps_per_unit;
+end
+$$;
+
+comment on function _lowest_sufficient is 'Private: returns the lowest value of one retry setting at which the delays add up to `needed` seconds, or `high` if there is none. The caller passes null for that setting.';
+
 -- _max_tasks: returns how many task names of a queue have figures of their own.
 --
 -- Locks:  none.
@@ -2377,6 +2446,18 @@ return case
 end;
 
 comment on function _tracked_task is 'Private: returns the task name in a JSON value, or '''' if it is no name or is too long.';
+
+-- _without_keys: removes keys from a JSON object, and returns any other JSON value unchanged.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _without_keys(value jsonb, keys text[])
+returns jsonb
+language sql
+immutable
+return case when jsonb_typeof(value) = 'object' then value - keys else value end;
+
+comment on function _without_keys is 'Private: removes keys from a JSON object, and returns any other JSON value unchanged.';
 
 -- unlimited: returns the value that stands for no limit on a group.
 --
@@ -3555,12 +3636,37 @@ $$;
 
 comment on function _flag_side_rows is 'Private: makes _has_side_rows true for jobs.';
 
+-- _has_initial_state: returns whether job options have a key that _set_initial_state stores.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _has_initial_state(options jsonb)
+returns boolean
+language sql
+immutable
+return options ?| '{attempt,last_error,child_results,suspended}';
+
+comment on function _has_initial_state is 'Private: returns whether job options have a key that _set_initial_state stores.';
+
+-- _has_side_options: returns whether job options have a key that _store_side_options stores.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _has_side_options(options jsonb)
+returns boolean
+language sql
+stable
+return options ?| '{keep_dead,max_run_time,on_failure}';
+
+comment on function _has_side_options is 'Private: returns whether job options have a key that _store_side_options stores.';
+
 -- _has_side_rows: returns whether a job may have options in side tables.
 --
 -- Locks:  none.
 -- Raises: nothing.
 -- Notes:  False proves that the job has no such option, so that a plain job needs no lookup. True
---         proves nothing: a redriven job has the flag too. Set it with _flag_side_rows.
+--         proves nothing: a redriven job has the flag too. An insert sets it with
+--         _side_rows_flag.
 --         The planner reduces the row argument to one column.
 create or replace function _has_side_rows(j job)
 returns boolean
@@ -4173,6 +4279,44 @@ return '{ready,scheduled,waiting,suspended,running,dead,done,cancelled}'::text[]
 
 comment on function _state_names is 'Private: returns the states of all_jobs.';
 
+-- _store_side_options: stores the options keep_dead, max_run_time and on_failure of jobs that the
+-- caller has just inserted. _has_side_rows must be true for the jobs.
+--
+-- Locks:  the jobs' rows in job_retention, run_limit and failure_hook.
+-- Raises: nothing; the options are valid.
+-- Notes:  A replayed job keeps its id, so its rows may exist.
+create or replace function _store_side_options(job_ids bigint[], options jsonb)
+returns void
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  first_sweep constant timestamptz := _now() + interval '1 minute';
+begin
+  if options ->> 'keep_dead' is not null then
+    -- Infinity is stored as the longest duration, which every PostgreSQL version can import.
+    insert into job_retention (job_id, keep_dead, sweep_at)
+    select unnest(job_ids),
+      least(_fixed_interval_or_inf((options ->> 'keep_dead')::interval), _longest_duration()),
+      first_sweep
+    on conflict (job_id) do update set keep_dead = excluded.keep_dead;
+  end if;
+  if options ->> 'max_run_time' is not null then
+    insert into run_limit (job_id, token, max_run_time, sweep_at)
+    select unnest(job_ids), 0, _fixed_interval((options ->> 'max_run_time')::interval), first_sweep
+    on conflict (job_id, token) do update set max_run_time = excluded.max_run_time;
+  end if;
+  if options -> 'on_failure' <> 'null' then
+    insert into failure_hook (job_id, on_failure, sweep_at)
+    select unnest(job_ids), options -> 'on_failure', first_sweep
+    on conflict (job_id) do update set on_failure = excluded.on_failure;
+  end if;
+end
+$$;
+
+comment on function _store_side_options is 'Private: stores the options keep_dead, max_run_time and on_failure of jobs that the caller has just inserted. _has_side_rows must be true for the jobs.';
+
 -- _stored_job: returns the state and token of a job that is live, dead or in unexpired history. The
 -- state is live, dead, acked or cancelled.
 --
@@ -4314,6 +4458,22 @@ immutable
 return last_error is not distinct from _expiry_error();
 
 comment on function _may_be_suspect is 'Private: returns whether a job with this last_error can be a suspect.';
+
+-- _side_rows_flag: returns the column `redrives` of a new job with these options, so that
+-- _has_side_rows is true if the job needs it.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  Null and 0 both mean that a job was never redriven.
+--         If this function or _has_side_options were immutable, a custom plan of the insert would
+--         run it as a statement instead of inlining it.
+create or replace function _side_rows_flag(options jsonb)
+returns integer
+language sql
+stable
+return case when _has_side_options(options) then 0 end;
+
+comment on function _side_rows_flag is 'Private: returns the column `redrives` of a new job with these options, so that _has_side_rows is true if the job needs it.';
 
 -- _set_started: returns the lowest token, from the given one, whose _has_started is `started`.
 --
@@ -4927,6 +5087,19 @@ return queue_id # ('queue'::regclass::bigint << 31);
 
 comment on function _idle_lock_key is 'Private: returns the key of the advisory lock that idle consumers of a queue hold.';
 
+-- _is_due_soon: returns whether a new job is due soon enough to notify idle consumers of it.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  Consumers find a later job by polling.
+create or replace function _is_due_soon(run_at timestamptz, clock timestamptz)
+returns boolean
+language sql
+stable
+return run_at < clock + interval '1 minute';
+
+comment on function _is_due_soon is 'Private: returns whether a new job is due soon enough to notify idle consumers of it.';
+
 -- _notify_if_idle: sends a notification if the queue has an idle consumer and notify is on.
 --
 -- Locks:  tries the queue's idle lock and releases it at once.
@@ -5228,7 +5401,7 @@ comment on function _renew_budget is 'Private: gives tasks their rows again, but
 -- values that the options override.
 --
 -- Locks:  none.
--- Raises: as _check_options, _check_job_option, _duration_option, _retry_for_option and
+-- Raises: as _check_other_job_options, _duration_option, _retry_for_option and
 --         _follow_up_request; JQ001 no such queue for on_failure; JQ007 result too large.
 -- Notes:  Every function that accepts job options calls this one, unless they are empty.
 create or replace function _apply_job_options(target queue, options jsonb)
@@ -5238,42 +5411,47 @@ stable
 set search_path from current
 as $$
 declare
-  unknown constant jsonb :=
-    case jsonb_typeof(options) when 'object' then options - _job_option_names() else options end;
+  on_failure constant jsonb := nullif(options -> 'on_failure', 'null');
+  retry_for interval;
 begin
-  if unknown <> '{}' then
-    perform _check_options(unknown);
+  -- Most jobs have only the options that this function checks itself.
+  if _without_keys(options, '{keep_done,retry_for,on_failure,external_id}') <> '{}' then
+    perform _check_other_job_options(options);
+  elsif options ? 'external_id' then
+    if not _is_valid_external_id(options -> 'external_id') then
+      perform _check_other_job_options(options); -- Raises the error, unless the id is null.
+    end if;
   end if;
+
   if options ? 'keep_done' then
+    -- A duration of zero turns off the queue's history for this job.
     target.keep_done := nullif(
       coalesce(_duration_option(options, 'keep_done', forever => true), target.keep_done), '0');
   end if;
-  if options ? 'keep_dead' then
-    perform _duration_option(options, 'keep_dead', forever => true);
+  retry_for := case when options ? 'retry_for' then _duration_option(options, 'retry_for') end;
+  if not _is_valid_retry_for(retry_for) then
+    perform _retry_for_option(options); -- Raises the error.
   end if;
-  if options ? 'max_run_time' then
-    perform _check_lease('max_run_time', _duration_option(options, 'max_run_time'));
-  end if;
-  -- A valid external id is common enough to skip the statement below.
-  if options - '{keep_done,external_id}'::text[] <> '{}'
-    or not _is_valid_external_id(options -> 'external_id')
-  then
-    perform _check_job_option(o.key, o.value) from jsonb_each(options) o where o.value <> 'null';
-    if options ? 'retry_for' then
-      perform _retry_for_option(options);
+
+  if on_failure is not null then
+    if not _is_plain_follow_up(on_failure) then
+      perform _follow_up_request(on_failure);
     end if;
-    if options -> 'on_failure' <> 'null' then
-      perform _follow_up_request(options -> 'on_failure');
-      perform _find_queue(options #>> '{on_failure,queue}') where target.id is not null;
-    end if;
-    if options -> 'child_results' <> 'null' then
-      perform from jsonb_array_elements(options -> 'child_results') c
-      where octet_length((c -> 'result')::text) > target.max_payload;
-      if found then
-        raise exception 'a result in child_results is too large'
-          using errcode = 'JQ007',
-            hint = 'The limit is the queue''s max_payload. Store large results elsewhere.';
+    -- A caller that passes no target checks only the form. The job's own queue exists.
+    if on_failure ->> 'queue' <> target.name then
+      perform from queue q where q.name = (on_failure ->> 'queue') collate "C" and q.current;
+      if not found then
+        perform _find_queue(on_failure ->> 'queue'); -- Raises the error.
       end if;
+    end if;
+  end if;
+  if options -> 'child_results' <> 'null' then
+    perform from jsonb_array_elements(options -> 'child_results') c
+    where octet_length((c -> 'result')::text) > target.max_payload;
+    if found then
+      raise exception 'a result in child_results is too large'
+        using errcode = 'JQ007',
+          hint = 'The limit is the queue''s max_payload. Store large results elsewhere.';
     end if;
   end if;
   return target;
@@ -5283,6 +5461,7 @@ $$;
 comment on function _apply_job_options is 'Private: validates the `options` of a job, and returns the queue''s settings with the values that the options override.';
 
 -- _apply_retry_for: returns a request with the retry settings that its option retry_for chooses.
+-- The option has passed _apply_job_options.
 --
 -- Locks:  none.
 -- Raises: as _retry_settings.
@@ -5293,21 +5472,34 @@ stable
 set search_path from current
 as $$
 declare
-  chosen constant record := _retry_settings(
-    r.options, coalesce(r.expires_in, target.expires_in), r.max_attempts, r.retry_backoff,
-    r.retry_factor, r.retry_delay, r.retry_max_delay, r.retry_jitter);
+  seconds constant double precision := date_part('epoch', (r.options ->> 'retry_for')::interval);
+  longest constant double precision := _longest_retry_delay(seconds);
 begin
-  r.max_attempts := chosen.max_attempts;
-  r.retry_backoff := chosen.retry_backoff;
-  r.retry_factor := chosen.retry_factor;
-  r.retry_delay := chosen.retry_delay;
-  r.retry_max_delay := chosen.retry_max_delay;
-  r.retry_jitter := chosen.retry_jitter;
+  -- The search takes longer than the rest of an enqueue. It is needed only to fit other settings,
+  -- to warn of a shorter expires_in, and for delays that must be rounded.
+  if num_nonnulls(r.max_attempts, r.retry_backoff, r.retry_factor, r.retry_delay,
+      r.retry_max_delay, r.retry_jitter) > 0
+    or date_part('epoch', coalesce(r.expires_in, target.expires_in)) < seconds
+    or not _has_retry_formula(seconds)
+  then
+    select *
+    into r.max_attempts, r.retry_backoff, r.retry_factor, r.retry_delay, r.retry_max_delay,
+      r.retry_jitter
+    from _retry_settings(r.options, coalesce(r.expires_in, target.expires_in), r.max_attempts,
+      r.retry_backoff, r.retry_factor, r.retry_delay, r.retry_max_delay, r.retry_jitter);
+  else
+    r.max_attempts := _retry_formula(seconds, longest);
+    r.retry_backoff := 'exponential';
+    r.retry_factor := '2';
+    r.retry_delay := '1 second';
+    r.retry_max_delay := make_interval(secs => longest);
+    r.retry_jitter := '[0.8,1.2]';
+  end if;
   return r;
 end
 $$;
 
-comment on function _apply_retry_for is 'Private: returns a request with the retry settings that its option retry_for chooses.';
+comment on function _apply_retry_for is 'Private: returns a request with the retry settings that its option retry_for chooses. The option has passed _apply_job_options.';
 
 -- _check_alignment: rejects the options dedup_aligned and dedup_offset where they cannot apply.
 --
@@ -5977,6 +6169,35 @@ $$;
 
 comment on function _check_options is 'Private: rejects unknown keys in an options object.';
 
+-- _check_other_job_options: rejects unknown job options, and validates those that
+-- _apply_job_options does not check itself.
+--
+-- Locks:  none.
+-- Raises: as _check_options, _duration_option, _check_lease and _check_job_option.
+create or replace function _check_other_job_options(options jsonb)
+returns void
+language plpgsql
+stable
+set search_path from current
+as $$
+declare
+  unknown constant jsonb := _without_keys(options, _job_option_names());
+begin
+  if unknown <> '{}' then
+    perform _check_options(unknown);
+  end if;
+  if options ? 'keep_dead' then
+    perform _duration_option(options, 'keep_dead', forever => true);
+  end if;
+  if options ? 'max_run_time' then
+    perform _check_lease('max_run_time', _duration_option(options, 'max_run_time'));
+  end if;
+  perform _check_job_option(o.key, o.value) from jsonb_each(options) o where o.value <> 'null';
+end
+$$;
+
+comment on function _check_other_job_options is 'Private: rejects unknown job options, and validates those that _apply_job_options does not check itself.';
+
 -- _check_queue_list: validates a list of queue names and patterns, and the arrays that parallel it.
 --
 -- Locks:  none.
@@ -6183,7 +6404,9 @@ begin
     raise exception '% is not a valid interval: "%"', key, left(options ->> key, 50)
       using errcode = '22023', hint = 'For example "1 hour". "infinity" requires PostgreSQL 17.';
   end;
-  perform _check_duration(key, duration, forever);
+  if not _is_valid_duration(duration) then
+    perform _check_duration(key, duration, forever);
+  end if;
   return _fixed_interval_or_inf(duration);
 end
 $$;
@@ -6236,8 +6459,9 @@ begin
   then
     raise exception 'on_failure must be a JSON object with the name of a queue'
       using errcode = '22023', hint = 'Its headers and options must be JSON objects.';
-  elsif not _fits(on_failure, 8192) then
-    raise exception 'on_failure must not exceed 8192 bytes' using errcode = '22023';
+  elsif not _fits(on_failure, _max_follow_up_bytes()) then
+    raise exception 'on_failure must not exceed % bytes', _max_follow_up_bytes()
+      using errcode = '22023';
   end if;
   begin
     r := jsonb_populate_record(r, on_failure);
@@ -6272,6 +6496,19 @@ $$;
 
 comment on function _follow_up_request is 'Private: validates the option on_failure, and returns the request that it describes.';
 
+-- _has_retry_formula: returns whether _retry_formula is exact for a retry_for.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  Below 80 seconds, the first delay is shorter than a second.
+create or replace function _has_retry_formula(seconds double precision)
+returns boolean
+language sql
+immutable
+return seconds >= 80 and seconds = ceil(seconds);
+
+comment on function _has_retry_formula is 'Private: returns whether _retry_formula is exact for a retry_for.';
+
 -- _is_number_between: returns whether a JSON value is a number in a range, and an integer if whole.
 --
 -- Locks:  none.
@@ -6286,6 +6523,18 @@ return case when jsonb_typeof(value) = 'number'
   else false end;
 
 comment on function _is_number_between is 'Private: returns whether a JSON value is a number in a range, and an integer if whole.';
+
+-- _max_follow_up_bytes: returns the limit on the JSON text of the option on_failure.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _max_follow_up_bytes()
+returns integer
+language sql
+immutable
+return 8192;
+
+comment on function _max_follow_up_bytes is 'Private: returns the limit on the JSON text of the option on_failure.';
 
 -- _is_valid_duration: returns whether a duration is in range; see _check_duration.
 --
@@ -6336,6 +6585,18 @@ return isfinite(run_at) and run_at <= clock + interval '9007199254740 ms';
 
 comment on function _is_valid_run_at is 'Private: returns whether a run time is finite and at most 285 years after `clock`.';
 
+-- _is_valid_retry_for: returns whether retry_for is in range.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _is_valid_retry_for(retry_for interval)
+returns boolean
+language sql
+immutable
+return retry_for between '1 s' and _fixed_interval('10 years');
+
+comment on function _is_valid_retry_for is 'Private: returns whether retry_for is in range.';
+
 -- _job_option_names: returns the keys that the `options` of a job may have.
 --
 -- Locks:  none.
@@ -6350,6 +6611,19 @@ return array(select o.name from _option_keys() o where 'jobs' = any (o.applies_t
 
 comment on function _job_option_names is 'Private: returns the keys that the `options` of a job may have.';
 
+-- _longest_retry_delay: returns the retry_max_delay, in seconds, that _retry_settings would choose
+-- for a retry_for of `seconds` and no other setting.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _longest_retry_delay(seconds double precision)
+returns double precision
+language sql
+immutable
+return least(seconds / 8, 3600);
+
+comment on function _longest_retry_delay is 'Private: returns the retry_max_delay, in seconds, that _retry_settings would choose for a retry_for of `seconds` and no other setting.';
+
 -- _retry_for_option: returns the option retry_for, or null if there is none.
 --
 -- Locks:  none.
@@ -6363,7 +6637,7 @@ as $$
 declare
   retry_for constant interval := _duration_option(options, 'retry_for');
 begin
-  if retry_for not between '1 s' and _fixed_interval('10 years') then
+  if not _is_valid_retry_for(retry_for) then
     raise exception 'retry_for is out of range'
       using errcode = '22023',
         detail = format('retry_for = %s', retry_for),
@@ -6375,6 +6649,24 @@ $$;
 
 comment on function _retry_for_option is 'Private: returns the option retry_for, or null if there is none.';
 
+-- _retry_formula: returns the max_attempts that _retry_settings would choose for a retry_for of
+-- `seconds` and no other setting. `longest` is the result of _longest_retry_delay.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  The delays double from one second until they reach the longest one, which then repeats.
+--         Their sum must be 1.25 times retry_for, because the lowest jitter is 0.8.
+create or replace function _retry_formula(seconds double precision, longest double precision)
+returns integer
+language sql
+immutable
+return 1 -- The first attempt has no delay.
+  + _doublings(longest)::integer
+  -- The first n powers of two add up to 2 ^ n - 1.
+  + ceil((seconds * 1.25 - (2 ^ _doublings(longest) - 1)) / longest)::integer;
+
+comment on function _retry_formula is 'Private: returns the max_attempts that _retry_settings would choose for a retry_for of `seconds` and no other setting. `longest` is the result of _longest_retry_delay.';
+
 -- _retry_settings: returns the retry settings of a call that has the option retry_for, with a value
 -- for each one that is null.
 --
@@ -6382,10 +6674,7 @@ comment on function _retry_for_option is 'Private: returns the option retry_for,
 -- Raises: 22023 for an invalid value, or if the given settings contradict retry_for; the warning
 --         01JQ1 if expires_in is shorter.
 -- Notes:  The result does not depend on the queue, so a call means the same in every queue.
---         The delays must add up to retry_for at the lowest jitter. Their sum grows with each of
---         `x`: the number of retries, the factor, the longest delay and the first delay. In that
---         order, each one that was not given is bisected for its lowest sufficient value, until the
---         sum is at most 10% too long. Usually the number of retries achieves that.
+--         _apply_retry_for has a formula for the result of retry_for alone.
 create or replace function _retry_settings(
   options jsonb,
   expires_in interval,
@@ -6402,61 +6691,68 @@ set search_path from current
 as $$
 declare
   retry_for constant interval := _retry_for_option(options);
-  steps constant double precision[] := '{1,100,1000,1000}'::double precision[]; -- Per unit of x.
-  given double precision[];
-  x double precision[];
+  retries double precision;
+  factor double precision;
+  setting text;
+  -- The other variables are in seconds.
+  given_first double precision;
+  given_longest double precision;
+  first double precision;
+  longest double precision;
   needed double precision;
   total double precision;
-  low double precision;
-  high double precision;
-  middle double precision;
 begin
   perform _check_run_options(max_attempts, null, expires_in, retry_backoff, retry_factor,
     retry_delay, retry_max_delay, retry_jitter);
   retry_backoff := coalesce(retry_backoff, 'exponential');
   retry_jitter := coalesce(retry_jitter, '[0.8,1.2]');
+  -- With a lower jitter, the usual window would be many times as long as retry_for.
   if lower(retry_jitter) < greatest(upper(retry_jitter) / 4, 0.1) then
     raise exception 'retry_jitter starts too low for retry_for'
       using errcode = '22023',
         detail = format('retry_jitter = %s', retry_jitter),
         hint = 'Its lower bound must be at least 0.1, and at least a quarter of its upper bound.';
   end if;
+  -- The delays must add up to retry_for even if each of them gets the lowest jitter.
   needed := (extract(epoch from retry_for) / lower(retry_jitter))::double precision;
-  given := array[
-    (max_attempts - 1)::double precision, retry_factor,
-    date_part('epoch', _fixed_interval(retry_max_delay)),
-    date_part('epoch', _fixed_interval(retry_delay))];
-  x := given;
-  x[2] := coalesce(given[2], 2);
-  x[4] := coalesce(given[4], least(given[3], ceil(1000 * least(needed / 100,
-    case when retry_backoff = 'exponential' and x[2] > 1 then 1
-      else 36 / upper(retry_jitter)::double precision end)) / 1000));
-  x[3] := coalesce(given[3], greatest(x[4], ceil(1000 *
-    case when max_attempts is null then least(needed / 10, 3600) else needed end) / 1000));
 
-  for i in 1..4 loop
-    if given[i] is null and (i <> 2 or retry_backoff = 'exponential') then
-      low := ceil(steps[i] * case i
-        when 1 then 1 when 2 then 2 else greatest(given[4], 0.001) end);
-      high := ceil(steps[i] * case i
-        when 1 then least(needed / greatest(x[4], 1e-6), 2e9) when 2 then 1000 else x[3] end);
-      while low < high loop
-        middle := floor((low + high) / 2);
-        x[i] := middle / steps[i];
-        if _sum_of_delays(retry_backoff, x[1], x[2], x[3], x[4]) >= needed then
-          high := middle;
-        else
-          low := middle + 1;
-        end if;
-      end loop;
-      x[i] := high / steps[i];
+  -- Start with the given settings, and with a usual value for each of the others.
+  given_first := date_part('epoch', _fixed_interval(retry_delay));
+  given_longest := date_part('epoch', _fixed_interval(retry_max_delay));
+  retries := (max_attempts - 1)::double precision;
+  factor := coalesce(retry_factor, 2);
+  first := coalesce(given_first, least(given_longest, _ceil_to_ms(least(
+    needed / 100,
+    case when retry_backoff = 'exponential' and factor > 1 then 1
+      -- Delays that grow slowly or not at all start higher, so that they need fewer attempts.
+      else 36 / upper(retry_jitter)::double precision end))));
+  longest := coalesce(given_longest, greatest(first, _ceil_to_ms(
+    -- A given number of attempts may need delays of more than an hour.
+    case when max_attempts is null then least(needed / 10, 3600) else needed end)));
+
+  -- Give one open setting after the other its lowest sufficient value, until the sum is at most 10%
+  -- too long. Usually the number of retries achieves that.
+  foreach setting in array '{retries,factor,longest,first}'::text[] loop
+    if setting = 'retries' and max_attempts is null then
+      retries := _lowest_sufficient(needed, retry_backoff, null, factor, longest, first,
+        low => 1, high => least(needed / greatest(first, 1e-6), 2e9), steps_per_unit => 1);
+    elsif setting = 'factor' and retry_factor is null and retry_backoff = 'exponential' then
+      factor := _lowest_sufficient(needed, retry_backoff, retries, null, longest, first,
+        low => 2, high => 1000, steps_per_unit => 100);
+    elsif setting = 'longest' and given_longest is null then
+      longest := _lowest_sufficient(needed, retry_backoff, retries, factor, null, first,
+        low => greatest(given_first, 0.001), high => longest, steps_per_unit => 1000);
+    elsif setting = 'first' and given_first is null then
+      first := _lowest_sufficient(needed, retry_backoff, retries, factor, longest, null,
+        low => 0.001, high => longest, steps_per_unit => 1000);
     end if;
-    total := _sum_of_delays(retry_backoff, x[1], x[2], x[3], x[4]);
+    total := _sum_of_delays(retry_backoff, retries, factor, longest, first);
     exit when total between needed and needed * 1.1;
   end loop;
 
-  if total < needed or max_attempts is not null and total > needed * 2
-    or given[4] > least(given[3], date_part('epoch', retry_for))
+  if total < needed
+    or (max_attempts is not null and total > needed * 2)
+    or given_first > least(given_longest, date_part('epoch', retry_for))
   then
     raise exception 'retry_for contradicts the other retry settings'
       using errcode = '22023',
@@ -6468,10 +6764,10 @@ begin
     raise warning 'expires_in (%) shortens retry_for (%)', expires_in, retry_for
       using errcode = '01JQ1', hint = 'Raise expires_in, or lower retry_for.';
   end if;
-  max_attempts := x[1]::integer + 1;
-  retry_factor := x[2];
-  retry_max_delay := _seconds(x[3]);
-  retry_delay := _seconds(least(x[3], x[4]));
+  max_attempts := retries::integer + 1;
+  retry_factor := factor;
+  retry_max_delay := _seconds(longest);
+  retry_delay := _seconds(least(longest, first));
 end
 $$;
 
@@ -6520,6 +6816,23 @@ return jsonb_typeof(headers) = 'object' and _fits(headers, max_bytes);
 
 comment on function _is_valid_headers is 'Private: returns whether headers are a JSON object of at most max_bytes bytes.';
 
+-- _is_plain_follow_up: returns whether the option on_failure is valid and has no settings, only the
+-- name of a queue and perhaps headers.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _is_plain_follow_up(on_failure jsonb)
+returns boolean
+language sql
+immutable
+return case when jsonb_typeof(on_failure -> 'queue') = 'string'
+  then on_failure - '{queue,headers}'::text[] = '{}'
+    and coalesce(jsonb_typeof(on_failure -> 'headers'), 'object') = 'object'
+    and _fits(on_failure, _max_follow_up_bytes())
+  else false end;
+
+comment on function _is_plain_follow_up is 'Private: returns whether the option on_failure is valid and has no settings, only the name of a queue and perhaps headers.';
+
 -- _is_valid_external_id: returns whether a JSON value is a string of 1 to 1000 bytes.
 --
 -- Locks:  none.
@@ -6531,6 +6844,37 @@ immutable
 return jsonb_typeof(value) = 'string' and _is_valid_key(value #>> '{}');
 
 comment on function _is_valid_external_id is 'Private: returns whether a JSON value is a string of 1 to 1000 bytes.';
+
+-- _is_valid_position: returns whether _check_job would accept a priority, a delay and a run time.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _is_valid_position(
+  priority integer,
+  delay interval,
+  run_at timestamptz,
+  clock timestamptz
+)
+returns boolean
+language sql
+stable
+return (priority is null or _is_valid_priority(priority))
+  and (delay is null or _is_valid_duration(delay))
+  and (run_at is null or _is_valid_run_at(run_at, clock));
+
+comment on function _is_valid_position is 'Private: returns whether _check_job would accept a priority, a delay and a run time.';
+
+-- _is_valid_content: returns whether _check_job would accept a payload and headers.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _is_valid_content(payload jsonb, headers jsonb, max_payload integer)
+returns boolean
+language sql
+immutable
+return _fits(payload, max_payload) is true and _is_valid_headers(headers, max_payload) is not false;
+
+comment on function _is_valid_content is 'Private: returns whether _check_job would accept a payload and headers.';
 
 -- _is_valid_job: returns whether _check_job would accept these arguments.
 --
@@ -6549,11 +6893,8 @@ create or replace function _is_valid_job(
 returns boolean
 language sql
 stable
-return coalesce(_fits(payload, max_payload), false)
-  and (headers is null or _is_valid_headers(headers, max_payload))
-  and (priority is null or _is_valid_priority(priority))
-  and (delay is null or _is_valid_duration(delay))
-  and (run_at is null or _is_valid_run_at(run_at, clock));
+return _is_valid_content(payload, headers, max_payload)
+  and _is_valid_position(priority, delay, run_at, clock);
 
 comment on function _is_valid_job is 'Private: returns whether _check_job would accept these arguments.';
 
@@ -8265,33 +8606,6 @@ $$;
 
 comment on function _start_dead_retention is 'Private: makes sweeps apply keep_dead to jobs that died earlier and have just been imported or unblocked.';
 
--- _store_keep_dead: gives jobs their own keep_dead.
---
--- Locks:  the jobs' rows, which the caller has just inserted, and their rows of job_retention.
--- Raises: nothing.
--- Notes:  Infinity is stored as the longest duration, which every PostgreSQL version can import.
-create or replace function _store_keep_dead(job_ids bigint[], duration interval)
-returns void
-language plpgsql
-volatile
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-begin
-  perform _flag_side_rows(job_ids);
-  insert into job_retention (job_id, keep_dead, sweep_at)
-  select u.id, least(duration, _longest_duration()), _now() + interval '1 minute'
-  from unnest(job_ids) u (id)
-  group by u.id
-  on conflict (job_id) do update set keep_dead = excluded.keep_dead;
-end
-$$;
-
-comment on function _store_keep_dead is 'Private: gives jobs their own keep_dead.';
-
 -- _sweep_job_retentions: checks up to n rows of job_retention, deletes those whose job can no
 -- longer be or become dead, and returns whether more may be due.
 --
@@ -9776,6 +10090,34 @@ $$;
 
 comment on function _assign_keys is 'Private: assigns dedup keys to newly inserted jobs and returns the result of enqueue_many.';
 
+-- _assign_request_key: gives a reserved dedup key to the job that the caller has just inserted, and
+-- opens the request's window if it has one.
+--
+-- Locks:  the key's row, which the caller already holds.
+-- Raises: nothing.
+create or replace function _assign_request_key(
+  queue_id bigint,
+  r job_request,
+  job_id bigint,
+  enqueued_at timestamptz
+)
+returns void
+language plpgsql
+volatile
+set search_path from current
+as $$
+begin
+  perform _assign_key(
+    queue_id, r.dedup_key, job_id, enqueued_at, _dedup_window(r.dedup_mode, r.dedup_for));
+  if r.options -> 'dedup_aligned' = 'true' then
+    perform _align_window(job_id, _fixed_interval(r.dedup_for),
+      coalesce(_duration_option(r.options, 'dedup_offset'), '0'));
+  end if;
+end
+$$;
+
+comment on function _assign_request_key is 'Private: gives a reserved dedup key to the job that the caller has just inserted, and opens the request''s window if it has one.';
+
 -- _debounce_run_at: returns the end of the quiet period or the deadline, whichever is earlier.
 --
 -- Locks:  none.
@@ -9795,6 +10137,19 @@ return case when least(clock + quiet, deadline) > clock then least(clock + quiet
   else least(clock, old_run_at) end;
 
 comment on function _debounce_run_at is 'Private: returns the end of the quiet period or the deadline, whichever is earlier.';
+
+-- _dedup_window: returns the length of the window that a job opens for its key, or null.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  With debounce, dedup_for is the quiet period before the job runs.
+create or replace function _dedup_window(dedup_mode text, dedup_for interval)
+returns interval
+language sql
+immutable
+return case when dedup_mode is distinct from 'debounce' then dedup_for end;
+
+comment on function _dedup_window is 'Private: returns the length of the window that a job opens for its key, or null.';
 
 -- _delete_for_replace: deletes and returns a job that is about to be replaced. Returns nulls if the
 -- job is running, has children or no longer exists.
@@ -9897,7 +10252,7 @@ comment on function _forward_external_ids is 'Private: makes the external ids of
 --
 -- Locks:  the job's row, which the caller has inserted.
 -- Raises: nothing.
--- Notes:  A slot holder has a due time apart from the position that _insert_job has copied. In the
+-- Notes:  A slot holder has a due time apart from the position that _replace_job has copied. In the
 --         same group, the replacement also keeps the slot, so that no later job starts first.
 create or replace function _inherit_delay(replaced job, expires_in interval, clock timestamptz)
 returns void
@@ -9968,6 +10323,22 @@ return case
 end;
 
 comment on function _keep_key_until is 'Private: returns sweep_at for a key without a window that job_id takes. It is null unless the row is to outlive the job; see table dedup.';
+
+-- _keeps_position: returns whether a replacement keeps the run time of the job that it replaces. It
+-- does unless it sets a run time or another priority, or that job has expired.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _keeps_position(replaced job, r job_request, clock timestamptz)
+returns boolean
+language sql
+immutable
+return r.dedup_mode = 'replace'
+  and num_nonnulls(r.delay, r.run_at) = 0
+  and r.priority = _priority_of(replaced.lane_id)
+  and (replaced.expires_at <= clock) is not true;
+
+comment on function _keeps_position is 'Private: returns whether a replacement keeps the run time of the job that it replaces. It does unless it sets a run time or another priority, or that job has expired.';
 
 -- _key_holders: returns the jobs that hold a dedup key in these queues, or in all if none is given.
 --
@@ -10133,6 +10504,54 @@ end
 $$;
 
 comment on function _release_keys is 'Private: releases the dedup keys of deleted jobs.';
+
+-- _replacement_timing: describes how a replacement chooses its run time and retention, or returns
+-- null if the call cannot be deferred; see table replacement.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  A call can inherit these values from the previous one, so it supersedes only a call with
+--         the same timing.
+create or replace function _replacement_timing(r job_request, keep_done interval)
+returns text
+language plpgsql
+stable
+set search_path from current
+as $$
+begin
+  -- The caller of a direct enqueue may read the job next.
+  if pg_trigger_depth() = 0 then
+    return null;
+  end if;
+  -- A link can fail, and a window can end before the commit.
+  if num_nonnulls(r.parent_id, r.depends_on, _dedup_window(r.dedup_mode, r.dedup_for)) > 0 then
+    return null;
+  end if;
+  -- The table has no columns for these options.
+  if _has_initial_state(r.options) or _has_side_options(r.options) then
+    return null;
+  end if;
+  return case
+    when r.dedup_mode = 'debounce' then 'debounce'
+    when num_nonnulls(r.delay, r.run_at) > 0 then 'explicit'
+    else 'priority ' || r.priority
+  end || coalesce(' keep ' || keep_done, '');
+end
+$$;
+
+comment on function _replacement_timing is 'Private: describes how a replacement chooses its run time and retention, or returns null if the call cannot be deferred; see table replacement.';
+
+-- _replaces: returns whether a job with this dedup_mode replaces the job that holds its key.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _replaces(dedup_mode text)
+returns boolean
+language sql
+immutable
+return coalesce(dedup_mode, 'ignore') <> 'ignore';
+
+comment on function _replaces is 'Private: returns whether a job with this dedup_mode replaces the job that holds its key.';
 
 -- _reserve_key: reserves a dedup key and returns null, or returns the job that holds the key.
 --
@@ -10746,32 +11165,6 @@ end
 $$;
 
 comment on function _start_deadline is 'Private: records and returns the deadline of the attempt that a claim is starting, or returns null if the job has no max_run_time.';
-
--- _store_run_limit: gives jobs their own max_run_time.
---
--- Locks:  the jobs' rows, which the caller has just inserted, and their rows of run_limit.
--- Raises: nothing.
-create or replace function _store_run_limit(job_ids bigint[], duration interval)
-returns void
-language plpgsql
-volatile
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-begin
-  perform _flag_side_rows(job_ids);
-  insert into run_limit (job_id, token, max_run_time, sweep_at)
-  select u.id, 0, duration, _now() + interval '1 minute'
-  from unnest(job_ids) u (id)
-  group by u.id
-  on conflict (job_id, token) do update set max_run_time = excluded.max_run_time;
-end
-$$;
-
-comment on function _store_run_limit is 'Private: gives jobs their own max_run_time.';
 
 -- _sweep_run_limits: checks up to n rows of run_limit, deletes those whose attempt has ended or
 -- whose job is no longer stored, and returns whether more may be due.
@@ -12988,21 +13381,17 @@ begin
   insert into job (
     lane_id, run_at, enqueued_at, settings, turn, group_key, expires_at, expires_in, keep_done,
     max_attempts, visibility_timeout, retry_backoff, retry_factor, retry_delay, retry_max_delay,
-    retry_jitter, headers, payload
+    retry_jitter, redrives, headers, payload
   )
   values (
     lane, due, clock, target.version, case when grouped then _turn_queued() end,
     case when grouped then '' end, due + coalesce(r.expires_in, target.expires_in), r.expires_in,
     target.keep_done, r.max_attempts, r.visibility_timeout, r.retry_backoff, r.retry_factor,
-    r.retry_delay, r.retry_max_delay, r.retry_jitter, r.headers, payload
+    r.retry_delay, r.retry_max_delay, r.retry_jitter, _side_rows_flag(r.options), r.headers, payload
   )
   returning id into new_id;
-  if r.options ->> 'keep_dead' is not null then
-    perform _store_keep_dead(
-      array[new_id], _duration_option(r.options, 'keep_dead', forever => true));
-  end if;
-  if r.options ->> 'max_run_time' is not null then
-    perform _store_run_limit(array[new_id], _duration_option(r.options, 'max_run_time'));
+  if _has_side_options(r.options) then
+    perform _store_side_options(array[new_id], r.options);
   end if;
   perform _notify_if_idle(target.id);
 end
@@ -13034,32 +13423,6 @@ end
 $$;
 
 comment on function _failure_hook is 'Private: returns the option on_failure of a job, or null. `redrives` is the job''s column.';
-
--- _store_failure_hook: gives jobs the option on_failure.
---
--- Locks:  the jobs' rows, which the caller has just inserted, and their rows of failure_hook.
--- Raises: nothing.
-create or replace function _store_failure_hook(job_ids bigint[], hook jsonb)
-returns void
-language plpgsql
-volatile
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-begin
-  perform _flag_side_rows(job_ids);
-  insert into failure_hook (job_id, on_failure, sweep_at)
-  select u.id, hook, _now() + interval '1 minute'
-  from unnest(job_ids) u (id)
-  group by u.id
-  on conflict (job_id) do update set on_failure = excluded.on_failure;
-end
-$$;
-
-comment on function _store_failure_hook is 'Private: gives jobs the option on_failure.';
 
 -- _sweep_failure_hooks: checks up to n rows of failure_hook, deletes those whose job can no longer
 -- die, and returns whether more may be due.
@@ -14007,6 +14370,33 @@ $$;
 
 comment on function _take_death_counts is 'Private: deletes a queue''s unlocked rows of death_count, and returns their totals.';
 
+-- _add_job: runs the stages of enqueue that write, for a request that has passed _prepare_request.
+--
+-- Locks:  as _take_keys, then as _insert_new_job.
+-- Raises: as _take_keys and _insert_new_job.
+create or replace function _add_job(
+  target queue,
+  request job_request,
+  out job_id bigint,
+  out outcome text
+)
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  keys constant record := _take_keys(target, request);
+begin
+  job_id := keys.job_id;
+  outcome := keys.outcome;
+  if outcome = 'inserted' then
+    job_id := _insert_new_job(target, request, job_id);
+  end if;
+end
+$$;
+
+comment on function _add_job is 'Private: runs the stages of enqueue that write, for a request that has passed _prepare_request.';
+
 -- _apply_item: validates an element of the option `items`, and returns the request with the values
 -- that the element overrides.
 --
@@ -14129,8 +14519,8 @@ comment on function _apply_policy is 'Private: derives the dedup key and group k
 
 -- _apply_replacement: makes the transaction's deferred call for a key, if there is one.
 --
--- Locks:  as _insert_job.
--- Raises: as _insert_job.
+-- Locks:  as _add_job.
+-- Raises: as _add_job.
 -- Notes:  See table replacement. If the transaction has claimed the job in the meantime, the call
 --         inserts a new job, so its payload is not lost, unless a later call has already done so.
 create or replace function _apply_replacement(queue_id bigint, key text)
@@ -14156,7 +14546,7 @@ begin
   select * into target from queue q where q.version = c.settings;
   target.keep_done := c.keep_done;
   -- A call that began under release 0002 has stored its intervals as they were given.
-  perform _insert_job(target, row(
+  perform _add_job(target, row(
     c.payload, c.priority, c.delay, c.run_at, c.max_attempts, _fixed_interval(c.visibility_timeout),
     _fixed_interval(c.expires_in), c.retry_backoff, c.retry_factor, _fixed_interval(c.retry_delay),
     _fixed_interval(c.retry_max_delay), c.retry_jitter, c.group_key, c.key, c.dedup_mode,
@@ -14270,6 +14660,47 @@ end
 $$;
 
 comment on function _call_enqueue is 'Private: calls enqueue with the fields of a request.';
+
+-- _defer_replacement: defers a repeated replacement until the commit and returns the job's id, or
+-- returns null if the caller must replace the job now; see table replacement.
+--
+-- Locks:  as _apply_replacement.
+-- Raises: as _apply_replacement.
+create or replace function _defer_replacement(target queue, r job_request)
+returns bigint
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  immediate_calls constant integer := 100;
+  previous constant record := _last_replacement(target.id, r.dedup_key);
+begin
+  if previous.calls >= immediate_calls
+    and previous.timing = _replacement_timing(r, target.keep_done)
+  then
+    insert into replacement (
+      queue_id, key, calls, job_id, job_row, timing, settings, payload, priority, delay, run_at,
+      max_attempts, visibility_timeout, expires_in, retry_backoff, retry_factor, retry_delay,
+      retry_max_delay, retry_jitter, group_key, dedup_mode, dedup_for, dedup_max_wait, on_dead,
+      headers, keep_done)
+    values (
+      target.id, r.dedup_key, previous.calls + 1, previous.job_id, previous.job_row,
+      previous.timing, target.version, r.payload, r.priority, r.delay, r.run_at, r.max_attempts,
+      r.visibility_timeout, r.expires_in, r.retry_backoff, r.retry_factor, r.retry_delay,
+      r.retry_max_delay, r.retry_jitter, r.group_key, r.dedup_mode, r.dedup_for,
+      r.dedup_max_wait, r.on_dead, r.headers, target.keep_done);
+    return previous.job_id;
+  end if;
+  -- This call may inherit values from the deferred one, which must therefore take effect first.
+  if previous.deferred then
+    perform _apply_replacement(target.id, r.dedup_key);
+  end if;
+  return null;
+end
+$$;
+
+comment on function _defer_replacement is 'Private: defers a repeated replacement until the commit and returns the job''s id, or returns null if the caller must replace the job now; see table replacement.';
 
 -- _enqueue_each: enqueues the jobs of a batch one by one, after it has taken their locks in order.
 -- keys are the dedup keys after the queue's policy.
@@ -14391,6 +14822,7 @@ declare
   expires_in constant interval := _fixed_interval(shared.expires_in);
   retry_delay constant interval := _fixed_interval(shared.retry_delay);
   retry_max_delay constant interval := _fixed_interval(shared.retry_max_delay);
+  side_rows_flag constant integer := _side_rows_flag(shared.options);
   used integer[] := array[0];
   priority integer;
   lane bigint;
@@ -14417,7 +14849,7 @@ begin
     insert into job (
       lane_id, run_at, enqueued_at, settings, turn, expires_at, expires_in, keep_done, group_key,
       max_attempts, visibility_timeout, retry_backoff, retry_factor, retry_delay, retry_max_delay,
-      retry_jitter, headers, payload
+      retry_jitter, redrives, headers, payload
     )
     select _lane_id(target.id, coalesce(u.priority, 0)),
       _run_time(coalesce(u.clock, clock), u.delay, u.run_at), clock,
@@ -14426,7 +14858,7 @@ begin
         + coalesce(expires_in, target.expires_in),
       expires_in, target.keep_done, u.group_key, shared.max_attempts, visibility_timeout,
       shared.retry_backoff, shared.retry_factor, retry_delay, retry_max_delay, shared.retry_jitter,
-      u.headers, u.payload
+      side_rows_flag, u.headers, u.payload
     from (
       select unnest(payloads), unnest(headers), unnest(priorities), unnest(group_keys),
         unnest(delays), unnest(run_ats), unnest(clocks)
@@ -14439,7 +14871,7 @@ begin
   if cardinality(ids) is distinct from cardinality(payloads) then
     perform _check_jobs(target, payloads, headers, priorities, delays, run_ats);
   end if;
-  if first_due < clock + interval '1 minute' and not _no_idle_consumer(target.id) then
+  if _is_due_soon(first_due, clock) and not _no_idle_consumer(target.id) then
     perform _notify_if_idle(target.id);
   end if;
   return ids;
@@ -14448,227 +14880,72 @@ $$;
 
 comment on function _insert_batch is 'Private: inserts a nonempty batch of jobs in one statement and returns their ids. `shared` has the run options of all jobs.';
 
--- _insert_job: inserts, replaces or deduplicates one job. The caller has applied _check_job,
--- _apply_job_options, _checked_request and _apply_policy. The field `options` is ignored.
+-- _insert_new_job: inserts a new job, notifies idle consumers, and returns the job's id. taken_id
+-- is the id that _take_keys has chosen, or null for a job without keys.
 --
--- Locks:  as _register_producer, _resolve_key and _link_new_jobs.
--- Raises: as _resolve_key and _link_new_jobs.
--- Notes:  A replaced job keeps its id and stays suspended if it was. It keeps its position unless
---         it has expired or gets a run time or another priority. If that position is in the past,
---         expires_in counts from now.
---         debounce is a replacement that sets the run time. In the other modes, dedup_for opens a
---         window; see table dedup.
---         Repeated replacements from a trigger are deferred; see table replacement. A call can
---         inherit the run time of the previous one, so only a call with the same `timing`
---         supersedes it. Calls with links can fail, and windows can end, so neither is deferred.
-create or replace function _insert_job(
-  target queue,
-  r job_request,
-  out job_id bigint,
-  out outcome text
-)
+-- Locks:  as _register_producer, then as _link_new_jobs.
+-- Raises: as _link_new_jobs.
+create or replace function _insert_new_job(target queue, r job_request, taken_id bigint)
+returns bigint
 language plpgsql
 volatile
 set search_path from current
 as $$
 #variable_conflict use_variable
 declare
-  window_for interval;
-  timing text;
-  previous record;
-  replacements bigint;
-  resolved record;
-  taken_id bigint;
-  lane bigint;
-  clock timestamptz;
-  since timestamptz;
-  run_at timestamptz;
-  replaced job;
-  waited boolean;
-  suspended boolean;
+  lane constant bigint := _lane_id(target.id, r.priority);
+  -- No watermark of the lane passes this time until the transaction ends.
+  clock constant timestamptz := _producer_clock(lane);
+  run_at constant timestamptz := _run_time(clock, r.delay, r.run_at);
+  job_id constant bigint := coalesce(taken_id, nextval('job_id_seq'));
 begin
-  outcome := 'inserted';
-  if r.dedup_key is not null then
-    window_for := case when r.dedup_mode = 'debounce' then null else r.dedup_for end;
-    if r.dedup_mode <> 'ignore' then
-      if pg_trigger_depth() > 0 and num_nonnulls(r.parent_id, r.depends_on, window_for) = 0 then
-        timing := case when r.dedup_mode = 'debounce' then 'debounce'
-          when num_nonnulls(r.delay, r.run_at) > 0 then 'explicit' else 'priority ' || r.priority
-          end || coalesce(' keep ' || target.keep_done, '');
-      end if;
-      previous := _last_replacement(target.id, r.dedup_key);
-      replacements := coalesce(previous.calls, 0) + 1;
-      if previous.calls >= 100 and previous.timing = timing then
-        job_id := previous.job_id;
-        outcome := 'replaced';
-        insert into replacement (
-          queue_id, key, calls, job_id, job_row, timing, settings, payload, priority, delay, run_at,
-          max_attempts, visibility_timeout, expires_in, retry_backoff, retry_factor, retry_delay,
-          retry_max_delay, retry_jitter, group_key, dedup_mode, dedup_for, dedup_max_wait, on_dead,
-          headers, keep_done)
-        values (
-          target.id, r.dedup_key, replacements, job_id, previous.job_row, timing,
-          target.version, r.payload, r.priority, r.delay, r.run_at, r.max_attempts,
-          r.visibility_timeout, r.expires_in, r.retry_backoff, r.retry_factor, r.retry_delay,
-          r.retry_max_delay, r.retry_jitter, r.group_key, r.dedup_mode, r.dedup_for,
-          r.dedup_max_wait, r.on_dead, r.headers, target.keep_done);
-        return;
-      elsif previous.deferred then
-        perform _apply_replacement(target.id, r.dedup_key);
-      end if;
-    end if;
-
-    if window_for is null then
-      taken_id := _take_free_key(target.id, r.dedup_key);
-    end if;
-    if taken_id is null then
-      resolved := _resolve_key(target, r.dedup_key, coalesce(r.dedup_mode <> 'ignore', false),
-        windowed => window_for is not null);
-      outcome := resolved.outcome;
-      if outcome = 'existing' then
-        job_id := resolved.holder;
-        if r.depends_on is not null then
-          perform _warn_of_failed_dependency(job_id);
-        end if;
-        return;
-      end if;
-      replaced := resolved.replaced;
-      -- The earlier producer may be waiting for the result, so the job's own retention stays.
-      if replaced.keep_done > coalesce(target.keep_done, '0') then
-        target.keep_done := coalesce(
-          nullif(replaced.keep_done,
-            (select q.keep_done from queue q where q.version = replaced.settings)),
-          target.keep_done);
-      end if;
-    end if;
-  end if;
-
-  lane := _lane_id(target.id, r.priority);
-  clock := _producer_clock(lane);
+  -- Every queue has the lane of priority 0, but claims must learn that a lane contains groups.
   if r.priority <> 0 or r.group_key is not null then
     perform _add_lane(lane, ordered => r.group_key is not null);
   end if;
-  since := clock;
-  if outcome = 'replaced' then
-    -- A job that was parked or claimed keeps its group position in resume_at, but needs a run_at
-    -- that is not behind the watermark.
-    waited := replaced.turn <> _turn_queued();
-    suspended := replaced.run_at = 'infinity' and waited is not true;
-    if r.dedup_mode = 'debounce' and replaced.attempt = 0 then
-      since := replaced.enqueued_at;
-    end if;
-  end if;
-  if r.dedup_mode = 'debounce' then
-    run_at := _debounce_run_at(
-      clock, _fixed_interval(r.dedup_for), since + _fixed_interval(r.dedup_max_wait),
-      case when replaced.lane_id = lane then coalesce(replaced.resume_at, replaced.run_at) end);
-  elsif replaced.lane_id = lane and num_nonnulls(r.delay, r.run_at) = 0
-    and (replaced.expires_at <= clock) is not true
-  then
-    run_at := coalesce(replaced.resume_at, replaced.run_at);
-  else
-    run_at := _run_time(clock, r.delay, r.run_at);
-  end if;
-  if replaced.token > 0 then
-    -- A job that has started goes first in its group, which is right only at its old position.
-    if r.group_key is not null and (r.group_key, run_at)
-      is distinct from (replaced.group_key, coalesce(replaced.resume_at, replaced.run_at))
-    then
-      replaced.token := _set_started(replaced.token, false);
-    end if;
-  end if;
+
+  -- A setting that is null in the row comes from the version of the queue in `settings`.
   insert into job (
-    id, lane_id, run_at, resume_at, enqueued_at, settings, turn, token, expires_at, expires_in,
-    keep_done, dedup_key, group_key, max_attempts, visibility_timeout, retry_backoff,
+    id, lane_id, run_at, enqueued_at, settings, keep_done,
+    expires_at,
+    turn, redrives,
+    dedup_key, group_key, expires_in, max_attempts, visibility_timeout, retry_backoff,
     retry_factor, retry_delay, retry_max_delay, retry_jitter, headers, payload
   )
   overriding system value
   values (
-    coalesce(taken_id, replaced.id, nextval('job_id_seq')), lane,
-    case when suspended then 'infinity' when waited then greatest(run_at, clock) else run_at end,
-    case when suspended or waited and r.group_key is not null then run_at end,
-    since, target.version,
-    case when r.group_key is null then null when waited then _turn_unparked() else _turn_queued()
-    end,
-    coalesce(replaced.token, 0),
-    greatest(run_at, clock) + coalesce(r.expires_in, target.expires_in), r.expires_in,
-    target.keep_done, r.dedup_key, r.group_key, r.max_attempts, r.visibility_timeout,
-    r.retry_backoff, r.retry_factor, r.retry_delay, r.retry_max_delay, r.retry_jitter, r.headers,
-    r.payload
-  )
-  returning id into job_id;
-  if r.dedup_key is not null and taken_id is null then
-    perform _assign_key(target.id, r.dedup_key, job_id, since, window_for);
-    if replaced.turn = _turn_holds_slot() and replaced.lane_id = lane
-      and r.dedup_mode = 'replace' and num_nonnulls(r.delay, r.run_at) = 0
-      and (replaced.expires_at <= clock) is not true
-    then
-      perform _inherit_delay(replaced, coalesce(r.expires_in, target.expires_in), clock);
+    job_id, lane, run_at, clock, target.version, target.keep_done,
+    run_at + coalesce(r.expires_in, target.expires_in),
+    case when r.group_key is not null then _turn_queued() end, _side_rows_flag(r.options),
+    r.dedup_key, r.group_key, r.expires_in, r.max_attempts, r.visibility_timeout, r.retry_backoff,
+    r.retry_factor, r.retry_delay, r.retry_max_delay, r.retry_jitter, r.headers, r.payload
+  );
+
+  -- Store what refers to the new row. Most jobs have none of this.
+  if num_nonnulls(r.dedup_for, r.parent_id, r.depends_on, r.on_dead, r.options) > 0 then
+    if _dedup_window(r.dedup_mode, r.dedup_for) is not null then
+      perform _assign_request_key(target.id, r, job_id, clock);
+    end if;
+    if num_nonnulls(r.parent_id, r.depends_on, r.on_dead) > 0 then
+      perform _link_request(array[job_id], r);
+    end if;
+    if _has_initial_state(r.options) then
+      perform _set_initial_state(array[job_id], r.options);
+    end if;
+    if _has_side_options(r.options) then
+      perform _store_side_options(array[job_id], r.options);
     end if;
   end if;
-  if num_nonnulls(replaced.linked, replaced.parent_id, r.parent_id, r.depends_on, r.on_dead) > 0
-  then
-    perform _apply_job_replacement(r.parent_id) where r.parent_id is not null;
-    perform _link_new_jobs(array[job_id], r.parent_id, r.depends_on, r.on_dead, replaced);
+
+  -- A busy queue has no idle consumer, so its producers do not serialize on NOTIFY.
+  if not _no_idle_consumer(target.id) then
+    perform _notify_if_idle(target.id) where _is_due_soon(run_at, clock);
   end if;
-  if replaced.awaited then
-    perform _unpark_group_jobs(array[
-      _cleanup_item(replaced.id, lane, null, replaced.group_key, true)]);
-  end if;
-  if timing is not null and outcome = 'replaced' then
-    perform _record_replacement(job_id, replacements, timing);
-  end if;
-  if run_at < clock + interval '1 minute' and not _no_idle_consumer(target.id) then
-    perform _notify_if_idle(target.id);
-  end if;
+  return job_id;
 end
 $$;
 
-comment on function _insert_job is 'Private: inserts, replaces or deduplicates one job. The caller has applied _check_job, _apply_job_options, _checked_request and _apply_policy. The field `options` is ignored.';
-
--- _insert_job_with_options: calls _insert_job unless the job's external id is taken, and stores the
--- options of the request.
---
--- Locks:  as _obtain_external_id, then as _insert_job.
--- Raises: as _obtain_external_id and _insert_job.
-create or replace function _insert_job_with_options(
-  target queue,
-  request job_request,
-  out job_id bigint,
-  out outcome text
-)
-language plpgsql
-volatile
-set search_path from current
-as $$
-declare
-  external_id constant text := request.options ->> 'external_id';
-  result record;
-begin
-  if external_id is not null then
-    job_id := _obtain_external_id(target.id, external_id, request.depends_on);
-    outcome := 'existing';
-    if job_id is not null then
-      return;
-    end if;
-  end if;
-  result := _insert_job(target, request);
-  job_id := result.job_id;
-  outcome := result.outcome;
-  if external_id is not null then
-    perform _assign_external_id(target.id, external_id, job_id);
-  end if;
-  if request.options - '{keep_done,external_id}'::text[] <> '{}' and outcome <> 'existing' then
-    perform _store_job_options(array[job_id], request.options);
-    if request.options -> 'dedup_aligned' = 'true' then
-      perform _align_window(job_id, _fixed_interval(request.dedup_for),
-        coalesce(_duration_option(request.options, 'dedup_offset'), '0'));
-    end if;
-  end if;
-end
-$$;
-
-comment on function _insert_job_with_options is 'Private: calls _insert_job unless the job''s external id is taken, and stores the options of the request.';
+comment on function _insert_new_job is 'Private: inserts a new job, notifies idle consumers, and returns the job''s id. taken_id is the id that _take_keys has chosen, or null for a job without keys.';
 
 -- _insert_plain_batch: does the same as _insert_batch for jobs that have only a payload.
 --
@@ -14709,6 +14986,102 @@ end
 $$;
 
 comment on function _insert_plain_batch is 'Private: does the same as _insert_batch for jobs that have only a payload.';
+
+-- _kept_by_replacement: returns the columns of a new job that depend on the job that it replaces:
+-- enqueued_at, run_at, resume_at, expires_at, turn, token and keep_done.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  If keep_done is null, that of the request applies.
+create or replace function _kept_by_replacement(
+  replaced job,
+  target queue,
+  r job_request,
+  clock timestamptz
+)
+returns job
+language plpgsql
+stable
+set search_path from current
+as $$
+declare
+  same_lane constant boolean := replaced.lane_id = _lane_id(target.id, r.priority);
+  old_due constant timestamptz := coalesce(replaced.resume_at, replaced.run_at);
+  due timestamptz;
+  kept job;
+begin
+  kept.enqueued_at := clock;
+  if r.dedup_mode = 'debounce' then
+    -- dedup_max_wait counts from the first of the calls that no attempt has served.
+    if replaced.attempt = 0 then
+      kept.enqueued_at := replaced.enqueued_at;
+    end if;
+    due := _debounce_run_at(
+      clock, _fixed_interval(r.dedup_for), kept.enqueued_at + _fixed_interval(r.dedup_max_wait),
+      case when same_lane then old_due end);
+  elsif _keeps_position(replaced, r, clock) then
+    due := old_due;
+  else
+    due := _run_time(clock, r.delay, r.run_at);
+  end if;
+  kept.expires_at := greatest(due, clock) + coalesce(r.expires_in, target.expires_in);
+
+  kept.turn := case when r.group_key is not null then _turn_queued()::smallint end;
+  if replaced.turn <> _turn_queued() then
+    -- The job was parked or claimed, so the watermark may have passed its position. It needs a
+    -- later run_at, and keeps its position in the group in resume_at.
+    kept.run_at := greatest(due, clock);
+    if r.group_key is not null then
+      kept.resume_at := due;
+      kept.turn := _turn_unparked();
+    end if;
+  elsif replaced.run_at = 'infinity' then
+    -- A suspended job stays suspended.
+    kept.run_at := replaced.run_at;
+    kept.resume_at := due;
+  else
+    kept.run_at := due;
+  end if;
+
+  -- The token must not restart, or an earlier lease would become valid again.
+  kept.token := replaced.token;
+  -- A job that has started goes first in its group, which is right only at its old position.
+  if r.group_key is not null and (r.group_key, due) is distinct from (replaced.group_key, old_due)
+  then
+    kept.token := _set_started(replaced.token, false);
+  end if;
+
+  -- The earlier producer may be waiting for the result, so the job's own retention stays.
+  if replaced.keep_done > coalesce(target.keep_done, '0') then
+    kept.keep_done := nullif(
+      replaced.keep_done, (select q.keep_done from queue q where q.version = replaced.settings));
+  end if;
+  return kept;
+end
+$$;
+
+comment on function _kept_by_replacement is 'Private: returns the columns of a new job that depend on the job that it replaces: enqueued_at, run_at, resume_at, expires_at, turn, token and keep_done.';
+
+-- _link_request: gives new jobs the parent, dependencies and on_dead of their request.
+--
+-- Locks:  as _link_new_jobs.
+-- Raises: as _link_new_jobs.
+create or replace function _link_request(job_ids bigint[], r job_request, replaced job default null)
+returns void
+language plpgsql
+volatile
+set search_path from current
+as $$
+begin
+  -- A job with children cannot be replaced, so a deferred replacement must come first.
+  if r.parent_id is not null then
+    perform _apply_job_replacement(r.parent_id);
+  end if;
+  perform _link_new_jobs(job_ids, r.parent_id, r.depends_on, r.on_dead, replaced);
+end
+$$;
+
+comment on function _link_request is 'Private: gives new jobs the parent, dependencies and on_dead of their request.';
 
 -- _obtain_external_id: reserves an external id and returns null, or returns the job that it names.
 --
@@ -14858,40 +15231,97 @@ $$;
 
 comment on function _outbox_request is 'Private: returns the request that the arguments of enqueue_outbox describe.';
 
--- _prepare_request: validates a request as enqueue does, and returns it with the keys of the
--- queue's policy. The caller has applied _apply_job_options.
+-- _prepare_request: runs the stages of enqueue that check and resolve a request, and returns it.
+-- The caller has applied _apply_job_options.
 --
 -- Locks:  none.
--- Raises: JQ007 payload or headers too large; 22023 invalid argument; as _warn_of_capped_delay.
+-- Raises: as _check_job and _resolve_request.
 create or replace function _prepare_request(target queue, request job_request)
 returns job_request
 language plpgsql
 stable
 set search_path from current
 as $$
-declare
-  keys record;
 begin
   request.priority := coalesce(request.priority, 0);
   perform _check_job(
     target, request.payload, request.headers, request.priority, request.delay, request.run_at);
-  request := _checked_request(request);
-  if request.options ->> 'retry_for' is not null then
-    request := _apply_retry_for(target, request);
-  elsif num_nonnulls(request.retry_delay, request.retry_max_delay) > 0 then
-    perform _warn_of_capped_delay(target, request.retry_delay, request.retry_max_delay);
-  end if;
-  if target.policy <> 'standard' then
-    keys := _apply_policy(
-      target, request.dedup_mode, request.dedup_for, request.dedup_key, request.group_key);
-    request.dedup_key := keys.dedup_key;
-    request.group_key := keys.group_key;
-  end if;
-  return request;
+  return _resolve_request(target, request);
 end
 $$;
 
-comment on function _prepare_request is 'Private: validates a request as enqueue does, and returns it with the keys of the queue''s policy. The caller has applied _apply_job_options.';
+comment on function _prepare_request is 'Private: runs the stages of enqueue that check and resolve a request, and returns it. The caller has applied _apply_job_options.';
+
+-- _replace_job: stores a request in place of the job that _resolve_key has deleted, and returns the
+-- job's id, which stays the same.
+--
+-- Locks:  as _register_producer, then as _link_request, then as _unpark_group_jobs.
+-- Raises: as _link_request.
+create or replace function _replace_job(replaced job, target queue, r job_request)
+returns bigint
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  lane constant bigint := _lane_id(target.id, r.priority);
+  clock constant timestamptz := _producer_clock(lane);
+  kept constant job := _kept_by_replacement(replaced, target, r, clock);
+  timing text;
+begin
+  if r.priority <> 0 or r.group_key is not null then
+    perform _add_lane(lane, ordered => r.group_key is not null);
+  end if;
+  insert into job (
+    id, lane_id, settings, redrives,
+    run_at, resume_at, enqueued_at, expires_at, turn, token,
+    keep_done,
+    dedup_key, group_key, expires_in, max_attempts, visibility_timeout, retry_backoff,
+    retry_factor, retry_delay, retry_max_delay, retry_jitter, headers, payload
+  )
+  overriding system value
+  values (
+    replaced.id, lane, target.version, _side_rows_flag(r.options),
+    kept.run_at, kept.resume_at, kept.enqueued_at, kept.expires_at, kept.turn, kept.token,
+    coalesce(kept.keep_done, target.keep_done),
+    r.dedup_key, r.group_key, r.expires_in, r.max_attempts, r.visibility_timeout, r.retry_backoff,
+    r.retry_factor, r.retry_delay, r.retry_max_delay, r.retry_jitter, r.headers, r.payload
+  );
+  perform _assign_request_key(target.id, r, replaced.id, kept.enqueued_at);
+
+  -- A job that holds its group's slot while it waits for a retry has a delay beside its position.
+  if replaced.turn = _turn_holds_slot() and _keeps_position(replaced, r, clock) then
+    perform _inherit_delay(replaced, coalesce(r.expires_in, target.expires_in), clock);
+  end if;
+  if num_nonnulls(replaced.linked, replaced.parent_id, r.parent_id, r.depends_on, r.on_dead) > 0
+  then
+    perform _link_request(array[replaced.id], r, replaced);
+  end if;
+  -- Other jobs of the old group were parked until the deleted row would end.
+  if replaced.awaited then
+    perform _unpark_group_jobs(array[
+      _cleanup_item(replaced.id, lane, null, replaced.group_key, true)]);
+  end if;
+  if _has_initial_state(r.options) or _has_side_options(r.options) then
+    perform _set_initial_state(array[replaced.id], r.options);
+    perform _store_side_options(array[replaced.id], r.options);
+  end if;
+
+  -- _defer_replacement needs the number of calls that it could have deferred.
+  timing := _replacement_timing(r, target.keep_done);
+  if timing is not null then
+    perform _record_replacement(
+      replaced.id, coalesce((_last_replacement(target.id, r.dedup_key)).calls, 0) + 1, timing);
+  end if;
+  if not _no_idle_consumer(target.id) then
+    perform _notify_if_idle(target.id)
+    where _is_due_soon(coalesce(kept.resume_at, kept.run_at), clock);
+  end if;
+  return replaced.id;
+end
+$$;
+
+comment on function _replace_job is 'Private: stores a request in place of the job that _resolve_key has deleted, and returns the job''s id, which stays the same.';
 
 -- _reserve_outbox_keys: reserves the external ids and dedup keys of outbox messages, so that
 -- concurrent deliveries do not deadlock.
@@ -14941,6 +15371,50 @@ $$;
 
 comment on function _reserve_outbox_keys is 'Private: reserves the external ids and dedup keys of outbox messages, so that concurrent deliveries do not deadlock.';
 
+-- _resolve_request: checks the settings, keys and links of a request. Returns it with the retry
+-- settings that retry_for chooses, and with the keys of the queue's policy.
+--
+-- Locks:  none.
+-- Raises: as _checked_request, _apply_retry_for, _warn_of_capped_delay and _apply_policy.
+-- Notes:  The caller has applied _apply_job_options.
+create or replace function _resolve_request(target queue, r job_request)
+returns job_request
+language plpgsql
+stable
+set search_path from current
+as $$
+declare
+  keys record;
+begin
+  -- Valid attempts and keys, which are the usual arguments, need no further check.
+  if r.max_attempts < 1 or not _is_valid_key(r.dedup_key) or not _is_valid_key(r.group_key)
+    or num_nonnulls(r.visibility_timeout, r.expires_in, r.retry_backoff, r.retry_factor,
+      r.retry_delay, r.retry_max_delay, r.retry_jitter, r.dedup_mode, r.dedup_for,
+      r.dedup_max_wait, r.depends_on, r.on_dead) > 0
+    or r.options ?| '{dedup_aligned,dedup_offset}'
+  then
+    r := _checked_request(r);
+    -- A debounced job that replaces no other is due after its quiet period.
+    if r.dedup_mode = 'debounce' then
+      r.delay := least(_fixed_interval(r.dedup_for), _fixed_interval(r.dedup_max_wait));
+    end if;
+  end if;
+  if r.options ->> 'retry_for' is not null then
+    r := _apply_retry_for(target, r);
+  elsif r.retry_delay is not null or r.retry_max_delay is not null then
+    perform _warn_of_capped_delay(target, r.retry_delay, r.retry_max_delay);
+  end if;
+  if target.policy <> 'standard' then
+    keys := _apply_policy(target, r.dedup_mode, r.dedup_for, r.dedup_key, r.group_key);
+    r.dedup_key := keys.dedup_key;
+    r.group_key := keys.group_key;
+  end if;
+  return r;
+end
+$$;
+
+comment on function _resolve_request is 'Private: checks the settings, keys and links of a request. Returns it with the retry settings that retry_for chooses, and with the keys of the queue''s policy.';
+
 -- _run_time: returns when a job that is enqueued at `clock` becomes due.
 --
 -- Locks:  none.
@@ -14949,17 +15423,16 @@ create or replace function _run_time(clock timestamptz, delay interval, run_at t
 returns timestamptz
 language sql
 stable
-return case when delay is null then greatest(clock, run_at) else clock + _fixed_interval(delay) end;
+return coalesce(clock + _fixed_interval(delay), greatest(clock, run_at));
 
 comment on function _run_time is 'Private: returns when a job that is enqueued at `clock` becomes due.';
 
--- _store_job_options: stores the options of jobs that the caller has just inserted or replaced.
+-- _set_initial_state: applies the options child_results, suspended, attempt and last_error to jobs
+-- that the caller has just inserted.
 --
 -- Locks:  the jobs' rows, which the caller already holds.
 -- Raises: nothing; the options have passed _apply_job_options.
--- Notes:  Every function that accepts job options calls this one, unless they are empty or have
---         only keep_done, which the insert stores.
-create or replace function _store_job_options(job_ids bigint[], options jsonb)
+create or replace function _set_initial_state(job_ids bigint[], options jsonb)
 returns void
 language plpgsql
 volatile
@@ -14970,14 +15443,11 @@ set enable_bitmapscan = off
 set jit = off
 as $$
 begin
-  if options ?| '{attempt,last_error,child_results,suspended}' then
-    perform _apply_job_replacement(id) from unnest(job_ids) id;
-    if options -> 'child_results' not in ('null', '[]') then
-      perform _add_ended_children(job_ids, options -> 'child_results');
-    end if;
-    if options -> 'suspended' = 'true' then
-      perform _suspend_job(id) from unnest(job_ids) id;
-    end if;
+  if options -> 'child_results' not in ('null', '[]') then
+    perform _add_ended_children(job_ids, options -> 'child_results');
+  end if;
+  if options -> 'suspended' = 'true' then
+    perform _suspend_job(id) from unnest(job_ids) id;
   end if;
   if options ?| '{attempt,last_error}' then
     update job j
@@ -14985,22 +15455,123 @@ begin
       last_error = left(options ->> 'last_error', 8192)
     where j.id = any (job_ids);
   end if;
-  if options ->> 'keep_dead' is not null then
-    perform _apply_job_replacement(id) from unnest(job_ids) id;
-    perform _store_keep_dead(job_ids, _duration_option(options, 'keep_dead', forever => true));
+end
+$$;
+
+comment on function _set_initial_state is 'Private: applies the options child_results, suspended, attempt and last_error to jobs that the caller has just inserted.';
+
+-- _take_dedup_key: gives the dedup key of a request to a new job id, or returns or replaces the job
+-- that holds it. The result is that of _take_keys.
+--
+-- Locks:  as _resolve_key, then as _replace_job.
+-- Raises: as _resolve_key and _replace_job.
+create or replace function _take_dedup_key(
+  target queue,
+  r job_request,
+  out job_id bigint,
+  out outcome text
+)
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  has_window constant boolean := _dedup_window(r.dedup_mode, r.dedup_for) is not null;
+  resolved record;
+begin
+  if _replaces(r.dedup_mode) then
+    -- If a trigger replaces one job again and again, only its last call needs to take effect.
+    job_id := _defer_replacement(target, r);
+    if job_id is not null then
+      outcome := 'replaced';
+      return;
+    end if;
+    -- _take_keys could not try this, because a deferred call may have needed the key first.
+    job_id := case when not has_window then _take_free_key(target.id, r.dedup_key) end;
+    if job_id is not null then
+      outcome := 'inserted';
+      return;
+    end if;
   end if;
-  if options ->> 'max_run_time' is not null then
-    perform _apply_job_replacement(id) from unnest(job_ids) id;
-    perform _store_run_limit(job_ids, _duration_option(options, 'max_run_time'));
-  end if;
-  if options -> 'on_failure' <> 'null' then
-    perform _apply_job_replacement(id) from unnest(job_ids) id;
-    perform _store_failure_hook(job_ids, options -> 'on_failure');
+
+  resolved := _resolve_key(target, r.dedup_key, _replaces(r.dedup_mode), has_window);
+  outcome := resolved.outcome;
+  if outcome = 'existing' then
+    job_id := resolved.holder;
+    -- The producer may be resubmitting a pipeline whose earlier job can no longer run.
+    if r.depends_on is not null then
+      perform _warn_of_failed_dependency(job_id);
+    end if;
+  elsif outcome = 'replaced' then
+    job_id := _replace_job(resolved.replaced, target, r);
+  else
+    job_id := _next_job_id();
+    -- A window begins at the job's enqueued_at, so _insert_new_job assigns such a key.
+    if not has_window then
+      perform _assign_key(target.id, r.dedup_key, job_id, _now(), dedup_for => null);
+    end if;
   end if;
 end
 $$;
 
-comment on function _store_job_options is 'Private: stores the options of jobs that the caller has just inserted or replaced.';
+comment on function _take_dedup_key is 'Private: gives the dedup key of a request to a new job id, or returns or replaces the job that holds it. The result is that of _take_keys.';
+
+-- _take_keys: takes the external id and the dedup key of a request, and returns the job id and the
+-- outcome of its enqueue.
+--
+-- Locks:  as _obtain_external_id, then as _take_dedup_key.
+-- Raises: as _obtain_external_id and _take_dedup_key.
+-- Notes:  If the outcome is `inserted`, the caller must pass the id to _insert_new_job.
+create or replace function _take_keys(
+  target queue,
+  r job_request,
+  out job_id bigint,
+  out outcome text
+)
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  external_id constant text := r.options ->> 'external_id';
+  taken record;
+begin
+  outcome := 'inserted';
+
+  -- Most requests have one key, which no job holds. One write then gives it to a new job id.
+  if r.dedup_key is null then
+    job_id := case when external_id is null then _next_job_id()
+      else _take_new_external_id(target.id, external_id) end;
+  elsif external_id is null and r.dedup_for is null and not _replaces(r.dedup_mode) then
+    job_id := _take_free_key(target.id, r.dedup_key);
+  end if;
+  if job_id is not null then
+    return;
+  end if;
+
+  -- The external id comes first, because a repeated call must not replace a job.
+  if external_id is not null then
+    job_id := _obtain_external_id(target.id, external_id, r.depends_on);
+    if job_id is not null then
+      outcome := 'existing';
+      return;
+    end if;
+  end if;
+  if r.dedup_key is null then
+    job_id := _next_job_id();
+  else
+    taken := _take_dedup_key(target, r);
+    job_id := taken.job_id;
+    outcome := taken.outcome;
+  end if;
+  -- The external id names the job that does the work, even if that job already existed.
+  if external_id is not null then
+    perform _assign_external_id(target.id, external_id, job_id);
+  end if;
+end
+$$;
+
+comment on function _take_keys is 'Private: takes the external id and the dedup key of a request, and returns the job id and the outcome of its enqueue.';
 
 -- _tree_nodes: returns the nodes of a JSON job tree, parents first. place is the node's path for
 -- error messages.
@@ -15126,14 +15697,9 @@ $comment$;
 
 -- enqueue: adds one job to a queue in the caller's transaction.
 --
--- Locks:  as _insert_job_with_options.
+-- Locks:  as _take_keys, then as _insert_new_job.
 -- Raises: JQ001 no such queue; JQ003, JQ004 as _link_new_jobs; JQ005 unknown option; JQ007 payload
 --         or headers too large; 22023 invalid argument.
--- Notes:  PL/pgSQL initializes each expression that it reaches again in every transaction, and a
---         PERFORM costs several times as much. An argument is therefore examined only if it was
---         given, and _check_job is called only to raise the error.
---         The plain insert here stores a job that involves no other job, with at most a free dedup
---         key or a new external id. _insert_job is the general insert.
 create or replace function enqueue(
   queue text,
   payload jsonb default '{}',
@@ -15166,114 +15732,53 @@ volatile
 security definer
 set search_path from current
 as $$
-#variable_conflict use_variable
 declare
+  request job_request := row(
+    payload, coalesce(priority, 0), delay, run_at, max_attempts, visibility_timeout, expires_in,
+    retry_backoff, retry_factor, retry_delay, retry_max_delay, retry_jitter, group_key, dedup_key,
+    dedup_mode, dedup_for, dedup_max_wait, parent_id, depends_on, on_dead, headers,
+    nullif(options, '{}'))::job_request;
   target queue;
-  valid boolean; -- False if an optional argument is invalid, otherwise true or null.
-  request job_request; -- Stays null for a job without further arguments.
   keys record;
-  plain boolean; -- False if the job needs _insert_job, otherwise true or null.
-  lane bigint;
-  clock timestamptz;
-  result record;
 begin
+  -- Check. The inlined tests are cheap, and _check_job raises the specific error.
   select * into target from queue q where q.name = enqueue.queue collate "C" and q.current;
-  if headers is not null then
-    valid := _is_valid_headers(headers, target.max_payload);
-  end if;
-  if priority is distinct from 0 then
-    priority := coalesce(priority, 0);
-    valid := valid and _is_valid_priority(priority);
-  end if;
-  if delay is not null then
-    valid := valid and _is_valid_duration(delay);
-  end if;
-  if run_at is not null then
-    valid := valid and _is_valid_run_at(run_at, _now());
-  end if;
-  if not valid or _fits(payload, target.max_payload) is not true then
+  if not _is_valid_content(payload, headers, target.max_payload) then
+    -- A missing queue has no max_payload, so it also fails this test.
     target := _find_queue(queue);
     perform _check_job(target, payload, headers, priority, delay, run_at);
+  elsif priority <> 0 or delay is not null or run_at is not null then
+    if not _is_valid_position(priority, delay, run_at, _now()) then
+      perform _check_job(target, payload, headers, priority, delay, run_at);
+    end if;
   end if;
 
-  if target.policy <> 'standard' or options <> '{}'
+  -- A plain job has no settings and no keys. A queue's policy gives every job a key.
+  if target.policy <> 'standard'
     or num_nonnulls(max_attempts, visibility_timeout, expires_in, retry_backoff, retry_factor,
       retry_delay, retry_max_delay, retry_jitter, group_key, dedup_key, dedup_mode, dedup_for,
-      dedup_max_wait, parent_id, depends_on, on_dead) > 0
+      dedup_max_wait, depends_on, on_dead, request.options) > 0
   then
-    request := row(
-      payload, priority, delay, run_at, max_attempts, visibility_timeout, expires_in, retry_backoff,
-      retry_factor, retry_delay, retry_max_delay, retry_jitter, group_key, dedup_key, dedup_mode,
-      dedup_for, dedup_max_wait, parent_id, depends_on, on_dead, headers, options)::job_request;
-    if options <> '{}' then
-      target := _apply_job_options(target, options);
-      plain := options - '{keep_done,external_id}'::text[] = '{}';
+    -- Resolve the settings.
+    if request.options is not null then
+      target := _apply_job_options(target, request.options);
     end if;
-    if not (plain and max_attempts > 0 and _is_valid_key(dedup_key) and _is_valid_key(group_key))
-      or num_nonnulls(visibility_timeout, expires_in, retry_backoff, retry_factor, retry_delay,
-        retry_max_delay, retry_jitter, dedup_mode, dedup_for, dedup_max_wait, depends_on,
-        on_dead) > 0
-    then
-      request := _checked_request(request);
-      if num_nonnulls(retry_delay, retry_max_delay, options ->> 'retry_for') > 0 then
-        if options ->> 'retry_for' is null then
-          perform _warn_of_capped_delay(target, retry_delay, retry_max_delay);
-        else
-          request := _apply_retry_for(target, request);
-        end if;
+    request := _resolve_request(target, request);
+
+    -- Take the keys. A job that holds one of them is returned or replaced, so none is added.
+    if request.dedup_key is not null or request.options ? 'external_id' then
+      keys := _take_keys(target, request);
+      job_id := keys.job_id;
+      if keys.outcome <> 'inserted' then
+        outcome := keys.outcome;
+        return;
       end if;
-    end if;
-    if target.policy <> 'standard' then
-      keys := _apply_policy(target, dedup_mode, dedup_for, dedup_key, group_key);
-      request.dedup_key := keys.dedup_key;
-      request.group_key := keys.group_key;
-    end if;
-    plain := (plain and dedup_mode <> 'replace') is not false
-      and num_nonnulls(request.group_key, dedup_for, parent_id, depends_on, on_dead) = 0;
-    if plain and options ->> 'external_id' is not null then
-      job_id := case when request.dedup_key is null
-        then _take_new_external_id(target.id, options ->> 'external_id') end;
-      plain := job_id is not null;
-    elsif plain and request.dedup_key is not null then
-      job_id := _take_free_key(target.id, request.dedup_key);
-      plain := job_id is not null;
-    end if;
-    if not plain then
-      if options - 'keep_done' <> '{}' then
-        result := _insert_job_with_options(target, request);
-      else
-        result := _insert_job(target, request);
-      end if;
-      job_id := result.job_id;
-      outcome := result.outcome;
-      return;
     end if;
   end if;
 
-  lane := _lane_id(target.id, priority);
-  clock := _producer_clock(lane);
-  if priority <> 0 then
-    perform _add_lane(lane);
-  end if;
-  run_at := _run_time(clock, delay, run_at);
-  insert into job (
-    id, lane_id, run_at, enqueued_at, settings, expires_at, expires_in, keep_done, dedup_key,
-    max_attempts, visibility_timeout, retry_backoff, retry_factor, retry_delay, retry_max_delay,
-    retry_jitter, headers, payload
-  )
-  overriding system value
-  values (
-    coalesce(job_id, nextval('job_id_seq')), lane, run_at, clock, target.version,
-    run_at + coalesce(request.expires_in, target.expires_in), request.expires_in, target.keep_done,
-    request.dedup_key, max_attempts, request.visibility_timeout, retry_backoff, retry_factor,
-    request.retry_delay, request.retry_max_delay, retry_jitter, headers, payload
-  )
-  returning id, 'inserted' into job_id, outcome;
-  if not _no_idle_consumer(target.id) then
-    if run_at < clock + interval '1 minute' then
-      perform _notify_if_idle(target.id);
-    end if;
-  end if;
+  -- Insert the job with its links, and notify idle consumers.
+  job_id := _insert_new_job(target, request, job_id);
+  outcome := 'inserted';
 end
 $$;
 
@@ -15529,11 +16034,11 @@ begin
     end if;
     ids := _insert_batch(target, shared, payloads, priorities, delays, run_ats, headers, groups);
     if num_nonnulls(parent_id, depends_on, on_dead) > 0 then
-      perform _apply_job_replacement(parent_id) where parent_id is not null;
-      perform _link_new_jobs(ids, parent_id, depends_on, on_dead);
+      perform _link_request(ids, shared);
     end if;
     if options <> '{}' then
-      perform _store_job_options(ids, options);
+      perform _set_initial_state(ids, options);
+      perform _store_side_options(ids, options);
     end if;
   end if;
   if new_items is null then
@@ -15747,7 +16252,7 @@ begin
     end;
     parent_id := request.parent_id;
     perform set_config(_setting_name('node'), item.place, true);
-    result := _insert_job_with_options(target, request);
+    result := _add_job(target, request);
     lineage[item.depth + 1] := case when result.outcome <> 'existing' then result.job_id end;
     if item.depth > 0 then
       parents := parents || lineage[item.depth];
@@ -19218,7 +19723,7 @@ begin
     if request.options <> '{}' then
       target := _apply_job_options(target, request.options);
     end if;
-    perform _insert_job_with_options(target, _prepare_request(target, request));
+    perform _add_job(target, _prepare_request(target, request));
     reached := reached + 1;
   end loop;
   return reached;
@@ -21999,7 +22504,7 @@ begin
     perform _warn_of_repeated_work(members);
   end if;
   perform _notify_job_queues(ids);
-  perform _store_job_options(array[u.id], u.options)
+  perform _set_initial_state(array[u.id], u.options), _store_side_options(array[u.id], u.options)
   from unnest(with_options, all_options) u (id, options);
 end
 $$;
@@ -30411,15 +30916,16 @@ begin
 
   released := _import_live_jobs(existing);
   perform _import_expired_leases();
-  perform _store_run_limit(array[_imported_id(r.job_id)], _fixed_interval(r.max_run_time))
-  from import_line l, jsonb_populate_record(null::run_limit, l.fields) r
-  where l.type = 'run_limit';
-  perform _store_keep_dead(array[_imported_id(r.job_id)], _fixed_interval_or_inf(r.keep_dead))
-  from import_line l, jsonb_populate_record(null::job_retention, l.fields) r
-  where l.type = 'retention';
-  perform _store_failure_hook(array[_imported_id(r.job_id)], r.on_failure)
-  from import_line l, jsonb_populate_record(null::failure_hook, l.fields) r
-  where l.type = 'failure_hook';
+  perform _flag_side_rows(array[o.job_id]), _store_side_options(array[o.job_id], o.options)
+  from (
+    select _imported_id((l.fields ->> 'job_id')::bigint),
+      jsonb_build_object(t.key, l.fields -> t.key)
+    from import_line l
+    join (
+      values ('run_limit', 'max_run_time'), ('retention', 'keep_dead'),
+        ('failure_hook', 'on_failure')
+    ) t (type, key) on t.type = l.type
+  ) o (job_id, options);
   perform _start_dead_retention(
     array(select _imported_id(l.id) from import_line l where l.type = 'dead_job'));
   -- The existing queue may have a higher group_limit.
@@ -38168,6 +38674,67 @@ begin
 end
 $$;
 
+create or replace function _store_run_limit(job_ids bigint[], duration interval)
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  perform _flag_side_rows(job_ids);
+  insert into run_limit (job_id, token, max_run_time, sweep_at)
+  select u.id, 0, duration, _now() + interval '1 minute'
+  from unnest(job_ids) u (id)
+  group by u.id
+  on conflict (job_id, token) do update set max_run_time = excluded.max_run_time;
+end
+$$;
+
+create or replace function _store_job_options(job_ids bigint[], options jsonb)
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  if options ?| '{attempt,last_error,child_results,suspended}' then
+    perform _apply_job_replacement(id) from unnest(job_ids) id;
+    if options -> 'child_results' not in ('null', '[]') then
+      perform _add_ended_children(job_ids, options -> 'child_results');
+    end if;
+    if options -> 'suspended' = 'true' then
+      perform _suspend_job(id) from unnest(job_ids) id;
+    end if;
+  end if;
+  if options ?| '{attempt,last_error}' then
+    update job j
+    set attempt = coalesce((options ->> 'attempt')::numeric::integer, 0),
+      last_error = left(options ->> 'last_error', 8192)
+    where j.id = any (job_ids);
+  end if;
+  if options ->> 'keep_dead' is not null then
+    perform _apply_job_replacement(id) from unnest(job_ids) id;
+    perform _store_keep_dead(job_ids, _duration_option(options, 'keep_dead', forever => true));
+  end if;
+  if options ->> 'max_run_time' is not null then
+    perform _apply_job_replacement(id) from unnest(job_ids) id;
+    perform _store_run_limit(job_ids, _duration_option(options, 'max_run_time'));
+  end if;
+  if options -> 'on_failure' <> 'null' then
+    perform _apply_job_replacement(id) from unnest(job_ids) id;
+    perform _store_failure_hook(job_ids, options -> 'on_failure');
+  end if;
+end
+$$;
+
 create or replace function _maintain_queue(queue_id bigint)
 returns void
 language plpgsql
@@ -38304,13 +38871,265 @@ language sql
 stable
 return current_setting(_setting_name('behind'), true) is not distinct from 'on';
 
+create or replace function _insert_job(
+  target queue,
+  r job_request,
+  out job_id bigint,
+  out outcome text
+)
+language plpgsql
+volatile
+set search_path from current
+as $$
+#variable_conflict use_variable
+declare
+  window_for interval;
+  timing text;
+  previous record;
+  replacements bigint;
+  resolved record;
+  taken_id bigint;
+  lane bigint;
+  clock timestamptz;
+  since timestamptz;
+  run_at timestamptz;
+  replaced job;
+  waited boolean;
+  suspended boolean;
+begin
+  outcome := 'inserted';
+  if r.dedup_key is not null then
+    window_for := case when r.dedup_mode = 'debounce' then null else r.dedup_for end;
+    if r.dedup_mode <> 'ignore' then
+      if pg_trigger_depth() > 0 and num_nonnulls(r.parent_id, r.depends_on, window_for) = 0 then
+        timing := case when r.dedup_mode = 'debounce' then 'debounce'
+          when num_nonnulls(r.delay, r.run_at) > 0 then 'explicit' else 'priority ' || r.priority
+          end || coalesce(' keep ' || target.keep_done, '');
+      end if;
+      previous := _last_replacement(target.id, r.dedup_key);
+      replacements := coalesce(previous.calls, 0) + 1;
+      if previous.calls >= 100 and previous.timing = timing then
+        job_id := previous.job_id;
+        outcome := 'replaced';
+        insert into replacement (
+          queue_id, key, calls, job_id, job_row, timing, settings, payload, priority, delay, run_at,
+          max_attempts, visibility_timeout, expires_in, retry_backoff, retry_factor, retry_delay,
+          retry_max_delay, retry_jitter, group_key, dedup_mode, dedup_for, dedup_max_wait, on_dead,
+          headers, keep_done)
+        values (
+          target.id, r.dedup_key, replacements, job_id, previous.job_row, timing,
+          target.version, r.payload, r.priority, r.delay, r.run_at, r.max_attempts,
+          r.visibility_timeout, r.expires_in, r.retry_backoff, r.retry_factor, r.retry_delay,
+          r.retry_max_delay, r.retry_jitter, r.group_key, r.dedup_mode, r.dedup_for,
+          r.dedup_max_wait, r.on_dead, r.headers, target.keep_done);
+        return;
+      elsif previous.deferred then
+        perform _apply_replacement(target.id, r.dedup_key);
+      end if;
+    end if;
+
+    if window_for is null then
+      taken_id := _take_free_key(target.id, r.dedup_key);
+    end if;
+    if taken_id is null then
+      resolved := _resolve_key(target, r.dedup_key, coalesce(r.dedup_mode <> 'ignore', false),
+        windowed => window_for is not null);
+      outcome := resolved.outcome;
+      if outcome = 'existing' then
+        job_id := resolved.holder;
+        if r.depends_on is not null then
+          perform _warn_of_failed_dependency(job_id);
+        end if;
+        return;
+      end if;
+      replaced := resolved.replaced;
+      -- The earlier producer may be waiting for the result, so the job's own retention stays.
+      if replaced.keep_done > coalesce(target.keep_done, '0') then
+        target.keep_done := coalesce(
+          nullif(replaced.keep_done,
+            (select q.keep_done from queue q where q.version = replaced.settings)),
+          target.keep_done);
+      end if;
+    end if;
+  end if;
+
+  lane := _lane_id(target.id, r.priority);
+  clock := _producer_clock(lane);
+  if r.priority <> 0 or r.group_key is not null then
+    perform _add_lane(lane, ordered => r.group_key is not null);
+  end if;
+  since := clock;
+  if outcome = 'replaced' then
+    -- A job that was parked or claimed keeps its group position in resume_at, but needs a run_at
+    -- that is not behind the watermark.
+    waited := replaced.turn <> _turn_queued();
+    suspended := replaced.run_at = 'infinity' and waited is not true;
+    if r.dedup_mode = 'debounce' and replaced.attempt = 0 then
+      since := replaced.enqueued_at;
+    end if;
+  end if;
+  if r.dedup_mode = 'debounce' then
+    run_at := _debounce_run_at(
+      clock, _fixed_interval(r.dedup_for), since + _fixed_interval(r.dedup_max_wait),
+      case when replaced.lane_id = lane then coalesce(replaced.resume_at, replaced.run_at) end);
+  elsif replaced.lane_id = lane and num_nonnulls(r.delay, r.run_at) = 0
+    and (replaced.expires_at <= clock) is not true
+  then
+    run_at := coalesce(replaced.resume_at, replaced.run_at);
+  else
+    run_at := _run_time(clock, r.delay, r.run_at);
+  end if;
+  if replaced.token > 0 then
+    -- A job that has started goes first in its group, which is right only at its old position.
+    if r.group_key is not null and (r.group_key, run_at)
+      is distinct from (replaced.group_key, coalesce(replaced.resume_at, replaced.run_at))
+    then
+      replaced.token := _set_started(replaced.token, false);
+    end if;
+  end if;
+  insert into job (
+    id, lane_id, run_at, resume_at, enqueued_at, settings, turn, token, expires_at, expires_in,
+    keep_done, dedup_key, group_key, max_attempts, visibility_timeout, retry_backoff,
+    retry_factor, retry_delay, retry_max_delay, retry_jitter, headers, payload
+  )
+  overriding system value
+  values (
+    coalesce(taken_id, replaced.id, nextval('job_id_seq')), lane,
+    case when suspended then 'infinity' when waited then greatest(run_at, clock) else run_at end,
+    case when suspended or waited and r.group_key is not null then run_at end,
+    since, target.version,
+    case when r.group_key is null then null when waited then _turn_unparked() else _turn_queued()
+    end,
+    coalesce(replaced.token, 0),
+    greatest(run_at, clock) + coalesce(r.expires_in, target.expires_in), r.expires_in,
+    target.keep_done, r.dedup_key, r.group_key, r.max_attempts, r.visibility_timeout,
+    r.retry_backoff, r.retry_factor, r.retry_delay, r.retry_max_delay, r.retry_jitter, r.headers,
+    r.payload
+  )
+  returning id into job_id;
+  if r.dedup_key is not null and taken_id is null then
+    perform _assign_key(target.id, r.dedup_key, job_id, since, window_for);
+    if replaced.turn = _turn_holds_slot() and replaced.lane_id = lane
+      and r.dedup_mode = 'replace' and num_nonnulls(r.delay, r.run_at) = 0
+      and (replaced.expires_at <= clock) is not true
+    then
+      perform _inherit_delay(replaced, coalesce(r.expires_in, target.expires_in), clock);
+    end if;
+  end if;
+  if num_nonnulls(replaced.linked, replaced.parent_id, r.parent_id, r.depends_on, r.on_dead) > 0
+  then
+    perform _apply_job_replacement(r.parent_id) where r.parent_id is not null;
+    perform _link_new_jobs(array[job_id], r.parent_id, r.depends_on, r.on_dead, replaced);
+  end if;
+  if replaced.awaited then
+    perform _unpark_group_jobs(array[
+      _cleanup_item(replaced.id, lane, null, replaced.group_key, true)]);
+  end if;
+  if timing is not null and outcome = 'replaced' then
+    perform _record_replacement(job_id, replacements, timing);
+  end if;
+  if run_at < clock + interval '1 minute' and not _no_idle_consumer(target.id) then
+    perform _notify_if_idle(target.id);
+  end if;
+end
+$$;
+
+create or replace function _insert_job_with_options(
+  target queue,
+  request job_request,
+  out job_id bigint,
+  out outcome text
+)
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  external_id constant text := request.options ->> 'external_id';
+  result record;
+begin
+  if external_id is not null then
+    job_id := _obtain_external_id(target.id, external_id, request.depends_on);
+    outcome := 'existing';
+    if job_id is not null then
+      return;
+    end if;
+  end if;
+  result := _insert_job(target, request);
+  job_id := result.job_id;
+  outcome := result.outcome;
+  if external_id is not null then
+    perform _assign_external_id(target.id, external_id, job_id);
+  end if;
+  if request.options - '{keep_done,external_id}'::text[] <> '{}' and outcome <> 'existing' then
+    perform _store_job_options(array[job_id], request.options);
+    if request.options -> 'dedup_aligned' = 'true' then
+      perform _align_window(job_id, _fixed_interval(request.dedup_for),
+        coalesce(_duration_option(request.options, 'dedup_offset'), '0'));
+    end if;
+  end if;
+end
+$$;
+
+create or replace function _store_keep_dead(job_ids bigint[], duration interval)
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  perform _flag_side_rows(job_ids);
+  insert into job_retention (job_id, keep_dead, sweep_at)
+  select u.id, least(duration, _longest_duration()), _now() + interval '1 minute'
+  from unnest(job_ids) u (id)
+  group by u.id
+  on conflict (job_id) do update set keep_dead = excluded.keep_dead;
+end
+$$;
+
+create or replace function _store_failure_hook(job_ids bigint[], hook jsonb)
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  perform _flag_side_rows(job_ids);
+  insert into failure_hook (job_id, on_failure, sweep_at)
+  select u.id, hook, _now() + interval '1 minute'
+  from unnest(job_ids) u (id)
+  group by u.id
+  on conflict (job_id) do update set on_failure = excluded.on_failure;
+end
+$$;
+
 comment on function _advance_watermarks is 'Private: advances the head of each lane of a queue in which claims have progressed.';
+
+comment on function _store_run_limit is 'Private: gives jobs their own max_run_time.';
+
+comment on function _store_job_options is 'Private: stores the options of jobs that the caller has just inserted or replaced.';
 
 comment on function _maintain_queue is 'Private: runs the bounded maintenance of one queue during a claim, unless another session has just done so.';
 
 comment on function _run_maintenance is 'Private: runs the steps of _maintain_queue, and returns whether work is left.';
 
 comment on function _head_is_behind is 'Private: returns whether this claim''s maintenance left a head within a run of expired jobs.';
+
+comment on function _insert_job is 'Private: inserts, replaces or deduplicates one job. The caller has applied _check_job, _apply_job_options, _checked_request and _apply_policy. The field `options` is ignored.';
+
+comment on function _insert_job_with_options is 'Private: calls _insert_job unless the job''s external id is taken, and stores the options of the request.';
+
+comment on function _store_keep_dead is 'Private: gives jobs their own keep_dead.';
+
+comment on function _store_failure_hook is 'Private: gives jobs the option on_failure.';
 
 do $$ begin perform _finish_release(); end $$;
 

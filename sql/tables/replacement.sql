@@ -2,7 +2,7 @@
 --
 -- PostgreSQL cannot remove a row version before the transaction that deleted it ends, and each new
 -- version of a job checks all earlier ones in job_pkey. Replacing one job for every row of a large
--- statement would therefore take quadratic time. After 100 replacements of a key, _insert_job only
+-- statement would therefore take quadratic time. After 100 replacements of a key, enqueue only
 -- appends the arguments here, and the last call is applied at commit. The transaction has locked
 -- the key and the job by then, so no other transaction can observe the difference.
 --
@@ -63,7 +63,7 @@ execute function _replacement_committed();
 
 comment on function _replacement_committed is 'Applies a deferred replacement at commit. Private.';
 comment on table replacement is
-  'Replacements made by triggers. Appended by _insert_job and deleted at commit.';
+  'Replacements made by triggers. Appended by enqueue and deleted at commit.';
 comment on column replacement.xact is 'The transaction that made the call.';
 comment on column replacement.queue_id is 'Id of the queue.';
 comment on column replacement.key is 'The dedup key.';

@@ -22,7 +22,9 @@ begin
     raise exception '% is not a valid interval: "%"', key, left(options ->> key, 50)
       using errcode = '22023', hint = 'For example "1 hour". "infinity" requires PostgreSQL 17.';
   end;
-  perform _check_duration(key, duration, forever);
+  if not _is_valid_duration(duration) then
+    perform _check_duration(key, duration, forever);
+  end if;
   return _fixed_interval_or_inf(duration);
 end
 $$;

@@ -20,8 +20,9 @@ begin
   then
     raise exception 'on_failure must be a JSON object with the name of a queue'
       using errcode = '22023', hint = 'Its headers and options must be JSON objects.';
-  elsif not _fits(on_failure, 8192) then
-    raise exception 'on_failure must not exceed 8192 bytes' using errcode = '22023';
+  elsif not _fits(on_failure, _max_follow_up_bytes()) then
+    raise exception 'on_failure must not exceed % bytes', _max_follow_up_bytes()
+      using errcode = '22023';
   end if;
   begin
     r := jsonb_populate_record(r, on_failure);

@@ -15,8 +15,5 @@ create or replace function _is_valid_job(
 returns boolean
 language sql
 stable
-return coalesce(_fits(payload, max_payload), false)
-  and (headers is null or _is_valid_headers(headers, max_payload))
-  and (priority is null or _is_valid_priority(priority))
-  and (delay is null or _is_valid_duration(delay))
-  and (run_at is null or _is_valid_run_at(run_at, clock));
+return _is_valid_content(payload, headers, max_payload)
+  and _is_valid_position(priority, delay, run_at, clock);

@@ -11,7 +11,7 @@ as $$
 declare
   retry_for constant interval := _duration_option(options, 'retry_for');
 begin
-  if retry_for not between '1 s' and _fixed_interval('10 years') then
+  if not _is_valid_retry_for(retry_for) then
     raise exception 'retry_for is out of range'
       using errcode = '22023',
         detail = format('retry_for = %s', retry_for),

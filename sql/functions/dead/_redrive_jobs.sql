@@ -104,7 +104,7 @@ begin
     perform _warn_of_repeated_work(members);
   end if;
   perform _notify_job_queues(ids);
-  perform _store_job_options(array[u.id], u.options)
+  perform _set_initial_state(array[u.id], u.options), _store_side_options(array[u.id], u.options)
   from unnest(with_options, all_options) u (id, options);
 end
 $$;

@@ -2,7 +2,7 @@
 --
 -- Locks:  the job's row, which the caller has inserted.
 -- Raises: nothing.
--- Notes:  A slot holder has a due time apart from the position that _insert_job has copied. In the
+-- Notes:  A slot holder has a due time apart from the position that _replace_job has copied. In the
 --         same group, the replacement also keeps the slot, so that no later job starts first.
 create or replace function _inherit_delay(replaced job, expires_in interval, clock timestamptz)
 returns void

@@ -58,21 +58,17 @@ begin
   insert into job (
     lane_id, run_at, enqueued_at, settings, turn, group_key, expires_at, expires_in, keep_done,
     max_attempts, visibility_timeout, retry_backoff, retry_factor, retry_delay, retry_max_delay,
-    retry_jitter, headers, payload
+    retry_jitter, redrives, headers, payload
   )
   values (
     lane, due, clock, target.version, case when grouped then _turn_queued() end,
     case when grouped then '' end, due + coalesce(r.expires_in, target.expires_in), r.expires_in,
     target.keep_done, r.max_attempts, r.visibility_timeout, r.retry_backoff, r.retry_factor,
-    r.retry_delay, r.retry_max_delay, r.retry_jitter, r.headers, payload
+    r.retry_delay, r.retry_max_delay, r.retry_jitter, _side_rows_flag(r.options), r.headers, payload
   )
   returning id into new_id;
-  if r.options ->> 'keep_dead' is not null then
-    perform _store_keep_dead(
-      array[new_id], _duration_option(r.options, 'keep_dead', forever => true));
-  end if;
-  if r.options ->> 'max_run_time' is not null then
-    perform _store_run_limit(array[new_id], _duration_option(r.options, 'max_run_time'));
+  if _has_side_options(r.options) then
+    perform _store_side_options(array[new_id], r.options);
   end if;
   perform _notify_if_idle(target.id);
 end

@@ -1,7 +1,7 @@
 -- _apply_replacement: makes the transaction's deferred call for a key, if there is one.
 --
--- Locks:  as _insert_job.
--- Raises: as _insert_job.
+-- Locks:  as _add_job.
+-- Raises: as _add_job.
 -- Notes:  See table replacement. If the transaction has claimed the job in the meantime, the call
 --         inserts a new job, so its payload is not lost, unless a later call has already done so.
 create or replace function _apply_replacement(queue_id bigint, key text)
@@ -27,7 +27,7 @@ begin
   select * into target from queue q where q.version = c.settings;
   target.keep_done := c.keep_done;
   -- A call that began under release 0002 has stored its intervals as they were given.
-  perform _insert_job(target, row(
+  perform _add_job(target, row(
     c.payload, c.priority, c.delay, c.run_at, c.max_attempts, _fixed_interval(c.visibility_timeout),
     _fixed_interval(c.expires_in), c.retry_backoff, c.retry_factor, _fixed_interval(c.retry_delay),
     _fixed_interval(c.retry_max_delay), c.retry_jitter, c.group_key, c.key, c.dedup_mode,

@@ -28,6 +28,7 @@ declare
   expires_in constant interval := _fixed_interval(shared.expires_in);
   retry_delay constant interval := _fixed_interval(shared.retry_delay);
   retry_max_delay constant interval := _fixed_interval(shared.retry_max_delay);
+  side_rows_flag constant integer := _side_rows_flag(shared.options);
   used integer[] := array[0];
   priority integer;
   lane bigint;
@@ -54,7 +55,7 @@ begin
     insert into job (
       lane_id, run_at, enqueued_at, settings, turn, expires_at, expires_in, keep_done, group_key,
       max_attempts, visibility_timeout, retry_backoff, retry_factor, retry_delay, retry_max_delay,
-      retry_jitter, headers, payload
+      retry_jitter, redrives, headers, payload
     )
     select _lane_id(target.id, coalesce(u.priority, 0)),
       _run_time(coalesce(u.clock, clock), u.delay, u.run_at), clock,
@@ -63,7 +64,7 @@ begin
         + coalesce(expires_in, target.expires_in),
       expires_in, target.keep_done, u.group_key, shared.max_attempts, visibility_timeout,
       shared.retry_backoff, shared.retry_factor, retry_delay, retry_max_delay, shared.retry_jitter,
-      u.headers, u.payload
+      side_rows_flag, u.headers, u.payload
     from (
       select unnest(payloads), unnest(headers), unnest(priorities), unnest(group_keys),
         unnest(delays), unnest(run_ats), unnest(clocks)
@@ -76,7 +77,7 @@ begin
   if cardinality(ids) is distinct from cardinality(payloads) then
     perform _check_jobs(target, payloads, headers, priorities, delays, run_ats);
   end if;
-  if first_due < clock + interval '1 minute' and not _no_idle_consumer(target.id) then
+  if _is_due_soon(first_due, clock) and not _no_idle_consumer(target.id) then
     perform _notify_if_idle(target.id);
   end if;
   return ids;

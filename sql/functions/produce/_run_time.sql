@@ -6,4 +6,4 @@ create or replace function _run_time(clock timestamptz, delay interval, run_at t
 returns timestamptz
 language sql
 stable
-return case when delay is null then greatest(clock, run_at) else clock + _fixed_interval(delay) end;
+return coalesce(clock + _fixed_interval(delay), greatest(clock, run_at));

@@ -1,13 +1,8 @@
 -- enqueue: adds one job to a queue in the caller's transaction.
 --
--- Locks:  as _insert_job_with_options.
+-- Locks:  as _take_keys, then as _insert_new_job.
 -- Raises: JQ001 no such queue; JQ003, JQ004 as _link_new_jobs; JQ005 unknown option; JQ007 payload
 --         or headers too large; 22023 invalid argument.
--- Notes:  PL/pgSQL initializes each expression that it reaches again in every transaction, and a
---         PERFORM costs several times as much. An argument is therefore examined only if it was
---         given, and _check_job is called only to raise the error.
---         The plain insert here stores a job that involves no other job, with at most a free dedup
---         key or a new external id. _insert_job is the general insert.
 create or replace function enqueue(
   queue text,
   payload jsonb default '{}',
@@ -40,114 +35,53 @@ volatile
 security definer
 set search_path from current
 as $$
-#variable_conflict use_variable
 declare
+  request job_request := row(
+    payload, coalesce(priority, 0), delay, run_at, max_attempts, visibility_timeout, expires_in,
+    retry_backoff, retry_factor, retry_delay, retry_max_delay, retry_jitter, group_key, dedup_key,
+    dedup_mode, dedup_for, dedup_max_wait, parent_id, depends_on, on_dead, headers,
+    nullif(options, '{}'))::job_request;
   target queue;
-  valid boolean; -- False if an optional argument is invalid, otherwise true or null.
-  request job_request; -- Stays null for a job without further arguments.
   keys record;
-  plain boolean; -- False if the job needs _insert_job, otherwise true or null.
-  lane bigint;
-  clock timestamptz;
-  result record;
 begin
+  -- Check. The inlined tests are cheap, and _check_job raises the specific error.
   select * into target from queue q where q.name = enqueue.queue collate "C" and q.current;
-  if headers is not null then
-    valid := _is_valid_headers(headers, target.max_payload);
-  end if;
-  if priority is distinct from 0 then
-    priority := coalesce(priority, 0);
-    valid := valid and _is_valid_priority(priority);
-  end if;
-  if delay is not null then
-    valid := valid and _is_valid_duration(delay);
-  end if;
-  if run_at is not null then
-    valid := valid and _is_valid_run_at(run_at, _now());
-  end if;
-  if not valid or _fits(payload, target.max_payload) is not true then
+  if not _is_valid_content(payload, headers, target.max_payload) then
+    -- A missing queue has no max_payload, so it also fails this test.
     target := _find_queue(queue);
     perform _check_job(target, payload, headers, priority, delay, run_at);
+  elsif priority <> 0 or delay is not null or run_at is not null then
+    if not _is_valid_position(priority, delay, run_at, _now()) then
+      perform _check_job(target, payload, headers, priority, delay, run_at);
+    end if;
   end if;
 
-  if target.policy <> 'standard' or options <> '{}'
+  -- A plain job has no settings and no keys. A queue's policy gives every job a key.
+  if target.policy <> 'standard'
     or num_nonnulls(max_attempts, visibility_timeout, expires_in, retry_backoff, retry_factor,
       retry_delay, retry_max_delay, retry_jitter, group_key, dedup_key, dedup_mode, dedup_for,
-      dedup_max_wait, parent_id, depends_on, on_dead) > 0
+      dedup_max_wait, depends_on, on_dead, request.options) > 0
   then
-    request := row(
-      payload, priority, delay, run_at, max_attempts, visibility_timeout, expires_in, retry_backoff,
-      retry_factor, retry_delay, retry_max_delay, retry_jitter, group_key, dedup_key, dedup_mode,
-      dedup_for, dedup_max_wait, parent_id, depends_on, on_dead, headers, options)::job_request;
-    if options <> '{}' then
-      target := _apply_job_options(target, options);
-      plain := options - '{keep_done,external_id}'::text[] = '{}';
+    -- Resolve the settings.
+    if request.options is not null then
+      target := _apply_job_options(target, request.options);
     end if;
-    if not (plain and max_attempts > 0 and _is_valid_key(dedup_key) and _is_valid_key(group_key))
-      or num_nonnulls(visibility_timeout, expires_in, retry_backoff, retry_factor, retry_delay,
-        retry_max_delay, retry_jitter, dedup_mode, dedup_for, dedup_max_wait, depends_on,
-        on_dead) > 0
-    then
-      request := _checked_request(request);
-      if num_nonnulls(retry_delay, retry_max_delay, options ->> 'retry_for') > 0 then
-        if options ->> 'retry_for' is null then
-          perform _warn_of_capped_delay(target, retry_delay, retry_max_delay);
-        else
-          request := _apply_retry_for(target, request);
-        end if;
+    request := _resolve_request(target, request);
+
+    -- Take the keys. A job that holds one of them is returned or replaced, so none is added.
+    if request.dedup_key is not null or request.options ? 'external_id' then
+      keys := _take_keys(target, request);
+      job_id := keys.job_id;
+      if keys.outcome <> 'inserted' then
+        outcome := keys.outcome;
+        return;
       end if;
-    end if;
-    if target.policy <> 'standard' then
-      keys := _apply_policy(target, dedup_mode, dedup_for, dedup_key, group_key);
-      request.dedup_key := keys.dedup_key;
-      request.group_key := keys.group_key;
-    end if;
-    plain := (plain and dedup_mode <> 'replace') is not false
-      and num_nonnulls(request.group_key, dedup_for, parent_id, depends_on, on_dead) = 0;
-    if plain and options ->> 'external_id' is not null then
-      job_id := case when request.dedup_key is null
-        then _take_new_external_id(target.id, options ->> 'external_id') end;
-      plain := job_id is not null;
-    elsif plain and request.dedup_key is not null then
-      job_id := _take_free_key(target.id, request.dedup_key);
-      plain := job_id is not null;
-    end if;
-    if not plain then
-      if options - 'keep_done' <> '{}' then
-        result := _insert_job_with_options(target, request);
-      else
-        result := _insert_job(target, request);
-      end if;
-      job_id := result.job_id;
-      outcome := result.outcome;
-      return;
     end if;
   end if;
 
-  lane := _lane_id(target.id, priority);
-  clock := _producer_clock(lane);
-  if priority <> 0 then
-    perform _add_lane(lane);
-  end if;
-  run_at := _run_time(clock, delay, run_at);
-  insert into job (
-    id, lane_id, run_at, enqueued_at, settings, expires_at, expires_in, keep_done, dedup_key,
-    max_attempts, visibility_timeout, retry_backoff, retry_factor, retry_delay, retry_max_delay,
-    retry_jitter, headers, payload
-  )
-  overriding system value
-  values (
-    coalesce(job_id, nextval('job_id_seq')), lane, run_at, clock, target.version,
-    run_at + coalesce(request.expires_in, target.expires_in), request.expires_in, target.keep_done,
-    request.dedup_key, max_attempts, request.visibility_timeout, retry_backoff, retry_factor,
-    request.retry_delay, request.retry_max_delay, retry_jitter, headers, payload
-  )
-  returning id, 'inserted' into job_id, outcome;
-  if not _no_idle_consumer(target.id) then
-    if run_at < clock + interval '1 minute' then
-      perform _notify_if_idle(target.id);
-    end if;
-  end if;
+  -- Insert the job with its links, and notify idle consumers.
+  job_id := _insert_new_job(target, request, job_id);
+  outcome := 'inserted';
 end
 $$;
 

@@ -163,11 +163,11 @@ begin
     end if;
     ids := _insert_batch(target, shared, payloads, priorities, delays, run_ats, headers, groups);
     if num_nonnulls(parent_id, depends_on, on_dead) > 0 then
-      perform _apply_job_replacement(parent_id) where parent_id is not null;
-      perform _link_new_jobs(ids, parent_id, depends_on, on_dead);
+      perform _link_request(ids, shared);
     end if;
     if options <> '{}' then
-      perform _store_job_options(ids, options);
+      perform _set_initial_state(ids, options);
+      perform _store_side_options(ids, options);
     end if;
   end if;
   if new_items is null then

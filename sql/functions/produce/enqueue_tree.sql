@@ -63,7 +63,7 @@ begin
     end;
     parent_id := request.parent_id;
     perform set_config(_setting_name('node'), item.place, true);
-    result := _insert_job_with_options(target, request);
+    result := _add_job(target, request);
     lineage[item.depth + 1] := case when result.outcome <> 'existing' then result.job_id end;
     if item.depth > 0 then
       parents := parents || lineage[item.depth];

@@ -31,7 +31,7 @@ begin
     if request.options <> '{}' then
       target := _apply_job_options(target, request.options);
     end if;
-    perform _insert_job_with_options(target, _prepare_request(target, request));
+    perform _add_job(target, _prepare_request(target, request));
     reached := reached + 1;
   end loop;
   return reached;

@@ -115,15 +115,16 @@ begin
 
   released := _import_live_jobs(existing);
   perform _import_expired_leases();
-  perform _store_run_limit(array[_imported_id(r.job_id)], _fixed_interval(r.max_run_time))
-  from import_line l, jsonb_populate_record(null::run_limit, l.fields) r
-  where l.type = 'run_limit';
-  perform _store_keep_dead(array[_imported_id(r.job_id)], _fixed_interval_or_inf(r.keep_dead))
-  from import_line l, jsonb_populate_record(null::job_retention, l.fields) r
-  where l.type = 'retention';
-  perform _store_failure_hook(array[_imported_id(r.job_id)], r.on_failure)
-  from import_line l, jsonb_populate_record(null::failure_hook, l.fields) r
-  where l.type = 'failure_hook';
+  perform _flag_side_rows(array[o.job_id]), _store_side_options(array[o.job_id], o.options)
+  from (
+    select _imported_id((l.fields ->> 'job_id')::bigint),
+      jsonb_build_object(t.key, l.fields -> t.key)
+    from import_line l
+    join (
+      values ('run_limit', 'max_run_time'), ('retention', 'keep_dead'),
+        ('failure_hook', 'on_failure')
+    ) t (type, key) on t.type = l.type
+  ) o (job_id, options);
   perform _start_dead_retention(
     array(select _imported_id(l.id) from import_line l where l.type = 'dead_job'));
   -- The existing queue may have a higher group_limit.

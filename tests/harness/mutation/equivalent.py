@@ -82,7 +82,6 @@ EQUIVALENT = {
     ),
     "_head_is_stalled/fence/j.lease_until is null": "_park_group_backlog repeats the check",
     "_import_queues/clock/_now()": "only a lower bound for run_at",
-    "_insert_job/fence/replaced.token > 0": "_set_started returns a token of 0 or null unchanged",
     "_interface/grant/_now": "_now only returns the time",
     "_job_findings/comparison/j.attempt > 0": "_substate repeats the check",
     "_job_findings/comparison/s.attempt > 0": "_substate repeats the check",

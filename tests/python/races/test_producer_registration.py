@@ -30,6 +30,7 @@ with own as materialized (
 """
 
 ENQUEUE = "enqueue('q')"
+REPLACE = "enqueue('q', dedup_key => 'k', dedup_mode => 'replace', delay => '0')"
 GROUPED = "enqueue('q', group_key => 'g')"
 CLAIM = "job_id from claim('q', 'w')"
 DEAD_LETTER = "dead_letter(1, 1)"
@@ -61,9 +62,10 @@ WITH_HOOK = """enqueue('q', options => '{"on_failure": {"queue": "hooks"}}')"""
         ([ENQUEUE, CHILD, CLAIM], "ack(2, 1)", 1),
         # This call enqueues a follow-up job.
         (["create_queue('hooks')", WITH_HOOK, CLAIM], DEAD_LETTER, 2),
-        # These calls insert the job with _insert_job, which a plain enqueue does not use.
+        # These calls take a key or a group first, or replace a job.
         ([], GROUPED, 1),
         ([], "enqueue('q', dedup_key => 'k', dedup_for => '1 hour')", 1),
+        (["enqueue('q', dedup_key => 'k')"], REPLACE, 1),
     ],
 )
 def test_call_that_sets_run_at_registers_a_producer(stage, given, step, job_id):

@@ -3,6 +3,7 @@
 import pickle
 from datetime import timedelta
 from itertools import product
+from random import Random
 
 import pytest
 
@@ -30,6 +31,24 @@ def a_day(client, conn):
     client.alter_queue("q", retry_backoff="fixed", retry_max_delay=SECOND, retry_jitter=(0, 1))
     (chosen,) = settings(conn, "queues", "queue = 'day'")
     return chosen
+
+
+def test_a_job_gets_the_same_settings_if_it_names_the_default_backoff(client, conn):
+    """A formula serves retry_for alone, and a search serves it beside another setting."""
+    random = Random(1)
+    boundaries = [8 * 2**n + step for n in range(3, 14) for step in (-1, 0, 1)]
+    exact_sums = [(4095 + 3600 * n) * 4 // 5 + step for n in (9, 29, 1000) for step in (-1, 0, 1)]
+    spans = [1, 79, 80, 80.5, 28_799, 28_800, 315_576_000, *boundaries, *exact_sums]
+    spans += [round(10 ** random.uniform(1.9, 8)) for _ in range(200)]
+    conn.execute(
+        "select pgq_sql.enqueue('q', to_jsonb(span), retry_backoff => backoff,"
+        "  options => jsonb_build_object('retry_for', span))"
+        " from unnest(%s::text[]) span, unnest(array[null, 'exponential']) backoff",
+        [[f"{span} seconds" for span in spans]],
+    )
+
+    variants = f"select payload, count(distinct ({SETTINGS})) from pgq_sql.jobs group by 1"
+    assert dict(conn.execute(variants).fetchall()) == {f"{span} seconds": 1 for span in spans}
 
 
 def test_the_window_is_at_least_what_was_asked_and_not_much_more(client, conn):

@@ -9,7 +9,6 @@ from support.schema.schema_lint import SCHEMA
 
 # The fields that these functions read have the same types in every source.
 ACCEPTED = {
-    ("enqueue", "result has several sources"),
     ("_advance_heads", "first_ready has several sources"),
     ("_select_for_round", "front has several sources"),
 }

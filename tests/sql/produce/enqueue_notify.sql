@@ -1,4 +1,4 @@
--- A job that enqueue passes to _insert_job notifies idle consumers only if it is due soon.
+-- A new job notifies idle consumers only if it is due soon.
 begin;
 set local search_path = pgq_sql, tap, public;
 \ir ../support/notify.sql

@@ -1,0 +1,9 @@
+-- _is_valid_content: returns whether _check_job would accept a payload and headers.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _is_valid_content(payload jsonb, headers jsonb, max_payload integer)
+returns boolean
+language sql
+immutable
+return _fits(payload, max_payload) is true and _is_valid_headers(headers, max_payload) is not false;

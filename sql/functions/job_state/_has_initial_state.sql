@@ -1,0 +1,9 @@
+-- _has_initial_state: returns whether job options have a key that _set_initial_state stores.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _has_initial_state(options jsonb)
+returns boolean
+language sql
+immutable
+return options ?| '{attempt,last_error,child_results,suspended}';

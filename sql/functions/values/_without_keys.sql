@@ -1,0 +1,9 @@
+-- _without_keys: removes keys from a JSON object, and returns any other JSON value unchanged.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _without_keys(value jsonb, keys text[])
+returns jsonb
+language sql
+immutable
+return case when jsonb_typeof(value) = 'object' then value - keys else value end;
