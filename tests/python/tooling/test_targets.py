@@ -94,7 +94,7 @@ def test_a_case_for_the_second_python_is_slow_if_that_target_omits_its_file():
     [
         ("quick", "install", False),
         ("quick", "install/test_install.py", True),
-        ("full", "install", True),
+        ("full", "install/test_install.py", True),
     ],
 )
 def test_what_the_command_line_selects(target, path, selects_full_tests):
