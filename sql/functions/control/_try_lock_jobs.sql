@@ -3,9 +3,6 @@
 -- Locks:  their rows (SKIP LOCKED).
 -- Raises: nothing.
 -- Notes:  Beyond 64 subtransactions, a transaction slows the visibility checks of other sessions.
---         Without one, however, _lock_jobs cannot release a part of the locks to avoid a deadlock.
---         For several jobs, this function therefore declines its first 8 calls in a transaction.
---         A transaction that makes more holds earlier locks that it cannot release either.
 create or replace function _try_lock_jobs(ids bigint[])
 returns boolean
 language plpgsql
@@ -17,11 +14,13 @@ set enable_bitmapscan = off
 set jit = off
 as $$
 declare
-  counter constant text := _setting_name('declined_locks');
-  declined constant integer := coalesce(nullif(current_setting(counter, true), '')::integer, 0);
+  max_declined constant integer := 8;
 begin
-  if cardinality(ids) > 1 and declined < 8 then
-    perform set_config(counter, (declined + 1)::text, true);
+  -- Without a subtransaction, _lock_jobs cannot release a part of the locks to avoid a deadlock, so
+  -- the first calls for several jobs are declined. A transaction that makes more calls holds
+  -- earlier locks that it cannot release either.
+  if cardinality(ids) > 1 and _declined_locks() < max_declined then
+    perform _count_declined_lock();
     return false;
   end if;
   return cardinality(ids) = cardinality(array(

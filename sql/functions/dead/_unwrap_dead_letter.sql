@@ -44,7 +44,7 @@ begin
 
   delete from job j
   where j.id = letter_id
-  returning j.linked or j.parent_id is not null or _pending_link_flags() is not null as linked,
+  returning j.linked or j.parent_id is not null or _has_pending_link_flags() as linked,
     _cleanup_item(j.id, j.lane_id, j.dedup_key, j.group_key, j.awaited) as item
   into ended;
   if ended.linked or (ended.item).job_id > 0 then

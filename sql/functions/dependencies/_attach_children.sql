@@ -16,6 +16,7 @@ set jit = off
 as $$
 #variable_conflict use_column
 declare
+  -- The path of a tree's root is 'tree'. Every other node has a parent from the same call.
   in_new_tree constant boolean := coalesce(_tree_node() <> 'tree', false);
   parent record;
 begin

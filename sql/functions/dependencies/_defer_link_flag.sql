@@ -10,13 +10,12 @@ volatile
 set search_path from current
 as $$
 declare
-  before constant bigint[] :=
-    string_to_array(current_setting(_setting_name('links'), true), ',')::bigint[];
+  before constant bigint[] := _deferred_link_flags();
 begin
   if job_id = any (before) then
     return false;
   end if;
-  perform set_config(_setting_name('links'), array_to_string(before || job_id, ','), true);
+  perform _set_deferred_link_flags(before || job_id);
   return true;
 end
 $$;

@@ -16,7 +16,7 @@ declare
 begin
   if current_setting('session_replication_role') = 'replica' then
     ids := _pending_link_flags();
-    perform set_config(_setting_name('links'), '', true);
+    perform _set_deferred_link_flags('{}');
     perform _flag_linked(ids) where ids is not null;
   end if;
 end

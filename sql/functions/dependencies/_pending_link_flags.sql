@@ -8,5 +8,5 @@ create or replace function _pending_link_flags()
 returns bigint[]
 language sql
 stable
-return string_to_array(nullif(current_setting(_setting_name('links'), true), ''), ',')::bigint[]
+return _deferred_link_flags()
   || string_to_array(nullif(current_setting('pgq_sql.links', true), ''), ',')::bigint[];

@@ -62,7 +62,7 @@ begin
           detail = concat_ws(': ', item.place, nullif(detail, ''));
     end;
     parent_id := request.parent_id;
-    perform set_config(_setting_name('node'), item.place, true);
+    perform _set_tree_node(item.place);
     result := _add_job(target, request);
     lineage[item.depth + 1] := case when result.outcome <> 'existing' then result.job_id end;
     if item.depth > 0 then
@@ -73,7 +73,7 @@ begin
     outcome := result.outcome;
     return next;
   end loop;
-  perform set_config(_setting_name('node'), '', true);
+  perform _set_tree_node(null);
   -- The parents are new, so flagging them before the commit blocks no other transaction.
   perform _flag_linked(array(select distinct p from unnest(parents) p order by p));
 end

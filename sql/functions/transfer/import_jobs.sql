@@ -15,8 +15,7 @@ set enable_seqscan = off
 set jit = off
 as $$
 declare
-  counter constant text := _setting_name('import');
-  number bigint := coalesce(nullif(current_setting(counter, true), '')::bigint, 0);
+  number bigint := _import_lines_read();
   kind text := (select l.type from import_line l where l.type = 'header');
   line text;
   parsed jsonb;
@@ -61,7 +60,7 @@ begin
   end;
   set constraints import_committed deferred;
   insert into import_line select * from unnest(batch);
-  perform set_config(counter, case when kind = 'end' then '' else number::text end, true);
+  perform _set_import_lines_read(case when kind = 'end' then 0 else number end);
   if kind = 'end' then
     select string_agg(format('%s: %s', k.name, o.value), ', ' order by k.name) into omitted
     from import_line l, unnest('{schedules,subscriptions}'::text[]) k (name),

@@ -1,0 +1,9 @@
+-- _count_declined_lock: adds one to _declined_locks.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _count_declined_lock()
+returns text
+language sql
+volatile
+return set_config(_setting_name('declined_locks'), (_declined_locks() + 1)::text, true);

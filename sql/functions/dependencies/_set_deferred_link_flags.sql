@@ -1,0 +1,9 @@
+-- _set_deferred_link_flags: sets the result of _deferred_link_flags for this transaction.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _set_deferred_link_flags(ids bigint[])
+returns text
+language sql
+volatile
+return set_config(_setting_name('links'), array_to_string(ids, ','), true);

@@ -1,0 +1,9 @@
+-- _set_tree_node: sets the result of _tree_node. Null means that the tree is complete.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _set_tree_node(place text)
+returns text
+language sql
+volatile
+return set_config(_setting_name('node'), coalesce(place, ''), true);
