@@ -3,11 +3,6 @@
 --
 -- Locks:  the link rows; as _unpark_dependents. For failures, briefly tries _link_lock_key.
 -- Raises: nothing.
--- Notes:  Acks are recorded on child links only; for a dependency that has ended, a missing outcome
---         means success. An ack therefore never waits for a producer that is replacing a dependent.
---         Dependents that are parked on some other job are left alone.
---         If an uncommitted producer may depend on a failed job, the failure is also recorded in a
---         tombstone, which _flag_linked reads when that producer commits.
 create or replace function _record_link_outcome(
   ids bigint[],
   outcome text,
@@ -34,6 +29,8 @@ begin
       error = left(errors[width_bucket(l.on_id, ids)], 8192)
     where l.on_id = any (ids)
       and l.on_id > 0
+      -- For a dependency that has ended, a missing outcome means success. An ack therefore never
+      -- waits for a producer that is replacing a dependent.
       and (l.child or _record_link_outcome.outcome <> 'acked')
     returning l.job_id
   ), dependents as (
@@ -46,6 +43,7 @@ begin
   cross join lateral (
     select from job j
     where j.id = w.job_id
+      -- A dependent that is parked on some other job is left alone.
       and (j.waits_for = ids[width_bucket(j.waits_for, ids)]
         or j.run_at < 'infinity' and j.lease_until is null)
     offset 0
@@ -53,6 +51,10 @@ begin
   if affected > 0 then
     perform _unpark_dependents(ids);
   end if;
+
+  -- A producer that this transaction cannot see may depend on a failed job. The failure is then
+  -- also recorded in a tombstone, which _flag_linked reads when that producer commits. At READ
+  -- COMMITTED, a free link lock shows that there is no such producer.
   if _record_link_outcome.outcome <> 'acked'
     and not (_is_read_committed()
       and pg_try_advisory_lock(_link_lock_key()) and pg_advisory_unlock(_link_lock_key()))

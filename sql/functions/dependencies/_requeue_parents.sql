@@ -4,9 +4,6 @@
 -- Raises: nothing. Warns of a job whose new children all ended before its ack, which is final.
 -- Notes:  An ack checks and deletes its whole batch in one statement, so the rows are already gone.
 --         A parent runs again after its children have ended, with its attempts reset.
---         That includes a parent that a wait woke early (children = 0), even if they have ended
---         during that run.
---         A new dependent also resets job.children, so a job that has dependents gets no warning.
 create or replace function _requeue_parents(acked job[])
 returns job[]
 language plpgsql
@@ -25,6 +22,8 @@ declare
       and l.child
       and l.outcome is null
     union
+    -- A parent that a wait woke early (children = 0) runs again even if its children have ended
+    -- during that run.
     select a.id
     from unnest(acked) a
     where case
@@ -36,6 +35,7 @@ declare
     from unnest(acked) a
     where case when a.children is null and a.id <> all (parents) then
       exists (select from link l where l.job_id = a.id and l.child offset 0)
+        -- A new dependent also resets job.children, so a job that has dependents gets no warning.
         and not exists (
           select from link l where l.on_id = a.id and l.on_id > 0 and not l.child offset 0)
     end);

@@ -3,12 +3,8 @@
 -- Locks:  as _delete_links, _record_link_outcome and _release_keys_and_slots.
 -- Raises: nothing.
 -- Notes:  Call it in a statement after the DELETE, so that it sees jobs parked by a transaction
---         that the DELETE waited for. outcome is acked, dead or cancelled. A null array skips its
---         step:
---         1. Delete the links of linked_ids, the jobs that cannot be redriven.
---         2. Record the outcome of ids, which must ascend. results and errors parallel ids.
---         3. Release the dedup keys and group slots in items (_cleanup_item).
---         Step 2 can wait for a producer, so it comes before any dedup row is locked.
+--         that the DELETE waited for. outcome is acked, dead or cancelled. results and errors
+--         parallel ids, which must ascend. items come from _cleanup_item.
 create or replace function _clean_up_jobs(
   outcome text,
   items loose_end[],
@@ -23,9 +19,11 @@ volatile
 set search_path from current
 as $$
 begin
+  -- linked_ids has only jobs that cannot be redriven, because a redrive needs the links.
   if linked_ids is not null then
     perform _delete_links(linked_ids);
   end if;
+  -- This can wait for a producer, so it comes before any dedup row is locked.
   if ids is not null then
     perform _record_link_outcome(ids, outcome, results, errors);
   end if;

@@ -4,9 +4,7 @@
 --         locked the job rows.
 -- Raises: nothing. A job too large for a dead letter goes to dead_job. A sweep dead-letters
 --         expired jobs of all queues together, so an error would affect them all.
--- Notes:  errors is as in _move_to_dead. The queue's current dead-letter queue applies, not the one
---         at enqueue. drop_queue rejects a dead-letter queue that is in use; if it is missing
---         nevertheless, the job goes to dead_job.
+-- Notes:  errors is as in _move_to_dead.
 create or replace function _dead_letter_jobs(ids bigint[], reason text, errors text[] default null)
 returns bigint
 language plpgsql
@@ -23,6 +21,8 @@ declare
   dlq_id bigint;
   moved bigint := 0::bigint;
 begin
+  -- Register as a producer of each dead-letter queue. A queue's current dead-letter queue applies,
+  -- not the one at enqueue.
   for dlq_id in
     select distinct x.dlq_id
     from (
@@ -35,15 +35,19 @@ begin
     order by 1
   loop
     perform _register_producer(_lane_id(dlq_id));
+    -- Under such a policy, dead letters join a group, and claims must learn that the lane has one.
     perform _add_lane(_lane_id(dlq_id), ordered => true)
     from queue q where q.id = dlq_id and q.current and _policy_serializes(q.policy);
     dlq_ids := dlq_ids || dlq_id;
   end loop;
+
+  -- Without a dead-letter queue, all jobs go to dead_job, which no job is too large for.
   if cardinality(dlq_ids) = 0 then
     return _move_to_dead(ids, reason, errors, dlq_ids);
   end if;
 
-  -- An exception block uses a subtransaction, so ordinary jobs avoid it.
+  -- Move the jobs. Only a large job can exceed the limits of jsonb as a dead letter. The others
+  -- avoid the exception block, which uses a subtransaction.
   if not exists (
     select from job j
     where j.id = any (ids) and not (_is_small_json(j.payload) and _is_small_json(j.headers)))
@@ -53,16 +57,19 @@ begin
     begin
       moved := _move_to_dead(ids, reason, errors, dlq_ids);
     exception when program_limit_exceeded then
-      -- The error does not identify the oversized job, so retry each job separately.
+      -- This job does not fit in a dead letter, so it goes to dead_job.
       if cardinality(ids) = 1 then
         return _move_to_dead(ids, reason, errors, array[]::bigint[]);
       end if;
+      -- The error does not identify the oversized job, so retry each job separately.
       for i in 1..cardinality(ids) loop
         moved := moved + _dead_letter_jobs(ids[i:i], reason, errors[i:i]);
       end loop;
       return moved;
     end;
   end if;
+
+  -- Notify the idle consumers of the dead-letter queues.
   foreach dlq_id in array dlq_ids loop
     perform _notify_if_idle(dlq_id);
   end loop;

@@ -3,8 +3,7 @@
 -- Locks:  as _requeue_parents and _clean_up_jobs.
 -- Raises: nothing.
 -- Notes:  `ended` holds rows that the caller has deleted, so no job is locked twice. results
---         parallels ids, which must ascend. A cancellation is always recorded, because an
---         uncommitted producer may depend on the job without having flagged it yet.
+--         parallels ids, which must ascend.
 create or replace function _finish_jobs(
   ended job[],
   outcome text,
@@ -29,10 +28,8 @@ declare
   linked_ids bigint[];
   ended_ids bigint[];
   ended_results jsonb[];
-  cancelled job;
-  due timestamptz;
-  began timestamptz;
 begin
+  -- Find out which stages the jobs need.
   select
     array_agg(_cleanup_item(e.id, e.lane_id, e.dedup_key, e.group_key, e.awaited))
       filter (where e.dedup_key is not null or e.awaited),
@@ -40,13 +37,18 @@ begin
     bool_or(e.keep_done is not null)
   into items, linked, keeps_history
   from unnest(ended) e;
-  if linked or outcome = 'cancelled' or _pending_link_flags() is not null then
+
+  -- Collect the outcomes for parents and dependents. A cancellation is always recorded, because an
+  -- uncommitted producer may depend on the job without having flagged it yet.
+  if linked or outcome = 'cancelled' or _has_pending_link_flags() then
     pending := _pending_link_flags();
+    -- An acked job with unfinished children does not end. It runs again after them.
     if outcome = 'acked'
       and exists (select from unnest(ended) e where e.linked or e.id = any (pending))
     then
       ended := _requeue_parents(ended);
     end if;
+    -- The items are collected again, without the requeued parents.
     select
       array_agg(_cleanup_item(e.id, e.lane_id, e.dedup_key, e.group_key, e.awaited))
         filter (where e.dedup_key is not null or e.awaited),
@@ -59,27 +61,20 @@ begin
     into items, linked_ids, ended_ids, ended_results
     from unnest(ended) e;
   end if;
+
+  -- Update the links, and release the dedup keys and group slots.
   if num_nonnulls(items, ended_ids) > 0 then
     perform _clean_up_jobs(outcome, items, linked_ids, ended_ids, ended_results);
   end if;
+
+  -- Write the history.
   if not keeps_history then
     return;
   end if;
-
   if outcome = 'cancelled' then
-    for i in 1..cardinality(ended) loop
-      cancelled := ended[i];
-      due := coalesce(nullif(cancelled.run_at, 'infinity'), cancelled.resume_at);
-      continue when cancelled.keep_done is null or due <= clock;
-      began := _due_before_wait(cancelled.id, due);
-      if began < due then
-        cancelled.run_at := began;
-        cancelled.resume_at := least(cancelled.resume_at, began);
-        ended[i] := cancelled;
-      end if;
-    end loop;
+    -- A restored job must not stay scheduled until the deadline of a wait.
+    ended := _undo_wait_times(ended, clock);
   end if;
-
   insert into done_job
   select h.*
   from unnest(ended) e

@@ -5,9 +5,6 @@
 --         _clean_up_jobs. The caller has locked the job rows.
 -- Raises: as _letter_payload.
 -- Notes:  errors parallels ids, which must then ascend. A null element keeps the last error.
---         Descendants are dead-lettered too, and their links are kept for redrive. A locked
---         descendant may still finish; otherwise _repair_job_links dead-letters it.
---         Like the jobs that drop_queue deletes, a job of a dropped queue gets no follow-up job.
 create or replace function _move_to_dead(
   ids bigint[],
   reason text,
@@ -30,31 +27,39 @@ declare
   gone bigint[];
   versions bigint[];
   last_errors text[];
-  flagged bigint[];
+  with_side_rows bigint[];
   hooked job[];
   letter_ids bigint[];
   old_ids bigint[];
   items loose_end[];
 begin
+  -- The start of an attempt is calculated from its lease, which a dead job does not keep.
   perform _record_start(j.id, j.token, s.started_at)
   from job j, _attempt_start(j) s
   where j.id = any (ids) and j.lease_until is not null;
   -- With these reasons, the job's own worker has ended it, or it is not running.
   perform _notify_running(ids) where reason not in ('failed', 'max attempts exceeded');
+
+  -- Delete each job, and insert either its dead letter or its row of dead_job.
   with removed as (
     delete from job j where j.id = any (ids)
     returning j.*, j as whole,
-      coalesce(left(errors[width_bucket(j.id, ids)], 8192), j.last_error) as error, (
-      select q.dead_letter_queue_id
-      from queue q
-      where q.id = _queue_of(j.lane_id)
-        and q.current
-        and q.dead_letter_queue_id = any (dlq_ids)
-        and exists (select from queue b where b.id = q.dead_letter_queue_id and b.current)
-    ) as dlq_id, j.group_key is not null and exists (
-      select from queue q where q.id = _queue_of(j.lane_id) and q.current and q.dead_group = 'block'
-      offset 0
-    ) as blocks
+      coalesce(left(errors[width_bucket(j.id, ids)], 8192), j.last_error) as error,
+      (
+        select q.dead_letter_queue_id
+        from queue q
+        where q.id = _queue_of(j.lane_id)
+          and q.current
+          and q.dead_letter_queue_id = any (dlq_ids)
+          -- drop_queue rejects a dead-letter queue that is in use. If it is missing nevertheless,
+          -- the job goes to dead_job.
+          and exists (select from queue b where b.id = q.dead_letter_queue_id and b.current)
+      ) as dlq_id,
+      j.group_key is not null and exists (
+        select from queue q
+        where q.id = _queue_of(j.lane_id) and q.current and q.dead_group = 'block'
+        offset 0
+      ) as blocks
   ), letters as (
     insert into job (
       lane_id, run_at, enqueued_at, settings, turn, group_key, expires_at, keep_done, payload
@@ -77,6 +82,7 @@ begin
     )
     select
       r.id, _queue_of(r.lane_id), _priority_of(r.lane_id),
+      -- A future run time can be the deadline of a wait, which must not outlast the job.
       case when coalesce(r.resume_at, r.run_at) > clock
         then _due_before_wait(r.id, coalesce(r.resume_at, r.run_at))
         else coalesce(r.resume_at, r.run_at) end,
@@ -92,34 +98,48 @@ begin
     array_agg(r.id order by r.id),
     array_agg(r.settings),
     array_agg(r.error order by r.id),
+    -- redrives is also the flag for side rows; see _has_side_rows.
     array_agg(r.id) filter (where r.dlq_id is null and r.redrives is not null),
     array_agg(r.whole order by r.id) filter (where _failure_hook(r.id, r.redrives) is not null),
     array_agg(_cleanup_item(
         r.id, r.lane_id, r.dedup_key,
+        -- A dead job that blocks its group must not unpark the next job.
         case when r.dlq_id is not null or not r.blocks then r.group_key end, r.awaited))
       filter (where r.dedup_key is not null or r.awaited),
     array(select l.id from letters l order by l.id),
     array(select l.old_id from letters l order by l.id)
-  into gone, versions, last_errors, flagged, hooked, items, letter_ids, old_ids
+  into gone, versions, last_errors, with_side_rows, hooked, items, letter_ids, old_ids
   from removed r;
+
+  -- Enqueue the on_failure jobs. A job of a dropped queue gets none, like the jobs that drop_queue
+  -- deletes itself.
   if hooked is not null and reason <> 'queue dropped' then
     perform _enqueue_follow_up(h, reason, last_errors[width_bucket(h.id, gone)])
     from unnest(hooked) h;
   end if;
+
+  -- Count the deaths, and schedule the deletion of the jobs that have their own keep_dead.
   perform _count_deaths((select q.name from queue q where q.version = v.version), count(*), clock)
   from unnest(versions) v (version)
   group by v.version;
-  if flagged is not null then
-    perform _schedule_dead_purges(flagged);
+  if with_side_rows is not null then
+    perform _schedule_dead_purges(with_side_rows);
   end if;
+
+  -- A dead letter has a new id, and takes over the errors, external ids and steps of its job.
   for i in 1..cardinality(letter_ids) loop
     perform _forward_side_rows(old_ids[i], letter_ids[i], replay => false);
     perform _link_dead_letter(old_ids[i], letter_ids[i], reason);
   end loop;
+
+  -- Report to parents and dependents, and release keys and slots. The links stay for a redrive.
   perform _clean_up_jobs('dead', items, null, gone, errors => last_errors);
   if letter_ids <> '{}' then
     perform _keep_links_for_replay(letter_ids, old_ids);
   end if;
+
+  -- Dead-letter the descendants. One that is locked may still finish; otherwise _repair_job_links
+  -- dead-letters it.
   if cardinality(subtree) > cardinality(gone) then
     perform _dead_letter_jobs(array(
       select j.id from job j where j.id = any (subtree) order by j.id for update skip locked

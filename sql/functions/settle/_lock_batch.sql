@@ -18,7 +18,7 @@ begin
   perform
   from job j
   where j.id = any (batch.ids)
-    and j.token = tokens[batch.indexes[width_bucket(j.id, batch.ids)]]
+    and j.token = tokens[_input_index(j.id, batch.ids, batch.indexes)]
     and j.lease_until > _now()
   order by j.id
   for update;

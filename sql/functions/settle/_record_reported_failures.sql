@@ -17,7 +17,7 @@ set jit = off
 as $$
 begin
   insert into suspect (job_id, attempt, max_held, since)
-  select j.id, j.attempt, 2147483647, _now() from job j where j.id = any (job_ids)
+  select j.id, j.attempt, _max_integer(), _now() from job j where j.id = any (job_ids)
   on conflict (job_id) do update
   set attempt = excluded.attempt, max_held = excluded.max_held, holder = null;
 end

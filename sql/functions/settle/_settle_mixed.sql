@@ -2,9 +2,7 @@
 --
 -- Locks:  the job rows, in id order; as the batch function of each action.
 -- Raises: 22023 for an unknown action; as the batch functions.
--- Notes:  With several actions, all rows are locked first, because two batch calls together could
---         deadlock with heartbeat_many. That lock does not wait for require_lease. Acks come last,
---         so that a failure is recorded before the next job of its group is unparked.
+-- Notes:  resent marks the items of an earlier call whose reply the worker did not receive.
 create or replace function _settle_mixed(
   job_ids bigint[],
   tokens bigint[],
@@ -35,7 +33,11 @@ begin
     array[_array_bounds(actions), _array_bounds(results), _array_bounds(errors),
       _array_bounds(delays), _array_bounds(resent), _array_bounds(error_details)],
     '{actions,results,errors,delays,resent,error_details}');
+  -- A job whose result is too large is acked without it, because its work is done.
   oversized := case when results is not null then _oversized_results(job_ids, results) end;
+
+  -- Each action locks its own jobs in id order, but two actions together could deadlock with
+  -- heartbeat_many. With several actions, all jobs are therefore locked first.
   if (select count(distinct coalesce(a, 'ack')) from unnest(actions) a) > 1 then
     select array_agg(u.id order by u.id, u.token) as ids,
       array_agg(u.token order by u.id, u.token) as tokens
@@ -47,9 +49,11 @@ begin
       and j.token = sorted.tokens[width_bucket(j.id, sorted.ids)]
       and j.lease_until > _now()
     order by j.id
+    -- Unlike FOR UPDATE, this does not wait for require_lease.
     for no key update;
   end if;
 
+  -- Settle the jobs of each action as one batch.
   for batch in
     select coalesce(u.action, 'ack') as action, array_agg(u.ordinal) as positions,
       array_agg(u.id) as ids, array_agg(u.token) as tokens,
@@ -58,6 +62,7 @@ begin
     from unnest(job_ids, tokens, actions, results, errors, delays)
       with ordinality u (id, token, action, result, error, delay, ordinal)
     group by 1
+    -- Acks come last, so that a failure is recorded before the next job of its group is unparked.
     order by 1 desc
   loop
     perform _check_choice('action', batch.action, '{ack,retry,release,dead_letter}');
@@ -74,8 +79,9 @@ begin
       else array(select outcome from dead_letter_many(batch.ids, batch.tokens, batch.errors))
     end;
   end loop;
-
   outcomes := array(select u.outcome from unnest(positions, outcomes) u (i, outcome) order by u.i);
+
+  -- Record what the batch functions have no argument for.
   if 'unknown task' = any (errors) then
     perform _record_unknown_task(u.id, u.token)
     from unnest(job_ids, tokens, errors, outcomes) u (id, token, error, outcome)
@@ -86,6 +92,8 @@ begin
     from unnest(job_ids, error_details, outcomes) u (id, details, outcome)
     where u.details is not null and u.outcome in ('retried', 'dead');
   end if;
+
+  -- Report the outcomes. A resent item finds its lease stale if the first call has committed.
   return array(
     select case
       when u.outcome = 'acked' and u.id = any (oversized) then 'acked without result'
@@ -94,6 +102,7 @@ begin
       when u.action = 'release' then 'released'
       when u.action = 'retry' then
         coalesce((select 'dead' from dead_job d where d.id = u.id), 'retried')
+      -- The job is still live, so the first call has not ended it.
       when u.outcome = 'lost' then 'lost'
       when u.action = 'dead_letter' then 'dead'
       else 'acked'

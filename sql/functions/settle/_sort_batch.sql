@@ -2,12 +2,9 @@
 --
 -- Locks:  none.
 -- Raises: nothing.
--- Notes:  Callers select rows with `id = any (ids)`, which probes the primary key in id order. A
---         join with unnest(ids, tokens) can be planned as a sequential scan. They find a row's
---         arguments at indexes[width_bucket(id, ids)], which is a binary search.
---         Subscripting a text or jsonb array takes linear time, so large batches are settled in
---         slices of 1,000. A batch with a duplicate id is settled one item at a time. Otherwise
---         slice is null.
+-- Notes:  Callers select rows with `id = any (ids)`, which probes the primary key in id order, and
+--         find a row's arguments with _input_index. A join with unnest(ids, tokens) can be planned
+--         as a sequential scan. slice is null if the batch can be settled at once.
 create or replace function _sort_batch(
   job_ids bigint[],
   out ids bigint[],
@@ -25,7 +22,11 @@ begin
     return;
   end if;
   select array_agg(x.id order by x.id), array_agg(x.idx::integer order by x.id),
-    case when count(distinct x.id) < count(*) then 1 when count(*) > 1000 then 1000 end
+    case
+      -- Each item with a repeated id must see the effect of the one before it.
+      when count(distinct x.id) < count(*) then 1
+      when count(*) > _slice_size() then _slice_size()
+    end
   into ids, indexes, slice
   from unnest(job_ids) with ordinality x(id, idx);
 end

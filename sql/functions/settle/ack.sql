@@ -2,9 +2,6 @@
 --
 -- Locks:  the job's row; as _finish_jobs.
 -- Raises: 22023 for a null job_id or token; JQ007 if the result is too large.
--- Notes:  A stale lease is reported as an outcome, not an error, so callers must check the result.
---         The ack commits with the caller's transaction. A job without history, key, waiting group
---         or links needs only the DELETE, and history alone adds one INSERT.
 create or replace function ack(job_id bigint, token bigint, result jsonb default null)
 returns text
 language plpgsql
@@ -22,42 +19,48 @@ declare
   acked job;
   clock timestamptz;
 begin
-  if result is not null then
-    if cardinality(_oversized_results(array[job_id], array[result])) > 0 then
-      raise exception 'result is too large: % bytes', octet_length(result::text)
-        using errcode = 'JQ007',
-          detail = format('job %s', job_id),
-          hint = 'The limit is the queue''s max_payload. Store large results elsewhere.';
-    end if;
+  -- Check the result.
+  if result is not null and _oversized_results(array[job_id], array[result]) <> '{}' then
+    raise exception 'result is too large: % bytes', octet_length(result::text)
+      using errcode = 'JQ007',
+        detail = format('job %s', job_id),
+        hint = 'The limit is the queue''s max_payload. Store large results elsewhere.';
   end if;
+
+  -- Delete the job if its lease is valid. Returning the whole row reads the payload, so only a job
+  -- with history, a dedup key, jobs waiting for its slot, or links does that.
   delete from job j
   where j.id = ack.job_id and j.token = ack.token and j.lease_until > _now()
   returning j.parent_id, case
-    when num_nonnulls(j.keep_done, j.dedup_key, j.awaited, j.linked,
-      nullif(current_setting(_setting_name('links'), true), ''),
-      nullif(current_setting('pgq_sql.links', true), '')) > 0 then array[j]
-    end
+    when num_nonnulls(j.keep_done, j.dedup_key, j.awaited, j.linked) > 0
+      or _has_pending_link_flags()
+    then array[j] end
   into parent, ended;
-  if found then
-    if num_nonnulls(parent, ended) > 0 then
-      acked := ended[1];
-      if ended is null then
-        perform _record_link_outcome(array[job_id], 'acked', array[result]);
-      elsif num_nonnulls(
-        parent, acked.dedup_key, acked.awaited, acked.linked, _pending_link_flags()) = 0
-      then
-        clock := _now();
-        insert into done_job select * from _history_row(acked, 'acked', result, clock);
-      else
-        perform _finish_jobs(ended, 'acked', array[job_id], array[result]);
-      end if;
+  if not found then
+    -- A null argument matches no row, so a successful ack need not test for one.
+    if job_id is null or token is null then
+      raise exception 'job_id and token must not be null' using errcode = '22023';
     end if;
-    return 'acked';
+    return _lost_or_gone(job_id);
   end if;
-  if job_id is null or token is null then
-    raise exception 'job_id and token must not be null' using errcode = '22023';
+
+  -- Finish the job. A plain job takes neither branch.
+  if ended is not null then
+    acked := ended[1];
+    if num_nonnulls(parent, acked.dedup_key, acked.awaited, acked.linked) > 0
+      or _has_pending_link_flags()
+    then
+      perform _finish_jobs(ended, 'acked', array[job_id], array[result]);
+    else
+      -- The job needs only its history. A volatile argument would prevent inlining _history_row.
+      clock := _now();
+      insert into done_job select * from _history_row(acked, 'acked', result, clock);
+    end if;
+  elsif parent is not null then
+    -- An otherwise plain child only reports to its parent.
+    perform _record_link_outcome(array[job_id], 'acked', array[result]);
   end if;
-  return _lost_or_gone(job_id);
+  return 'acked';
 end
 $$;
 

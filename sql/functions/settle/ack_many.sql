@@ -2,14 +2,7 @@
 --
 -- Locks:  the job rows, in id order; as _finish_jobs.
 -- Raises: 22023 if job_ids or tokens contains a null, or the arrays differ in length.
--- Notes:  One DELETE checks and removes all rows, following any that a heartbeat has just updated.
---         Locking them first would write another WAL record per job, and a second DELETE would lock
---         out of order and deadlock with heartbeats. The remaining items are stale or duplicates
---         and go through ack.
---         The lookup follows _sort_batch, but skips reordering if the ids already ascend. Whole
---         rows are collected only for history and links, and are limited to 1 GB in total.
---         Loops replace aggregates, which take longer to initialize than a small batch takes to
---         process. Without `(select ids)`, width_bucket would copy the array for each row.
+-- Notes:  The rows of jobs with history or links are collected in one array, which holds 1 GB.
 create or replace function ack_many(
   job_ids bigint[],
   tokens bigint[],
@@ -30,53 +23,35 @@ declare
   ids bigint[] := job_ids;
   sorted_tokens bigint[] := tokens;
   sorted_results jsonb[] := results;
-  previous_id bigint;
+  may_have_new_links constant boolean := _has_pending_link_flags();
   too_large bigint[];
-  linking constant text := coalesce(
-    nullif(current_setting(_setting_name('links'), true), ''),
-    nullif(current_setting('pgq_sql.links', true), ''));
   removed record;
-  done bigint[];
+  deleted bigint[];
   ended job[];
   items loose_end[];
   children bigint[];
-  child_results jsonb[];
-  idx integer;
 begin
-  if not coalesce(
-    (array_dims(ids) = array_dims(sorted_tokens)) is true
-    and array_ndims(ids) = 1
-    and array_lower(ids, 1) = 1
-    and num_nonnulls(array_position(ids, null), array_position(sorted_tokens, null), results) = 0,
-    false)
-  then
+  -- Check. The inlined test is cheap, and _check_settle_arrays raises the specific error.
+  if results is not null or not _is_valid_batch(job_ids, tokens) then
     perform _check_settle_arrays(job_ids, tokens, array[_array_bounds(results)], '{results}');
-  end if;
-  if results is not null and cardinality(ids) > 1000 then
-    -- _sort_batch explains why large batches are sliced.
-    perform _lock_batch(job_ids, tokens);
-    for i in 1..cardinality(ids) by 1000 loop
-      return query
-      select x.ordinal + i - 1, x.job_id, x.outcome
-      from ack_many(job_ids[i:i + 999], tokens[i:i + 999], results[i:i + 999]) x;
-    end loop;
-    return;
-  end if;
-
-  foreach job_id in array job_ids loop
-    if job_id < previous_id then
-      select array_agg(s.id), array_agg(s.token),
-        array_agg(s.result) filter (where results is not null)
-      into ids, sorted_tokens, sorted_results
-      from (
-        select unnest(job_ids) as id, unnest(tokens) as token, unnest(results) as result
-        order by 1, 2
-      ) s;
-      exit;
+    if cardinality(results) > _slice_size() then
+      return query select * from _ack_in_slices(job_ids, tokens, results);
+      return;
     end if;
-    previous_id := job_id;
-  end loop;
+  end if;
 
+  -- Sort by id, so that width_bucket, a binary search, finds the token and result of a job.
+  if cardinality(job_ids) > 1 and not _is_ascending(job_ids) then
+    select array_agg(s.id), array_agg(s.token),
+      array_agg(s.result) filter (where results is not null)
+    into ids, sorted_tokens, sorted_results
+    from (
+      select unnest(job_ids) as id, unnest(tokens) as token, unnest(results) as result
+      order by 1, 2
+    ) s;
+  end if;
+
+  -- Exclude the jobs whose result is too large. A null token matches no row.
   if sorted_results is not null then
     too_large := _oversized_results(ids, sorted_results);
     sorted_tokens := array(
@@ -84,62 +59,51 @@ begin
       from unnest(ids, sorted_tokens) with ordinality u (id, token, idx) order by u.idx);
   end if;
 
+  -- Delete the jobs with a valid lease. Locking them first would write another WAL record for each,
+  -- and a DELETE for each kind of job would lock out of id order and deadlock with heartbeats.
+  -- The loop is faster for a small batch than aggregates, which are slow to initialize.
   for removed in
     delete from job j
     where j.id = any (ids)
+      -- Without the subquery, width_bucket would copy the array for each row.
       and sorted_tokens[width_bucket(j.id, (select ids))] = j.token
       and j.lease_until > _now()
     returning j.id, j.parent_id,
-      case when num_nonnulls(j.keep_done, j.linked, linking) > 0 then j end as whole_row,
+      -- Returning the whole row reads the payload. Only history and links need it.
+      case when num_nonnulls(j.keep_done, j.linked) > 0 or may_have_new_links then j end as whole,
       _cleanup_item(j.id, j.lane_id, j.dedup_key, j.group_key, j.awaited) as item
   loop
-    done := done || removed.id;
-    continue when num_nonnulls(removed.whole_row, removed.item, removed.parent_id) = 0;
-    if removed.whole_row is distinct from null then
-      ended := ended || removed.whole_row;
-      continue;
-    end if;
-    if removed.item is distinct from null then
-      items := items || removed.item;
-    end if;
-    if removed.parent_id is not null then
-      children := children || removed.id;
+    deleted := deleted || removed.id;
+    -- A plain job needs nothing more.
+    continue when num_nonnulls(removed.whole, removed.item, removed.parent_id) = 0;
+    -- IS NOT NULL would be false for a row with any null column.
+    if removed.whole is distinct from null then
+      ended := ended || removed.whole;
+    else
+      if removed.item is distinct from null then
+        items := items || removed.item;
+      end if;
+      if removed.parent_id is not null then
+        children := children || removed.id;
+      end if;
     end if;
   end loop;
-  if num_nonnulls(items, children, ended) > 0 then
-    if children is not null then
-      select array_agg(c.id order by c.id),
-        array_agg(sorted_results[width_bucket(c.id, ids)] order by c.id)
-      into children, child_results
-      from unnest(children) c (id);
-    end if;
-    if num_nonnulls(items, children) > 0 then
-      perform _clean_up_jobs('acked', items, null, children, child_results);
-    end if;
-    if ended is not null then
-      perform _finish_jobs(ended, 'acked', ids, sorted_results);
-    end if;
+
+  -- Finish the jobs that have only a key, a slot or a parent, and then those with history or links.
+  if items is not null or children is not null then
+    perform _clean_up_acks(items, children, ids, sorted_results);
   end if;
-  if cardinality(done) = cardinality(job_ids) then
-    return query select generate_series(1, cardinality(job_ids)::bigint), unnest(job_ids), 'acked';
-    return;
+  if ended is not null then
+    perform _finish_jobs(ended, 'acked', ids, sorted_results);
   end if;
 
-  done := array(select unnest(done) order by 1);
-  for i in 1..cardinality(job_ids) loop
-    ordinal := i::bigint;
-    job_id := job_ids[i];
-    idx := width_bucket(job_id, ids);
-    if done[width_bucket(job_id, done)] = job_id and sorted_tokens[idx] = tokens[i] then
-      sorted_tokens[idx] := null;
-      outcome := 'acked';
-    elsif job_id = any (too_large) then
-      outcome := 'result too large';
-    else
-      outcome := ack(job_id, tokens[i], results[i]);
-    end if;
-    return next;
-  end loop;
+  -- Report the outcomes in input order.
+  if cardinality(deleted) = cardinality(job_ids) then
+    return query select generate_series(1, cardinality(job_ids)::bigint), unnest(job_ids), 'acked';
+  else
+    return query
+    select * from _ack_remaining(job_ids, tokens, results, ids, sorted_tokens, deleted, too_large);
+  end if;
 end
 $$;
 

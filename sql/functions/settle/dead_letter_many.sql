@@ -22,11 +22,15 @@ declare
   clock constant timestamptz := _now();
   batch record;
   last integer;
-  done bigint[];
+  failed bigint[];
   last_errors text[];
 begin
+  -- Check and sort the batch.
   perform _check_settle_arrays(job_ids, tokens, array[_array_bounds(errors)], '{errors}');
   batch := _sort_batch(job_ids);
+
+  -- A batch that is large or repeats an id is settled in slices. They follow the input order, so
+  -- all jobs are first locked in id order.
   if batch.slice is not null then
     perform _lock_batch(job_ids, tokens);
     for i in 1..cardinality(job_ids) by batch.slice loop
@@ -38,24 +42,27 @@ begin
     return;
   end if;
 
+  -- Lock the jobs that have a valid lease.
   select coalesce(array_agg(x.id order by x.id), '{}'), array_agg(x.error order by x.id)
-  into done, last_errors
+  into failed, last_errors
   from (
-    select j.id, coalesce(errors[batch.indexes[width_bucket(j.id, batch.ids)]], 'failed') as error
+    select j.id, coalesce(errors[_input_index(j.id, batch.ids, batch.indexes)], 'failed') as error
     from job j
     where j.id = any (batch.ids)
-      and j.token = tokens[batch.indexes[width_bucket(j.id, batch.ids)]]
+      and j.token = tokens[_input_index(j.id, batch.ids, batch.indexes)]
       and j.lease_until > clock
     order by j.id
     for update of j
   ) x;
-  perform _record_errors(done, last_errors);
-  perform _dead_letter_jobs(done, 'failed', last_errors);
 
+  -- Record the errors while the jobs still have their rows, and then dead-letter the jobs.
+  perform _record_errors(failed, last_errors);
+  perform _dead_letter_jobs(failed, 'failed', last_errors);
+
+  -- Report the outcomes in input order.
   return query
   select u.ordinal, u.job_id,
-    case when done[width_bucket(u.job_id, done)] = u.job_id then 'dead'
-      else _lost_or_gone(u.job_id) end
+    case when _is_in_sorted(u.job_id, failed) then 'dead' else _lost_or_gone(u.job_id) end
   from unnest(job_ids) with ordinality u(job_id, ordinal);
 end
 $$;

@@ -43,6 +43,8 @@ begin
     select u.id from unnest(job_ids, progresses) u (id, progress)
     where octet_length(u.progress::text) > 65536);
   batch := _sort_batch(job_ids);
+  -- A batch that is large or repeats an id is settled in slices. They follow the input order, so
+  -- all jobs are first locked in id order.
   if batch.slice is not null then
     perform _lock_batch(job_ids, tokens);
     for i in 1..cardinality(job_ids) by batch.slice loop
@@ -58,14 +60,14 @@ begin
     update job j
     set lease_until = least(
         clock + coalesce(
-          _fixed_interval(extends[batch.indexes[width_bucket(j.id, batch.ids)]]),
+          _fixed_interval(extends[_input_index(j.id, batch.ids, batch.indexes)]),
           j.visibility_timeout,
           (select q.visibility_timeout from queue q where q.version = j.settings)),
         (select r.deadline from run_limit r where r.job_id = j.id and r.token = j.token)),
       progress = coalesce(
-        progresses[batch.indexes[width_bucket(j.id, batch.ids)]], j.progress)
+        progresses[_input_index(j.id, batch.ids, batch.indexes)], j.progress)
     where j.id = any (batch.ids)
-      and j.token = tokens[batch.indexes[width_bucket(j.id, batch.ids)]]
+      and j.token = tokens[_input_index(j.id, batch.ids, batch.indexes)]
       and j.lease_until > clock
       and j.id <> all (too_large)
     returning j.id, j.lease_until, (
@@ -82,10 +84,10 @@ begin
 
   return query
   select u.ordinal, u.job_id,
-    case when done[width_bucket(u.job_id, done)] = u.job_id then 'extended'
+    case when _is_in_sorted(u.job_id, done) then 'extended'
       when u.job_id = any (too_large) then 'progress too large'
       else _lost_or_gone(u.job_id) end,
-    case when done[width_bucket(u.job_id, done)] = u.job_id
+    case when _is_in_sorted(u.job_id, done)
       then deadlines[width_bucket(u.job_id, done)] end,
     clock
   from unnest(job_ids) with ordinality u(job_id, ordinal);

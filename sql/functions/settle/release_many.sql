@@ -29,6 +29,8 @@ begin
   perform _check_settle_arrays(job_ids, tokens, array[_array_bounds(delays)], '{delays}');
   perform _check_duration('delay', d) from unnest(delays) d;
   batch := _sort_batch(job_ids);
+  -- A batch that is large or repeats an id is settled in slices. They follow the input order, so
+  -- all jobs are first locked in id order.
   if batch.slice is not null then
     perform _lock_batch(job_ids, tokens);
     for i in 1..cardinality(job_ids) by batch.slice loop
@@ -44,17 +46,21 @@ begin
   with updated as (
     update job j
     set run_at = stamp
-        + coalesce(_fixed_interval(delays[batch.indexes[width_bucket(j.id, batch.ids)]]), '0'),
+        + coalesce(_fixed_interval(delays[_input_index(j.id, batch.ids, batch.indexes)]), '0'),
       attempt = j.attempt - 1,
       lease_until = null,
+      -- A job in a group keeps its position and its slot.
       resume_at = case when j.group_key is not null then coalesce(j.resume_at, j.run_at) end,
-      turn = case when j.turn is not null then _turn_holds_slot()
+      turn = case
+        when j.turn is not null then _turn_holds_slot()
+        -- A parent that a wait woke early has children = 0. If its children have ended since, the
+        -- next claim must evaluate it again, so that its handler learns of them.
         when j.children = 0 and _has_outlasted_children(j.id) then _turn_queued() end,
       children = case when j.children = 0 and _has_outlasted_children(j.id) then null
         else j.children end,
       worker = null
     where j.id = any (batch.ids)
-      and j.token = tokens[batch.indexes[width_bucket(j.id, batch.ids)]]
+      and j.token = tokens[_input_index(j.id, batch.ids, batch.indexes)]
       and j.lease_until > clock
     returning j.id
   )
@@ -63,7 +69,7 @@ begin
 
   return query
   select u.ordinal, u.job_id,
-    case when done[width_bucket(u.job_id, done)] = u.job_id then 'released'
+    case when _is_in_sorted(u.job_id, done) then 'released'
       else _lost_or_gone(u.job_id) end
   from unnest(job_ids) with ordinality u(job_id, ordinal);
 end

@@ -2,9 +2,6 @@
 --
 -- Locks:  the job rows, in id order; as _register_job_lanes and _dead_letter_jobs.
 -- Raises: 22023 for a null job id or token, arrays of different lengths, or an invalid delay.
--- Notes:  All rows are locked first. Locking the exhausted jobs and the others separately could
---         deadlock with heartbeat_many. A retried job gets a new run_at because claims do not scan
---         below the watermark.
 create or replace function retry_many(
   job_ids bigint[],
   tokens bigint[],
@@ -26,18 +23,17 @@ declare
   clock constant timestamptz := _now();
   batch record;
   last integer;
-  failed bigint[];
-  failed_errors text[];
-  out_of_attempts bigint[];
-  last_errors text[];
-  stamp timestamptz;
-  done bigint[];
-  ambiguous bigint[];
+  failed record;
+  retried bigint[];
 begin
+  -- Check and sort the batch.
   perform _check_settle_arrays(
     job_ids, tokens, array[_array_bounds(errors), _array_bounds(delays)], '{errors,delays}');
   perform _check_duration('delay', d) from unnest(delays) d;
   batch := _sort_batch(job_ids);
+
+  -- A batch that is large or repeats an id is settled in slices. They follow the input order, so
+  -- all jobs are first locked in id order.
   if batch.slice is not null then
     perform _lock_batch(job_ids, tokens);
     for i in 1..cardinality(job_ids) by batch.slice loop
@@ -49,71 +45,26 @@ begin
     return;
   end if;
 
-  select
-    array_agg(x.id order by x.id),
-    array_agg(x.error order by x.id),
-    array_agg(x.id order by x.id) filter (where x.out_of_attempts),
-    array_agg(x.error order by x.id) filter (where x.out_of_attempts)
-  into failed, failed_errors, out_of_attempts, last_errors
-  from (
-    select j.id, errors[batch.indexes[width_bucket(j.id, batch.ids)]] as error,
-      j.attempt >= coalesce(
-        j.max_attempts,
-        (select q.max_attempts from queue q where q.version = j.settings)) as out_of_attempts
-    from job j
-    where j.id = any (batch.ids)
-      and j.token = tokens[batch.indexes[width_bucket(j.id, batch.ids)]]
-      and j.lease_until > clock
-    order by j.id
-    for update of j
-  ) x;
-  perform _record_errors(failed, failed_errors);
-  if out_of_attempts is not null then
-    perform _dead_letter_jobs(out_of_attempts, 'max attempts exceeded', last_errors);
+  -- Lock all jobs and record their errors. If the next two stages each locked their own jobs, they
+  -- could deadlock with heartbeat_many.
+  failed := _record_failed_attempts(batch.ids, batch.indexes, tokens, errors, clock);
+
+  -- Dead-letter the jobs that have used their last attempt.
+  if failed.exhausted_ids is not null then
+    perform _dead_letter_jobs(
+      failed.exhausted_ids, 'max attempts exceeded', failed.exhausted_errors);
   end if;
 
-  stamp := _register_job_lanes(batch.ids);
-  with updated as (
-    update job j
-    set run_at = stamp + coalesce(
-        _fixed_interval(delays[batch.indexes[width_bucket(j.id, batch.ids)]]),
-        _backoff(
-          j.attempt,
-          coalesce(j.retry_backoff, q.retry_backoff),
-          coalesce(j.retry_factor, q.retry_factor),
-          coalesce(j.retry_delay, q.retry_delay),
-          _max_retry_delay(j.retry_delay, j.retry_max_delay, q),
-          coalesce(j.retry_jitter, q.retry_jitter))),
-      lease_until = null,
-      resume_at = case when j.group_key is not null then coalesce(j.resume_at, j.run_at) end,
-      turn = case when j.turn is not null then _turn_holds_slot()
-        when j.children = 0 and _has_outlasted_children(j.id) then _turn_queued() end,
-      children = case when j.children = 0 and _has_outlasted_children(j.id) then null
-        else j.children end,
-      worker = null,
-      last_error = coalesce(
-        left(errors[batch.indexes[width_bucket(j.id, batch.ids)]], 8192), j.last_error)
-    from queue q
-    where q.version = j.settings
-      and j.id = any (batch.ids)
-      and j.token = tokens[batch.indexes[width_bucket(j.id, batch.ids)]]
-      and j.lease_until > clock
-    returning j.id, j.last_error
-  )
-  select coalesce(array_agg(u.id order by u.id), '{}'),
-    array_agg(u.id) filter (where _may_be_suspect(u.last_error))
-  into done, ambiguous
-  from updated u;
-  if ambiguous is not null then
-    perform _record_reported_failures(ambiguous);
-  end if;
-  perform _notify_job_queues(done);
+  -- Schedule the jobs that remain, and notify idle consumers.
+  retried := _schedule_retries(batch.ids, batch.indexes, tokens, errors, delays, clock);
+  perform _notify_job_queues(retried);
 
+  -- Report the outcomes in input order.
   return query
   select u.ordinal, u.job_id,
     case
-      when done[width_bucket(u.job_id, done)] = u.job_id then 'retried'
-      when u.job_id = any (out_of_attempts) then 'dead'
+      when _is_in_sorted(u.job_id, retried) then 'retried'
+      when u.job_id = any (failed.exhausted_ids) then 'dead'
       else _lost_or_gone(u.job_id)
     end
   from unnest(job_ids) with ordinality u(job_id, ordinal);

@@ -1,0 +1,9 @@
+-- _max_integer: returns the largest value of the type integer.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _max_integer()
+returns integer
+language sql
+immutable
+return 2147483647;
