@@ -4,7 +4,7 @@
 -- Locks:  none.
 -- Raises: nothing.
 -- Notes:  Reads 1,000 blocking jobs per queue and 1,000 jobs behind them. In each lane it reads the
---         first 250 due jobs and the first 250 scheduled ones, where retried jobs wait. A retry
+--         first due jobs and the first scheduled ones, where retried jobs wait. A retry
 --         that is due joins the end of a backlog, so it also reads the last 100 jobs of that.
 --         The findings name a job instead of quoting its error, which can contain a payload.
 create or replace function _job_findings()
@@ -63,14 +63,13 @@ begin
         and (select * from _has_unknown_task(j.id, j.token, j.last_error, j.run_at, clock))
         then left(j.headers ->> 'task', 200)
       end as task,
-      -- enqueue_outbox sets this header and the largest max_attempts.
-      j.max_attempts = 2147483647 and j.attempt >= 3 and j.headers ? 'queue' as undelivered
+      _is_outbox_job(j.max_attempts, j.headers) and j.attempt >= _failure_threshold() as undelivered
     from queue q
     cross join _queue_lanes(q.id, clock) l
     cross join lateral (
       values (l.tail, clock), (clock + interval '1 microsecond', '294276-01-01Z')
     ) r (earliest, latest)
-    cross join _first_jobs(l.id, r.earliest, r.latest, 250) j
+    cross join _first_jobs(l.id, r.earliest, r.latest, _lane_sample_size()) j
     where q.current
   ), attempted as (
     select s.lane_id, s.id, s.attempt, s.lease_until from seen s where s.attempt > 0
@@ -78,7 +77,7 @@ begin
     select backlog.lane_id, j.*
     from (
       select s.lane_id, max(s.run_at) as run_at from seen s where s.run_at <= clock
-      group by s.lane_id having count(*) = 250
+      group by s.lane_id having count(*) = _lane_sample_size()
     ) backlog
     cross join lateral (
       select r.id, r.attempt, r.lease_until
@@ -109,7 +108,7 @@ begin
   order by s.name, s.task)
   union all
   select * from _retry_findings(array(
-    select a.id from attempted a where a.attempt >= 3
+    select a.id from attempted a where a.attempt >= _failure_threshold()
     union all
     -- For jobs with fewer attempts, the finding needs only an example. A job that has failed can
     -- have reached a wait since then.

@@ -14,7 +14,7 @@ as $$
   from (
     select r.task, array_agg(r.id) as ids, array_agg(r.token) as tokens,
       array_agg(r.duration) as durations
-    from _running_jobs(queue_id, 250, clock - interval '1 minute', clock) r
+    from _running_jobs(queue_id, _lane_sample_size(), clock - interval '1 minute', clock) r
     where r.duration > interval '1 minute'
     group by r.task
   ) t

@@ -35,7 +35,7 @@ begin
         select clock - min(j.enqueued_at)
         from _queue_lanes(q.id, clock) l
         cross join lateral (values (l.tail, clock), (clock, '294276-01-01Z')) r (earliest, latest)
-        cross join _first_jobs(l.id, r.earliest, r.latest, 250) j
+        cross join _first_jobs(l.id, r.earliest, r.latest, _lane_sample_size()) j
         where j.lease_until is null and j.headers ? 'task'
           and (select * from _has_unknown_task(j.id, j.token, j.last_error, j.run_at, clock))))
   ) k (kind, duration)

@@ -23,7 +23,7 @@ begin
   r.options := r.options
     || options - array(select o.key from jsonb_each(options) o where o.value = 'null');
   if item -> 'max_attempts' <> 'null'
-      and not _is_number_between(item -> 'max_attempts', 1, 2147483647, whole => true)
+      and not _is_number_between(item -> 'max_attempts', 1, _max_integer(), whole => true)
     or item -> 'parent_id' <> 'null'
       and not _is_number_between(item -> 'parent_id', 1, 9223372036854775807, whole => true)
   then

@@ -52,7 +52,7 @@ begin
     headers => jsonb_build_object('queue', queue),
     group_key => queue || ' ' || hashtextextended(
       coalesce(a.group_key, case when a.dedup_mode <> 'ignore' then a.dedup_key end), 0),
-    max_attempts => 2147483647,
+    max_attempts => _outbox_attempts(),
     retry_max_delay => least(
       _max_retry_delay(null, null, source),
       greatest(source.retry_delay, '1 minute')))).job_id;

@@ -20,7 +20,9 @@ declare
   sources text[] := _filter_sources(filter);
   direction constant integer := _filter_direction(filter);
   last_id bigint := coalesce(after, 0);
-  step integer := 250;
+  first_step constant integer := 250;
+  max_step constant integer := 1000000;
+  step integer := first_step;
   whole_queue boolean := filter ->> 'queue' is not null;
   wanted integer := n;
   scan record;
@@ -99,7 +101,7 @@ begin
       end loop;
       sources := array_remove(sources, source);
     end loop;
-    step := least(2 * step, 1000000);
+    step := least(2 * step, max_step);
     whole_queue := filter ->> 'queue' is not null;
   end loop;
 end

@@ -35,7 +35,8 @@ begin
     select x.queue_id, _tracked_task(x.task) as task, x.group_key, x.state, x.substate,
       sum(s.step)::bigint as jobs, s.name = 'done_job' as history
     from sizes s, generate_series(0, case when s.total > 1000 then s.pages end, s.step) g,
-      lateral (select g + (hashint8(g) & 2147483647) % s.step) p (page),
+      -- The mask clears the sign of the hash.
+      lateral (select g + (hashint8(g) & _max_integer()) % s.step) p (page),
       lateral (
         select format('(%s,0)', page)::tid, format('(%s,0)', page + 1)::tid offset 0) r (low, high),
       lateral (
