@@ -3,14 +3,6 @@
 -- Locks:  schedule_declaration against other calls; then the rows of schedule that change, in name
 --         order, each before its row of schedule_owner.
 -- Raises: as schedule; 22023; 25001 above READ COMMITTED.
--- Notes:  Code has no version that the database could compare, so the order of the lists is that of
---         their arrival. A list that arrives again soon after it was replaced comes from a worker
---         that the rollout has not reached. One that arrives later is a rollback.
---         Payloads and headers may differ at each start of the same code. They therefore only
---         distinguish lists whose outline, which is everything else, is in force.
---         A default name is stored without its prefix, as earlier releases stored it. An empty list
---         has no schedule by which to recognize its service. Under a default name it therefore
---         replaces another list only in order to prune, and only if no second one is in force.
 create or replace function declare_schedules(
   application text,
   schedules jsonb[],
@@ -26,119 +18,69 @@ set search_path from current
 as $$
 #variable_conflict use_variable
 declare
-  by_default boolean := starts_with(application collate "C", 'default:');
-  earlier_digest bytea;
-  own text[];
-  names text[];
-  digest bytea;
-  outline bytea;
-  in_force boolean;
+  -- Unrelated services may use the same default name.
+  name_is_shared boolean := starts_with(application collate "C", 'default:');
+  list schedule_declaration;
   clock timestamptz;
-  replaced_at timestamptz;
+  status record;
   refused boolean;
-  changed text[] := array[]::text[];
+  earlier_digest bytea;
+  own_schedules text[];
   item record;
-  pruned schedule;
+  changed text[] := array[]::text[];
 begin
+  -- Check the list. A default name is stored without its prefix, as earlier releases stored it.
   perform _check_caller('declare_schedules');
   perform _require_read_committed('declare_schedules');
-  if by_default then
+  if name_is_shared then
     application := substr(application, length('default:') + 1);
   end if;
-  if not coalesce(octet_length(application) between 1 and 200, false) then
-    raise exception 'application must have 1 to 200 bytes' using errcode = '22023';
-  end if;
-  if schedules is null or cardinality(queues) = 0 then
-    raise exception 'schedules must not be null, and queues must not be empty'
-      using errcode = '22023';
-  end if;
-  names := array(select d ->> 'name' from unnest(schedules) d);
-  if cardinality(names) <> (select count(distinct n collate "C") from unnest(names) n) then
-    raise exception 'each schedule must be an object with a name of its own'
-      using errcode = '22023';
-  end if;
-  digest := _json_digest(jsonb_build_array(
-    (select jsonb_object_agg(d ->> 'name', d) from unnest(schedules) d),
-    array(select q from unnest(queues) q order by q collate "C")));
-  outline := _json_digest(jsonb_build_array(
-    (select jsonb_object_agg(d ->> 'name', d - 'payload' - 'headers') from unnest(schedules) d),
-    array(select q from unnest(queues) q order by q collate "C")));
+  list := _new_declaration(application, schedules, queues);
 
+  -- Decide whether it applies. Code has no version that the database could compare, so lists are
+  -- ordered by their arrival. One that arrives again soon after it was replaced comes from a worker
+  -- that the rollout has not reached. One that arrives later is a rollback.
   lock table schedule_declaration in share row exclusive mode;
   clock := _now();
-  in_force := exists (
-    select from schedule_declaration d
-    where d.application = application collate "C" and d.outline = outline
-      and d.replaced_at is null);
-  select max(d.replaced_at) into replaced_at
-  from schedule_declaration d
-  where d.application = application collate "C" and d.outline = outline
-    and (d.digest = digest or not in_force);
-  refused := coalesce(replaced_at > clock - _rollout_period() and force is not true, false);
-  if by_default and prune and names = '{}' then
-    select count(*) > 1 into by_default
+  status := _declaration_status(list);
+  refused := (status.replaced_at > clock - _rollout_period()) is true and force is not true;
+
+  -- Under a shared name, recognize the service by its schedules. An empty list has none, so it
+  -- replaces another list only in order to prune, and only if no second one is in force.
+  if name_is_shared and prune and list.schedules = '{}' then
+    select count(*) > 1 into name_is_shared
     from schedule_declaration d
-    where d.application = application collate "C" and d.replaced_at is null
-      and d.schedules <> '{}' and coalesce(d.queues && queues collate "C", true);
+    where _is_same_application(list, d.application, d.queues)
+      and d.replaced_at is null and d.schedules <> '{}';
   end if;
-  if by_default then
-    select e.digest, e.schedules into earlier_digest, own
-    from _earlier_version(application, queues, names) e;
+  if name_is_shared then
+    select e.digest, e.schedules into earlier_digest, own_schedules
+    from _earlier_version(list.application, list.queues, list.schedules) e;
   end if;
 
+  -- Apply the list to each schedule. One without a definition is no longer listed.
   for item in
-    select n.schedule, n.definition, o.digest as declared, s.name is not null as present,
-      s.changed_at <> o.changed_at and o.state <> 'pruned' as overwritten
-    from (
-      select (d ->> 'name') collate "C", d from unnest(schedules) d
-      union all
-      select o.schedule, null
-      from schedule_owner o
-      join schedule s on s.name = o.schedule and s.changed_at = o.changed_at
-      where o.application = application collate "C"
-        and coalesce(o.queues && queues collate "C", true)
-        and (not by_default or o.schedule = any (own collate "C"))
-        and o.state <> 'pruned'
-        and o.schedule <> all (names collate "C")
-    ) n (schedule, definition)
-    left join schedule_owner o on o.schedule = n.schedule
-    left join schedule s on s.name = n.schedule
-    order by n.schedule
+    select * from _schedules_to_declare(list, schedules, name_is_shared, own_schedules) s
+    order by s.name collate "C"
   loop
-    name := item.schedule;
+    name := item.name;
     if refused then
-      outcome := case when item.present and item.declared = _json_digest(item.definition)
+      outcome := case when item.present and item.declared_digest = _json_digest(item.definition)
         then 'unchanged' else 'refused' end;
     elsif item.definition is not null then
       outcome := case
-        when not _schedule_from_json(item.definition) then 'unchanged'
-        when replaced_at is not null then 'reverted'
+        when not _declare_schedule(list, item.definition) then 'unchanged'
+        when status.replaced_at is not null then 'reverted'
         when not item.present then 'created'
         when item.overwritten then 'overwritten'
-        when in_force then 'payload updated'
+        when status.in_force then 'payload updated'
         else 'updated' end;
-      insert into schedule_owner
-      select s.name, application, queues, _json_digest(item.definition), 'declared', s.changed_at
-      from schedule s where s.name = item.schedule
-      on conflict (schedule) do update
-      set (application, queues, digest, state, changed_at) = (
-        excluded.application, excluded.queues, excluded.digest, excluded.state, excluded.changed_at)
-      where schedule_owner is distinct from excluded;
     elsif prune then
-      -- A direct call may have replaced the schedule while this one waited for an earlier row.
-      delete from schedule s using schedule_owner o
-      where s.name = item.schedule and o.schedule = s.name and o.changed_at = s.changed_at
-      returning s.* into pruned;
-      continue when not found;
-      insert into pruned_pause select pruned.name, pruned.queue where pruned.paused
-      on conflict on constraint pruned_pause_pkey do update set queue = excluded.queue;
-      delete from schedule_option o where o.schedule = item.schedule;
-      update schedule_owner o set state = 'pruned', changed_at = clock
-      where o.schedule = item.schedule;
+      continue when not _prune_schedule(name, clock);
       outcome := 'pruned';
     else
       update schedule_owner o set state = 'undeclared'
-      where o.schedule = item.schedule and o.state = 'declared';
+      where o.schedule = name collate "C" and o.state = 'declared';
       outcome := 'undeclared';
     end if;
     if outcome not in ('unchanged', 'undeclared') then
@@ -147,37 +89,16 @@ begin
     return next;
   end loop;
 
-  if refused then
+  -- Record the list, or its refusal if it would have changed a schedule.
+  if not refused then
+    perform _record_declaration(
+      list, changed, status.in_force, name_is_shared, earlier_digest, clock);
+    perform _forget_old_declarations(clock);
+  elsif changed <> '{}' then
     update schedule_declaration d set refused_at = clock
-    where d.application = application collate "C" and d.outline = outline
-      and d.replaced_at = replaced_at and changed <> '{}';
-    return;
+    where d.application = list.application and d.outline = list.outline
+      and d.replaced_at = status.replaced_at;
   end if;
-  update schedule_declaration d set refused_at = null
-  where d.application = application collate "C" and d.outline = outline
-    and d.refused_at is not null and not in_force;
-  -- A list under another name is also replaced if one of its schedules has changed. The name of an
-  -- application may differ between two versions of its code.
-  update schedule_declaration d set replaced_at = clock
-  where d.replaced_at is null
-    and (d.application, d.digest) <> (application collate "C", digest)
-    and (d.schedules && changed collate "C"
-      or d.application = application collate "C"
-        and coalesce(d.queues && queues collate "C", true)
-        and (not by_default or d.digest = earlier_digest or d.schedules = '{}' and names <> '{}'));
-  insert into schedule_declaration as d values (application, digest, outline, queues, names)
-  on conflict on constraint schedule_declaration_pkey do update
-  set replaced_at = null, refused_at = null
-  where d.replaced_at is not null;
-  -- _earlier_version needs the old list to find the service of an undeclared schedule.
-  delete from schedule_declaration d
-  where d.replaced_at < clock - interval '30 days'
-    and not exists (
-      select from schedule_owner o
-      where o.schedule = any (d.schedules) and o.application = d.application
-        and o.state = 'undeclared');
-  delete from schedule_owner o
-  where o.state = 'pruned' and o.changed_at < clock - interval '30 days';
 end
 $$;
 
