@@ -2351,6 +2351,18 @@ $$;
 
 comment on function _lowest_sufficient is 'Private: returns the lowest value of one retry setting at which the delays add up to `needed` seconds, or `high` if there is none. The caller passes null for that setting.';
 
+-- _max_integer: returns the largest value of the type integer.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _max_integer()
+returns integer
+language sql
+immutable
+return 2147483647;
+
+comment on function _max_integer is 'Private: returns the largest value of the type integer.';
+
 -- _max_tasks: returns how many task names of a queue have figures of their own.
 --
 -- Locks:  none.
@@ -2681,6 +2693,18 @@ volatile
 return set_config(_setting_name('progress') || '_' || queue_id::text, 'on', false);
 
 comment on function _record_progress is 'Private: records that a claim has removed waiting jobs from the front of a queue, so that the next claim reaches further.';
+
+-- _set_tree_node: sets the result of _tree_node. Null means that the tree is complete.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _set_tree_node(place text)
+returns text
+language sql
+volatile
+return set_config(_setting_name('node'), coalesce(place, ''), true);
+
+comment on function _set_tree_node is 'Private: sets the result of _tree_node. Null means that the tree is complete.';
 
 -- _tree_node: returns the path of the node that enqueue_tree is inserting, or null outside it.
 --
@@ -3754,6 +3778,19 @@ return not child and outcome is not distinct from 'acked';
 
 comment on function _is_letter_link is 'Private: returns whether a row of link leads from a dead letter to the job that died.';
 
+-- _outbox_attempts: returns the max_attempts of an outbox job, which in effect has no limit.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  _is_outbox_job recognizes stored jobs by this value, so it must not change.
+create or replace function _outbox_attempts()
+returns integer
+language sql
+immutable
+return _max_integer();
+
+comment on function _outbox_attempts is 'Private: returns the max_attempts of an outbox job, which in effect has no limit.';
+
 -- _turn_parked_group: returns job.turn for a job that is parked until its group has a free slot.
 --
 -- Locks:  none.
@@ -4493,6 +4530,19 @@ return case
 end;
 
 comment on function _set_started is 'Private: returns the lowest token, from the given one, whose _has_started is `started`.';
+
+-- _is_outbox_job: returns whether a job has the max_attempts and the header that enqueue_outbox
+-- sets.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _is_outbox_job(max_attempts integer, headers jsonb)
+returns boolean
+language sql
+immutable
+return (max_attempts = _outbox_attempts() and headers ? 'queue') is true;
+
+comment on function _is_outbox_job is 'Private: returns whether a job has the max_attempts and the header that enqueue_outbox sets.';
 
 -- _is_parked: returns whether job.turn is one of the two parked states, or null if it is null.
 --
@@ -11343,6 +11393,7 @@ set jit = off
 as $$
 #variable_conflict use_column
 declare
+  -- The path of a tree's root is 'tree'. Every other node has a parent from the same call.
   in_new_tree constant boolean := coalesce(_tree_node() <> 'tree', false);
   parent record;
 begin
@@ -11430,18 +11481,29 @@ volatile
 set search_path from current
 as $$
 declare
-  before constant bigint[] :=
-    string_to_array(current_setting(_setting_name('links'), true), ',')::bigint[];
+  before constant bigint[] := _deferred_link_flags();
 begin
   if job_id = any (before) then
     return false;
   end if;
-  perform set_config(_setting_name('links'), array_to_string(before || job_id, ','), true);
+  perform _set_deferred_link_flags(before || job_id);
   return true;
 end
 $$;
 
 comment on function _defer_link_flag is 'Private: schedules _flag_linked for a job at commit. It returns false if that is already scheduled.';
+
+-- _deferred_link_flags: returns the jobs that _defer_link_flag has recorded, or null.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _deferred_link_flags()
+returns bigint[]
+language sql
+stable
+return string_to_array(nullif(current_setting(_setting_name('links'), true), ''), ',')::bigint[];
+
+comment on function _deferred_link_flags is 'Private: returns the jobs that _defer_link_flag has recorded, or null.';
 
 -- _delete_links: deletes the links from permanently ended jobs to their children and dependencies.
 --
@@ -11616,7 +11678,7 @@ declare
 begin
   if current_setting('session_replication_role') = 'replica' then
     ids := _pending_link_flags();
-    perform set_config(_setting_name('links'), '', true);
+    perform _set_deferred_link_flags('{}');
     perform _flag_linked(ids) where ids is not null;
   end if;
 end
@@ -11648,6 +11710,21 @@ end
 $$;
 
 comment on function _has_outlasted_children is 'Private: returns whether a job has children, and all of them have ended.';
+
+-- _has_pending_link_flags: returns whether _pending_link_flags has any job.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  Every ack makes this test, so it does not parse the lists. While it is true, a job can
+--         have links although its `linked` flag is not set.
+create or replace function _has_pending_link_flags()
+returns boolean
+language sql
+stable
+return concat(
+  current_setting(_setting_name('links'), true), current_setting('pgq_sql.links', true)) <> '';
+
+comment on function _has_pending_link_flags is 'Private: returns whether _pending_link_flags has any job.';
 
 -- _has_unmet_deps: returns whether an unfinished or failed job prevents this job from running.
 --
@@ -11921,31 +11998,11 @@ $$;
 
 comment on function _park_dependents is 'Private: parks those of the jobs that have an unfinished child or dependency.';
 
--- _pending_link_flags: returns the jobs that this transaction will flag at commit, or null.
---
--- Locks:  none.
--- Raises: nothing.
--- Notes:  The setting is transaction-local, so a rollback to a savepoint also undoes it. A
---         transaction that began under release 0001 may have ids in that release's setting.
-create or replace function _pending_link_flags()
-returns bigint[]
-language sql
-stable
-return string_to_array(nullif(current_setting(_setting_name('links'), true), ''), ',')::bigint[]
-  || string_to_array(nullif(current_setting('pgq_sql.links', true), ''), ',')::bigint[];
-
-comment on function _pending_link_flags is 'Private: returns the jobs that this transaction will flag at commit, or null.';
-
 -- _record_link_outcome: records the outcome of ended jobs in their links and unparks dependents.
 -- ids must ascend; results and errors parallel ids.
 --
 -- Locks:  the link rows; as _unpark_dependents. For failures, briefly tries _link_lock_key.
 -- Raises: nothing.
--- Notes:  Acks are recorded on child links only; for a dependency that has ended, a missing outcome
---         means success. An ack therefore never waits for a producer that is replacing a dependent.
---         Dependents that are parked on some other job are left alone.
---         If an uncommitted producer may depend on a failed job, the failure is also recorded in a
---         tombstone, which _flag_linked reads when that producer commits.
 create or replace function _record_link_outcome(
   ids bigint[],
   outcome text,
@@ -11972,6 +12029,8 @@ begin
       error = left(errors[width_bucket(l.on_id, ids)], 8192)
     where l.on_id = any (ids)
       and l.on_id > 0
+      -- For a dependency that has ended, a missing outcome means success. An ack therefore never
+      -- waits for a producer that is replacing a dependent.
       and (l.child or _record_link_outcome.outcome <> 'acked')
     returning l.job_id
   ), dependents as (
@@ -11984,6 +12043,7 @@ begin
   cross join lateral (
     select from job j
     where j.id = w.job_id
+      -- A dependent that is parked on some other job is left alone.
       and (j.waits_for = ids[width_bucket(j.waits_for, ids)]
         or j.run_at < 'infinity' and j.lease_until is null)
     offset 0
@@ -11991,6 +12051,10 @@ begin
   if affected > 0 then
     perform _unpark_dependents(ids);
   end if;
+
+  -- A producer that this transaction cannot see may depend on a failed job. The failure is then
+  -- also recorded in a tombstone, which _flag_linked reads when that producer commits. At READ
+  -- COMMITTED, a free link lock shows that there is no such producer.
   if _record_link_outcome.outcome <> 'acked'
     and not (_is_read_committed()
       and pg_try_advisory_lock(_link_lock_key()) and pg_advisory_unlock(_link_lock_key()))
@@ -12102,9 +12166,6 @@ comment on function _rejoin_absent_parent is 'Private: makes a parent that is a 
 -- Raises: nothing. Warns of a job whose new children all ended before its ack, which is final.
 -- Notes:  An ack checks and deletes its whole batch in one statement, so the rows are already gone.
 --         A parent runs again after its children have ended, with its attempts reset.
---         That includes a parent that a wait woke early (children = 0), even if they have ended
---         during that run.
---         A new dependent also resets job.children, so a job that has dependents gets no warning.
 create or replace function _requeue_parents(acked job[])
 returns job[]
 language plpgsql
@@ -12123,6 +12184,8 @@ declare
       and l.child
       and l.outcome is null
     union
+    -- A parent that a wait woke early (children = 0) runs again even if its children have ended
+    -- during that run.
     select a.id
     from unnest(acked) a
     where case
@@ -12134,6 +12197,7 @@ declare
     from unnest(acked) a
     where case when a.children is null and a.id <> all (parents) then
       exists (select from link l where l.job_id = a.id and l.child offset 0)
+        -- A new dependent also resets job.children, so a job that has dependents gets no warning.
         and not exists (
           select from link l where l.on_id = a.id and l.on_id > 0 and not l.child offset 0)
     end);
@@ -12280,6 +12344,18 @@ end
 $$;
 
 comment on function _restore_links is 'Private: reconnects redriven jobs to their parents, dependents and prerequisites.';
+
+-- _set_deferred_link_flags: sets the result of _deferred_link_flags for this transaction.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _set_deferred_link_flags(ids bigint[])
+returns text
+language sql
+volatile
+return set_config(_setting_name('links'), array_to_string(ids, ','), true);
+
+comment on function _set_deferred_link_flags is 'Private: sets the result of _deferred_link_flags for this transaction.';
 
 -- _subtree_ids: returns the jobs and all their live descendants, in lock order.
 --
@@ -12619,6 +12695,21 @@ end
 $$;
 
 comment on function _warn_of_repeated_work is 'Private: warns if a superseded job has waited, directly or through other jobs, for one of the jobs that return to their queues.';
+
+-- _pending_link_flags: returns the jobs that this transaction will flag at commit, or null.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  The setting is transaction-local, so a rollback to a savepoint also undoes it. A
+--         transaction that began under release 0001 may have ids in that release's setting.
+create or replace function _pending_link_flags()
+returns bigint[]
+language sql
+stable
+return _deferred_link_flags()
+  || string_to_array(nullif(current_setting('pgq_sql.links', true), ''), ',')::bigint[];
+
+comment on function _pending_link_flags is 'Private: returns the jobs that this transaction will flag at commit, or null.';
 
 -- _enforce_group_limits: updates the locked groups after a round of a claim has leased its jobs.
 -- `started` has the group of each attempt that began at `clock`.
@@ -13556,12 +13647,8 @@ comment on function _cancel_dependent is 'Private: cancels a locked job because 
 -- Locks:  as _delete_links, _record_link_outcome and _release_keys_and_slots.
 -- Raises: nothing.
 -- Notes:  Call it in a statement after the DELETE, so that it sees jobs parked by a transaction
---         that the DELETE waited for. outcome is acked, dead or cancelled. A null array skips its
---         step:
---         1. Delete the links of linked_ids, the jobs that cannot be redriven.
---         2. Record the outcome of ids, which must ascend. results and errors parallel ids.
---         3. Release the dedup keys and group slots in items (_cleanup_item).
---         Step 2 can wait for a producer, so it comes before any dedup row is locked.
+--         that the DELETE waited for. outcome is acked, dead or cancelled. results and errors
+--         parallel ids, which must ascend. items come from _cleanup_item.
 create or replace function _clean_up_jobs(
   outcome text,
   items loose_end[],
@@ -13576,9 +13663,11 @@ volatile
 set search_path from current
 as $$
 begin
+  -- linked_ids has only jobs that cannot be redriven, because a redrive needs the links.
   if linked_ids is not null then
     perform _delete_links(linked_ids);
   end if;
+  -- This can wait for a producer, so it comes before any dedup row is locked.
   if ids is not null then
     perform _record_link_outcome(ids, outcome, results, errors);
   end if;
@@ -13668,9 +13757,7 @@ comment on function _count_deferred_unparks is 'Private: counts a queue''s rows 
 --         locked the job rows.
 -- Raises: nothing. A job too large for a dead letter goes to dead_job. A sweep dead-letters
 --         expired jobs of all queues together, so an error would affect them all.
--- Notes:  errors is as in _move_to_dead. The queue's current dead-letter queue applies, not the one
---         at enqueue. drop_queue rejects a dead-letter queue that is in use; if it is missing
---         nevertheless, the job goes to dead_job.
+-- Notes:  errors is as in _move_to_dead.
 create or replace function _dead_letter_jobs(ids bigint[], reason text, errors text[] default null)
 returns bigint
 language plpgsql
@@ -13687,6 +13774,8 @@ declare
   dlq_id bigint;
   moved bigint := 0::bigint;
 begin
+  -- Register as a producer of each dead-letter queue. A queue's current dead-letter queue applies,
+  -- not the one at enqueue.
   for dlq_id in
     select distinct x.dlq_id
     from (
@@ -13699,15 +13788,19 @@ begin
     order by 1
   loop
     perform _register_producer(_lane_id(dlq_id));
+    -- Under such a policy, dead letters join a group, and claims must learn that the lane has one.
     perform _add_lane(_lane_id(dlq_id), ordered => true)
     from queue q where q.id = dlq_id and q.current and _policy_serializes(q.policy);
     dlq_ids := dlq_ids || dlq_id;
   end loop;
+
+  -- Without a dead-letter queue, all jobs go to dead_job, which no job is too large for.
   if cardinality(dlq_ids) = 0 then
     return _move_to_dead(ids, reason, errors, dlq_ids);
   end if;
 
-  -- An exception block uses a subtransaction, so ordinary jobs avoid it.
+  -- Move the jobs. Only a large job can exceed the limits of jsonb as a dead letter. The others
+  -- avoid the exception block, which uses a subtransaction.
   if not exists (
     select from job j
     where j.id = any (ids) and not (_is_small_json(j.payload) and _is_small_json(j.headers)))
@@ -13717,16 +13810,19 @@ begin
     begin
       moved := _move_to_dead(ids, reason, errors, dlq_ids);
     exception when program_limit_exceeded then
-      -- The error does not identify the oversized job, so retry each job separately.
+      -- This job does not fit in a dead letter, so it goes to dead_job.
       if cardinality(ids) = 1 then
         return _move_to_dead(ids, reason, errors, array[]::bigint[]);
       end if;
+      -- The error does not identify the oversized job, so retry each job separately.
       for i in 1..cardinality(ids) loop
         moved := moved + _dead_letter_jobs(ids[i:i], reason, errors[i:i]);
       end loop;
       return moved;
     end;
   end if;
+
+  -- Notify the idle consumers of the dead-letter queues.
   foreach dlq_id in array dlq_ids loop
     perform _notify_if_idle(dlq_id);
   end loop;
@@ -13845,8 +13941,7 @@ comment on function _delete_side_rows is 'Private: deletes the side rows of jobs
 -- Locks:  as _requeue_parents and _clean_up_jobs.
 -- Raises: nothing.
 -- Notes:  `ended` holds rows that the caller has deleted, so no job is locked twice. results
---         parallels ids, which must ascend. A cancellation is always recorded, because an
---         uncommitted producer may depend on the job without having flagged it yet.
+--         parallels ids, which must ascend.
 create or replace function _finish_jobs(
   ended job[],
   outcome text,
@@ -13871,10 +13966,8 @@ declare
   linked_ids bigint[];
   ended_ids bigint[];
   ended_results jsonb[];
-  cancelled job;
-  due timestamptz;
-  began timestamptz;
 begin
+  -- Find out which stages the jobs need.
   select
     array_agg(_cleanup_item(e.id, e.lane_id, e.dedup_key, e.group_key, e.awaited))
       filter (where e.dedup_key is not null or e.awaited),
@@ -13882,13 +13975,18 @@ begin
     bool_or(e.keep_done is not null)
   into items, linked, keeps_history
   from unnest(ended) e;
-  if linked or outcome = 'cancelled' or _pending_link_flags() is not null then
+
+  -- Collect the outcomes for parents and dependents. A cancellation is always recorded, because an
+  -- uncommitted producer may depend on the job without having flagged it yet.
+  if linked or outcome = 'cancelled' or _has_pending_link_flags() then
     pending := _pending_link_flags();
+    -- An acked job with unfinished children does not end. It runs again after them.
     if outcome = 'acked'
       and exists (select from unnest(ended) e where e.linked or e.id = any (pending))
     then
       ended := _requeue_parents(ended);
     end if;
+    -- The items are collected again, without the requeued parents.
     select
       array_agg(_cleanup_item(e.id, e.lane_id, e.dedup_key, e.group_key, e.awaited))
         filter (where e.dedup_key is not null or e.awaited),
@@ -13901,27 +13999,20 @@ begin
     into items, linked_ids, ended_ids, ended_results
     from unnest(ended) e;
   end if;
+
+  -- Update the links, and release the dedup keys and group slots.
   if num_nonnulls(items, ended_ids) > 0 then
     perform _clean_up_jobs(outcome, items, linked_ids, ended_ids, ended_results);
   end if;
+
+  -- Write the history.
   if not keeps_history then
     return;
   end if;
-
   if outcome = 'cancelled' then
-    for i in 1..cardinality(ended) loop
-      cancelled := ended[i];
-      due := coalesce(nullif(cancelled.run_at, 'infinity'), cancelled.resume_at);
-      continue when cancelled.keep_done is null or due <= clock;
-      began := _due_before_wait(cancelled.id, due);
-      if began < due then
-        cancelled.run_at := began;
-        cancelled.resume_at := least(cancelled.resume_at, began);
-        ended[i] := cancelled;
-      end if;
-    end loop;
+    -- A restored job must not stay scheduled until the deadline of a wait.
+    ended := _undo_wait_times(ended, clock);
   end if;
-
   insert into done_job
   select h.*
   from unnest(ended) e
@@ -14120,9 +14211,6 @@ comment on function _letter_payload is 'Private: returns the payload of the dead
 --         _clean_up_jobs. The caller has locked the job rows.
 -- Raises: as _letter_payload.
 -- Notes:  errors parallels ids, which must then ascend. A null element keeps the last error.
---         Descendants are dead-lettered too, and their links are kept for redrive. A locked
---         descendant may still finish; otherwise _repair_job_links dead-letters it.
---         Like the jobs that drop_queue deletes, a job of a dropped queue gets no follow-up job.
 create or replace function _move_to_dead(
   ids bigint[],
   reason text,
@@ -14145,31 +14233,39 @@ declare
   gone bigint[];
   versions bigint[];
   last_errors text[];
-  flagged bigint[];
+  with_side_rows bigint[];
   hooked job[];
   letter_ids bigint[];
   old_ids bigint[];
   items loose_end[];
 begin
+  -- The start of an attempt is calculated from its lease, which a dead job does not keep.
   perform _record_start(j.id, j.token, s.started_at)
   from job j, _attempt_start(j) s
   where j.id = any (ids) and j.lease_until is not null;
   -- With these reasons, the job's own worker has ended it, or it is not running.
   perform _notify_running(ids) where reason not in ('failed', 'max attempts exceeded');
+
+  -- Delete each job, and insert either its dead letter or its row of dead_job.
   with removed as (
     delete from job j where j.id = any (ids)
     returning j.*, j as whole,
-      coalesce(left(errors[width_bucket(j.id, ids)], 8192), j.last_error) as error, (
-      select q.dead_letter_queue_id
-      from queue q
-      where q.id = _queue_of(j.lane_id)
-        and q.current
-        and q.dead_letter_queue_id = any (dlq_ids)
-        and exists (select from queue b where b.id = q.dead_letter_queue_id and b.current)
-    ) as dlq_id, j.group_key is not null and exists (
-      select from queue q where q.id = _queue_of(j.lane_id) and q.current and q.dead_group = 'block'
-      offset 0
-    ) as blocks
+      coalesce(left(errors[width_bucket(j.id, ids)], 8192), j.last_error) as error,
+      (
+        select q.dead_letter_queue_id
+        from queue q
+        where q.id = _queue_of(j.lane_id)
+          and q.current
+          and q.dead_letter_queue_id = any (dlq_ids)
+          -- drop_queue rejects a dead-letter queue that is in use. If it is missing nevertheless,
+          -- the job goes to dead_job.
+          and exists (select from queue b where b.id = q.dead_letter_queue_id and b.current)
+      ) as dlq_id,
+      j.group_key is not null and exists (
+        select from queue q
+        where q.id = _queue_of(j.lane_id) and q.current and q.dead_group = 'block'
+        offset 0
+      ) as blocks
   ), letters as (
     insert into job (
       lane_id, run_at, enqueued_at, settings, turn, group_key, expires_at, keep_done, payload
@@ -14192,6 +14288,7 @@ begin
     )
     select
       r.id, _queue_of(r.lane_id), _priority_of(r.lane_id),
+      -- A future run time can be the deadline of a wait, which must not outlast the job.
       case when coalesce(r.resume_at, r.run_at) > clock
         then _due_before_wait(r.id, coalesce(r.resume_at, r.run_at))
         else coalesce(r.resume_at, r.run_at) end,
@@ -14207,34 +14304,48 @@ begin
     array_agg(r.id order by r.id),
     array_agg(r.settings),
     array_agg(r.error order by r.id),
+    -- redrives is also the flag for side rows; see _has_side_rows.
     array_agg(r.id) filter (where r.dlq_id is null and r.redrives is not null),
     array_agg(r.whole order by r.id) filter (where _failure_hook(r.id, r.redrives) is not null),
     array_agg(_cleanup_item(
         r.id, r.lane_id, r.dedup_key,
+        -- A dead job that blocks its group must not unpark the next job.
         case when r.dlq_id is not null or not r.blocks then r.group_key end, r.awaited))
       filter (where r.dedup_key is not null or r.awaited),
     array(select l.id from letters l order by l.id),
     array(select l.old_id from letters l order by l.id)
-  into gone, versions, last_errors, flagged, hooked, items, letter_ids, old_ids
+  into gone, versions, last_errors, with_side_rows, hooked, items, letter_ids, old_ids
   from removed r;
+
+  -- Enqueue the on_failure jobs. A job of a dropped queue gets none, like the jobs that drop_queue
+  -- deletes itself.
   if hooked is not null and reason <> 'queue dropped' then
     perform _enqueue_follow_up(h, reason, last_errors[width_bucket(h.id, gone)])
     from unnest(hooked) h;
   end if;
+
+  -- Count the deaths, and schedule the deletion of the jobs that have their own keep_dead.
   perform _count_deaths((select q.name from queue q where q.version = v.version), count(*), clock)
   from unnest(versions) v (version)
   group by v.version;
-  if flagged is not null then
-    perform _schedule_dead_purges(flagged);
+  if with_side_rows is not null then
+    perform _schedule_dead_purges(with_side_rows);
   end if;
+
+  -- A dead letter has a new id, and takes over the errors, external ids and steps of its job.
   for i in 1..cardinality(letter_ids) loop
     perform _forward_side_rows(old_ids[i], letter_ids[i], replay => false);
     perform _link_dead_letter(old_ids[i], letter_ids[i], reason);
   end loop;
+
+  -- Report to parents and dependents, and release keys and slots. The links stay for a redrive.
   perform _clean_up_jobs('dead', items, null, gone, errors => last_errors);
   if letter_ids <> '{}' then
     perform _keep_links_for_replay(letter_ids, old_ids);
   end if;
+
+  -- Dead-letter the descendants. One that is locked may still finish; otherwise _repair_job_links
+  -- dead-letters it.
   if cardinality(subtree) > cardinality(gone) then
     perform _dead_letter_jobs(array(
       select j.id from job j where j.id = any (subtree) order by j.id for update skip locked
@@ -14370,6 +14481,40 @@ $$;
 
 comment on function _take_death_counts is 'Private: deletes a queue''s unlocked rows of death_count, and returns their totals.';
 
+-- _undo_wait_times: returns cancelled jobs for the history. A future run time that a wait has set
+-- is replaced with the start of that wait.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _undo_wait_times(ended job[], clock timestamptz)
+returns job[]
+language plpgsql
+stable
+set search_path from current
+as $$
+declare
+  cancelled job;
+  due timestamptz;
+  began timestamptz;
+begin
+  for i in 1..cardinality(ended) loop
+    cancelled := ended[i];
+    -- A parked or suspended job has its run time in resume_at.
+    due := coalesce(nullif(cancelled.run_at, 'infinity'), cancelled.resume_at);
+    continue when cancelled.keep_done is null or due <= clock;
+    began := _due_before_wait(cancelled.id, due);
+    if began < due then
+      cancelled.run_at := began;
+      cancelled.resume_at := least(cancelled.resume_at, began);
+      ended[i] := cancelled;
+    end if;
+  end loop;
+  return ended;
+end
+$$;
+
+comment on function _undo_wait_times is 'Private: returns cancelled jobs for the history. A future run time that a wait has set is replaced with the start of that wait.';
+
 -- _add_job: runs the stages of enqueue that write, for a request that has passed _prepare_request.
 --
 -- Locks:  as _take_keys, then as _insert_new_job.
@@ -14422,7 +14567,7 @@ begin
   r.options := r.options
     || options - array(select o.key from jsonb_each(options) o where o.value = 'null');
   if item -> 'max_attempts' <> 'null'
-      and not _is_number_between(item -> 'max_attempts', 1, 2147483647, whole => true)
+      and not _is_number_between(item -> 'max_attempts', 1, _max_integer(), whole => true)
     or item -> 'parent_id' <> 'null'
       and not _is_number_between(item -> 'parent_id', 1, 9223372036854775807, whole => true)
   then
@@ -16153,7 +16298,7 @@ begin
     headers => jsonb_build_object('queue', queue),
     group_key => queue || ' ' || hashtextextended(
       coalesce(a.group_key, case when a.dedup_mode <> 'ignore' then a.dedup_key end), 0),
-    max_attempts => 2147483647,
+    max_attempts => _outbox_attempts(),
     retry_max_delay => least(
       _max_retry_delay(null, null, source),
       greatest(source.retry_delay, '1 minute')))).job_id;
@@ -16251,7 +16396,7 @@ begin
           detail = concat_ws(': ', item.place, nullif(detail, ''));
     end;
     parent_id := request.parent_id;
-    perform set_config(_setting_name('node'), item.place, true);
+    perform _set_tree_node(item.place);
     result := _add_job(target, request);
     lineage[item.depth + 1] := case when result.outcome <> 'existing' then result.job_id end;
     if item.depth > 0 then
@@ -16262,7 +16407,7 @@ begin
     outcome := result.outcome;
     return next;
   end loop;
-  perform set_config(_setting_name('node'), '', true);
+  perform _set_tree_node(null);
   -- The parents are new, so flagging them before the commit blocks no other transaction.
   perform _flag_linked(array(select distinct p from unnest(parents) p order by p));
 end
@@ -16290,6 +16435,78 @@ Example:
     "children": [{"payload": {"to": "eve@example.com"}}, {"payload": {"to": "fay@example.com"}}]
   }');
 $comment$;
+
+-- _ack_in_slices: calls ack_many for each slice of a large batch.
+--
+-- Locks:  as _lock_batch, then as ack_many.
+-- Raises: nothing.
+create or replace function _ack_in_slices(job_ids bigint[], tokens bigint[], results jsonb[])
+returns table (ordinal bigint, job_id bigint, outcome text)
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  last integer;
+begin
+  -- The slices follow the input order, so all jobs are first locked in id order.
+  perform _lock_batch(job_ids, tokens);
+  for i in 1..cardinality(job_ids) by _slice_size() loop
+    last := i + _slice_size() - 1;
+    return query
+    select x.ordinal + i - 1, x.job_id, x.outcome
+    from ack_many(job_ids[i:last], tokens[i:last], results[i:last]) x;
+  end loop;
+end
+$$;
+
+comment on function _ack_in_slices is 'Private: calls ack_many for each slice of a large batch.';
+
+-- _ack_remaining: acks the items that the DELETE of ack_many has not matched, and returns the
+-- outcomes of the whole batch.
+--
+-- Locks:  as ack.
+-- Raises: nothing.
+-- Notes:  The first three arguments are those of ack_many, and the next two those of its DELETE.
+create or replace function _ack_remaining(
+  job_ids bigint[],
+  tokens bigint[],
+  results jsonb[],
+  sorted_ids bigint[],
+  sorted_tokens bigint[],
+  deleted bigint[],
+  too_large bigint[]
+)
+returns table (ordinal bigint, job_id bigint, outcome text)
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  sorted_index integer;
+begin
+  deleted := array(select unnest(deleted) order by 1);
+  for i in 1..cardinality(job_ids) loop
+    ordinal := i::bigint;
+    job_id := job_ids[i];
+    sorted_index := width_bucket(job_id, sorted_ids);
+    if _is_in_sorted(job_id, deleted) and sorted_tokens[sorted_index] = tokens[i] then
+      outcome := 'acked';
+      -- A repetition of this item must not be reported as acked too.
+      sorted_tokens[sorted_index] := null;
+    elsif job_id = any (too_large) then
+      outcome := 'result too large';
+    else
+      -- The item is stale or repeats an id. The DELETE tried only one token for each id, so this
+      -- one can still be valid.
+      outcome := ack(job_id, tokens[i], results[i]);
+    end if;
+    return next;
+  end loop;
+end
+$$;
+
+comment on function _ack_remaining is 'Private: acks the items that the DELETE of ack_many has not matched, and returns the outcomes of the whole batch.';
 
 -- _backoff: returns the retry delay after a failed attempt.
 --
@@ -16367,6 +16584,108 @@ $$;
 
 comment on function _check_settle_arrays is 'Private: validates the arrays of a batch to settle.';
 
+-- _clean_up_acks: releases the keys and slots in `items`, and reports the acks of `children` to
+-- their parents. results parallels ids, which ascend and include the children.
+--
+-- Locks:  as _clean_up_jobs.
+-- Raises: nothing.
+create or replace function _clean_up_acks(
+  items loose_end[],
+  children bigint[],
+  ids bigint[],
+  results jsonb[]
+)
+returns void
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  child_results jsonb[];
+begin
+  if children is not null then
+    select array_agg(c.id order by c.id), array_agg(results[width_bucket(c.id, ids)] order by c.id)
+    into children, child_results
+    from unnest(children) c (id);
+  end if;
+  perform _clean_up_jobs('acked', items, null, children, child_results);
+end
+$$;
+
+comment on function _clean_up_acks is 'Private: releases the keys and slots in `items`, and reports the acks of `children` to their parents. results parallels ids, which ascend and include the children.';
+
+-- _input_index: returns the index of a job's arguments in a batch. ids and indexes come from
+-- _sort_batch.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  width_bucket is a binary search.
+create or replace function _input_index(job_id bigint, ids bigint[], indexes integer[])
+returns integer
+language sql
+immutable
+return indexes[width_bucket(job_id, ids)];
+
+comment on function _input_index is 'Private: returns the index of a job''s arguments in a batch. ids and indexes come from _sort_batch.';
+
+-- _is_ascending: returns whether no id is less than the one before it.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _is_ascending(ids bigint[])
+returns boolean
+language plpgsql
+immutable
+set search_path from current
+as $$
+declare
+  id bigint;
+  previous bigint;
+begin
+  foreach id in array ids loop
+    if id < previous then
+      return false;
+    end if;
+    previous := id;
+  end loop;
+  return true;
+end
+$$;
+
+comment on function _is_ascending is 'Private: returns whether no id is less than the one before it.';
+
+-- _is_in_sorted: tests whether ascending ids contain job_id, by binary search.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _is_in_sorted(job_id bigint, ids bigint[])
+returns boolean
+language sql
+immutable
+return (ids[width_bucket(job_id, ids)] = job_id) is true;
+
+comment on function _is_in_sorted is 'Private: tests whether ascending ids contain job_id, by binary search.';
+
+-- _is_valid_batch: returns whether job_ids and tokens are non-empty arrays that
+-- _check_settle_arrays accepts.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _is_valid_batch(job_ids bigint[], tokens bigint[])
+returns boolean
+language sql
+immutable
+return case
+  -- array_position raises an error for an array with several dimensions.
+  when array_dims(job_ids) = array_dims(tokens)
+    and array_ndims(job_ids) = 1
+    and array_lower(job_ids, 1) = 1
+  then array_position(job_ids, null) is null and array_position(tokens, null) is null
+  else false
+end;
+
+comment on function _is_valid_batch is 'Private: returns whether job_ids and tokens are non-empty arrays that _check_settle_arrays accepts.';
+
 -- _lock_batch: locks the jobs of a batch in id order before it is settled in slices.
 --
 -- Locks:  only the rows with a valid lease, so a stale item never waits.
@@ -16387,7 +16706,7 @@ begin
   perform
   from job j
   where j.id = any (batch.ids)
-    and j.token = tokens[batch.indexes[width_bucket(j.id, batch.ids)]]
+    and j.token = tokens[_input_index(j.id, batch.ids, batch.indexes)]
     and j.lease_until > _now()
   order by j.id
   for update;
@@ -16427,6 +16746,57 @@ $$;
 
 comment on function _oversized_results is 'Private: returns the jobs whose result would be stored and exceeds max_payload.';
 
+-- _record_failed_attempts: locks the jobs of a batch that have a valid lease, and records their
+-- errors. It returns those without another attempt, in id order, or nulls if there are none.
+--
+-- Locks:  the job rows, in id order; as _record_errors.
+-- Raises: nothing.
+-- Notes:  ids and indexes come from _sort_batch. The other arrays are the arguments of retry_many.
+create or replace function _record_failed_attempts(
+  ids bigint[],
+  indexes integer[],
+  tokens bigint[],
+  errors text[],
+  clock timestamptz,
+  out exhausted_ids bigint[],
+  out exhausted_errors text[]
+)
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  failed bigint[];
+  failed_errors text[];
+begin
+  select
+    array_agg(x.id order by x.id),
+    array_agg(x.error order by x.id),
+    array_agg(x.id order by x.id) filter (where x.out_of_attempts),
+    array_agg(x.error order by x.id) filter (where x.out_of_attempts)
+  into failed, failed_errors, exhausted_ids, exhausted_errors
+  from (
+    select j.id, errors[_input_index(j.id, ids, indexes)] as error,
+      j.attempt >= coalesce(
+        j.max_attempts,
+        (select q.max_attempts from queue q where q.version = j.settings)) as out_of_attempts
+    from job j
+    where j.id = any (ids)
+      and j.token = tokens[_input_index(j.id, ids, indexes)]
+      and j.lease_until > clock
+    order by j.id
+    for update of j
+  ) x;
+  perform _record_errors(failed, failed_errors);
+end
+$$;
+
+comment on function _record_failed_attempts is 'Private: locks the jobs of a batch that have a valid lease, and records their errors. It returns those without another attempt, in id order, or nulls if there are none.';
+
 -- _record_reported_failures: records that the current attempt of each job ended without a crash,
 -- although its last_error is that of an expired lease.
 --
@@ -16446,7 +16816,7 @@ set jit = off
 as $$
 begin
   insert into suspect (job_id, attempt, max_held, since)
-  select j.id, j.attempt, 2147483647, _now() from job j where j.id = any (job_ids)
+  select j.id, j.attempt, _max_integer(), _now() from job j where j.id = any (job_ids)
   on conflict (job_id) do update
   set attempt = excluded.attempt, max_held = excluded.max_held, holder = null;
 end
@@ -16478,6 +16848,80 @@ end
 $$;
 
 comment on function _record_unknown_task is 'Private: records for doctor that an attempt was released because its worker does not know the job''s task.';
+
+-- _schedule_retries: ends the valid leases of a batch and sets the time of each next attempt. It
+-- returns the ids of those jobs in ascending order.
+--
+-- Locks:  as _register_job_lanes and _record_reported_failures. The caller has locked the jobs.
+-- Raises: nothing.
+-- Notes:  ids and indexes come from _sort_batch. The other arrays are the arguments of retry_many.
+create or replace function _schedule_retries(
+  ids bigint[],
+  indexes integer[],
+  tokens bigint[],
+  errors text[],
+  delays interval[],
+  clock timestamptz
+)
+returns bigint[]
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  -- Claims do not scan below the watermark, so even a retry without a delay needs a new run_at.
+  stamp constant timestamptz := _register_job_lanes(ids);
+  retried bigint[];
+  ambiguous bigint[];
+begin
+  with updated as (
+    update job j
+    set run_at = stamp + coalesce(
+        _fixed_interval(delays[_input_index(j.id, ids, indexes)]),
+        _backoff(
+          j.attempt,
+          coalesce(j.retry_backoff, q.retry_backoff),
+          coalesce(j.retry_factor, q.retry_factor),
+          coalesce(j.retry_delay, q.retry_delay),
+          _max_retry_delay(j.retry_delay, j.retry_max_delay, q),
+          coalesce(j.retry_jitter, q.retry_jitter))),
+      lease_until = null,
+      -- A job in a group keeps its position and its slot.
+      resume_at = case when j.group_key is not null then coalesce(j.resume_at, j.run_at) end,
+      turn = case
+        when j.turn is not null then _turn_holds_slot()
+        -- A parent that a wait woke early has children = 0. If its children have ended since, the
+        -- next claim must evaluate it again, so that its handler learns of them.
+        when j.children = 0 and _has_outlasted_children(j.id) then _turn_queued() end,
+      children = case when j.children = 0 and _has_outlasted_children(j.id) then null
+        else j.children end,
+      worker = null,
+      last_error = coalesce(left(errors[_input_index(j.id, ids, indexes)], 8192), j.last_error)
+    from queue q
+    where q.version = j.settings
+      and j.id = any (ids)
+      and j.token = tokens[_input_index(j.id, ids, indexes)]
+      and j.lease_until > clock
+    returning j.id, j.last_error
+  )
+  select coalesce(array_agg(u.id order by u.id), '{}'),
+    array_agg(u.id) filter (where _may_be_suspect(u.last_error))
+  into retried, ambiguous
+  from updated u;
+
+  -- These jobs have the error text of an expired lease, but must not count as crashed.
+  if ambiguous is not null then
+    perform _record_reported_failures(ambiguous);
+  end if;
+  return retried;
+end
+$$;
+
+comment on function _schedule_retries is 'Private: ends the valid leases of a batch and sets the time of each next attempt. It returns the ids of those jobs in ascending order.';
 
 -- _set_keep_done: overrides the history retention of jobs that are about to be acked.
 --
@@ -16528,9 +16972,7 @@ comment on function _set_keep_done is 'Private: overrides the history retention 
 --
 -- Locks:  the job rows, in id order; as the batch function of each action.
 -- Raises: 22023 for an unknown action; as the batch functions.
--- Notes:  With several actions, all rows are locked first, because two batch calls together could
---         deadlock with heartbeat_many. That lock does not wait for require_lease. Acks come last,
---         so that a failure is recorded before the next job of its group is unparked.
+-- Notes:  resent marks the items of an earlier call whose reply the worker did not receive.
 create or replace function _settle_mixed(
   job_ids bigint[],
   tokens bigint[],
@@ -16561,7 +17003,11 @@ begin
     array[_array_bounds(actions), _array_bounds(results), _array_bounds(errors),
       _array_bounds(delays), _array_bounds(resent), _array_bounds(error_details)],
     '{actions,results,errors,delays,resent,error_details}');
+  -- A job whose result is too large is acked without it, because its work is done.
   oversized := case when results is not null then _oversized_results(job_ids, results) end;
+
+  -- Each action locks its own jobs in id order, but two actions together could deadlock with
+  -- heartbeat_many. With several actions, all jobs are therefore locked first.
   if (select count(distinct coalesce(a, 'ack')) from unnest(actions) a) > 1 then
     select array_agg(u.id order by u.id, u.token) as ids,
       array_agg(u.token order by u.id, u.token) as tokens
@@ -16573,9 +17019,11 @@ begin
       and j.token = sorted.tokens[width_bucket(j.id, sorted.ids)]
       and j.lease_until > _now()
     order by j.id
+    -- Unlike FOR UPDATE, this does not wait for require_lease.
     for no key update;
   end if;
 
+  -- Settle the jobs of each action as one batch.
   for batch in
     select coalesce(u.action, 'ack') as action, array_agg(u.ordinal) as positions,
       array_agg(u.id) as ids, array_agg(u.token) as tokens,
@@ -16584,6 +17032,7 @@ begin
     from unnest(job_ids, tokens, actions, results, errors, delays)
       with ordinality u (id, token, action, result, error, delay, ordinal)
     group by 1
+    -- Acks come last, so that a failure is recorded before the next job of its group is unparked.
     order by 1 desc
   loop
     perform _check_choice('action', batch.action, '{ack,retry,release,dead_letter}');
@@ -16600,8 +17049,9 @@ begin
       else array(select outcome from dead_letter_many(batch.ids, batch.tokens, batch.errors))
     end;
   end loop;
-
   outcomes := array(select u.outcome from unnest(positions, outcomes) u (i, outcome) order by u.i);
+
+  -- Record what the batch functions have no argument for.
   if 'unknown task' = any (errors) then
     perform _record_unknown_task(u.id, u.token)
     from unnest(job_ids, tokens, errors, outcomes) u (id, token, error, outcome)
@@ -16612,6 +17062,8 @@ begin
     from unnest(job_ids, error_details, outcomes) u (id, details, outcome)
     where u.details is not null and u.outcome in ('retried', 'dead');
   end if;
+
+  -- Report the outcomes. A resent item finds its lease stale if the first call has committed.
   return array(
     select case
       when u.outcome = 'acked' and u.id = any (oversized) then 'acked without result'
@@ -16620,6 +17072,7 @@ begin
       when u.action = 'release' then 'released'
       when u.action = 'retry' then
         coalesce((select 'dead' from dead_job d where d.id = u.id), 'retried')
+      -- The job is still live, so the first call has not ended it.
       when u.outcome = 'lost' then 'lost'
       when u.action = 'dead_letter' then 'dead'
       else 'acked'
@@ -16630,16 +17083,26 @@ $$;
 
 comment on function _settle_mixed is 'Private: applies a different action to each job and returns the outcomes in input order.';
 
+-- _slice_size: returns the most items with text or jsonb arguments that one statement settles.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  Subscripting an array of those types takes linear time.
+create or replace function _slice_size()
+returns integer
+language sql
+immutable
+return 1000;
+
+comment on function _slice_size is 'Private: returns the most items with text or jsonb arguments that one statement settles.';
+
 -- _sort_batch: returns a batch's ids in ascending order, their input indexes and a slice size.
 --
 -- Locks:  none.
 -- Raises: nothing.
--- Notes:  Callers select rows with `id = any (ids)`, which probes the primary key in id order. A
---         join with unnest(ids, tokens) can be planned as a sequential scan. They find a row's
---         arguments at indexes[width_bucket(id, ids)], which is a binary search.
---         Subscripting a text or jsonb array takes linear time, so large batches are settled in
---         slices of 1,000. A batch with a duplicate id is settled one item at a time. Otherwise
---         slice is null.
+-- Notes:  Callers select rows with `id = any (ids)`, which probes the primary key in id order, and
+--         find a row's arguments with _input_index. A join with unnest(ids, tokens) can be planned
+--         as a sequential scan. slice is null if the batch can be settled at once.
 create or replace function _sort_batch(
   job_ids bigint[],
   out ids bigint[],
@@ -16657,7 +17120,11 @@ begin
     return;
   end if;
   select array_agg(x.id order by x.id), array_agg(x.idx::integer order by x.id),
-    case when count(distinct x.id) < count(*) then 1 when count(*) > 1000 then 1000 end
+    case
+      -- Each item with a repeated id must see the effect of the one before it.
+      when count(distinct x.id) < count(*) then 1
+      when count(*) > _slice_size() then _slice_size()
+    end
   into ids, indexes, slice
   from unnest(job_ids) with ordinality x(id, idx);
 end
@@ -16669,9 +17136,6 @@ comment on function _sort_batch is 'Private: returns a batch''s ids in ascending
 --
 -- Locks:  the job's row; as _finish_jobs.
 -- Raises: 22023 for a null job_id or token; JQ007 if the result is too large.
--- Notes:  A stale lease is reported as an outcome, not an error, so callers must check the result.
---         The ack commits with the caller's transaction. A job without history, key, waiting group
---         or links needs only the DELETE, and history alone adds one INSERT.
 create or replace function ack(job_id bigint, token bigint, result jsonb default null)
 returns text
 language plpgsql
@@ -16689,42 +17153,48 @@ declare
   acked job;
   clock timestamptz;
 begin
-  if result is not null then
-    if cardinality(_oversized_results(array[job_id], array[result])) > 0 then
-      raise exception 'result is too large: % bytes', octet_length(result::text)
-        using errcode = 'JQ007',
-          detail = format('job %s', job_id),
-          hint = 'The limit is the queue''s max_payload. Store large results elsewhere.';
-    end if;
+  -- Check the result.
+  if result is not null and _oversized_results(array[job_id], array[result]) <> '{}' then
+    raise exception 'result is too large: % bytes', octet_length(result::text)
+      using errcode = 'JQ007',
+        detail = format('job %s', job_id),
+        hint = 'The limit is the queue''s max_payload. Store large results elsewhere.';
   end if;
+
+  -- Delete the job if its lease is valid. Returning the whole row reads the payload, so only a job
+  -- with history, a dedup key, jobs waiting for its slot, or links does that.
   delete from job j
   where j.id = ack.job_id and j.token = ack.token and j.lease_until > _now()
   returning j.parent_id, case
-    when num_nonnulls(j.keep_done, j.dedup_key, j.awaited, j.linked,
-      nullif(current_setting(_setting_name('links'), true), ''),
-      nullif(current_setting('pgq_sql.links', true), '')) > 0 then array[j]
-    end
+    when num_nonnulls(j.keep_done, j.dedup_key, j.awaited, j.linked) > 0
+      or _has_pending_link_flags()
+    then array[j] end
   into parent, ended;
-  if found then
-    if num_nonnulls(parent, ended) > 0 then
-      acked := ended[1];
-      if ended is null then
-        perform _record_link_outcome(array[job_id], 'acked', array[result]);
-      elsif num_nonnulls(
-        parent, acked.dedup_key, acked.awaited, acked.linked, _pending_link_flags()) = 0
-      then
-        clock := _now();
-        insert into done_job select * from _history_row(acked, 'acked', result, clock);
-      else
-        perform _finish_jobs(ended, 'acked', array[job_id], array[result]);
-      end if;
+  if not found then
+    -- A null argument matches no row, so a successful ack need not test for one.
+    if job_id is null or token is null then
+      raise exception 'job_id and token must not be null' using errcode = '22023';
     end if;
-    return 'acked';
+    return _lost_or_gone(job_id);
   end if;
-  if job_id is null or token is null then
-    raise exception 'job_id and token must not be null' using errcode = '22023';
+
+  -- Finish the job. A plain job takes neither branch.
+  if ended is not null then
+    acked := ended[1];
+    if num_nonnulls(parent, acked.dedup_key, acked.awaited, acked.linked) > 0
+      or _has_pending_link_flags()
+    then
+      perform _finish_jobs(ended, 'acked', array[job_id], array[result]);
+    else
+      -- The job needs only its history. A volatile argument would prevent inlining _history_row.
+      clock := _now();
+      insert into done_job select * from _history_row(acked, 'acked', result, clock);
+    end if;
+  elsif parent is not null then
+    -- An otherwise plain child only reports to its parent.
+    perform _record_link_outcome(array[job_id], 'acked', array[result]);
   end if;
-  return _lost_or_gone(job_id);
+  return 'acked';
 end
 $$;
 
@@ -16795,14 +17265,7 @@ $comment$;
 --
 -- Locks:  the job rows, in id order; as _finish_jobs.
 -- Raises: 22023 if job_ids or tokens contains a null, or the arrays differ in length.
--- Notes:  One DELETE checks and removes all rows, following any that a heartbeat has just updated.
---         Locking them first would write another WAL record per job, and a second DELETE would lock
---         out of order and deadlock with heartbeats. The remaining items are stale or duplicates
---         and go through ack.
---         The lookup follows _sort_batch, but skips reordering if the ids already ascend. Whole
---         rows are collected only for history and links, and are limited to 1 GB in total.
---         Loops replace aggregates, which take longer to initialize than a small batch takes to
---         process. Without `(select ids)`, width_bucket would copy the array for each row.
+-- Notes:  The rows of jobs with history or links are collected in one array, which holds 1 GB.
 create or replace function ack_many(
   job_ids bigint[],
   tokens bigint[],
@@ -16823,53 +17286,35 @@ declare
   ids bigint[] := job_ids;
   sorted_tokens bigint[] := tokens;
   sorted_results jsonb[] := results;
-  previous_id bigint;
+  may_have_new_links constant boolean := _has_pending_link_flags();
   too_large bigint[];
-  linking constant text := coalesce(
-    nullif(current_setting(_setting_name('links'), true), ''),
-    nullif(current_setting('pgq_sql.links', true), ''));
   removed record;
-  done bigint[];
+  deleted bigint[];
   ended job[];
   items loose_end[];
   children bigint[];
-  child_results jsonb[];
-  idx integer;
 begin
-  if not coalesce(
-    (array_dims(ids) = array_dims(sorted_tokens)) is true
-    and array_ndims(ids) = 1
-    and array_lower(ids, 1) = 1
-    and num_nonnulls(array_position(ids, null), array_position(sorted_tokens, null), results) = 0,
-    false)
-  then
+  -- Check. The inlined test is cheap, and _check_settle_arrays raises the specific error.
+  if results is not null or not _is_valid_batch(job_ids, tokens) then
     perform _check_settle_arrays(job_ids, tokens, array[_array_bounds(results)], '{results}');
-  end if;
-  if results is not null and cardinality(ids) > 1000 then
-    -- _sort_batch explains why large batches are sliced.
-    perform _lock_batch(job_ids, tokens);
-    for i in 1..cardinality(ids) by 1000 loop
-      return query
-      select x.ordinal + i - 1, x.job_id, x.outcome
-      from ack_many(job_ids[i:i + 999], tokens[i:i + 999], results[i:i + 999]) x;
-    end loop;
-    return;
-  end if;
-
-  foreach job_id in array job_ids loop
-    if job_id < previous_id then
-      select array_agg(s.id), array_agg(s.token),
-        array_agg(s.result) filter (where results is not null)
-      into ids, sorted_tokens, sorted_results
-      from (
-        select unnest(job_ids) as id, unnest(tokens) as token, unnest(results) as result
-        order by 1, 2
-      ) s;
-      exit;
+    if cardinality(results) > _slice_size() then
+      return query select * from _ack_in_slices(job_ids, tokens, results);
+      return;
     end if;
-    previous_id := job_id;
-  end loop;
+  end if;
 
+  -- Sort by id, so that width_bucket, a binary search, finds the token and result of a job.
+  if cardinality(job_ids) > 1 and not _is_ascending(job_ids) then
+    select array_agg(s.id), array_agg(s.token),
+      array_agg(s.result) filter (where results is not null)
+    into ids, sorted_tokens, sorted_results
+    from (
+      select unnest(job_ids) as id, unnest(tokens) as token, unnest(results) as result
+      order by 1, 2
+    ) s;
+  end if;
+
+  -- Exclude the jobs whose result is too large. A null token matches no row.
   if sorted_results is not null then
     too_large := _oversized_results(ids, sorted_results);
     sorted_tokens := array(
@@ -16877,62 +17322,51 @@ begin
       from unnest(ids, sorted_tokens) with ordinality u (id, token, idx) order by u.idx);
   end if;
 
+  -- Delete the jobs with a valid lease. Locking them first would write another WAL record for each,
+  -- and a DELETE for each kind of job would lock out of id order and deadlock with heartbeats.
+  -- The loop is faster for a small batch than aggregates, which are slow to initialize.
   for removed in
     delete from job j
     where j.id = any (ids)
+      -- Without the subquery, width_bucket would copy the array for each row.
       and sorted_tokens[width_bucket(j.id, (select ids))] = j.token
       and j.lease_until > _now()
     returning j.id, j.parent_id,
-      case when num_nonnulls(j.keep_done, j.linked, linking) > 0 then j end as whole_row,
+      -- Returning the whole row reads the payload. Only history and links need it.
+      case when num_nonnulls(j.keep_done, j.linked) > 0 or may_have_new_links then j end as whole,
       _cleanup_item(j.id, j.lane_id, j.dedup_key, j.group_key, j.awaited) as item
   loop
-    done := done || removed.id;
-    continue when num_nonnulls(removed.whole_row, removed.item, removed.parent_id) = 0;
-    if removed.whole_row is distinct from null then
-      ended := ended || removed.whole_row;
-      continue;
-    end if;
-    if removed.item is distinct from null then
-      items := items || removed.item;
-    end if;
-    if removed.parent_id is not null then
-      children := children || removed.id;
+    deleted := deleted || removed.id;
+    -- A plain job needs nothing more.
+    continue when num_nonnulls(removed.whole, removed.item, removed.parent_id) = 0;
+    -- IS NOT NULL would be false for a row with any null column.
+    if removed.whole is distinct from null then
+      ended := ended || removed.whole;
+    else
+      if removed.item is distinct from null then
+        items := items || removed.item;
+      end if;
+      if removed.parent_id is not null then
+        children := children || removed.id;
+      end if;
     end if;
   end loop;
-  if num_nonnulls(items, children, ended) > 0 then
-    if children is not null then
-      select array_agg(c.id order by c.id),
-        array_agg(sorted_results[width_bucket(c.id, ids)] order by c.id)
-      into children, child_results
-      from unnest(children) c (id);
-    end if;
-    if num_nonnulls(items, children) > 0 then
-      perform _clean_up_jobs('acked', items, null, children, child_results);
-    end if;
-    if ended is not null then
-      perform _finish_jobs(ended, 'acked', ids, sorted_results);
-    end if;
+
+  -- Finish the jobs that have only a key, a slot or a parent, and then those with history or links.
+  if items is not null or children is not null then
+    perform _clean_up_acks(items, children, ids, sorted_results);
   end if;
-  if cardinality(done) = cardinality(job_ids) then
-    return query select generate_series(1, cardinality(job_ids)::bigint), unnest(job_ids), 'acked';
-    return;
+  if ended is not null then
+    perform _finish_jobs(ended, 'acked', ids, sorted_results);
   end if;
 
-  done := array(select unnest(done) order by 1);
-  for i in 1..cardinality(job_ids) loop
-    ordinal := i::bigint;
-    job_id := job_ids[i];
-    idx := width_bucket(job_id, ids);
-    if done[width_bucket(job_id, done)] = job_id and sorted_tokens[idx] = tokens[i] then
-      sorted_tokens[idx] := null;
-      outcome := 'acked';
-    elsif job_id = any (too_large) then
-      outcome := 'result too large';
-    else
-      outcome := ack(job_id, tokens[i], results[i]);
-    end if;
-    return next;
-  end loop;
+  -- Report the outcomes in input order.
+  if cardinality(deleted) = cardinality(job_ids) then
+    return query select generate_series(1, cardinality(job_ids)::bigint), unnest(job_ids), 'acked';
+  else
+    return query
+    select * from _ack_remaining(job_ids, tokens, results, ids, sorted_tokens, deleted, too_large);
+  end if;
 end
 $$;
 
@@ -17066,11 +17500,15 @@ declare
   clock constant timestamptz := _now();
   batch record;
   last integer;
-  done bigint[];
+  failed bigint[];
   last_errors text[];
 begin
+  -- Check and sort the batch.
   perform _check_settle_arrays(job_ids, tokens, array[_array_bounds(errors)], '{errors}');
   batch := _sort_batch(job_ids);
+
+  -- A batch that is large or repeats an id is settled in slices. They follow the input order, so
+  -- all jobs are first locked in id order.
   if batch.slice is not null then
     perform _lock_batch(job_ids, tokens);
     for i in 1..cardinality(job_ids) by batch.slice loop
@@ -17082,24 +17520,27 @@ begin
     return;
   end if;
 
+  -- Lock the jobs that have a valid lease.
   select coalesce(array_agg(x.id order by x.id), '{}'), array_agg(x.error order by x.id)
-  into done, last_errors
+  into failed, last_errors
   from (
-    select j.id, coalesce(errors[batch.indexes[width_bucket(j.id, batch.ids)]], 'failed') as error
+    select j.id, coalesce(errors[_input_index(j.id, batch.ids, batch.indexes)], 'failed') as error
     from job j
     where j.id = any (batch.ids)
-      and j.token = tokens[batch.indexes[width_bucket(j.id, batch.ids)]]
+      and j.token = tokens[_input_index(j.id, batch.ids, batch.indexes)]
       and j.lease_until > clock
     order by j.id
     for update of j
   ) x;
-  perform _record_errors(done, last_errors);
-  perform _dead_letter_jobs(done, 'failed', last_errors);
 
+  -- Record the errors while the jobs still have their rows, and then dead-letter the jobs.
+  perform _record_errors(failed, last_errors);
+  perform _dead_letter_jobs(failed, 'failed', last_errors);
+
+  -- Report the outcomes in input order.
   return query
   select u.ordinal, u.job_id,
-    case when done[width_bucket(u.job_id, done)] = u.job_id then 'dead'
-      else _lost_or_gone(u.job_id) end
+    case when _is_in_sorted(u.job_id, failed) then 'dead' else _lost_or_gone(u.job_id) end
   from unnest(job_ids) with ordinality u(job_id, ordinal);
 end
 $$;
@@ -17222,6 +17663,8 @@ begin
     select u.id from unnest(job_ids, progresses) u (id, progress)
     where octet_length(u.progress::text) > 65536);
   batch := _sort_batch(job_ids);
+  -- A batch that is large or repeats an id is settled in slices. They follow the input order, so
+  -- all jobs are first locked in id order.
   if batch.slice is not null then
     perform _lock_batch(job_ids, tokens);
     for i in 1..cardinality(job_ids) by batch.slice loop
@@ -17237,14 +17680,14 @@ begin
     update job j
     set lease_until = least(
         clock + coalesce(
-          _fixed_interval(extends[batch.indexes[width_bucket(j.id, batch.ids)]]),
+          _fixed_interval(extends[_input_index(j.id, batch.ids, batch.indexes)]),
           j.visibility_timeout,
           (select q.visibility_timeout from queue q where q.version = j.settings)),
         (select r.deadline from run_limit r where r.job_id = j.id and r.token = j.token)),
       progress = coalesce(
-        progresses[batch.indexes[width_bucket(j.id, batch.ids)]], j.progress)
+        progresses[_input_index(j.id, batch.ids, batch.indexes)], j.progress)
     where j.id = any (batch.ids)
-      and j.token = tokens[batch.indexes[width_bucket(j.id, batch.ids)]]
+      and j.token = tokens[_input_index(j.id, batch.ids, batch.indexes)]
       and j.lease_until > clock
       and j.id <> all (too_large)
     returning j.id, j.lease_until, (
@@ -17261,10 +17704,10 @@ begin
 
   return query
   select u.ordinal, u.job_id,
-    case when done[width_bucket(u.job_id, done)] = u.job_id then 'extended'
+    case when _is_in_sorted(u.job_id, done) then 'extended'
       when u.job_id = any (too_large) then 'progress too large'
       else _lost_or_gone(u.job_id) end,
-    case when done[width_bucket(u.job_id, done)] = u.job_id
+    case when _is_in_sorted(u.job_id, done)
       then deadlines[width_bucket(u.job_id, done)] end,
     clock
   from unnest(job_ids) with ordinality u(job_id, ordinal);
@@ -17355,6 +17798,8 @@ begin
   perform _check_settle_arrays(job_ids, tokens, array[_array_bounds(delays)], '{delays}');
   perform _check_duration('delay', d) from unnest(delays) d;
   batch := _sort_batch(job_ids);
+  -- A batch that is large or repeats an id is settled in slices. They follow the input order, so
+  -- all jobs are first locked in id order.
   if batch.slice is not null then
     perform _lock_batch(job_ids, tokens);
     for i in 1..cardinality(job_ids) by batch.slice loop
@@ -17370,17 +17815,21 @@ begin
   with updated as (
     update job j
     set run_at = stamp
-        + coalesce(_fixed_interval(delays[batch.indexes[width_bucket(j.id, batch.ids)]]), '0'),
+        + coalesce(_fixed_interval(delays[_input_index(j.id, batch.ids, batch.indexes)]), '0'),
       attempt = j.attempt - 1,
       lease_until = null,
+      -- A job in a group keeps its position and its slot.
       resume_at = case when j.group_key is not null then coalesce(j.resume_at, j.run_at) end,
-      turn = case when j.turn is not null then _turn_holds_slot()
+      turn = case
+        when j.turn is not null then _turn_holds_slot()
+        -- A parent that a wait woke early has children = 0. If its children have ended since, the
+        -- next claim must evaluate it again, so that its handler learns of them.
         when j.children = 0 and _has_outlasted_children(j.id) then _turn_queued() end,
       children = case when j.children = 0 and _has_outlasted_children(j.id) then null
         else j.children end,
       worker = null
     where j.id = any (batch.ids)
-      and j.token = tokens[batch.indexes[width_bucket(j.id, batch.ids)]]
+      and j.token = tokens[_input_index(j.id, batch.ids, batch.indexes)]
       and j.lease_until > clock
     returning j.id
   )
@@ -17389,7 +17838,7 @@ begin
 
   return query
   select u.ordinal, u.job_id,
-    case when done[width_bucket(u.job_id, done)] = u.job_id then 'released'
+    case when _is_in_sorted(u.job_id, done) then 'released'
       else _lost_or_gone(u.job_id) end
   from unnest(job_ids) with ordinality u(job_id, ordinal);
 end
@@ -17596,9 +18045,6 @@ $comment$;
 --
 -- Locks:  the job rows, in id order; as _register_job_lanes and _dead_letter_jobs.
 -- Raises: 22023 for a null job id or token, arrays of different lengths, or an invalid delay.
--- Notes:  All rows are locked first. Locking the exhausted jobs and the others separately could
---         deadlock with heartbeat_many. A retried job gets a new run_at because claims do not scan
---         below the watermark.
 create or replace function retry_many(
   job_ids bigint[],
   tokens bigint[],
@@ -17620,18 +18066,17 @@ declare
   clock constant timestamptz := _now();
   batch record;
   last integer;
-  failed bigint[];
-  failed_errors text[];
-  out_of_attempts bigint[];
-  last_errors text[];
-  stamp timestamptz;
-  done bigint[];
-  ambiguous bigint[];
+  failed record;
+  retried bigint[];
 begin
+  -- Check and sort the batch.
   perform _check_settle_arrays(
     job_ids, tokens, array[_array_bounds(errors), _array_bounds(delays)], '{errors,delays}');
   perform _check_duration('delay', d) from unnest(delays) d;
   batch := _sort_batch(job_ids);
+
+  -- A batch that is large or repeats an id is settled in slices. They follow the input order, so
+  -- all jobs are first locked in id order.
   if batch.slice is not null then
     perform _lock_batch(job_ids, tokens);
     for i in 1..cardinality(job_ids) by batch.slice loop
@@ -17643,71 +18088,26 @@ begin
     return;
   end if;
 
-  select
-    array_agg(x.id order by x.id),
-    array_agg(x.error order by x.id),
-    array_agg(x.id order by x.id) filter (where x.out_of_attempts),
-    array_agg(x.error order by x.id) filter (where x.out_of_attempts)
-  into failed, failed_errors, out_of_attempts, last_errors
-  from (
-    select j.id, errors[batch.indexes[width_bucket(j.id, batch.ids)]] as error,
-      j.attempt >= coalesce(
-        j.max_attempts,
-        (select q.max_attempts from queue q where q.version = j.settings)) as out_of_attempts
-    from job j
-    where j.id = any (batch.ids)
-      and j.token = tokens[batch.indexes[width_bucket(j.id, batch.ids)]]
-      and j.lease_until > clock
-    order by j.id
-    for update of j
-  ) x;
-  perform _record_errors(failed, failed_errors);
-  if out_of_attempts is not null then
-    perform _dead_letter_jobs(out_of_attempts, 'max attempts exceeded', last_errors);
+  -- Lock all jobs and record their errors. If the next two stages each locked their own jobs, they
+  -- could deadlock with heartbeat_many.
+  failed := _record_failed_attempts(batch.ids, batch.indexes, tokens, errors, clock);
+
+  -- Dead-letter the jobs that have used their last attempt.
+  if failed.exhausted_ids is not null then
+    perform _dead_letter_jobs(
+      failed.exhausted_ids, 'max attempts exceeded', failed.exhausted_errors);
   end if;
 
-  stamp := _register_job_lanes(batch.ids);
-  with updated as (
-    update job j
-    set run_at = stamp + coalesce(
-        _fixed_interval(delays[batch.indexes[width_bucket(j.id, batch.ids)]]),
-        _backoff(
-          j.attempt,
-          coalesce(j.retry_backoff, q.retry_backoff),
-          coalesce(j.retry_factor, q.retry_factor),
-          coalesce(j.retry_delay, q.retry_delay),
-          _max_retry_delay(j.retry_delay, j.retry_max_delay, q),
-          coalesce(j.retry_jitter, q.retry_jitter))),
-      lease_until = null,
-      resume_at = case when j.group_key is not null then coalesce(j.resume_at, j.run_at) end,
-      turn = case when j.turn is not null then _turn_holds_slot()
-        when j.children = 0 and _has_outlasted_children(j.id) then _turn_queued() end,
-      children = case when j.children = 0 and _has_outlasted_children(j.id) then null
-        else j.children end,
-      worker = null,
-      last_error = coalesce(
-        left(errors[batch.indexes[width_bucket(j.id, batch.ids)]], 8192), j.last_error)
-    from queue q
-    where q.version = j.settings
-      and j.id = any (batch.ids)
-      and j.token = tokens[batch.indexes[width_bucket(j.id, batch.ids)]]
-      and j.lease_until > clock
-    returning j.id, j.last_error
-  )
-  select coalesce(array_agg(u.id order by u.id), '{}'),
-    array_agg(u.id) filter (where _may_be_suspect(u.last_error))
-  into done, ambiguous
-  from updated u;
-  if ambiguous is not null then
-    perform _record_reported_failures(ambiguous);
-  end if;
-  perform _notify_job_queues(done);
+  -- Schedule the jobs that remain, and notify idle consumers.
+  retried := _schedule_retries(batch.ids, batch.indexes, tokens, errors, delays, clock);
+  perform _notify_job_queues(retried);
 
+  -- Report the outcomes in input order.
   return query
   select u.ordinal, u.job_id,
     case
-      when done[width_bucket(u.job_id, done)] = u.job_id then 'retried'
-      when u.job_id = any (out_of_attempts) then 'dead'
+      when _is_in_sorted(u.job_id, retried) then 'retried'
+      when u.job_id = any (failed.exhausted_ids) then 'dead'
       else _lost_or_gone(u.job_id)
     end
   from unnest(job_ids) with ordinality u(job_id, ordinal);
@@ -18431,6 +18831,62 @@ $$;
 
 comment on function _check_times is 'Private: validates the cron expression, interval and time zone of a schedule.';
 
+-- _declaration_status: returns whether a list's outline is in force, and when the list was last
+-- replaced, if ever. The outline is everything except payloads and headers.
+--
+-- Locks:  none. The caller has locked schedule_declaration.
+-- Raises: nothing.
+create or replace function _declaration_status(
+  list schedule_declaration,
+  out in_force boolean,
+  out replaced_at timestamptz
+)
+language plpgsql
+stable
+set search_path from current
+as $$
+begin
+  in_force := exists (
+    select from schedule_declaration d
+    where d.application = list.application and d.outline = list.outline and d.replaced_at is null);
+  select max(d.replaced_at) into replaced_at
+  from schedule_declaration d
+  where d.application = list.application and d.outline = list.outline
+    -- Payloads and headers may differ at each start of the same code, so they only distinguish
+    -- lists whose outline is in force.
+    and (d.digest = list.digest or not in_force);
+end
+$$;
+
+comment on function _declaration_status is 'Private: returns whether a list''s outline is in force, and when the list was last replaced, if ever. The outline is everything except payloads and headers.';
+
+-- _declare_schedule: stores one schedule of a list, makes the list's application its owner, and
+-- returns whether the schedule has changed.
+--
+-- Locks:  as schedule; then the row of schedule_owner.
+-- Raises: as _schedule_from_json.
+create or replace function _declare_schedule(list schedule_declaration, definition jsonb)
+returns boolean
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  changed constant boolean := _schedule_from_json(definition);
+begin
+  insert into schedule_owner
+  select s.name, list.application, list.queues, _json_digest(definition), 'declared', s.changed_at
+  from schedule s where s.name = definition ->> 'name'
+  on conflict (schedule) do update
+  set (application, queues, digest, state, changed_at) = (
+    excluded.application, excluded.queues, excluded.digest, excluded.state, excluded.changed_at)
+  where schedule_owner is distinct from excluded;
+  return changed;
+end
+$$;
+
+comment on function _declare_schedule is 'Private: stores one schedule of a list, makes the list''s application its owner, and returns whether the schedule has changed.';
+
 -- _earlier_version: finds the list in force that a list of schedules replaces, if unrelated
 -- services may use its application's name. It also returns the schedules that the same service has
 -- declared.
@@ -18731,6 +19187,52 @@ $$;
 
 comment on function _forget_lost_jobs is 'Private: clears the last job of each schedule, if unlogged storage has lost it.';
 
+-- _forget_old_declarations: deletes the records of lists that were replaced, and of schedules that
+-- were pruned, more than 30 days ago.
+--
+-- Locks:  those rows. The caller has locked schedule_declaration.
+-- Raises: nothing.
+create or replace function _forget_old_declarations(clock timestamptz)
+returns void
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  cutoff constant timestamptz := clock - interval '30 days';
+begin
+  -- _earlier_version needs the old list to find the service of an undeclared schedule.
+  delete from schedule_declaration d
+  where d.replaced_at < cutoff
+    and not exists (
+      select from schedule_owner o
+      where o.schedule = any (d.schedules) and o.application = d.application
+        and o.state = 'undeclared');
+  delete from schedule_owner o
+  where o.state = 'pruned' and o.changed_at < cutoff;
+end
+$$;
+
+comment on function _forget_old_declarations is 'Private: deletes the records of lists that were replaced, and of schedules that were pruned, more than 30 days ago.';
+
+-- _is_same_application: returns whether a name and queues belong to the application of a list.
+-- Applications with one name are distinct only if both give queues and have none in common.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _is_same_application(
+  list schedule_declaration,
+  application text,
+  queues text[]
+)
+returns boolean
+language sql
+immutable
+return application = (list).application collate "C"
+  and coalesce(queues && (list).queues collate "C", true);
+
+comment on function _is_same_application is 'Private: returns whether a name and queues belong to the application of a list. Applications with one name are distinct only if both give queues and have none in common.';
+
 -- _json_digest: returns a hash of a JSON value.
 --
 -- Locks:  none.
@@ -18780,6 +19282,47 @@ $$;
 
 comment on function _latest_tick is 'Private: returns the last tick at or before `until`. `tick` is any tick at or before it.';
 
+-- _new_declaration: validates a list of schedules and returns its row for schedule_declaration.
+--
+-- Locks:  none.
+-- Raises: 22023.
+create or replace function _new_declaration(application text, schedules jsonb[], queues text[])
+returns schedule_declaration
+language plpgsql
+stable
+set search_path from current
+as $$
+declare
+  names constant text[] := array(select d ->> 'name' from unnest(schedules) d);
+  sorted_queues constant text[] := array(select q from unnest(queues) q order by q collate "C");
+  list schedule_declaration;
+begin
+  if not coalesce(octet_length(application) between 1 and 200, false) then
+    raise exception 'application must have 1 to 200 bytes' using errcode = '22023';
+  end if;
+  if schedules is null or cardinality(queues) = 0 then
+    raise exception 'schedules must not be null, and queues must not be empty'
+      using errcode = '22023';
+  end if;
+  if cardinality(names) <> (select count(distinct n collate "C") from unnest(names) n) then
+    raise exception 'each schedule must be an object with a name of its own'
+      using errcode = '22023';
+  end if;
+
+  list.application := application;
+  list.queues := queues;
+  list.schedules := names;
+  list.digest := _json_digest(jsonb_build_array(
+    (select jsonb_object_agg(d ->> 'name', d) from unnest(schedules) d), sorted_queues));
+  list.outline := _json_digest(jsonb_build_array(
+    (select jsonb_object_agg(d ->> 'name', d - 'payload' - 'headers') from unnest(schedules) d),
+    sorted_queues));
+  return list;
+end
+$$;
+
+comment on function _new_declaration is 'Private: validates a list of schedules and returns its row for schedule_declaration.';
+
 -- _next_due: returns when the next schedule of a queue is due. Returns null if there is none or the
 -- queue is paused.
 --
@@ -18827,6 +19370,87 @@ return coalesce(
   'infinity');
 
 comment on function _next_tick is 'Private: returns the first tick after a given time, or infinity if there is none. times is the result of _parse_cron, or null with `every`.';
+
+-- _prune_schedule: deletes a schedule that its owner no longer lists, and returns whether it did.
+--
+-- Locks:  the row of schedule, then that of schedule_owner.
+-- Raises: nothing.
+create or replace function _prune_schedule(schedule_name text, clock timestamptz)
+returns boolean
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  pruned schedule;
+begin
+  delete from schedule s using schedule_owner o
+  where s.name = schedule_name collate "C" and o.schedule = s.name
+    -- A direct call may have replaced the schedule while the caller waited for an earlier row.
+    and o.changed_at = s.changed_at
+  returning s.* into pruned;
+  if not found then
+    return false;
+  end if;
+  -- A paused schedule is still paused if it is created again.
+  insert into pruned_pause select pruned.name, pruned.queue where pruned.paused
+  on conflict on constraint pruned_pause_pkey do update set queue = excluded.queue;
+  delete from schedule_option o where o.schedule = pruned.name;
+  update schedule_owner o set state = 'pruned', changed_at = clock where o.schedule = pruned.name;
+  return true;
+end
+$$;
+
+comment on function _prune_schedule is 'Private: deletes a schedule that its owner no longer lists, and returns whether it did.';
+
+-- _record_declaration: puts a list in force, and marks the lists that it replaces. `changed` names
+-- the schedules that it has changed.
+--
+-- Locks:  the rows that change. The caller has locked schedule_declaration.
+-- Raises: nothing.
+create or replace function _record_declaration(
+  list schedule_declaration,
+  changed text[],
+  was_in_force boolean,
+  name_is_shared boolean,
+  earlier_digest bytea,
+  clock timestamptz
+)
+returns void
+language plpgsql
+volatile
+set search_path from current
+as $$
+begin
+  if not was_in_force then
+    update schedule_declaration d set refused_at = null
+    where d.application = list.application and d.outline = list.outline
+      and d.refused_at is not null;
+  end if;
+
+  update schedule_declaration d set replaced_at = clock
+  where d.replaced_at is null
+    and (d.application, d.digest) <> (list.application, list.digest)
+    and case
+      -- The name of an application may differ between two versions of its code, so a list under
+      -- any name is replaced if one of its schedules has changed.
+      when d.schedules && changed collate "C" then true
+      when not _is_same_application(list, d.application, d.queues) then false
+      -- The lists of other services with this name stay in force. An empty list has no schedule by
+      -- which to recognize its service, so any list with schedules replaces it.
+      when name_is_shared
+        then d.digest = earlier_digest or d.schedules = '{}' and list.schedules <> '{}'
+      else true
+    end;
+
+  insert into schedule_declaration as d values (list.*)
+  on conflict on constraint schedule_declaration_pkey do update
+  set replaced_at = null, refused_at = null
+  where d.replaced_at is not null;
+end
+$$;
+
+comment on function _record_declaration is 'Private: puts a list in force, and marks the lists that it replaces. `changed` names the schedules that it has changed.';
 
 -- _rollout_period: returns the time for which a replaced list of schedules cannot return.
 --
@@ -18942,6 +19566,48 @@ $$;
 
 comment on function _schedule_from_json is 'Private: calls schedule with the arguments in a JSON object.';
 
+-- _schedules_to_declare: returns the schedules of a list, and with a null definition those that its
+-- application no longer lists.
+--
+-- Locks:  none. The caller has locked schedule_declaration.
+-- Raises: nothing.
+-- Notes:  overwritten means that a direct call has changed the schedule since it was declared.
+create or replace function _schedules_to_declare(
+  list schedule_declaration,
+  definitions jsonb[],
+  name_is_shared boolean,
+  own_schedules text[]
+)
+returns table (
+  name text, definition jsonb, declared_digest bytea, present boolean, overwritten boolean
+)
+language plpgsql
+stable
+set search_path from current
+as $$
+begin
+  return query
+  select n.name, n.definition, o.digest, s.name is not null,
+    s.changed_at <> o.changed_at and o.state <> 'pruned'
+  from (
+    select (d ->> 'name') collate "C", d from unnest(definitions) d
+    union all
+    select o.schedule, null
+    from schedule_owner o
+    -- A schedule that a direct call has changed no longer belongs to the application.
+    join schedule s on s.name = o.schedule and s.changed_at = o.changed_at
+    where _is_same_application(list, o.application, o.queues)
+      and (not name_is_shared or o.schedule = any (own_schedules collate "C"))
+      and o.state <> 'pruned'
+      and o.schedule <> all (list.schedules)
+  ) n (name, definition)
+  left join schedule_owner o on o.schedule = n.name
+  left join schedule s on s.name = n.name;
+end
+$$;
+
+comment on function _schedules_to_declare is 'Private: returns the schedules of a list, and with a null definition those that its application no longer lists.';
+
 -- _tick_headers: adds the schedule name and the tick to a job's headers.
 --
 -- Locks:  none.
@@ -18961,14 +19627,6 @@ comment on function _tick_headers is 'Private: adds the schedule name and the ti
 -- Locks:  schedule_declaration against other calls; then the rows of schedule that change, in name
 --         order, each before its row of schedule_owner.
 -- Raises: as schedule; 22023; 25001 above READ COMMITTED.
--- Notes:  Code has no version that the database could compare, so the order of the lists is that of
---         their arrival. A list that arrives again soon after it was replaced comes from a worker
---         that the rollout has not reached. One that arrives later is a rollback.
---         Payloads and headers may differ at each start of the same code. They therefore only
---         distinguish lists whose outline, which is everything else, is in force.
---         A default name is stored without its prefix, as earlier releases stored it. An empty list
---         has no schedule by which to recognize its service. Under a default name it therefore
---         replaces another list only in order to prune, and only if no second one is in force.
 create or replace function declare_schedules(
   application text,
   schedules jsonb[],
@@ -18984,119 +19642,69 @@ set search_path from current
 as $$
 #variable_conflict use_variable
 declare
-  by_default boolean := starts_with(application collate "C", 'default:');
-  earlier_digest bytea;
-  own text[];
-  names text[];
-  digest bytea;
-  outline bytea;
-  in_force boolean;
+  -- Unrelated services may use the same default name.
+  name_is_shared boolean := starts_with(application collate "C", 'default:');
+  list schedule_declaration;
   clock timestamptz;
-  replaced_at timestamptz;
+  status record;
   refused boolean;
-  changed text[] := array[]::text[];
+  earlier_digest bytea;
+  own_schedules text[];
   item record;
-  pruned schedule;
+  changed text[] := array[]::text[];
 begin
+  -- Check the list. A default name is stored without its prefix, as earlier releases stored it.
   perform _check_caller('declare_schedules');
   perform _require_read_committed('declare_schedules');
-  if by_default then
+  if name_is_shared then
     application := substr(application, length('default:') + 1);
   end if;
-  if not coalesce(octet_length(application) between 1 and 200, false) then
-    raise exception 'application must have 1 to 200 bytes' using errcode = '22023';
-  end if;
-  if schedules is null or cardinality(queues) = 0 then
-    raise exception 'schedules must not be null, and queues must not be empty'
-      using errcode = '22023';
-  end if;
-  names := array(select d ->> 'name' from unnest(schedules) d);
-  if cardinality(names) <> (select count(distinct n collate "C") from unnest(names) n) then
-    raise exception 'each schedule must be an object with a name of its own'
-      using errcode = '22023';
-  end if;
-  digest := _json_digest(jsonb_build_array(
-    (select jsonb_object_agg(d ->> 'name', d) from unnest(schedules) d),
-    array(select q from unnest(queues) q order by q collate "C")));
-  outline := _json_digest(jsonb_build_array(
-    (select jsonb_object_agg(d ->> 'name', d - 'payload' - 'headers') from unnest(schedules) d),
-    array(select q from unnest(queues) q order by q collate "C")));
+  list := _new_declaration(application, schedules, queues);
 
+  -- Decide whether it applies. Code has no version that the database could compare, so lists are
+  -- ordered by their arrival. One that arrives again soon after it was replaced comes from a worker
+  -- that the rollout has not reached. One that arrives later is a rollback.
   lock table schedule_declaration in share row exclusive mode;
   clock := _now();
-  in_force := exists (
-    select from schedule_declaration d
-    where d.application = application collate "C" and d.outline = outline
-      and d.replaced_at is null);
-  select max(d.replaced_at) into replaced_at
-  from schedule_declaration d
-  where d.application = application collate "C" and d.outline = outline
-    and (d.digest = digest or not in_force);
-  refused := coalesce(replaced_at > clock - _rollout_period() and force is not true, false);
-  if by_default and prune and names = '{}' then
-    select count(*) > 1 into by_default
+  status := _declaration_status(list);
+  refused := (status.replaced_at > clock - _rollout_period()) is true and force is not true;
+
+  -- Under a shared name, recognize the service by its schedules. An empty list has none, so it
+  -- replaces another list only in order to prune, and only if no second one is in force.
+  if name_is_shared and prune and list.schedules = '{}' then
+    select count(*) > 1 into name_is_shared
     from schedule_declaration d
-    where d.application = application collate "C" and d.replaced_at is null
-      and d.schedules <> '{}' and coalesce(d.queues && queues collate "C", true);
+    where _is_same_application(list, d.application, d.queues)
+      and d.replaced_at is null and d.schedules <> '{}';
   end if;
-  if by_default then
-    select e.digest, e.schedules into earlier_digest, own
-    from _earlier_version(application, queues, names) e;
+  if name_is_shared then
+    select e.digest, e.schedules into earlier_digest, own_schedules
+    from _earlier_version(list.application, list.queues, list.schedules) e;
   end if;
 
+  -- Apply the list to each schedule. One without a definition is no longer listed.
   for item in
-    select n.schedule, n.definition, o.digest as declared, s.name is not null as present,
-      s.changed_at <> o.changed_at and o.state <> 'pruned' as overwritten
-    from (
-      select (d ->> 'name') collate "C", d from unnest(schedules) d
-      union all
-      select o.schedule, null
-      from schedule_owner o
-      join schedule s on s.name = o.schedule and s.changed_at = o.changed_at
-      where o.application = application collate "C"
-        and coalesce(o.queues && queues collate "C", true)
-        and (not by_default or o.schedule = any (own collate "C"))
-        and o.state <> 'pruned'
-        and o.schedule <> all (names collate "C")
-    ) n (schedule, definition)
-    left join schedule_owner o on o.schedule = n.schedule
-    left join schedule s on s.name = n.schedule
-    order by n.schedule
+    select * from _schedules_to_declare(list, schedules, name_is_shared, own_schedules) s
+    order by s.name collate "C"
   loop
-    name := item.schedule;
+    name := item.name;
     if refused then
-      outcome := case when item.present and item.declared = _json_digest(item.definition)
+      outcome := case when item.present and item.declared_digest = _json_digest(item.definition)
         then 'unchanged' else 'refused' end;
     elsif item.definition is not null then
       outcome := case
-        when not _schedule_from_json(item.definition) then 'unchanged'
-        when replaced_at is not null then 'reverted'
+        when not _declare_schedule(list, item.definition) then 'unchanged'
+        when status.replaced_at is not null then 'reverted'
         when not item.present then 'created'
         when item.overwritten then 'overwritten'
-        when in_force then 'payload updated'
+        when status.in_force then 'payload updated'
         else 'updated' end;
-      insert into schedule_owner
-      select s.name, application, queues, _json_digest(item.definition), 'declared', s.changed_at
-      from schedule s where s.name = item.schedule
-      on conflict (schedule) do update
-      set (application, queues, digest, state, changed_at) = (
-        excluded.application, excluded.queues, excluded.digest, excluded.state, excluded.changed_at)
-      where schedule_owner is distinct from excluded;
     elsif prune then
-      -- A direct call may have replaced the schedule while this one waited for an earlier row.
-      delete from schedule s using schedule_owner o
-      where s.name = item.schedule and o.schedule = s.name and o.changed_at = s.changed_at
-      returning s.* into pruned;
-      continue when not found;
-      insert into pruned_pause select pruned.name, pruned.queue where pruned.paused
-      on conflict on constraint pruned_pause_pkey do update set queue = excluded.queue;
-      delete from schedule_option o where o.schedule = item.schedule;
-      update schedule_owner o set state = 'pruned', changed_at = clock
-      where o.schedule = item.schedule;
+      continue when not _prune_schedule(name, clock);
       outcome := 'pruned';
     else
       update schedule_owner o set state = 'undeclared'
-      where o.schedule = item.schedule and o.state = 'declared';
+      where o.schedule = name collate "C" and o.state = 'declared';
       outcome := 'undeclared';
     end if;
     if outcome not in ('unchanged', 'undeclared') then
@@ -19105,37 +19713,16 @@ begin
     return next;
   end loop;
 
-  if refused then
+  -- Record the list, or its refusal if it would have changed a schedule.
+  if not refused then
+    perform _record_declaration(
+      list, changed, status.in_force, name_is_shared, earlier_digest, clock);
+    perform _forget_old_declarations(clock);
+  elsif changed <> '{}' then
     update schedule_declaration d set refused_at = clock
-    where d.application = application collate "C" and d.outline = outline
-      and d.replaced_at = replaced_at and changed <> '{}';
-    return;
+    where d.application = list.application and d.outline = list.outline
+      and d.replaced_at = status.replaced_at;
   end if;
-  update schedule_declaration d set refused_at = null
-  where d.application = application collate "C" and d.outline = outline
-    and d.refused_at is not null and not in_force;
-  -- A list under another name is also replaced if one of its schedules has changed. The name of an
-  -- application may differ between two versions of its code.
-  update schedule_declaration d set replaced_at = clock
-  where d.replaced_at is null
-    and (d.application, d.digest) <> (application collate "C", digest)
-    and (d.schedules && changed collate "C"
-      or d.application = application collate "C"
-        and coalesce(d.queues && queues collate "C", true)
-        and (not by_default or d.digest = earlier_digest or d.schedules = '{}' and names <> '{}'));
-  insert into schedule_declaration as d values (application, digest, outline, queues, names)
-  on conflict on constraint schedule_declaration_pkey do update
-  set replaced_at = null, refused_at = null
-  where d.replaced_at is not null;
-  -- _earlier_version needs the old list to find the service of an undeclared schedule.
-  delete from schedule_declaration d
-  where d.replaced_at < clock - interval '30 days'
-    and not exists (
-      select from schedule_owner o
-      where o.schedule = any (d.schedules) and o.application = d.application
-        and o.state = 'undeclared');
-  delete from schedule_owner o
-  where o.state = 'pruned' and o.changed_at < clock - interval '30 days';
 end
 $$;
 
@@ -22657,7 +23244,7 @@ begin
 
   delete from job j
   where j.id = letter_id
-  returning j.linked or j.parent_id is not null or _pending_link_flags() is not null as linked,
+  returning j.linked or j.parent_id is not null or _has_pending_link_flags() as linked,
     _cleanup_item(j.id, j.lane_id, j.dedup_key, j.group_key, j.awaited) as item
   into ended;
   if ended.linked or (ended.item).job_id > 0 then
@@ -24685,7 +25272,9 @@ declare
   sources text[] := _filter_sources(filter);
   direction constant integer := _filter_direction(filter);
   last_id bigint := coalesce(after, 0);
-  step integer := 250;
+  first_step constant integer := 250;
+  max_step constant integer := 1000000;
+  step integer := first_step;
   whole_queue boolean := filter ->> 'queue' is not null;
   wanted integer := n;
   scan record;
@@ -24764,7 +25353,7 @@ begin
       end loop;
       sources := array_remove(sources, source);
     end loop;
-    step := least(2 * step, 1000000);
+    step := least(2 * step, max_step);
     whole_queue := filter ->> 'queue' is not null;
   end loop;
 end
@@ -25920,7 +26509,8 @@ begin
     select x.queue_id, _tracked_task(x.task) as task, x.group_key, x.state, x.substate,
       sum(s.step)::bigint as jobs, s.name = 'done_job' as history
     from sizes s, generate_series(0, case when s.total > 1000 then s.pages end, s.step) g,
-      lateral (select g + (hashint8(g) & 2147483647) % s.step) p (page),
+      -- The mask clears the sign of the hash.
+      lateral (select g + (hashint8(g) & _max_integer()) % s.step) p (page),
       lateral (
         select format('(%s,0)', page)::tid, format('(%s,0)', page + 1)::tid offset 0) r (low, high),
       lateral (
@@ -27691,6 +28281,18 @@ $$;
 
 comment on function _change_queued_batch is 'Private: promotes, reschedules, suspends or resumes those of the given jobs that still match a filter. Only reschedule uses run_at.';
 
+-- _declined_locks: returns how many calls _try_lock_jobs has declined in this transaction.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _declined_locks()
+returns integer
+language sql
+stable
+return coalesce(nullif(current_setting(_setting_name('declined_locks'), true), '')::integer, 0);
+
+comment on function _declined_locks is 'Private: returns how many calls _try_lock_jobs has declined in this transaction.';
+
 -- _filter_run_time: returns the time that the key new_run_at or new_delay of a filter specifies.
 --
 -- Locks:  none.
@@ -28155,9 +28757,6 @@ comment on function _still_matching is 'Private: returns those of the given jobs
 -- Locks:  their rows (SKIP LOCKED).
 -- Raises: nothing.
 -- Notes:  Beyond 64 subtransactions, a transaction slows the visibility checks of other sessions.
---         Without one, however, _lock_jobs cannot release a part of the locks to avoid a deadlock.
---         For several jobs, this function therefore declines its first 8 calls in a transaction.
---         A transaction that makes more holds earlier locks that it cannot release either.
 create or replace function _try_lock_jobs(ids bigint[])
 returns boolean
 language plpgsql
@@ -28169,11 +28768,13 @@ set enable_bitmapscan = off
 set jit = off
 as $$
 declare
-  counter constant text := _setting_name('declined_locks');
-  declined constant integer := coalesce(nullif(current_setting(counter, true), '')::integer, 0);
+  max_declined constant integer := 8;
 begin
-  if cardinality(ids) > 1 and declined < 8 then
-    perform set_config(counter, (declined + 1)::text, true);
+  -- Without a subtransaction, _lock_jobs cannot release a part of the locks to avoid a deadlock, so
+  -- the first calls for several jobs are declined. A transaction that makes more calls holds
+  -- earlier locks that it cannot release either.
+  if cardinality(ids) > 1 and _declined_locks() < max_declined then
+    perform _count_declined_lock();
     return false;
   end if;
   return cardinality(ids) = cardinality(array(
@@ -29053,6 +29654,18 @@ Example:
   select pgq_sql.suspend(job_id => 2);
   -- suspended
 $comment$;
+
+-- _count_declined_lock: adds one to _declined_locks.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _count_declined_lock()
+returns text
+language sql
+volatile
+return set_config(_setting_name('declined_locks'), (_declined_locks() + 1)::text, true);
+
+comment on function _count_declined_lock is 'Private: adds one to _declined_locks.';
 
 -- _candidate_groups: returns the keys of the groups that may be the largest of a queue, most likely
 -- first, and whether these are all its groups.
@@ -31876,6 +32489,18 @@ $$;
 
 comment on function _import_keys is 'Private: assigns the dedup keys of an import to their jobs.';
 
+-- _import_lines_read: returns how many lines of an unfinished import this transaction has read.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _import_lines_read()
+returns bigint
+language sql
+stable
+return coalesce(nullif(current_setting(_setting_name('import'), true), '')::bigint, 0);
+
+comment on function _import_lines_read is 'Private: returns how many lines of an unfinished import this transaction has read.';
+
 -- _import_live_jobs: inserts the live jobs of an import. Returns the number of leases it released.
 --
 -- Locks:  the import lock of each existing queue, shared; as _register_producer.
@@ -32301,6 +32926,18 @@ $$;
 
 comment on function _record_moved_jobs is 'Private: records the shard to which jobs have moved, and deletes old records.';
 
+-- _set_import_lines_read: sets the result of _import_lines_read.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _set_import_lines_read(n bigint)
+returns text
+language sql
+volatile
+return set_config(_setting_name('import'), n::text, true);
+
+comment on function _set_import_lines_read is 'Private: sets the result of _import_lines_read.';
+
 -- _skip_stored_jobs: removes from an import the jobs that their queue still has after a purge, and
 -- returns their number.
 --
@@ -32510,8 +33147,7 @@ set enable_seqscan = off
 set jit = off
 as $$
 declare
-  counter constant text := _setting_name('import');
-  number bigint := coalesce(nullif(current_setting(counter, true), '')::bigint, 0);
+  number bigint := _import_lines_read();
   kind text := (select l.type from import_line l where l.type = 'header');
   line text;
   parsed jsonb;
@@ -32556,7 +33192,7 @@ begin
   end;
   set constraints import_committed deferred;
   insert into import_line select * from unnest(batch);
-  perform set_config(counter, case when kind = 'end' then '' else number::text end, true);
+  perform _set_import_lines_read(case when kind = 'end' then 0 else number end);
   if kind = 'end' then
     select string_agg(format('%s: %s', k.name, o.value), ', ' order by k.name) into omitted
     from import_line l, unnest('{schedules,subscriptions}'::text[]) k (name),
@@ -34156,6 +34792,19 @@ $$;
 
 comment on function _backlog_hint is 'Private: returns doctor''s advice for a backlog, which differs for a dead-letter queue.';
 
+-- _failure_threshold: returns the number of attempts from which doctor reports that a job keeps
+-- failing.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _failure_threshold()
+returns integer
+language sql
+immutable
+return 3;
+
+comment on function _failure_threshold is 'Private: returns the number of attempts from which doctor reports that a job keeps failing.';
+
 -- _function_findings: returns doctor's findings about functions that were changed, added or
 -- dropped.
 --
@@ -34493,7 +35142,7 @@ comment on function _index_findings is 'Private: returns doctor''s findings abou
 -- Locks:  none.
 -- Raises: nothing.
 -- Notes:  Reads 1,000 blocking jobs per queue and 1,000 jobs behind them. In each lane it reads the
---         first 250 due jobs and the first 250 scheduled ones, where retried jobs wait. A retry
+--         first due jobs and the first scheduled ones, where retried jobs wait. A retry
 --         that is due joins the end of a backlog, so it also reads the last 100 jobs of that.
 --         The findings name a job instead of quoting its error, which can contain a payload.
 create or replace function _job_findings()
@@ -34552,14 +35201,13 @@ begin
         and (select * from _has_unknown_task(j.id, j.token, j.last_error, j.run_at, clock))
         then left(j.headers ->> 'task', 200)
       end as task,
-      -- enqueue_outbox sets this header and the largest max_attempts.
-      j.max_attempts = 2147483647 and j.attempt >= 3 and j.headers ? 'queue' as undelivered
+      _is_outbox_job(j.max_attempts, j.headers) and j.attempt >= _failure_threshold() as undelivered
     from queue q
     cross join _queue_lanes(q.id, clock) l
     cross join lateral (
       values (l.tail, clock), (clock + interval '1 microsecond', '294276-01-01Z')
     ) r (earliest, latest)
-    cross join _first_jobs(l.id, r.earliest, r.latest, 250) j
+    cross join _first_jobs(l.id, r.earliest, r.latest, _lane_sample_size()) j
     where q.current
   ), attempted as (
     select s.lane_id, s.id, s.attempt, s.lease_until from seen s where s.attempt > 0
@@ -34567,7 +35215,7 @@ begin
     select backlog.lane_id, j.*
     from (
       select s.lane_id, max(s.run_at) as run_at from seen s where s.run_at <= clock
-      group by s.lane_id having count(*) = 250
+      group by s.lane_id having count(*) = _lane_sample_size()
     ) backlog
     cross join lateral (
       select r.id, r.attempt, r.lease_until
@@ -34598,7 +35246,7 @@ begin
   order by s.name, s.task)
   union all
   select * from _retry_findings(array(
-    select a.id from attempted a where a.attempt >= 3
+    select a.id from attempted a where a.attempt >= _failure_threshold()
     union all
     -- For jobs with fewer attempts, the finding needs only an example. A job that has failed can
     -- have reached a wait since then.
@@ -34613,6 +35261,19 @@ $$;
 
 comment on function _job_findings is 'Private: returns doctor''s findings about blocked groups, failing outboxes, unknown tasks and failing jobs.';
 
+-- _lane_sample_size: returns how many due jobs of a lane, and how many scheduled ones, doctor and
+-- stall_metrics examine.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _lane_sample_size()
+returns integer
+language sql
+immutable
+return 250;
+
+comment on function _lane_sample_size is 'Private: returns how many due jobs of a lane, and how many scheduled ones, doctor and stall_metrics examine.';
+
 -- _listing_hint: returns the end of a hint, which lists the jobs that a finding concerns.
 --
 -- Locks:  none.
@@ -34625,48 +35286,6 @@ stable
 return format('To list the jobs, run: select * from %I.find_jobs(%L);', current_schema(), filter);
 
 comment on function _listing_hint is 'Private: returns the end of a hint, which lists the jobs that a finding concerns.';
-
--- _long_running_jobs: returns the jobs of a queue that have run far longer than is usual, with one
--- row for each task. usual is the task's mean run time, or null if too few runs were reported.
---
--- Locks:  none.
--- Raises: nothing.
--- Notes:  Without a usual time, the limit is the job's max_run_time, or else an hour.
---         The planner inlines this function, so the caller's settings apply.
-create or replace function _long_running_jobs(queue_id bigint, clock timestamptz)
-returns table (task text, ids bigint[], duration interval, usual interval)
-language sql
-stable
-as $$
-  select t.task, array_agg(j.id order by j.duration desc, j.id), max(j.duration), u.mean
-  from (
-    select r.task, array_agg(r.id) as ids, array_agg(r.token) as tokens,
-      array_agg(r.duration) as durations
-    from _running_jobs(queue_id, 250, clock - interval '1 minute', clock) r
-    where r.duration > interval '1 minute'
-    group by r.task
-  ) t
-  left join lateral (
-    select _seconds(sum(m.run_seconds) / sum(m.runs)) as mean,
-      _seconds(max(m.max_run_seconds)) as longest
-    from generate_series(0, 60) ago
-    cross join lateral (
-      select * from task_minute x
-      where x.minute = date_bin('1 minute', clock, 'epoch') - ago * interval '1 minute'
-        and x.queue_id = _long_running_jobs.queue_id and x.task = t.task collate "C"
-      offset 0
-    ) m
-    having sum(m.runs) >= 3
-  ) u on true
-  cross join lateral unnest(t.ids, t.tokens, t.durations) j (id, token, duration)
-  where j.duration > coalesce(
-    greatest(10 * u.mean, u.longest),
-    (select r.max_run_time from run_limit r where r.job_id = j.id and r.token = j.token),
-    interval '1 hour')
-  group by t.task, u.mean
-$$;
-
-comment on function _long_running_jobs is 'Private: returns the jobs of a queue that have run far longer than is usual, with one row for each task. usual is the task''s mean run time, or null if too few runs were reported.';
 
 -- _old_xid_age: returns the age from which a transaction id counts as holding back vacuum.
 --
@@ -34916,14 +35535,44 @@ $$;
 
 comment on function _queue_findings is 'Private: returns doctor''s findings about open producers, unswept leases and backlogs.';
 
+-- _recent_outcomes: returns how many attempts in a queue the workers have reported as completed and
+-- as retried, in the last `minutes` minutes including the current one.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _recent_outcomes(
+  queue_id bigint,
+  minutes integer,
+  clock timestamptz,
+  out completed numeric,
+  out retried numeric
+)
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  select coalesce(sum(m.completed), 0), coalesce(sum(m.retried), 0) into completed, retried
+  from generate_series(0, minutes - 1) ago
+  cross join lateral (
+    select x.completed, x.retried from queue_minute x
+    where x.minute = date_bin('1 minute', clock, 'epoch') - ago * interval '1 minute'
+      and x.queue_id = _recent_outcomes.queue_id
+    offset 0) m;
+end
+$$;
+
+comment on function _recent_outcomes is 'Private: returns how many attempts in a queue the workers have reported as completed and as retried, in the last `minutes` minutes including the current one.';
+
 -- _retry_findings: returns doctor's findings about queues whose jobs keep failing.
 --
 -- Locks:  none.
 -- Raises: nothing.
 -- Notes:  It examines the given jobs, so that it needs no scan besides those of _job_findings.
---         A busy queue usually has a few jobs that always fail, so its threshold is higher. Behind
---         a backlog, a job can wait for hours for its second attempt, so the reports of workers
---         count too. The jobs of an outbox have their own finding.
 create or replace function _retry_findings(ids bigint[])
 returns table (severity text, finding text, subject text, detail text, hint text)
 language plpgsql
@@ -34936,41 +35585,47 @@ set jit = off
 as $$
 declare
   clock constant timestamptz := _now();
+  minutes constant integer := 15;
 begin
   return query
+  with retrying as (
+    select j.id, _queue_of(j.lane_id) as queue_id,
+      j.attempt >= _failure_threshold() as keeps_failing
+    from job j
+    where j.id = any (ids)
+      -- The jobs of an outbox have their own finding.
+      and not _is_outbox_job(j.max_attempts, j.headers)
+      -- CASE makes the cheap test run first.
+      and case when _may_have_substate(j, clock) then _substate(j.id, clock) = 'retrying' end
+  ), failing as (
+    select r.queue_id, count(*) filter (where r.keeps_failing) as jobs,
+      coalesce(min(r.id) filter (where r.keeps_failing), min(r.id)) as example
+    from retrying r
+    group by r.queue_id
+  )
   select 'warning', 'jobs keep failing', format('queue "%s"', q.name),
-    case when f.repeated > 0
-      then format('%s or more jobs have failed 3 or more times, such as job %s',
-        f.repeated, f.example)
-      else format('%s attempts have failed in 15 minutes and none has succeeded, such as job %s',
-        r.retried, f.example)
+    case when failing.jobs > 0
+      then format('%s or more jobs have failed %s or more times, such as job %s',
+        failing.jobs, _failure_threshold(), failing.example)
+      else format('%s attempts have failed in %s minutes and none has succeeded, such as job %s',
+        recent.retried, minutes, failing.example)
     end,
     format('Fix the cause, then promote the jobs. To count them by error, run: '
       'select * from %I.count_retrying_by_error(%L);',
       current_schema(), jsonb_build_object('queue', q.name))
-  from (
-    select _queue_of(j.lane_id) as queue_id, count(*) filter (where j.attempt >= 3) as repeated,
-      coalesce(min(j.id) filter (where j.attempt >= 3), min(j.id)) as example
-    from job j
-    where j.id = any (ids)
-      and (j.max_attempts = 2147483647 and j.headers ? 'queue') is not true
-      and case when _may_have_substate(j, clock) then _substate(j.id, clock) = 'retrying' end
-    group by 1
-  ) f
+  from failing
   cross join lateral (
     select v.name from queue v
-    where v.id = f.queue_id and v.current and not _is_paused(v.id, v.paused) offset 0) q
-  cross join lateral (
-    select coalesce(sum(m.completed), 0) as completed, sum(m.retried) as retried
-    from generate_series(0, 14) ago
-    cross join lateral (
-      select x.completed, x.retried from queue_minute x
-      where x.minute = date_bin('1 minute', clock, 'epoch') - ago * interval '1 minute'
-        and x.queue_id = f.queue_id
-      offset 0) m
-  ) r
-  where f.repeated >= case when r.completed = 0 then 1 when r.completed < 100 then 3 else 20 end
-    or r.completed = 0 and r.retried >= 20
+    where v.id = failing.queue_id and v.current and not _is_paused(v.id, v.paused) offset 0) q
+  cross join _recent_outcomes(failing.queue_id, minutes, clock) recent
+  where case
+    -- Behind a backlog, a job can wait for hours for its second attempt. If nothing succeeds, the
+    -- failures that workers have reported therefore count too.
+    when recent.completed = 0 then failing.jobs >= 1 or recent.retried >= 20
+    when recent.completed < 100 then failing.jobs >= 3
+    -- A busy queue usually has a few jobs that always fail.
+    else failing.jobs >= 20
+  end
   order by q.name;
 end
 $$;
@@ -35575,7 +36230,7 @@ begin
         select clock - min(j.enqueued_at)
         from _queue_lanes(q.id, clock) l
         cross join lateral (values (l.tail, clock), (clock, '294276-01-01Z')) r (earliest, latest)
-        cross join _first_jobs(l.id, r.earliest, r.latest, 250) j
+        cross join _first_jobs(l.id, r.earliest, r.latest, _lane_sample_size()) j
         where j.lease_until is null and j.headers ? 'task'
           and (select * from _has_unknown_task(j.id, j.token, j.last_error, j.run_at, clock))))
   ) k (kind, duration)
@@ -35598,6 +36253,48 @@ Example:
   select duration from pgq_sql.stall_metrics() where queue = 'emails' and kind = 'group';
   -- 00:00:00
 $comment$;
+
+-- _long_running_jobs: returns the jobs of a queue that have run far longer than is usual, with one
+-- row for each task. usual is the task's mean run time, or null if too few runs were reported.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  Without a usual time, the limit is the job's max_run_time, or else an hour.
+--         The planner inlines this function, so the caller's settings apply.
+create or replace function _long_running_jobs(queue_id bigint, clock timestamptz)
+returns table (task text, ids bigint[], duration interval, usual interval)
+language sql
+stable
+as $$
+  select t.task, array_agg(j.id order by j.duration desc, j.id), max(j.duration), u.mean
+  from (
+    select r.task, array_agg(r.id) as ids, array_agg(r.token) as tokens,
+      array_agg(r.duration) as durations
+    from _running_jobs(queue_id, _lane_sample_size(), clock - interval '1 minute', clock) r
+    where r.duration > interval '1 minute'
+    group by r.task
+  ) t
+  left join lateral (
+    select _seconds(sum(m.run_seconds) / sum(m.runs)) as mean,
+      _seconds(max(m.max_run_seconds)) as longest
+    from generate_series(0, 60) ago
+    cross join lateral (
+      select * from task_minute x
+      where x.minute = date_bin('1 minute', clock, 'epoch') - ago * interval '1 minute'
+        and x.queue_id = _long_running_jobs.queue_id and x.task = t.task collate "C"
+      offset 0
+    ) m
+    having sum(m.runs) >= 3
+  ) u on true
+  cross join lateral unnest(t.ids, t.tokens, t.durations) j (id, token, duration)
+  where j.duration > coalesce(
+    greatest(10 * u.mean, u.longest),
+    (select r.max_run_time from run_limit r where r.job_id = j.id and r.token = j.token),
+    interval '1 hour')
+  group by t.task, u.mean
+$$;
+
+comment on function _long_running_jobs is 'Private: returns the jobs of a queue that have run far longer than is usual, with one row for each task. usual is the task''s mean run time, or null if too few runs were reported.';
 
 -- _candidates_within_bytes: returns the jobs up to the one at which their size exceeds _max_bytes.
 --
