@@ -569,6 +569,21 @@ begin
 end
 $$;
 
+create or replace function _budget_left(task text, out n integer, out bytes bigint)
+language plpgsql
+stable
+set search_path from current
+as $$
+declare
+  all_rows constant integer := 2147483647;
+  all_bytes constant bigint := 9223372036854775807;
+  budget constant jsonb := coalesce(_budget() -> task, _budget());
+begin
+  bytes := coalesce(budget['bytes']::bigint, all_bytes);
+  n := case when bytes > 0 then coalesce(budget['rows']::integer, all_rows) else 0 end;
+end
+$$;
+
 create or replace function _ceil_to_ms(seconds double precision)
 returns double precision
 language sql

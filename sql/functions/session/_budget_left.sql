@@ -10,9 +10,11 @@ stable
 set search_path from current
 as $$
 declare
+  all_rows constant integer := 2147483647;
+  all_bytes constant bigint := 9223372036854775807;
   budget constant jsonb := coalesce(_budget() -> task, _budget());
 begin
-  bytes := coalesce(budget['bytes']::bigint, 9223372036854775807);
-  n := case when bytes > 0 then coalesce(budget['rows']::integer, 2147483647) else 0 end;
+  bytes := coalesce(budget['bytes']::bigint, all_bytes);
+  n := case when bytes > 0 then coalesce(budget['rows']::integer, all_rows) else 0 end;
 end
 $$;
