@@ -1790,6 +1790,7 @@ comment on sequence last_sweep is
 
 -- sweep_cursor: the id of the queue after which the next sweep starts, or 0 to start a new pass
 -- over the queues. The value is negated if a task has reached its limit in the current pass.
+-- Only _sweep_position and _set_sweep_position use this encoding.
 --
 -- It is a sequence so that concurrent sweeps never wait for each other.
 create sequence sweep_cursor minvalue -9223372036854775807 start 0;
@@ -2617,9 +2618,9 @@ declare
 begin
   if n > 0 and _budget() is not null then
     before := _budget_left(task);
-    perform set_config(_setting_name('budget'), (_budget() || jsonb_build_object(
+    perform _set_budget(_budget() || jsonb_build_object(
       task, jsonb_build_object('rows', greatest(before.n - n, 0), 'bytes', before.bytes - bytes),
-      'spent_at', date_part('epoch', _now())))::text, true);
+      'spent_at', date_part('epoch', _now())));
   end if;
 end
 $$;
@@ -2653,6 +2654,31 @@ stable
 return nullif(current_setting(_setting_name('budget'), true), '')::jsonb;
 
 comment on function _budget is 'Private: returns the maintenance budget of the current call, or null if none is open.';
+
+-- _claim_made_progress: returns whether this session has called _record_progress for a queue since
+-- _clear_progress.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _claim_made_progress(queue_id bigint)
+returns boolean
+language sql
+stable
+return (current_setting(_setting_name('progress') || '_' || queue_id::text, true) = 'on') is true;
+
+comment on function _claim_made_progress is 'Private: returns whether this session has called _record_progress for a queue since _clear_progress.';
+
+-- _clear_progress: undoes _record_progress.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _clear_progress(queue_id bigint)
+returns text
+language sql
+volatile
+return set_config(_setting_name('progress') || '_' || queue_id::text, '', false);
+
+comment on function _clear_progress is 'Private: undoes _record_progress.';
 
 -- _locks_left: returns how many more group and limit locks a call that claims from several queues
 -- may take, or null in other calls.
@@ -2695,6 +2721,18 @@ volatile
 return set_config(_setting_name('progress') || '_' || queue_id::text, 'on', false);
 
 comment on function _record_progress is 'Private: records that a claim has removed waiting jobs from the front of a queue, so that the next claim reaches further.';
+
+-- _set_budget: sets what _budget returns, until the transaction ends.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _set_budget(budget jsonb)
+returns text
+language sql
+volatile
+return set_config(_setting_name('budget'), budget::text, true);
+
+comment on function _set_budget is 'Private: sets what _budget returns, until the transaction ends.';
 
 -- _set_tree_node: sets the result of _tree_node. Null means that the tree is complete.
 --
@@ -5006,12 +5044,7 @@ comment on function _flush_wal is 'Private: flushes the WAL to disk without a co
 --         Other sessions wait for the new epoch, not for that transaction.
 -- Raises: nothing.
 -- Notes:  No session outlives a failover, so each session calls this once, before it first enqueues
---         or claims. The epoch rises by one for each timeline that has passed, because each of them
---         may have used an epoch that this server never received. A lower timeline means that
---         pg_upgrade or a restore has restarted the count.
---         A commit that wrote only unlogged tables does not wait for the WAL. A crash can therefore
---         undo the advance of job_id_seq for committed jobs, and a second crash could undo the new
---         epoch unless it is flushed before any session uses it.
+--         or claims.
 create or replace function _handle_failover()
 returns void
 language plpgsql
@@ -5024,10 +5057,14 @@ declare
 begin
   while pg_sequence_last_value('timeline') is distinct from here loop
     if pg_try_advisory_xact_lock(_epoch_lock_key()) then
+      -- Another session may have started the epoch since the loop's test.
       previous := pg_sequence_last_value('timeline');
       if previous is null then
         perform setval('epoch', greatest(pg_sequence_last_value('epoch'), here));
       elsif previous <> here then
+        -- The epoch rises by one for each timeline that has passed, because each may have used an
+        -- epoch that this server never received. A lower timeline means that pg_upgrade or a
+        -- restore has restarted the count.
         perform _start_epoch(
           step => case when here > previous then here - previous else here + 1 end,
           at_least => here);
@@ -5037,16 +5074,19 @@ begin
       perform pg_sleep(0.001);
     end if;
   end loop;
+  -- A commit that wrote only unlogged tables does not wait for the WAL. A crash can therefore undo
+  -- the advance of job_id_seq for committed jobs.
   while _is_unlogged() and pg_sequence_last_value('lost_ids') is null loop
     if not pg_try_advisory_xact_lock(_epoch_lock_key()) then
       perform pg_sleep(0.001);
     elsif pg_sequence_last_value('lost_ids') is null then
       perform _start_epoch(step => 1, at_least => here);
+      -- A second crash must not undo the new epoch after a session has used it.
       perform _flush_wal();
       perform setval('lost_ids', pg_sequence_last_value('job_id_seq'));
     end if;
   end loop;
-  perform set_config(_setting_name('timeline'), here::text, false);
+  perform _record_failover_check(here);
 end
 $$;
 
@@ -5066,6 +5106,18 @@ as $$
 $$;
 
 comment on function _is_unlogged is 'Private: returns whether set_storage has made this installation unlogged.';
+
+-- _record_failover_check: makes _failover_is_checked true for this session.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _record_failover_check(wal_timeline bigint)
+returns text
+language sql
+volatile
+return set_config(_setting_name('timeline'), wal_timeline::text, false);
+
+comment on function _record_failover_check is 'Private: makes _failover_is_checked true for this session.';
 
 -- _start_epoch: raises the epoch, skips a million job ids, and returns the new epoch.
 --
@@ -5262,6 +5314,20 @@ return pg_try_advisory_lock(_idle_lock_key(queue_id))
 
 comment on function _no_idle_consumer is 'Private: returns true only if no consumer of the queue is idle.';
 
+-- _budget_is_per_queue: returns whether sweep(n) gives each queue its own n rows.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  It does so from the default n up, so that a scheduler that calls sweep once a minute
+--         keeps up with many queues.
+create or replace function _budget_is_per_queue(n integer)
+returns boolean
+language sql
+immutable
+return n >= 1000;
+
+comment on function _budget_is_per_queue is 'Private: returns whether sweep(n) gives each queue its own n rows.';
+
 -- _budget_is_spent: returns whether a task of _sweep_queue, or another task that handles the rows
 -- of one queue, has reached its limit in this call.
 --
@@ -5283,6 +5349,18 @@ end
 $$;
 
 comment on function _budget_is_spent is 'Private: returns whether a task of _sweep_queue, or another task that handles the rows of one queue, has reached its limit in this call.';
+
+-- _claim_budget_bytes: the bytes of jobs that each maintenance task may handle in a claim.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _claim_budget_bytes()
+returns bigint
+language sql
+immutable
+return 2::bigint * 1024 * 1024;
+
+comment on function _claim_budget_bytes is 'Private: the bytes of jobs that each maintenance task may handle in a claim.';
 
 -- _claim_budget_rows: the rows that each maintenance task may handle in a claim.
 --
@@ -5325,9 +5403,6 @@ comment on function _job_bytes is 'Private: returns the size of a live job''s JS
 --
 -- Locks:  none.
 -- Raises: nothing.
--- Notes:  The job that exceeds the budget is included, so that every call makes progress.
---         A job's descendants die with it and are charged too. If they alone exceed the budget of a
---         claim, the claim leaves the job to sweep. It then measures no further tree.
 create or replace function _jobs_within_budget(task text, ids bigint[])
 returns bigint[]
 language plpgsql
@@ -5353,9 +5428,11 @@ declare
   tree_bytes bigint;
 begin
   foreach root in array coalesce(ids, '{}') loop
+    -- The job that exceeds the budget is included, so that every call makes progress.
     exit when spent_rows >= allowed.n or spent_bytes >= allowed.bytes;
     tree_bytes := 0::bigint;
     descendants := '{}';
+    -- A job's descendants die with it and are charged too.
     if exists (select from job j where j.id = root and j.linked) then
       continue when skips_trees;
       descendants := array(
@@ -5375,6 +5452,8 @@ begin
         tree_bytes := tree_bytes + _job_bytes(member);
         exit when tree_bytes > budget['bytes']::bigint;
       end loop;
+      -- Only the budget of a claim has `statement`. A claim leaves a tree that alone exceeds its
+      -- budget to sweep, and then measures no further tree.
       skips_trees := budget ? 'statement' and (
         cardinality(descendants) > budget['rows']::bigint or tree_bytes > budget['bytes']::bigint);
       continue when skips_trees;
@@ -5390,14 +5469,10 @@ $$;
 
 comment on function _jobs_within_budget is 'Private: returns the jobs that a task may dead-letter in this call, in the given order, and charges them to its budget.';
 
--- _open_claim_budget: opens the budget for the maintenance in a claim: 1,000 rows and 2 MiB for
--- each task.
+-- _open_claim_budget: opens the budget for the maintenance in a claim.
 --
 -- Locks:  none.
 -- Raises: nothing.
--- Notes:  All claims of one statement share a budget, so that a call that claims from many queues
---         is bounded too. A statement can also be a consumer's loop. It gets a new budget a second
---         after it last used the old one.
 create or replace function _open_claim_budget()
 returns void
 language plpgsql
@@ -5407,16 +5482,19 @@ as $$
 declare
   statement constant jsonb := extract(epoch from statement_timestamp())::text::jsonb;
 begin
+  -- All claims of one statement share a budget, so that a call that claims from many queues is
+  -- bounded too.
   if (_budget() -> 'statement' = statement
+    -- A statement can also be a consumer's loop, which needs a new budget after a second.
     and abs(date_part('epoch', _now()) - (_budget() -> 'spent_at')::double precision) < 1
   ) is not true then
-    perform set_config(_setting_name('budget'),
-      jsonb_build_object('rows', 1000, 'bytes', 2097152, 'statement', statement)::text, true);
+    perform _set_budget(jsonb_build_object(
+      'rows', _claim_budget_rows(), 'bytes', _claim_budget_bytes(), 'statement', statement));
   end if;
 end
 $$;
 
-comment on function _open_claim_budget is 'Private: opens the budget for the maintenance in a claim: 1,000 rows and 2 MiB for each task.';
+comment on function _open_claim_budget is 'Private: opens the budget for the maintenance in a claim.';
 
 -- _renew_budget: gives tasks their rows again, but not their bytes. It returns the most rows that
 -- one of them had used.
@@ -5441,13 +5519,26 @@ begin
   from jsonb_each(budget) t
   where t.value ? 'rows' and t.key = coalesce(task, t.key);
   if used > 0 then
-    perform set_config(_setting_name('budget'), (budget || renewed)::text, true);
+    perform _set_budget(budget || renewed);
   end if;
   return coalesce(used, 0);
 end
 $$;
 
 comment on function _renew_budget is 'Private: gives tasks their rows again, but not their bytes. It returns the most rows that one of them had used.';
+
+-- _renewable_rows: returns how many rows sweep(n) may add to its first n through _renew_budget. A
+-- call stops adding rows at a total of 100,000.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _renewable_rows(n integer)
+returns bigint
+language sql
+immutable
+return case when _budget_is_per_queue(n) then 100000::bigint - n else 0::bigint end;
+
+comment on function _renewable_rows is 'Private: returns how many rows sweep(n) may add to its first n through _renew_budget. A call stops adding rows at a total of 100,000.';
 
 -- _apply_job_options: validates the `options` of a job, and returns the queue's settings with the
 -- values that the options override.
@@ -7092,11 +7183,7 @@ comment on function _advance_heads is 'Private: advances the head of each lane o
 --
 -- Locks:  watermark rows older than 10 seconds (SKIP LOCKED).
 -- Raises: nothing.
--- Notes:  last is the watermark that the sweep used, and clock its start time. The tail advances to
---         the oldest live job, but not past the head or the horizon (_producer_horizon).
---         The next sweep is due at once if this one is unfinished. Otherwise it is due after one
---         second or 20 times this sweep's duration, whichever is longer. Sweeps slow down while a
---         producer stays open, or while a long job runs under a held snapshot.
+-- Notes:  last is the watermark that the sweep used, and clock its start time.
 create or replace function _advance_tail(
   lane_id bigint,
   last mark,
@@ -7118,6 +7205,7 @@ declare
   oldest timestamptz;
   oldest_id bigint;
 begin
+  -- The tail advances to the oldest live job, but not past the head.
   select j.run_at, j.id into oldest, oldest_id
   from job j
   where j.lane_id = _advance_tail.lane_id
@@ -7132,8 +7220,11 @@ begin
   end if;
   insert into mark (lane_id, head, head_id, tail, tail_id, made_at, sweep_at, busy)
   values (
+    -- An open producer can still commit jobs from the horizon on.
     lane_id, last.head, last.head_id, least(oldest, horizon),
     case when oldest <= horizon then oldest_id else 0 end, clock,
+    -- Sweeps become slow while a producer stays open, or while a long job runs under a held
+    -- snapshot. The pause limits them to about a twentieth of the time.
     case when unfinished then '-infinity'
       else _now() + greatest(interval '1 second', 20 * (_now() - clock)) end,
     coalesce(last.busy, false)
@@ -7152,6 +7243,18 @@ end
 $$;
 
 comment on function _advance_tail is 'Private: appends the watermark that ends a lane sweep, and prunes old watermarks.';
+
+-- _all_lanes: the lane id under which a producer registers for every lane.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _all_lanes()
+returns bigint
+language sql
+immutable
+return 0::bigint;
+
+comment on function _all_lanes is 'Private: the lane id under which a producer registers for every lane.';
 
 -- _lane_lock_key: returns the key of the advisory lock that every open producer of a lane holds.
 --
@@ -7315,7 +7418,7 @@ language sql
 volatile
 as $$
 select case
-  when current_setting(_setting_name('timeline'), true) <> '' then nextval('job_id_seq')
+  when _failover_is_checked() then nextval('job_id_seq')
   when _handle_failover() is not null then nextval('job_id_seq')
 end
 $$;
@@ -7329,12 +7432,6 @@ comment on function _next_job_id is 'Private: returns a new job id to a caller t
 -- Raises: nothing.
 -- Notes:  Jobs do not commit in run_at order, so a watermark could pass an uncommitted job and hide
 --         it from claims. Watermarks therefore stop at the first locked bucket (_producer_horizon).
---         The clock is read after locking. If the bucket has ended by then, a watermark may have
---         passed it, and the loop locks the next one.
---         Only a transaction's first bucket in a lane needs a lock. A transaction-local setting
---         lists the lanes, so a rollback to a savepoint undoes both.
---         After 16 lanes the transaction registers for lane 0, which stands for all lanes. That
---         bounds its locks, and a smaller transaction delays no watermarks but those of its lanes.
 create or replace function _register_producer(lane_id bigint)
 returns timestamptz
 language plpgsql
@@ -7342,15 +7439,19 @@ volatile
 set search_path from current
 as $$
 declare
-  known constant text[] := string_to_array(current_setting(_setting_name('lanes'), true), ',');
-  lane constant bigint := case when cardinality(known) >= 16 then 0 else lane_id end;
+  known constant text[] := string_to_array(_registered_lanes(), ',');
+  -- Registering for all lanes bounds the locks of a large transaction. A smaller one delays only
+  -- the watermarks of its own lanes.
+  lane constant bigint := case when cardinality(known) >= 16 then _all_lanes() else lane_id end;
   clock timestamptz := _now();
   bucket timestamptz;
 begin
-  if known && array[lane_id::text, '0'] then
+  -- The lock on the transaction's first bucket in a lane also protects its later jobs.
+  if known && array[lane_id::text, _all_lanes()::text] then
     return clock;
   end if;
-  if coalesce(current_setting(_setting_name('timeline'), true), '') = '' then
+  -- After a failover, the server could issue the job ids of lost commits again.
+  if not _failover_is_checked() then
     perform _handle_failover();
   end if;
   loop
@@ -7359,7 +7460,8 @@ begin
     perform
       pg_advisory_xact_lock_shared(_lane_lock_key(lane)),
       pg_advisory_xact_lock_shared(_bucket_lock_key(lane, bucket)),
-      set_config(_setting_name('lanes'), array_to_string(known || lane::text, ','), true);
+      _set_registered_lanes(array_to_string(known || lane::text, ','));
+    -- If the bucket ended before it was locked, a watermark may have passed it.
     clock := _now();
     exit when _time_bucket(clock) = bucket;
   end loop;
@@ -7369,15 +7471,39 @@ $$;
 
 comment on function _register_producer is 'Private: registers the transaction as a producer of a lane and returns a safe run_at.';
 
+-- _registered_lanes: returns the ids of the lanes for which this transaction is a producer,
+-- separated by commas. It returns null until the session first registers.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _registered_lanes()
+returns text
+language sql
+stable
+return current_setting(_setting_name('lanes'), true);
+
+comment on function _registered_lanes is 'Private: returns the ids of the lanes for which this transaction is a producer, separated by commas. It returns null until the session first registers.';
+
+-- _set_registered_lanes: sets what _registered_lanes returns.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  The setting is local to the transaction, so a rollback to a savepoint undoes it together
+--         with the producer's locks.
+create or replace function _set_registered_lanes(lane_ids text)
+returns text
+language sql
+volatile
+return set_config(_setting_name('lanes'), lane_ids, true);
+
+comment on function _set_registered_lanes is 'Private: sets what _registered_lanes returns.';
+
 -- _producer_horizon: returns the time before which no producer of a lane can still commit a job.
 -- Time buckets before `since` are ignored.
 --
 -- Locks:  tries the advisory locks of the lane and of past buckets, and releases each at once.
 -- Raises: nothing.
--- Notes:  A past bucket whose lock is free is final: its producers have ended, and
---         _register_producer admits no new ones. The caller must read jobs in a later statement to
---         see all their commits. If the lane lock is free, no bucket needs testing. One call tests
---         at most 6,000 buckets (ten minutes); the next continues from there.
+-- Notes:  The caller must read jobs in a later statement to see all commits before that time.
 --         Transaction ids cannot replace these locks. pg_snapshot_xmax misses open producers, and
 --         with pg_snapshot_xmin an unrelated open transaction stops every watermark.
 create or replace function _producer_horizon(lane_id bigint, since timestamptz)
@@ -7393,10 +7519,13 @@ begin
   if _no_open_producer(lane_id) then
     return greatest(since, current_bucket);
   end if;
+  -- One call tests the buckets of at most ten minutes, and the next continues from there.
   for i in 1..6000 loop
     exit when bucket >= current_bucket;
+    -- A past bucket whose lock is free is final: its producers have ended, and _register_producer
+    -- admits no new ones.
     exit when not (_lock_is_free(_bucket_lock_key(lane_id, bucket))
-      and _lock_is_free(_bucket_lock_key(0, bucket)));
+      and _lock_is_free(_bucket_lock_key(_all_lanes(), bucket)));
     bucket := bucket + interval '100 ms';
   end loop;
   return greatest(since, bucket);
@@ -7485,17 +7614,7 @@ comment on function _register_job_lanes is 'Private: calls _register_producer fo
 --
 -- Locks:  the rows of lane and mark (SKIP LOCKED); as _no_open_producer. No producer waits.
 -- Raises: nothing.
--- Notes:  Requires READ COMMITTED. The lane of priority 0 always stays. The function removes
---         nothing unless more than 8 other lanes are drained, so a queue with a few priorities
---         never adds a lane twice. It also removes nothing while a snapshot is 10,000 transactions
---         old, because claims would still read every deleted row.
---         1. Lock the rows. A producer that registers later adds its own row (_kept_lane).
---         2. Keep the lanes that have an open producer.
---         3. In a new snapshot, keep those with jobs, which a producer may just have committed.
---         The lane of priority 0 receives the flags `ordered` and `linked` of the locked rows. A
---         producer can read a job's lane, the job can then move to another priority, and the
---         producer then links the job and flags its former lane. Removing that lane must not
---         remove the queue's only flag, because claims would then ignore the link.
+-- Notes:  Requires READ COMMITTED. The lane of priority 0 always stays.
 create or replace function _remove_drained_lanes(queue_id bigint, n integer)
 returns integer
 language plpgsql
@@ -7525,8 +7644,10 @@ begin
         and j.lane_id > 0
         and (j.run_at, j.id) >= (coalesce(m.tail, '-infinity'), coalesce(m.tail_id, 0))
       offset 0));
-  if cardinality(ids) <= 8 then
+  -- A queue with a few priorities keeps its lanes, so that it never adds one twice.
+  if cardinality(ids) <= _max_drained_lanes() then
     return 0;
+  -- While an old snapshot is held, claims would still read every deleted row.
   elsif exists (
     select from pg_stat_activity a
     where age(a.backend_xmin) > 10000 and (a.datname = current_database() or a.datid is null))
@@ -7536,16 +7657,22 @@ begin
 
   -- Testing for producers here too spares them the duplicate row that a needless lock causes.
   ids := array(select u.id from unnest(ids) u (id) where _no_open_producer(u.id));
+  -- A producer that registers after this lock adds its own row (_kept_lane). The second test finds
+  -- those that registered before it.
   -- test point: lane lock
   select array_agg(distinct x.id), array_agg(x.ctid) into ids, locked
   from (select l.id, l.ctid from lane l where l.id = any (ids) limit n for update skip locked) x;
   ids := array(select u.id from unnest(ids) u (id) where _no_open_producer(u.id));
+  -- The lane of priority 0 receives the flags. A producer can link a job that has just moved to
+  -- another priority, and flag its former lane. If that were the queue's only flag, claims would
+  -- ignore the link once the lane is removed.
   perform _add_lane(_lane_id(queue_id), l.ordered, l.linked)
   from lane l where l.ctid = any (locked) and (l.ordered or l.linked);
   with removed as (
     delete from lane l
     where l.ctid = any (locked)
       and l.id = any (ids)
+      -- This new snapshot sees the jobs of a producer that has just committed.
       and not exists (select from job j where j.lane_id = l.id and j.lane_id > 0 offset 0)
     returning l.id
   )
@@ -7594,6 +7721,41 @@ $$;
 
 comment on function _restore_queue_lanes is 'Private: adds each missing lane of a queue that has jobs.';
 
+-- _sweep_bounds: returns the watermark between whose tail and head a lane is swept.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _sweep_bounds(lane_id bigint, clock timestamptz)
+returns mark
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  bounds mark;
+begin
+  -- A head in the future means that the clock was set back; see _watermark.
+  select * into bounds
+  from _watermark(_sweep_bounds.lane_id) m where m.head <= clock + interval '1 second';
+  if not found then
+    -- The range is then empty. No job is older than its queue, unless the clock was set back.
+    select case when min(q.created_at) <= clock then min(q.created_at) else '-infinity' end
+    into bounds.head
+    from queue q where q.id = _queue_of(lane_id);
+    bounds.tail := bounds.head;
+    bounds.head_id := 0::bigint;
+    bounds.tail_id := 0::bigint;
+  end if;
+  return bounds;
+end
+$$;
+
+comment on function _sweep_bounds is 'Private: returns the watermark between whose tail and head a lane is swept.';
+
 -- _import_lock_key: returns the advisory lock key with which an import stops a queue's heads.
 --
 -- Locks:  none.
@@ -7623,12 +7785,11 @@ comment on function _bucket_lock_key is 'Private: returns the advisory lock key 
 --
 -- Locks:  as _lock_is_free.
 -- Raises: nothing.
--- Notes:  Lane 0 stands for all lanes (_register_producer).
 create or replace function _no_open_producer(lane_id bigint)
 returns boolean
 language sql
 volatile
-return _lock_is_free(_lane_lock_key(lane_id)) and _lock_is_free(_lane_lock_key(0));
+return _lock_is_free(_lane_lock_key(lane_id)) and _lock_is_free(_lane_lock_key(_all_lanes()));
 
 comment on function _no_open_producer is 'Private: returns true only if no other transaction is a producer of a lane.';
 
@@ -7657,11 +7818,8 @@ comment on function _queue_lanes is 'Private: returns the lanes of a queue, each
 --
 -- Locks:  as _register_producer.
 -- Raises: nothing.
--- Notes:  Skips the call of _register_producer in two cases: the transaction has registered for
---         this lane only, or it has registered for none and can lock the current time bucket here.
---         The setting `lanes` is null until the session has called _register_producer, so a
---         session's first enqueue always makes that call, which also checks for a failover.
---         The argument is evaluated four times, so it should be a column or a variable.
+-- Notes:  The two common cases need no call of a PL/pgSQL function.
+--         The argument is evaluated several times, so it should be a column or a variable.
 --         Like _watermark, it relies on the search_path of the calling function.
 create or replace function _producer_clock(lane_id bigint)
 returns timestamptz
@@ -7669,16 +7827,21 @@ language sql
 volatile
 as $$
 select case
-  when case current_setting(_setting_name('lanes'), true)
+  when case _registered_lanes()
+    -- The transaction has not registered yet. An expression has no variable in which to keep the
+    -- clock, so it locks the bucket in which the statement began.
     when '' then true
       -- test point: enqueue lock
       and pg_try_advisory_xact_lock_shared(_lane_lock_key(lane_id))
       and pg_try_advisory_xact_lock_shared(_bucket_lock_key(lane_id, statement_timestamp()))
+      -- If that bucket has ended, a watermark may have passed it.
       -- test point: enqueue bucket check
       and _time_bucket(_now()) = _time_bucket(statement_timestamp())
-      and set_config(_setting_name('lanes'), lane_id::text, true) is not null
+      and _set_registered_lanes(lane_id::text) is not null
+    -- The transaction has registered for this lane only.
     when lane_id::text then true
   end then _now()
+  -- This includes a session's first enqueue, which must check for a failover.
   else _register_producer(lane_id)
 end
 $$;
@@ -12805,6 +12968,19 @@ $$;
 
 comment on function _enforce_group_limits is 'Private: updates the locked groups after a round of a claim has leased its jobs. `started` has the group of each attempt that began at `clock`.';
 
+-- _group_limits_swept_until: returns where this session's last complete _sweep_group_limits ended,
+-- or null if there was none.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _group_limits_swept_until()
+returns timestamptz
+language sql
+stable
+return to_timestamp(nullif(current_setting(_setting_name('group_limits_swept'), true), '')::bigint);
+
+comment on function _group_limits_swept_until is 'Private: returns where this session''s last complete _sweep_group_limits ended, or null if there was none.';
+
 -- _has_group_limits: returns one row, which is true if a group of the queue may be paused, or have
 -- a rate or a group_limit of its own.
 --
@@ -13024,6 +13200,19 @@ $$;
 
 comment on function _recheck_groups is 'Private: wakes and unparks the jobs of groups whose rows the caller has just deleted from passed_over. Returns the number of jobs that it unparked.';
 
+-- _record_group_limit_sweep: sets _group_limits_swept_until, in whole seconds.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _record_group_limit_sweep(until timestamptz)
+returns text
+language sql
+volatile
+return set_config(
+  _setting_name('group_limits_swept'), floor(date_part('epoch', until))::bigint::text, false);
+
+comment on function _record_group_limit_sweep is 'Private: sets _group_limits_swept_until, in whole seconds.';
+
 -- _require_group_key: rejects a null, empty or oversized group key.
 --
 -- Locks:  none.
@@ -13050,9 +13239,6 @@ comment on function _require_group_key is 'Private: rejects a null, empty or ove
 --
 -- Locks:  those rows (SKIP LOCKED).
 -- Raises: nothing.
--- Notes:  A session continues where its last call ended, so that it does not pass the deleted rows
---         that a held snapshot can see. It starts again in each hour, which finds the rows that
---         were locked or committed late.
 create or replace function _sweep_group_limits(n integer)
 returns boolean
 language plpgsql
@@ -13066,8 +13252,10 @@ as $$
 declare
   clock constant timestamptz := _now();
   until constant timestamptz := clock - interval '1 minute';
-  setting constant text := _setting_name('group_limits_swept');
-  stored constant timestamptz := to_timestamp(nullif(current_setting(setting, true), '')::bigint);
+  stored constant timestamptz := _group_limits_swept_until();
+  -- A session continues where its last call ended, so that it does not pass the deleted rows that a
+  -- held snapshot can see. It starts again in each hour, which finds the rows that were locked or
+  -- committed late.
   since constant timestamptz := case
     when stored between date_trunc('hour', until, 'UTC') and until then stored
     else '-infinity' end;
@@ -13096,7 +13284,7 @@ begin
   if greatest(throttles, postponed, settings) = n then
     return true;
   end if;
-  perform set_config(setting, floor(date_part('epoch', until))::bigint::text, false);
+  perform _record_group_limit_sweep(until);
   return false;
 end
 $$;
@@ -33269,6 +33457,42 @@ Example:
   -- null
 $comment$;
 
+-- _advance_sweep_cursor: records where the next sweep starts, and returns whether any queue may
+-- still have work.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  The arguments are results of _select_queues_to_sweep and _sweep_queues.
+create or replace function _advance_sweep_cursor(
+  visited bigint[],
+  ends_pass boolean,
+  earlier_work_left boolean,
+  first_at_limit bigint
+)
+returns boolean
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  before_all_queues constant bigint := 0::bigint;
+begin
+  if first_at_limit is not null then
+    -- This queue comes last next time, so that it cannot use up the budget of every call.
+    perform _set_sweep_position(first_at_limit, work_left => true);
+    return true;
+  elsif ends_pass then
+    perform _set_sweep_position(before_all_queues, work_left => false);
+    return earlier_work_left;
+  else
+    perform _set_sweep_position(visited[cardinality(visited)], earlier_work_left);
+    return true;
+  end if;
+end
+$$;
+
+comment on function _advance_sweep_cursor is 'Private: records where the next sweep starts, and returns whether any queue may still have work.';
+
 -- _begin_sweep: validates a call of sweep or sweep_queue, opens its budget and repairs schedules.
 --
 -- Locks:  as _forget_lost_jobs.
@@ -33279,19 +33503,45 @@ language plpgsql
 volatile
 set search_path from current
 as $$
+declare
+  bytes_per_row constant bigint := 64::bigint * 1024;
 begin
   if n is null or n < 0 then
     raise exception 'n is % but must be at least 0', coalesce(n::text, 'null')
       using errcode = '22023';
   end if;
   perform _require_read_committed(caller);
-  perform set_config(_setting_name('budget'),
-    jsonb_build_object('rows', n, 'bytes', 65536::bigint * greatest(n, 32))::text, true);
+  perform _set_budget(
+    jsonb_build_object('rows', n, 'bytes', greatest(n * bytes_per_row, _claim_budget_bytes())));
   perform _forget_lost_jobs();
 end
 $$;
 
 comment on function _begin_sweep is 'Private: validates a call of sweep or sweep_queue, opens its budget and repairs schedules.';
+
+-- _clear_unfinished_maintenance: makes _maintenance_is_unfinished false. Maintenance stays due.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _clear_unfinished_maintenance(queue_id bigint)
+returns text
+language sql
+volatile
+return set_config(_setting_name('tended') || '_' || queue_id::text, '', false);
+
+comment on function _clear_unfinished_maintenance is 'Private: makes _maintenance_is_unfinished false. Maintenance stays due.';
+
+-- _sweep_locks_tried: returns how many sweep locks this transaction has tried to keep.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _sweep_locks_tried()
+returns integer
+language sql
+stable
+return coalesce(length(current_setting(_setting_name('sweeps'), true)), 0);
+
+comment on function _sweep_locks_tried is 'Private: returns how many sweep locks this transaction has tried to keep.';
 
 -- _dead_letter_expired: dead-letters as many of these expired jobs as the budget allows, and
 -- returns their number.
@@ -33325,18 +33575,43 @@ $$;
 
 comment on function _dead_letter_expired is 'Private: dead-letters as many of these expired jobs as the budget allows, and returns their number.';
 
+-- _expire_in_batches: dead-letters expired jobs of any queue in batches of n, and returns their
+-- number. It runs at least one batch.
+--
+-- Locks:  as _expire_oldest_jobs.
+-- Raises: nothing.
+create or replace function _expire_in_batches(n integer, max_batches integer)
+returns bigint
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  expired bigint;
+  renewed bigint := 0::bigint;
+begin
+  expired := _expire_oldest_jobs(n);
+  for batch in 2..max_batches loop
+    -- A batch that leaves some of its budget has found all expired jobs that are not locked.
+    exit when (_budget_left('expiry')).n > 0;
+    exit when renewed >= _renewable_rows(n);
+    renewed := renewed + _renew_budget('expiry');
+    -- A renewal adds no bytes, so the budget can still be spent.
+    exit when (_budget_left('expiry')).n = 0;
+    expired := expired + _expire_oldest_jobs(n);
+  end loop;
+  return expired;
+end
+$$;
+
+comment on function _expire_in_batches is 'Private: dead-letters expired jobs of any queue in batches of n, and returns their number. It runs at least one batch.';
+
 -- _expire_in_queue: dead-letters up to n expired jobs for one queue and returns their number.
 --
 -- Locks:  the job rows (SKIP LOCKED), oldest first; as _dead_letter_expired.
 -- Raises: nothing.
--- Notes:  All queues share the index job_expires, so the function reads only its latest entries:
---         100, or 10 * n with `whole`. If there are more, it also searches the queue's own lanes.
---         A claim searches between tail and head, where _advance_heads leaves expired jobs. It
---         also does so once a minute, for jobs that had expired before they were committed.
---         A claim also expires the jobs that become its queue's dead letters (_expires_for). With
---         the rest of its budget, it expires the other entries that it has read, because their
---         queues may have no consumer. Those do not make the next claim continue at once.
---         `whole` searches all of each lane, and ignores _expiry_checked_at.
+-- Notes:  `whole` is true for sweep_queue, which expires only the queue's own jobs and can search
+--         all of each lane. A claim also expires jobs of other queues.
 create or replace function _expire_in_queue(queue_id bigint, n integer, whole boolean)
 returns bigint
 language plpgsql
@@ -33358,6 +33633,7 @@ declare
   crowded boolean;
   expired bigint := 0::bigint;
 begin
+  -- All queues share the index job_expires, so the search reads only its latest entries.
   select coalesce(array_agg(x.id) filter (where x.own), '{}'),
     array_agg(x.id) filter (where not x.own and not whole), count(*) > entries
   into ids, others, crowded
@@ -33365,10 +33641,12 @@ begin
     select j.id, case when whole then _queue_of(j.lane_id) = queue_id
       else _expires_for(queue_id, j.lane_id) end as own
     from job j
-    where j.expires_at between checked_at - interval '3 seconds' and clock
+    where j.expires_at between checked_at - _expiry_overlap() and clock
     order by j.expires_at desc
     limit entries + 1
   ) x;
+  -- If the index has more entries, the queue's lanes are searched too. A claim also does so once a
+  -- minute, for jobs that had expired before they were committed.
   if cardinality(ids) < n and (crowded or isfinite(checked_at)
     and date_bin('1 minute', clock, 'epoch') > checked_at)
   then
@@ -33379,6 +33657,7 @@ begin
         select distinct i.id from lane i
         where i.id between _first_lane(queue_id) and _last_lane(queue_id)
       ) l
+      -- A claim searches between tail and head, where _advance_heads leaves expired jobs.
       left join _watermark(l.id) m on not whole
       cross join lateral (
         select j.id from job j
@@ -33407,6 +33686,7 @@ begin
     perform _spend_budget('expiry', n);
     return expired;
   end if;
+  -- The rest of the budget goes to the other entries, because their queues may have no consumer.
   if others is not null and (_budget_left('expiry')).n > 0 then
     expired_others := _dead_letter_expired(array(
       select j.id from job j
@@ -33415,6 +33695,7 @@ begin
       limit n - expired
       for update skip locked));
   end if;
+  -- The next search starts from the recorded time, so it stays while this one may have left jobs.
   if (_budget_left('expiry')).n > 0 and not (crowded and expired_others > 0) then
     perform _record_expiry_check(queue_id, clock);
   end if;
@@ -33453,14 +33734,10 @@ $$;
 comment on function _expire_oldest_jobs is 'Private: dead-letters up to n expired jobs of any queue and returns their number.';
 
 -- _expired_leases_past_head: returns the expired leases among the first n jobs from a lane's head.
--- A null head means the start of the lane.
+-- A null head means the start of the lane. Round robin can add up to 10 * n others.
 --
 -- Locks:  none.
 -- Raises: nothing.
--- Notes:  The head stops at the first unclaimed job. While an open transaction locks that row,
---         claims skip it, so their jobs lie just above the head.
---         Round robin claims jobs at any distance from the head. In a lane that has used it, the
---         result also has up to 10 * n expired leases from the index of slot holders.
 create or replace function _expired_leases_past_head(
   lane_id bigint,
   head timestamptz,
@@ -33478,6 +33755,8 @@ set jit = off
 as $$
 declare
   clock constant timestamptz := _now();
+  -- The head stops at the first unclaimed job. While an open transaction locks that row, claims
+  -- skip it, so their jobs lie just above the head.
   near constant bigint[] := array(
     select x.id
     from (
@@ -33493,6 +33772,8 @@ declare
     ) x
     where x.lease_until <= clock);
 begin
+  -- Round robin claims jobs at any distance from the head. In a lane that has used it, the index of
+  -- slot holders finds their leases.
   perform from group_cursor c
   where c.lane_id = _expired_leases_past_head.lane_id order by c.step desc limit 1;
   if not found then
@@ -33512,7 +33793,7 @@ begin
 end
 $$;
 
-comment on function _expired_leases_past_head is 'Private: returns the expired leases among the first n jobs from a lane''s head. A null head means the start of the lane.';
+comment on function _expired_leases_past_head is 'Private: returns the expired leases among the first n jobs from a lane''s head. A null head means the start of the lane. Round robin can add up to 10 * n others.';
 
 -- _expires_for: returns whether the claims of a queue expire the jobs of a lane before others:
 -- those of the queue itself, and those that become its dead letters.
@@ -33544,7 +33825,7 @@ comment on function _expires_for is 'Private: returns whether the claims of a qu
 -- Locks:  none.
 -- Raises: nothing.
 -- Notes:  While a snapshot is held, job_expires accumulates entries of finished jobs. A claim
---         therefore continues from this time, less three seconds for open producers.
+--         therefore continues from this time, less _expiry_overlap.
 create or replace function _expiry_checked_at(queue_id bigint, clock timestamptz)
 returns timestamptz
 language sql
@@ -33555,6 +33836,110 @@ return coalesce(nullif(least(
   clock + interval '1 second'), clock + interval '1 second'), '-infinity');
 
 comment on function _expiry_checked_at is 'Private: returns when this session last finished expiring the jobs of a queue, or -infinity if it has not, or if the clock was set back.';
+
+-- _expiry_overlap: how far before _expiry_checked_at a search for expired jobs starts, to find the
+-- jobs of producers that were still open then.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _expiry_overlap()
+returns interval
+language sql
+immutable
+return interval '3 seconds';
+
+comment on function _expiry_overlap is 'Private: how far before _expiry_checked_at a search for expired jobs starts, to find the jobs of producers that were still open then.';
+
+-- _jobs_checked_past_head: how many jobs from a lane's head a claim checks for expired leases.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _jobs_checked_past_head()
+returns integer
+language sql
+immutable
+return 100;
+
+comment on function _jobs_checked_past_head is 'Private: how many jobs from a lane''s head a claim checks for expired leases.';
+
+-- _lock_jobs_to_recover: locks up to n jobs of a lane that no claim can reach, and the expired
+-- leases past its head. It returns their ids by kind, with null for a kind that has none.
+--
+-- Locks:  the job rows (SKIP LOCKED).
+-- Raises: nothing.
+-- Notes:  A job with an expired lease is `retryable` if it has an attempt left, and otherwise
+--         `exhausted`. A `late` job has no lease, and was committed after the head had passed it.
+create or replace function _lock_jobs_to_recover(
+  lane_id bigint,
+  bounds mark,
+  n integer,
+  n_past_head integer,
+  clock timestamptz,
+  out retryable bigint[],
+  out exhausted bigint[],
+  out late bigint[]
+)
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  with candidates as (
+    -- Almost all running jobs lie between tail and head, so lease_until needs no index.
+    select j.id, j.run_at, j.expires_at
+    from job j
+    where j.lane_id = _lock_jobs_to_recover.lane_id
+      and j.lane_id > 0
+      and (j.run_at, j.id) >= (bounds.tail, bounds.tail_id)
+      and (j.run_at, j.id) < (bounds.head, bounds.head_id)
+      and (j.lease_until is null or j.lease_until <= clock)
+    order by j.run_at, j.id
+    -- A job behind a longer run of expired jobs waits until that run shrinks.
+    limit n::bigint + _max_expired_run()
+  ), below_head as (
+    select locked.*
+    from candidates seen
+    cross join lateral (
+      select j.id, j.lease_until, j.attempt, j.max_attempts, j.settings
+      from job j
+      where j.id = seen.id
+        -- Under the lock, these exclude a job that was concurrently requeued, claimed or renewed.
+        and j.run_at = seen.run_at
+        and (j.lease_until is null or j.lease_until <= clock)
+      for update of j skip locked
+    ) locked
+    -- Jobs past expires_at are left to _dead_letter_expired.
+    where seen.expires_at is null or seen.expires_at > clock
+    limit n
+  ), past_head as (
+    select j.id, j.lease_until, j.attempt, j.max_attempts, j.settings
+    from job j
+    where j.id = any (_expired_leases_past_head(
+        _lock_jobs_to_recover.lane_id, bounds.head, bounds.head_id, n_past_head))
+      -- Under the lock, this excludes a lease that was concurrently renewed.
+      and j.lease_until <= clock
+    for update of j skip locked
+  ), classified as (
+    select l.id, l.lease_until is not null as claimed,
+      l.attempt >= coalesce(
+        l.max_attempts,
+        (select q.max_attempts from queue q where q.version = l.settings)) as last_attempt
+    from (select * from below_head union all select * from past_head) l
+  )
+  select
+    array_agg(c.id) filter (where c.claimed and not c.last_attempt),
+    array_agg(c.id order by c.id) filter (where c.claimed and c.last_attempt),
+    array_agg(c.id) filter (where not c.claimed)
+  into retryable, exhausted, late
+  from classified c;
+end
+$$;
+
+comment on function _lock_jobs_to_recover is 'Private: locks up to n jobs of a lane that no claim can reach, and the expired leases past its head. It returns their ids by kind, with null for a kind that has none.';
 
 -- _maintain_for_claim: runs the bounded maintenance of one queue, unless another session has just
 -- done so. It returns whether the claim may proceed.
@@ -33667,10 +34052,22 @@ returns double precision
 language sql
 stable
 return coalesce(nullif(
-  current_setting(concat('pgq_sql.tended_', 'queue'::regclass::oid, '_', queue_id), true),
+  current_setting(_setting_name('tended') || '_' || queue_id::text, true),
   ''), '0')::double precision;
 
 comment on function _next_maintenance_at is 'Private: returns when this session should next maintain a queue, as Unix time. It returns 0 before the first time and while work is left.';
+
+-- _maintenance_is_unfinished: returns whether this session's last maintenance of a queue left work.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _maintenance_is_unfinished(queue_id bigint)
+returns boolean
+language sql
+stable
+return (current_setting(_setting_name('tended') || '_' || queue_id::text, true) = '0') is true;
+
+comment on function _maintenance_is_unfinished is 'Private: returns whether this session''s last maintenance of a queue left work.';
 
 -- _next_queues: returns the ids of up to n queues that have lanes, jobs, dead jobs, rows of
 -- dead_scan or dedup keys. It starts after the given id, and continues with the lowest id when it
@@ -33720,8 +34117,6 @@ comment on function _next_queues is 'Private: returns the ids of up to n queues 
 --
 -- Locks:  none.
 -- Raises: nothing.
--- Notes:  Returns false until the session has run _sweep_batch in this minute, and if a job of any
---         queue has expired since the session last checked.
 create or replace function _nothing_to_sweep(queue_id bigint, clock timestamptz)
 returns boolean
 language plpgsql
@@ -33733,23 +34128,25 @@ set enable_bitmapscan = off
 set jit = off
 as $$
 declare
-  since constant timestamptz := _expiry_checked_at(queue_id, clock) - interval '3 seconds';
+  since constant timestamptz := _expiry_checked_at(queue_id, clock) - _expiry_overlap();
 begin
   return exists (
     select
     from queue q
     where q.id = _nothing_to_sweep.queue_id
       and q.current
-      and current_setting(_setting_name('errors_swept'), true)
-        = floor(date_part('epoch', clock) / 60)::bigint::text
+      and _side_rows_are_swept(clock)
       and not exists (
+        -- The jobs of every queue count, because a claim also expires those of other queues.
         select from job j where j.expires_at between since and clock
         union all
+        -- _fire_due_schedules also fires the ticks that are about to become due.
         select from schedule s where s.queue = q.name and s.due_at <= clock + interval '100 ms'
         union all
         select from dead_job d
         where d.queue_id = q.id
           and d.dead_at > (select s.dead_after from _dead_scan_start(q.id, clock) s)
+          -- The limit keeps the result within the range of timestamps.
           and d.dead_at < clock - least(q.keep_dead, '2000 years')
         union all
         select from dead_purge p where p.queue_id = q.id and p.purge_at < clock
@@ -33793,6 +34190,19 @@ return set_config(
 
 comment on function _record_maintenance_failure is 'Private: records when the maintenance of a queue failed in this session.';
 
+-- _record_side_row_sweep: makes _side_rows_are_swept true for the rest of the minute.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _record_side_row_sweep(clock timestamptz)
+returns text
+language sql
+volatile
+return set_config(
+  _setting_name('errors_swept'), floor(date_part('epoch', clock) / 60)::bigint::text, false);
+
+comment on function _record_side_row_sweep is 'Private: makes _side_rows_are_swept true for the rest of the minute.';
+
 -- _record_sweep: records that a sweep starts now, or that a sweep has left work undone.
 --
 -- Locks:  none.
@@ -33827,13 +34237,6 @@ comment on function _set_next_maintenance is 'Private: sets the time that _next_
 --
 -- Locks:  as _dead_letter_jobs, _unpark_dependents and _delete_links.
 -- Raises: nothing.
--- Notes:  1. Delete tombstones if no transaction that used depends_on is open.
---         2. Dead-letter live children of jobs that died in the last day. These were locked when
---            the parent died. The search covers 10 * n dead jobs, the latest of each of the given
---            queues, and the parents that step 3 checks.
---         3. Check the oldest links and others from a random position. Delete the links of jobs
---            that are gone, such as cancelled ones whose history has expired. As a safeguard,
---            unpark jobs that wait for a missing job, unless their unpark is deferred.
 create or replace function _repair_job_links(queue_ids bigint[], n integer)
 returns bigint
 language plpgsql
@@ -33870,12 +34273,14 @@ declare
   gone bigint[];
   awaited bigint[];
 begin
+  -- A tombstone is needed only while a transaction that used depends_on is open.
   if cardinality(tombstones) > 0
     and pg_try_advisory_lock(_link_lock_key()) and pg_advisory_unlock(_link_lock_key())
   then
     delete from link l where l.job_id = _tombstone() and l.on_id = any (tombstones);
   end if;
 
+  -- Check the oldest links, and others from a random position so that all are checked in time.
   with recursive waiting (id) as (
     select x.job_id
     from unnest(array[0::bigint, start]) s (id)
@@ -33899,6 +34304,8 @@ begin
   left join lateral (select x.id, x.dead_at from dead_job x where x.id = w.id offset 0) d on true
   left join lateral (select x.id from job x where x.id = j.waits_for offset 0) o on true;
 
+  -- A child outlives its parent if it was locked when the parent died. The search adds about 10 * n
+  -- jobs that died in the last day, the latest of each queue.
   parents := parents || array(
     select d.id
     from unnest(with_dead_jobs) q (id)
@@ -33923,6 +34330,7 @@ begin
   if orphans is not null then
     perform _dead_letter_jobs(orphans, 'parent died');
   end if;
+  -- Links can outlast their job, such as a cancelled one whose history has expired.
   if gone is not null then
     -- A separate statement, so that most sweeps take no lock on history.
     perform _delete_links(array(
@@ -33934,6 +34342,7 @@ begin
           where l.on_id = g.id and l.on_id > 0 and _is_letter_link(l.child, l.outcome)
           offset 0)));
   end if;
+  -- As a safeguard, unpark the jobs that wait for a missing job, unless their unpark is deferred.
   if awaited is not null then
     awaited := array(
       select a.id from unnest(awaited) a (id)
@@ -33945,6 +34354,73 @@ end
 $$;
 
 comment on function _repair_job_links is 'Private: removes stale links and repairs the jobs that they affect. It handles up to n of each kind and returns the number of jobs repaired.';
+
+-- _requeue_swept_jobs: gives retryable and late jobs a new run_at above their lane's head, where
+-- claims find them.
+--
+-- Locks:  as _record_suspects and _register_producer. The caller has locked the jobs.
+-- Raises: nothing.
+-- Notes:  failed has the ids of all expired leases in ascending order, and errors has their errors.
+--         An expired lease uses its attempt, so `attempt` stays as it is.
+create or replace function _requeue_swept_jobs(
+  lane_id bigint,
+  retryable bigint[],
+  late bigint[],
+  failed bigint[],
+  errors text[]
+)
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  -- Any other error than _expiry_error means that the attempt reached max_run_time.
+  overdue constant bigint[] := array(
+    select u.id from unnest(failed, errors) u (id, error) where u.error <> _expiry_error());
+begin
+  if retryable is not null then
+    -- A lease that was not renewed suggests that the job crashed its worker.
+    perform _record_suspects(array(select unnest(retryable) except select unnest(overdue)));
+  end if;
+
+  -- The clock is read after this call, so that no watermark has passed the new run_at.
+  perform _register_producer(lane_id);
+  update job j
+  -- An overdue job gets its backoff, as after any failure. The others are due at once.
+  set run_at = _now() + case when j.id = any (overdue) then (
+      select _backoff(
+        j.attempt, coalesce(j.retry_backoff, q.retry_backoff),
+        coalesce(j.retry_factor, q.retry_factor), coalesce(j.retry_delay, q.retry_delay),
+        _max_retry_delay(j.retry_delay, j.retry_max_delay, q),
+        coalesce(j.retry_jitter, q.retry_jitter))
+      from queue q where q.version = j.settings) else '0' end,
+    lease_until = null,
+    worker = null,
+    turn = case
+      when j.turn is null then null
+      -- A job keeps its group's slot between attempts.
+      when j.turn = _turn_holds_slot() or j.lease_until is not null then _turn_holds_slot()
+      -- The tail can now pass a late job's position, and the search for queued jobs starts there.
+      else _turn_unparked() end,
+    -- A job keeps its position if it has a group or becomes unparked.
+    resume_at = case when j.group_key is not null
+        or j.turn <> _turn_holds_slot() and j.lease_until is null
+      then coalesce(j.resume_at, j.run_at) end,
+    -- Jobs of its group may be parked behind it.
+    awaited = j.awaited or j.turn is not null,
+    -- width_bucket finds the id in the sorted array by binary search.
+    last_error = case when j.lease_until is null then j.last_error
+      else errors[width_bucket(j.id, failed)] end
+  where j.id = any (retryable || late);
+end
+$$;
+
+comment on function _requeue_swept_jobs is 'Private: gives retryable and late jobs a new run_at above their lane''s head, where claims find them.';
 
 -- _run_maintenance_steps: advances a queue's heads, sweeps the queue and fires its schedules for a
 -- claim.
@@ -33982,7 +34458,7 @@ begin
   -- Above READ COMMITTED, a watermark could pass jobs that the snapshot does not see. Such callers
   -- depend on other claims or on sweep.
   -- test point: maintenance isolation check
-  if current_setting('transaction_isolation') <> 'read committed'
+  if not _is_read_committed()
     -- A lasting failure must not delay every claim.
     or _maintenance_failed_at(queue_id) between clock - interval '1 second' and clock
   then
@@ -34051,17 +34527,77 @@ $$;
 
 comment on function _run_maintenance_steps is 'Private: advances a queue''s heads, sweeps the queue and fires its schedules for a claim.';
 
+-- _select_queues_to_sweep: returns the ids of the queues that sweep(n) visits, in order.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  A pass visits all queues in id order, and can take several calls. earlier_work_left means
+--         that an earlier call of this pass left work which this call may not reach.
+create or replace function _select_queues_to_sweep(
+  n integer,
+  out ids bigint[],
+  out ends_pass boolean,
+  out earlier_work_left boolean
+)
+language plpgsql
+stable
+set search_path from current
+as $$
+declare
+  max_queues constant integer :=
+    greatest(n, case when _budget_is_per_queue(n) then 10000 else 100 end);
+  start constant record := _sweep_position();
+  covers_all boolean;
+begin
+  -- One more id shows whether the call leaves out a queue.
+  ids := _next_queues(start.after_id, max_queues + 1::bigint);
+  covers_all := cardinality(ids) <= max_queues;
+  ids := ids[1:max_queues];
+  -- _next_queues returns to the lowest id only after it has passed the highest.
+  ends_pass := covers_all or ids[max_queues] <= start.after_id;
+  -- A call that visits every queue finds the remaining work itself.
+  earlier_work_left := start.work_left and not covers_all;
+end
+$$;
+
+comment on function _select_queues_to_sweep is 'Private: returns the ids of the queues that sweep(n) visits, in order.';
+
+-- _set_sweep_position: stores what _sweep_position returns.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _set_sweep_position(after_id bigint, work_left boolean)
+returns void
+language plpgsql
+volatile
+set search_path from current
+as $$
+begin
+  -- A sequence holds only one number, so its sign stores work_left.
+  perform setval('sweep_cursor', case when work_left then -after_id else after_id end);
+end
+$$;
+
+comment on function _set_sweep_position is 'Private: stores what _sweep_position returns.';
+
+-- _side_rows_are_swept: returns whether a claim of this session has finished _sweep_side_rows in
+-- the current minute.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _side_rows_are_swept(clock timestamptz)
+returns boolean
+language sql
+stable
+return current_setting(_setting_name('errors_swept'), true)
+  is not distinct from floor(date_part('epoch', clock) / 60)::bigint::text;
+
+comment on function _side_rows_are_swept is 'Private: returns whether a claim of this session has finished _sweep_side_rows in the current minute.';
+
 -- _sweep_batch: sweeps a queue for a claim, and returns whether a task stopped at its limit.
 --
--- Locks:  as _park_group_backlog, _remove_drained_lanes, _sweep_queue, _sweep_errors and
---         _sweep_external_ids.
+-- Locks:  as _park_group_backlog, _remove_drained_lanes, _sweep_queue and _sweep_side_rows.
 -- Raises: nothing.
--- Notes:  First parks a group backlog that stalls the head, since it would hide expired leases.
---         The unpark of a locked job is deferred again, so that task continues only if it shrinks
---         or has too many rows to count.
---         Errors, run limits and external ids are not indexed by queue, so it checks at most
---         100 of each. A session does so once a minute, because the scan passes all deleted rows
---         that a held snapshot can see.
 create or replace function _sweep_batch(queue_id bigint, n integer)
 returns boolean
 language plpgsql
@@ -34075,11 +34611,11 @@ as $$
 declare
   most_counted constant bigint := 10::bigint * n;
   deferred constant bigint := _count_deferred_unparks(queue_id, most_counted);
-  errors_swept constant text := _setting_name('errors_swept');
-  this_minute constant text := floor(date_part('epoch', _now()) / 60)::bigint::text;
+  clock constant timestamptz := _now();
+  max_side_rows constant integer := least(n, 100);
   target queue;
-  batch constant integer := least(n, 100);
 begin
+  -- A group's backlog that stalls the head would hide the expired leases behind it.
   if _head_is_stalled(queue_id, _now()) then
     select * into target from queue q where q.id = _sweep_batch.queue_id and q.current;
     perform _park_group_backlog(target, 100);
@@ -34087,16 +34623,22 @@ begin
   perform _spend_budget('lanes', _remove_drained_lanes(queue_id, (_budget_left('lanes')).n));
   -- test point: maintenance sweep
   perform _sweep_queue(queue_id, n);
-  if current_setting(errors_swept, true) is distinct from this_minute then
+
+  -- Side rows are not indexed by queue. A session checks them only once a minute, because the scan
+  -- passes all deleted rows that a held snapshot can see.
+  if not _side_rows_are_swept(clock) then
     if (_budget_left('shared')).n = 0 then
       return true;
     end if;
-    perform _spend_budget('shared', batch);
-    if _sweep_side_rows(batch) then
+    perform _spend_budget('shared', max_side_rows);
+    if _sweep_side_rows(max_side_rows) then
       return true;
     end if;
-    perform set_config(errors_swept, this_minute, false);
+    perform _record_side_row_sweep(clock);
   end if;
+
+  -- The unpark of a locked job is deferred again. That task therefore continues only if it has too
+  -- many rows to count, or if their number has fallen.
   if deferred > n then
     if deferred = most_counted or deferred > _count_deferred_unparks(queue_id, deferred) then
       return true;
@@ -34112,8 +34654,7 @@ comment on function _sweep_batch is 'Private: sweeps a queue for a claim, and re
 --
 -- Locks:  the job rows (SKIP LOCKED); as _delete_queue_rows and _dead_letter_jobs.
 -- Raises: nothing.
--- Notes:  Such jobs come from producers that committed after drop_queue. Their lanes are
---         deleted too; if jobs remain, a later sweep restores them (_restore_queue_lanes).
+-- Notes:  Such jobs come from producers that committed after drop_queue.
 create or replace function _sweep_dropped_queue(queue_id bigint, n integer)
 returns bigint
 language plpgsql
@@ -34138,6 +34679,7 @@ begin
     for update skip locked
   ) x;
   ids := _jobs_within_budget('dropped', ids);
+  -- This deletes the lanes too. If jobs remain, a later sweep restores them (_restore_queue_lanes).
   perform _delete_queue_rows(queue_id, n);
   return case when ids is null then 0 else _dead_letter_jobs(ids, 'queue dropped') end;
 end
@@ -34147,20 +34689,10 @@ comment on function _sweep_dropped_queue is 'Private: dead-letters up to n jobs 
 
 -- _sweep_lane: recovers a lane's expired leases and the jobs committed below its head.
 --
--- Locks:  the job rows (SKIP LOCKED); as _register_producer, _dead_letter_jobs and _advance_tail.
+-- Locks:  the job rows (SKIP LOCKED); as _dead_letter_jobs, _requeue_swept_jobs and _advance_tail.
 -- Raises: nothing.
--- Notes:  These jobs lie between tail and head, so lease_until needs no index; for the exception,
---         see _expired_leases_past_head. `whole` scans from the start of the lane, in case the
---         clock was set back. Jobs past expires_at are left to _expire_in_queue. The scan passes
---         at most _max_expired_run of them, so a job behind a longer run waits until it shrinks.
---         1. Lock and classify up to n jobs in one statement, which excludes any that are
---            concurrently acked, claimed or renewed.
---         2. Record each expired lease as an error, and dead-letter the jobs with no attempt left.
---            Those beyond the call's budget stay as they are.
---         3. Give the others a new run_at, above the head. An expired lease uses its attempt,
---            and may make the job a suspect. A job that reached max_run_time gets its backoff
---            instead.
---         4. Advance the tail.
+-- Notes:  Claims start at the head, so they reach neither kind of job. `whole` is true for sweep
+--         and sweep_queue, which search further than the maintenance in a claim.
 create or replace function _sweep_lane(
   lane_id bigint,
   n integer,
@@ -34177,124 +34709,47 @@ set enable_seqscan = off
 set enable_bitmapscan = off
 set jit = off
 as $$
-#variable_conflict use_column
 declare
   clock constant timestamptz := _now();
-  last mark;
+  n_past_head constant integer := case when whole then n else _jobs_checked_past_head() end;
+  bounds mark := _sweep_bounds(lane_id, clock);
+  horizon timestamptz;
+  locked record;
   failed bigint[];
   errors text[];
-  overdue bigint[];
-  out_of_attempts bigint[];
-  lost bigint[];
-  late_ids bigint[];
-  horizon timestamptz;
 begin
-  select m.busy, coalesce(m.head, q.created_at) as head, coalesce(m.head_id, 0) as head_id,
-    coalesce(m.tail, q.created_at) as tail, coalesce(m.tail_id, 0) as tail_id
-  into last.busy, last.head, last.head_id, last.tail, last.tail_id
-  from (
-    select case when min(v.created_at) <= clock then min(v.created_at) else '-infinity' end
-      as created_at
-    from queue v where v.id = _queue_of(_sweep_lane.lane_id)
-  ) q
-  left join _watermark(_sweep_lane.lane_id) m on m.head <= clock + interval '1 second';
-  horizon := _producer_horizon(lane_id, last.tail);
+  -- The horizon comes first, so that later statements see every job that was committed before it.
+  horizon := _producer_horizon(lane_id, bounds.tail);
   if whole then
-    last.tail := '-infinity';
+    -- Jobs lie below the tail if they were enqueued after the clock was set back.
+    bounds.tail := '-infinity';
   end if;
 
-  select
-    array_agg(x.id order by x.id) filter (where x.claimed),
-    array_agg(x.id order by x.id) filter (where x.out_of_attempts),
-    array_agg(x.id) filter (where x.claimed and not x.out_of_attempts),
-    array_agg(x.id) filter (where not x.claimed)
-  into failed, out_of_attempts, lost, late_ids
-  from (
-    select l.id, l.lease_until is not null as claimed,
-      l.lease_until is not null and l.attempt >= coalesce(
-        l.max_attempts,
-        (select q.max_attempts from queue q where q.version = l.settings)) as out_of_attempts
-    from (
-      select * from (
-        select locked.*
-        from (
-          select j.id, j.run_at, j.expires_at
-          from job j
-          where j.lane_id = _sweep_lane.lane_id
-            and j.lane_id > 0
-            and (j.run_at, j.id) >= (last.tail, last.tail_id)
-            and (j.run_at, j.id) < (last.head, last.head_id)
-            and (j.lease_until is null or j.lease_until <= clock)
-          order by j.run_at, j.id
-          limit n::bigint + _max_expired_run()
-        ) seen
-        cross join lateral (
-          select j.id, j.lease_until, j.attempt, j.max_attempts, j.settings
-          from job j
-          where j.id = seen.id
-            and j.run_at = seen.run_at
-            and (j.lease_until is null or j.lease_until <= clock)
-          for update of j skip locked
-        ) locked
-        where seen.expires_at is null or seen.expires_at > clock
-        limit n
-      ) below
-      union all
-      select * from (
-        select j.id, j.lease_until, j.attempt, j.max_attempts, j.settings
-        from job j
-        where j.id = any (_expired_leases_past_head(
-            _sweep_lane.lane_id, last.head, last.head_id, case when whole then n else 100 end))
-          and j.lease_until <= clock
-        for update of j skip locked
-      ) above
-    ) l
-  ) x;
-
-  if out_of_attempts is not null then
-    out_of_attempts := _jobs_within_budget('leases', out_of_attempts);
-    failed := nullif(array(select unnest(lost || out_of_attempts) order by 1), '{}');
+  locked := _lock_jobs_to_recover(lane_id, bounds, n, n_past_head, clock);
+  if locked.exhausted is not null then
+    -- Dead-lettering copies a job and its descendants. Jobs beyond the budget stay as they are.
+    locked.exhausted := _jobs_within_budget('leases', locked.exhausted);
   end if;
-  if failed is not null then
+
+  -- Each expired lease is a failed attempt. _expiry_errors returns the errors in id order.
+  if locked.retryable is not null or locked.exhausted is not null then
+    failed := array(select unnest(locked.retryable || locked.exhausted) order by 1);
     errors := _expiry_errors(failed);
-    overdue := array(
-      select u.id from unnest(failed, errors) u (id, error) where u.error <> _expiry_error());
     perform _record_errors(failed, errors);
   end if;
-  exhausted := case when out_of_attempts is null then 0 else _dead_letter_jobs(
-    out_of_attempts, 'max attempts exceeded', _expiry_errors(out_of_attempts)
-  ) end;
-  recovered := coalesce(cardinality(lost), 0)::bigint;
-  late := coalesce(cardinality(late_ids), 0)::bigint;
-  if recovered > 0 then
-    perform _record_suspects(array(select unnest(lost) except select unnest(overdue)));
-  end if;
+
+  exhausted := case when locked.exhausted is null then 0 else _dead_letter_jobs(
+    locked.exhausted, 'max attempts exceeded', _expiry_errors(locked.exhausted)) end;
+
+  recovered := coalesce(cardinality(locked.retryable), 0)::bigint;
+  late := coalesce(cardinality(locked.late), 0)::bigint;
   if recovered + late > 0 then
-    perform _register_producer(lane_id);
-    update job j
-    set run_at = _now() + case when j.id = any (overdue) then (
-        select _backoff(
-          j.attempt, coalesce(j.retry_backoff, q.retry_backoff),
-          coalesce(j.retry_factor, q.retry_factor), coalesce(j.retry_delay, q.retry_delay),
-          _max_retry_delay(j.retry_delay, j.retry_max_delay, q),
-          coalesce(j.retry_jitter, q.retry_jitter))
-        from queue q where q.version = j.settings) else '0' end,
-      lease_until = null, worker = null,
-      turn = case when j.turn is null then null
-        when j.turn = _turn_holds_slot() or j.lease_until is not null then _turn_holds_slot()
-        else _turn_unparked() end,
-      resume_at = case when j.group_key is not null
-          or j.turn <> _turn_holds_slot() and j.lease_until is null
-        then coalesce(j.resume_at, j.run_at) end,
-      awaited = j.awaited or j.turn is not null,
-      last_error = case when j.lease_until is null then j.last_error
-        else errors[width_bucket(j.id, failed)] end
-    where j.id = any (lost || late_ids);
+    perform _requeue_swept_jobs(lane_id, locked.retryable, locked.late, failed, errors);
   end if;
 
   -- test point: sweep tail
-  perform _advance_tail(lane_id, last, horizon, clock,
-    exhausted + recovered + late >= n or (_budget_left('leases')).n = 0);
+  perform _advance_tail(lane_id, bounds, horizon, clock,
+    unfinished => exhausted + recovered + late >= n or (_budget_left('leases')).n = 0);
 end
 $$;
 
@@ -34339,14 +34794,16 @@ begin
     ) l
     left join _watermark(l.id) m on true
     where whole
-      or ((m.tail, m.tail_id) < (m.head, m.head_id)
-        and not m.sweep_at between clock and clock + interval '1 hour')
-      or cardinality(_expired_leases_past_head(l.id, m.head, m.head_id, 100)) > 0
+      or _lane_sweep_is_due(m, clock)
+      -- The watermark does not show leases past the head.
+      or cardinality(_expired_leases_past_head(
+        l.id, m.head, m.head_id, _jobs_checked_past_head())) > 0
     order by l.id desc
   loop
     n := least(n, (_budget_left('leases')).n);
     exit when n = 0;
     swept := _sweep_lane(lane, n, whole);
+    -- _jobs_within_budget has already charged the exhausted jobs.
     perform _spend_budget('leases', swept.recovered + swept.late);
     recovered := recovered + swept.recovered;
     exhausted := exhausted + swept.exhausted;
@@ -34360,14 +34817,31 @@ $$;
 
 comment on function _sweep_lanes is 'Private: recovers expired leases and late commits in the lanes of a queue.';
 
+-- _sweep_position: returns the queue after which the next sweep starts, and whether a task has left
+-- work in the current pass over the queues.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _sweep_position(out after_id bigint, out work_left boolean)
+language plpgsql
+stable
+set search_path from current
+set jit = off
+as $$
+begin
+  select abs(c.last_value), c.last_value < 0 into after_id, work_left from sweep_cursor c;
+end
+$$;
+
+comment on function _sweep_position is 'Private: returns the queue after which the next sweep starts, and whether a task has left work in the current pass over the queues.';
+
 -- _sweep_queue: sweeps a queue's lanes, dead jobs, dedup keys and deferred unparks. Returns a count
 -- for each task.
 --
 -- Locks:  as the functions that it calls, which skip locked jobs.
 -- Raises: nothing.
--- Notes:  n and the call's budget (_budget) limit each task. sweep passes `whole`, which scans
---         every lane from its start and checks groups for unused slots. Its callers choose which
---         jobs to expire. Without `whole`, this function dead-letters the queue's expired jobs.
+-- Notes:  n and the call's budget (_budget) limit each task. `whole` is true for sweep and
+--         sweep_queue, and false for a claim.
 create or replace function _sweep_queue(
   queue_id bigint,
   n integer,
@@ -34393,13 +34867,16 @@ declare
   keys bigint;
 begin
   select * into recovered, exhausted, late from _sweep_lanes(queue_id, n, whole);
+  -- No worker reports the end of these attempts.
   if recovered + exhausted > 0 then
     perform _add_to_series(
       queue_id, _now(), jsonb_build_object('retried', recovered, 'dead', exhausted));
   end if;
+  -- sweep and sweep_queue choose the jobs to expire themselves.
   expired := case when whole then 0::bigint
     else _expire_in_queue(queue_id, least(n, (_budget_left('expiry')).n), whole) end;
 
+  -- A dropped queue has no current version, so its last one decides how long dead jobs stay.
   select * into target
   from queue q where q.id = _sweep_queue.queue_id order by q.current desc, q.version desc limit 1;
   keys := _sweep_keys(queue_id, least(n, (_budget_left('keys')).n), whole);
@@ -34407,6 +34884,7 @@ begin
   purged := _purge_dead_jobs(target, n) + keys;
 
   n := least(n, (_budget_left('unparks')).n);
+  -- As a safeguard, a whole sweep looks for groups that have parked jobs and an unused slot.
   if whole and target.current and exists (
     select from lane l
     where l.id between _first_lane(target.id) and _last_lane(target.id) and l.ordered)
@@ -34419,6 +34897,65 @@ end
 $$;
 
 comment on function _sweep_queue is 'Private: sweeps a queue''s lanes, dead jobs, dedup keys and deferred unparks. Returns a count for each task.';
+
+-- _sweep_queues: sweeps these queues for sweep(n). It returns the total of each task, and the first
+-- queue in which a task reached its limit, if any.
+--
+-- Locks:  as _sweep_whole_queue and _sweep_dropped_queue.
+-- Raises: nothing.
+create or replace function _sweep_queues(
+  ids bigint[],
+  n integer,
+  out recovered bigint,
+  out exhausted bigint,
+  out late bigint,
+  out purged bigint,
+  out stranded bigint,
+  out dropped bigint,
+  out first_at_limit bigint
+)
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  renewed bigint := 0::bigint;
+  queue_id bigint;
+  swept record;
+begin
+  recovered := 0::bigint;
+  exhausted := 0::bigint;
+  late := 0::bigint;
+  purged := 0::bigint;
+  stranded := 0::bigint;
+  dropped := 0::bigint;
+  foreach queue_id in array ids loop
+    swept := _sweep_whole_queue(queue_id, n);
+    recovered := recovered + swept.recovered;
+    exhausted := exhausted + swept.exhausted;
+    late := late + swept.late;
+    purged := purged + swept.purged;
+    stranded := stranded + swept.stranded;
+    -- A dropped queue has jobs if their producer committed after drop_queue.
+    if not exists (select from queue q where q.id = queue_id and q.current) then
+      dropped := dropped + _sweep_dropped_queue(queue_id, (_budget_left('dropped')).n);
+    end if;
+    -- The loop continues, because each of the other tasks has its own budget.
+    if first_at_limit is null and _budget_is_spent() then
+      first_at_limit := queue_id;
+    end if;
+    if renewed < _renewable_rows(n) then
+      renewed := renewed + _renew_budget();
+    end if;
+  end loop;
+end
+$$;
+
+comment on function _sweep_queues is 'Private: sweeps these queues for sweep(n). It returns the total of each task, and the first queue in which a task reached its limit, if any.';
 
 -- _sweep_whole_queue: runs the steps that sweep and sweep_queue share for one queue, and returns
 -- the counts of _sweep_queue.
@@ -34445,6 +34982,7 @@ set jit = off
 as $$
 begin
   if _pause_end(queue_id) <= _now() then
+    -- A sweep does not wait for a change of queues. A later one removes the ended pause.
     if _try_lock_queue_table() then
       with ended as (
         delete from queue_pause p
@@ -34456,6 +34994,7 @@ begin
   end if;
   perform _restore_queue_lanes(queue_id);
   perform _spend_budget('lanes', _remove_drained_lanes(queue_id, (_budget_left('lanes')).n));
+  -- The heads move first, because the sweep scans below them.
   perform _advance_heads(queue_id);
   select s.recovered, s.exhausted, s.late, s.purged, s.stranded
   into recovered, exhausted, late, purged, stranded
@@ -34480,12 +35019,13 @@ as $$
 declare
   key constant bigint :=
     hashfloat8extended(unix_second, queue_id # ('mark'::regclass::bigint << 31));
-  tally constant text := current_setting(_setting_name('sweeps'), true);
+  max_kept constant integer := 16;
 begin
-  if length(tally) >= 16 then
+  -- A transaction that claims for a long time, or from many queues, must not fill the lock table.
+  if _sweep_locks_tried() >= max_kept then
     return _lock_is_free(key);
   end if;
-  perform set_config(_setting_name('sweeps'), concat(tally, '|'), true);
+  perform _count_sweep_lock();
   return pg_try_advisory_xact_lock(key);
 end
 $$;
@@ -34496,9 +35036,6 @@ comment on function _try_sweep_lock is 'Private: returns whether a claim may swe
 --
 -- Locks:  tries an advisory lock on the value of last_sweep.
 -- Raises: 22023 if every is null or not positive.
--- Notes:  The lock selects one of the callers that read the same value. That caller changes the
---         value, so its lock does not affect the next turn even if its transaction stays open.
---         A start in the future means that the clock was set back, and makes a sweep due.
 create or replace function reserve_sweep(every interval default '1 minute')
 returns interval
 language plpgsql
@@ -34514,12 +35051,17 @@ begin
     raise exception 'every is % but must be positive', coalesce(every::text, 'null')
       using errcode = '22023';
   end if;
+  -- A negative value means that the last sweep left work undone, and a start in the future that the
+  -- clock was set back. Both make a sweep due.
   if started > 0 and elapsed >= interval '0' and elapsed < every then
     return every - elapsed;
   end if;
+  -- The lock selects one of the callers that read the same value. That caller changes the value, so
+  -- its lock does not affect the next turn even if its transaction stays open.
   if not pg_try_advisory_xact_lock(hashint8extended(started, 'last_sweep'::regclass::bigint)) then
     return every;
   end if;
+  -- Another caller may have taken the turn and released the lock since the first read.
   if started <> (select s.last_value from last_sweep s) then
     return every;
   end if;
@@ -34550,17 +35092,8 @@ $comment$;
 -- Raises: 22023 if n is null or negative; 25001 if the transaction is not READ COMMITTED.
 -- Notes:  Claims under READ COMMITTED maintain their own queue. Other queues and history need this
 --         function, which workers call in turns (reserve_sweep).
---         It scans each lane from its start, to find jobs enqueued after the clock was set back.
---         While a snapshot is held, that scan passes every job finished since, so call it about
---         once a minute.
---         From the default n up, the rows of the budget are renewed for each queue, until the call
---         has used 100,000. A scheduler that calls it once a minute thus keeps up with many queues.
---         It visits up to max_queues queues, starting after sweep_cursor. The next call
---         starts after the first queue in which a task reached its limit, so that one queue cannot
---         use up every budget.
---         Work is left if a task reached its limit or if the pass over the queues is incomplete.
---         stranded is no sign of remaining work, because it can count a job again.
---         The count of `unfinished` is n, because older callers repeat while any count reaches n.
+--         It scans each lane from its start. While a snapshot is held, that scan passes every job
+--         finished since, so call it about once a minute.
 create or replace function sweep(n integer default 1000)
 returns table (task text, count bigint)
 language plpgsql
@@ -34573,80 +35106,48 @@ set enable_bitmapscan = off
 set jit = off
 as $$
 declare
-  per_queue constant boolean := n >= 1000;
-  max_queues constant integer := greatest(n, case when per_queue then 10000 else 100 end);
-  extra_rows constant bigint := case when per_queue then 100000::bigint - n else 0::bigint end;
-  renewed bigint := 0::bigint;
-  start bigint;
-  queue_ids bigint[];
-  covers_all boolean;
-  target_id bigint;
-  stopped_at bigint;
+  selected record;
   swept record;
-  recovered bigint := 0::bigint;
-  exhausted bigint := 0::bigint;
-  late bigint := 0::bigint;
-  purged bigint := 0::bigint;
-  stranded bigint := 0::bigint;
-  dropped bigint := 0::bigint;
-  expired bigint := 0::bigint;
+  expired bigint;
+  repaired bigint;
   fired record;
   history bigint;
-  next_start bigint;
+  budget_spent boolean;
+  side_rows_left boolean;
+  queues_left boolean;
   unfinished boolean;
 begin
   perform _begin_sweep('sweep', n);
   perform _record_sweep();
-  select c.last_value into start from sweep_cursor c;
-  queue_ids := _next_queues(abs(start), max_queues + 1::bigint);
-  covers_all := cardinality(queue_ids) <= max_queues;
-  queue_ids := queue_ids[1:max_queues];
-  foreach target_id in array queue_ids loop
-    swept := _sweep_whole_queue(target_id, n);
-    recovered := recovered + swept.recovered;
-    exhausted := exhausted + swept.exhausted;
-    late := late + swept.late;
-    purged := purged + swept.purged;
-    stranded := stranded + swept.stranded;
-    if not exists (select from queue q where q.id = target_id and q.current) then
-      dropped := dropped + _sweep_dropped_queue(target_id, (_budget_left('dropped')).n);
-    end if;
-    if stopped_at is null and _budget_is_spent() then
-      stopped_at := target_id;
-    end if;
-    if renewed < extra_rows then
-      renewed := renewed + _renew_budget();
-    end if;
-  end loop;
-  next_start := case
-    when stopped_at is not null then -stopped_at
-    when covers_all or target_id <= abs(start) then 0
-    when start < 0 then -target_id
-    else target_id end;
 
+  selected := _select_queues_to_sweep(n);
+  swept := _sweep_queues(selected.ids, n);
   -- All queues share the index of expiry times, so each queue adds one batch of the oldest jobs.
-  renewed := 0::bigint;
-  for queues_left in reverse greatest(cardinality(queue_ids) - 1, 0)..0 loop
-    expired := expired + _expire_oldest_jobs(n);
-    exit when queues_left = 0 or renewed >= extra_rows or (_budget_left('expiry')).n > 0;
-    renewed := renewed + _renew_budget('expiry');
-    exit when (_budget_left('expiry')).n = 0;
-  end loop;
-  unfinished := true = any (array[
-    next_start <> 0, start < 0 and not covers_all, _budget_is_spent(), _sweep_side_rows(n)]);
-  stranded := stranded + _repair_job_links(queue_ids, n);
+  expired := _expire_in_batches(n, max_batches => cardinality(selected.ids));
+  budget_spent := _budget_is_spent();
+
+  side_rows_left := _sweep_side_rows(n);
+  repaired := _repair_job_links(selected.ids, n);
   perform _sample_queues();
   fired := _fire_due_schedules(n);
+  -- History comes last, because its readers wait from a truncation until the transaction ends.
   history := _sweep_history();
-  unfinished := unfinished or fired.unfinished or (_budget_left('history')).bytes <= 0;
-  perform setval('sweep_cursor', next_start);
+
+  queues_left := _advance_sweep_cursor(
+    selected.ids, selected.ends_pass, selected.earlier_work_left, swept.first_at_limit);
+  -- Stranded jobs are no sign of remaining work, because each sweep can count the same job again.
+  unfinished := queues_left or budget_spent or side_rows_left or fired.unfinished
+    or (_budget_left('history')).bytes <= 0;
   if unfinished then
+    -- reserve_sweep then gives the next turn at once.
     perform _record_sweep(unfinished => true);
   end if;
+
   return query values
-    ('recovered', recovered), ('exhausted', exhausted), ('late', late), ('expired', expired),
-    ('purged', purged), ('stranded', stranded), ('dropped', dropped), ('fired', fired.enqueued),
-    ('history', history);
+    ('recovered', swept.recovered), ('exhausted', swept.exhausted), ('late', swept.late),
+    ('expired', expired), ('purged', swept.purged), ('stranded', swept.stranded + repaired),
+    ('dropped', swept.dropped), ('fired', fired.enqueued), ('history', history);
+  -- The count is n, because older callers repeat while any count reaches n.
   return query select 'unfinished', n::bigint where unfinished and n > 0;
 end
 $$;
@@ -34733,6 +35234,18 @@ Errors: JQ001, 22023; 25001 above READ COMMITTED.
 Example:
   select * from pgq_sql.sweep_queue(queue => 'emails');
 $comment$;
+
+-- _count_sweep_lock: adds one to _sweep_locks_tried.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _count_sweep_lock()
+returns text
+language sql
+volatile
+return set_config(_setting_name('sweeps'), repeat('|', _sweep_locks_tried() + 1), true);
+
+comment on function _count_sweep_lock is 'Private: adds one to _sweep_locks_tried.';
 
 -- _sweep_second: returns the second of Unix time to which a claim's sweep belongs.
 --
@@ -37633,12 +38146,6 @@ comment on function _limited_until is 'Private: returns when rate_limit and max_
 -- Locks:  none.
 -- Raises: nothing.
 -- Notes:  outcome and run_at are as in settle_and_claim, and delay_ms as in claim_delay_ms.
---         Limits delay jobs but not schedule ticks, which a claim enqueues even at a limit.
---         A job can be due although the claim was empty, for example while another transaction
---         locks it. The delay is then 50, so that the consumer does not claim in a tight loop.
---         Dependents whose unpark is deferred have that delay too.
---         The outcome is `again` only once after each claim that made progress, for the same
---         reason. The session settings of _record_progress and _maintain_for_claim show that.
 create or replace function _next_claim(
   target queue,
   out outcome text,
@@ -37650,26 +38157,28 @@ volatile
 set search_path from current
 as $$
 declare
-  progress constant text := _setting_name('progress') || '_' || target.id;
-  tended constant text := _setting_name('tended') || '_' || target.id;
-  stopped_early boolean := current_setting(tended, true) = '0';
+  stopped_early boolean := _maintenance_is_unfinished(target.id);
   deferred boolean;
   due timestamptz;
 begin
+  -- Unfinished maintenance and progress are each reported only once, so that the consumer does not
+  -- claim in a tight loop.
   if stopped_early then
-    perform set_config(tended, '', false);
+    perform _clear_unfinished_maintenance(target.id);
   else
     run_at := next_run_at(target.name);
+    -- Dependents whose unpark is deferred are still parked, so next_run_at ignores them.
     deferred := exists (
       select from passed_over p
       where p.queue_id = target.id and p.job_id is not null and not target.paused);
     due := least(run_at, case when deferred then _now() end);
     if due is not null and coalesce(target.max_running, target.rate_limit) is not null then
+      -- Limits delay jobs but not schedule ticks, which a claim enqueues even at a limit.
       due := least(greatest(due, _limited_until(target)), _next_due(target));
     end if;
     delay_ms := ceil(1000 * (extract(epoch from due) - extract(epoch from _now())));
-    if current_setting(progress, true) = 'on' then
-      perform set_config(progress, '', false);
+    if _claim_made_progress(target.id) then
+      perform _clear_progress(target.id);
       stopped_early := delay_ms <= 0;
     end if;
   end if;
@@ -37684,6 +38193,8 @@ begin
   else
     outcome := case when deferred or not target.notify then 'poll' else 'idle' end;
   end if;
+  -- A job can be due although the claim was empty, for example while another transaction locks it.
+  -- Another claim at once would be empty too.
   if delay_ms <= 0 then
     delay_ms := 50;
   end if;

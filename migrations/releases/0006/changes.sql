@@ -187,6 +187,102 @@ $$;
 
 comment on function _advance_heads is 'Private: advances the head of each lane of a queue in which claims have progressed. It returns whether a head is behind, that is, still within a run of expired jobs.';
 
+create or replace function _advance_sweep_cursor(
+  visited bigint[],
+  ends_pass boolean,
+  earlier_work_left boolean,
+  first_at_limit bigint
+)
+returns boolean
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  before_all_queues constant bigint := 0::bigint;
+begin
+  if first_at_limit is not null then
+    -- This queue comes last next time, so that it cannot use up the budget of every call.
+    perform _set_sweep_position(first_at_limit, work_left => true);
+    return true;
+  elsif ends_pass then
+    perform _set_sweep_position(before_all_queues, work_left => false);
+    return earlier_work_left;
+  else
+    perform _set_sweep_position(visited[cardinality(visited)], earlier_work_left);
+    return true;
+  end if;
+end
+$$;
+
+comment on function _advance_sweep_cursor is 'Private: records where the next sweep starts, and returns whether any queue may still have work.';
+
+create or replace function _advance_tail(
+  lane_id bigint,
+  last mark,
+  horizon timestamptz,
+  clock timestamptz,
+  unfinished boolean
+)
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_column
+declare
+  oldest timestamptz;
+  oldest_id bigint;
+begin
+  -- The tail advances to the oldest live job, but not past the head.
+  select j.run_at, j.id into oldest, oldest_id
+  from job j
+  where j.lane_id = _advance_tail.lane_id
+    and j.lane_id > 0
+    and (j.run_at, j.id) >= (last.tail, last.tail_id)
+    and (j.run_at, j.id) < (last.head, last.head_id)
+  order by j.run_at, j.id
+  limit 1;
+  if not found then
+    oldest := last.head;
+    oldest_id := last.head_id;
+  end if;
+  insert into mark (lane_id, head, head_id, tail, tail_id, made_at, sweep_at, busy)
+  values (
+    -- An open producer can still commit jobs from the horizon on.
+    lane_id, last.head, last.head_id, least(oldest, horizon),
+    case when oldest <= horizon then oldest_id else 0 end, clock,
+    -- Sweeps become slow while a producer stays open, or while a long job runs under a held
+    -- snapshot. The pause limits them to about a twentieth of the time.
+    case when unfinished then '-infinity'
+      else _now() + greatest(interval '1 second', 20 * (_now() - clock)) end,
+    coalesce(last.busy, false)
+  );
+  delete from mark k
+  where k.ctid = any (array(
+    select m.ctid
+    from mark m
+    where m.lane_id = _advance_tail.lane_id
+      and m.made_at < clock - interval '10 seconds'
+    order by m.seq
+    limit 1000
+    for update skip locked
+  ));
+end
+$$;
+
+create or replace function _all_lanes()
+returns bigint
+language sql
+immutable
+return 0::bigint;
+
+comment on function _all_lanes is 'Private: the lane id under which a producer registers for every lane.';
+
 create or replace function _apply_import()
 returns table (item text, count bigint)
 language plpgsql
@@ -569,6 +665,34 @@ begin
 end
 $$;
 
+create or replace function _begin_sweep(caller text, n integer)
+returns void
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  bytes_per_row constant bigint := 64::bigint * 1024;
+begin
+  if n is null or n < 0 then
+    raise exception 'n is % but must be at least 0', coalesce(n::text, 'null')
+      using errcode = '22023';
+  end if;
+  perform _require_read_committed(caller);
+  perform _set_budget(
+    jsonb_build_object('rows', n, 'bytes', greatest(n * bytes_per_row, _claim_budget_bytes())));
+  perform _forget_lost_jobs();
+end
+$$;
+
+create or replace function _budget_is_per_queue(n integer)
+returns boolean
+language sql
+immutable
+return n >= 1000;
+
+comment on function _budget_is_per_queue is 'Private: returns whether sweep(n) gives each queue its own n rows.';
+
 create or replace function _budget_left(task text, out n integer, out bytes bigint)
 language plpgsql
 stable
@@ -686,6 +810,14 @@ $$;
 
 comment on function _check_other_job_options is 'Private: rejects unknown job options, and validates those that _apply_job_options does not check itself.';
 
+create or replace function _claim_budget_bytes()
+returns bigint
+language sql
+immutable
+return 2::bigint * 1024 * 1024;
+
+comment on function _claim_budget_bytes is 'Private: the bytes of jobs that each maintenance task may handle in a claim.';
+
 create or replace function _claim_budget_rows()
 returns integer
 language sql
@@ -693,6 +825,14 @@ immutable
 return 1000;
 
 comment on function _claim_budget_rows is 'Private: the rows that each maintenance task may handle in a claim.';
+
+create or replace function _claim_made_progress(queue_id bigint)
+returns boolean
+language sql
+stable
+return (current_setting(_setting_name('progress') || '_' || queue_id::text, true) = 'on') is true;
+
+comment on function _claim_made_progress is 'Private: returns whether this session has called _record_progress for a queue since _clear_progress.';
 
 create or replace function _clean_up_acks(
   items loose_end[],
@@ -747,6 +887,22 @@ begin
 end
 $$;
 
+create or replace function _clear_progress(queue_id bigint)
+returns text
+language sql
+volatile
+return set_config(_setting_name('progress') || '_' || queue_id::text, '', false);
+
+comment on function _clear_progress is 'Private: undoes _record_progress.';
+
+create or replace function _clear_unfinished_maintenance(queue_id bigint)
+returns text
+language sql
+volatile
+return set_config(_setting_name('tended') || '_' || queue_id::text, '', false);
+
+comment on function _clear_unfinished_maintenance is 'Private: makes _maintenance_is_unfinished false. Maintenance stays due.';
+
 create or replace function _count_deaths(queue text, deaths bigint, clock timestamptz)
 returns void
 language plpgsql
@@ -797,6 +953,14 @@ volatile
 return set_config(_setting_name('declined_locks'), (_declined_locks() + 1)::text, true);
 
 comment on function _count_declined_lock is 'Private: adds one to _declined_locks.';
+
+create or replace function _count_sweep_lock()
+returns text
+language sql
+volatile
+return set_config(_setting_name('sweeps'), repeat('|', _sweep_locks_tried() + 1), true);
+
+comment on function _count_sweep_lock is 'Private: adds one to _sweep_locks_tried.';
 
 create or replace function _dead_letter_jobs(ids bigint[], reason text, errors text[] default null)
 returns bigint
@@ -1146,6 +1310,188 @@ begin
 end
 $$;
 
+create or replace function _expire_in_batches(n integer, max_batches integer)
+returns bigint
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  expired bigint;
+  renewed bigint := 0::bigint;
+begin
+  expired := _expire_oldest_jobs(n);
+  for batch in 2..max_batches loop
+    -- A batch that leaves some of its budget has found all expired jobs that are not locked.
+    exit when (_budget_left('expiry')).n > 0;
+    exit when renewed >= _renewable_rows(n);
+    renewed := renewed + _renew_budget('expiry');
+    -- A renewal adds no bytes, so the budget can still be spent.
+    exit when (_budget_left('expiry')).n = 0;
+    expired := expired + _expire_oldest_jobs(n);
+  end loop;
+  return expired;
+end
+$$;
+
+comment on function _expire_in_batches is 'Private: dead-letters expired jobs of any queue in batches of n, and returns their number. It runs at least one batch.';
+
+create or replace function _expire_in_queue(queue_id bigint, n integer, whole boolean)
+returns bigint
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+  checked_at constant timestamptz :=
+    case when whole then '-infinity' else _expiry_checked_at(queue_id, clock) end;
+  entries constant bigint := case when whole then greatest(10::bigint * n, 100) else 100 end;
+  ids bigint[];
+  others bigint[];
+  expired_others bigint := 0::bigint;
+  crowded boolean;
+  expired bigint := 0::bigint;
+begin
+  -- All queues share the index job_expires, so the search reads only its latest entries.
+  select coalesce(array_agg(x.id) filter (where x.own), '{}'),
+    array_agg(x.id) filter (where not x.own and not whole), count(*) > entries
+  into ids, others, crowded
+  from (
+    select j.id, case when whole then _queue_of(j.lane_id) = queue_id
+      else _expires_for(queue_id, j.lane_id) end as own
+    from job j
+    where j.expires_at between checked_at - _expiry_overlap() and clock
+    order by j.expires_at desc
+    limit entries + 1
+  ) x;
+  -- If the index has more entries, the queue's lanes are searched too. A claim also does so once a
+  -- minute, for jobs that had expired before they were committed.
+  if cardinality(ids) < n and (crowded or isfinite(checked_at)
+    and date_bin('1 minute', clock, 'epoch') > checked_at)
+  then
+    -- IS TRUE keeps the planner from using job_expires.
+    ids := ids || array(
+      select e.id
+      from (
+        select distinct i.id from lane i
+        where i.id between _first_lane(queue_id) and _last_lane(queue_id)
+      ) l
+      -- A claim searches between tail and head, where _advance_heads leaves expired jobs.
+      left join _watermark(l.id) m on not whole
+      cross join lateral (
+        select j.id from job j
+        where j.lane_id = l.id
+          and j.lane_id > 0
+          and (j.run_at, j.id) >= (coalesce(m.tail, '-infinity'), coalesce(m.tail_id, 0))
+          and (j.run_at, j.id)
+            < (coalesce(m.head, 'infinity'), coalesce(m.head_id, 9223372036854775807))
+          and (j.expires_at <= clock) is true
+        order by j.run_at, j.id
+        limit n
+      ) e
+      where whole or m.head is not null
+      limit n);
+  end if;
+  if cardinality(ids) > 0 then
+    expired := _dead_letter_expired(array(
+      select j.id from job j
+      where j.id = any (ids) and (j.expires_at <= clock) is true
+      order by j.expires_at, j.id
+      limit n
+      for update skip locked));
+  end if;
+  if crowded and expired > 0 and not whole then
+    -- More may lie beyond the head, so the next claim must continue.
+    perform _spend_budget('expiry', n);
+    return expired;
+  end if;
+  -- The rest of the budget goes to the other entries, because their queues may have no consumer.
+  if others is not null and (_budget_left('expiry')).n > 0 then
+    expired_others := _dead_letter_expired(array(
+      select j.id from job j
+      where j.id = any (others) and (j.expires_at <= clock) is true
+      order by j.expires_at, j.id
+      limit n - expired
+      for update skip locked));
+  end if;
+  -- The next search starts from the recorded time, so it stays while this one may have left jobs.
+  if (_budget_left('expiry')).n > 0 and not (crowded and expired_others > 0) then
+    perform _record_expiry_check(queue_id, clock);
+  end if;
+  return expired + expired_others;
+end
+$$;
+
+create or replace function _expired_leases_past_head(
+  lane_id bigint,
+  head timestamptz,
+  head_id bigint,
+  n integer
+)
+returns bigint[]
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+  -- The head stops at the first unclaimed job. While an open transaction locks that row, claims
+  -- skip it, so their jobs lie just above the head.
+  near constant bigint[] := array(
+    select x.id
+    from (
+      select j.id, j.lease_until
+      from job j
+      where j.lane_id = _expired_leases_past_head.lane_id
+        and j.lane_id > 0
+        and (j.run_at, j.id)
+          >= (coalesce(head, '-infinity'), coalesce(_expired_leases_past_head.head_id, 0))
+        and j.run_at <= clock
+      order by j.run_at, j.id
+      limit n
+    ) x
+    where x.lease_until <= clock);
+begin
+  -- Round robin claims jobs at any distance from the head. In a lane that has used it, the index of
+  -- slot holders finds their leases.
+  perform from group_cursor c
+  where c.lane_id = _expired_leases_past_head.lane_id order by c.step desc limit 1;
+  if not found then
+    return near;
+  end if;
+  return near || array(
+    select h.id
+    from job h
+    where _queue_of(h.lane_id) = _queue_of(_expired_leases_past_head.lane_id)
+      and h.group_key is not null
+      and h.turn = _turn_holds_slot()
+      and h.lane_id = _expired_leases_past_head.lane_id
+      and (h.run_at, h.id)
+        >= (coalesce(head, '-infinity'), coalesce(_expired_leases_past_head.head_id, 0))
+      and h.lease_until <= clock
+    limit 10::bigint * n);
+end
+$$;
+
+comment on function _expired_leases_past_head is 'Private: returns the expired leases among the first n jobs from a lane''s head. A null head means the start of the lane. Round robin can add up to 10 * n others.';
+
+create or replace function _expiry_overlap()
+returns interval
+language sql
+immutable
+return interval '3 seconds';
+
+comment on function _expiry_overlap is 'Private: how far before _expiry_checked_at a search for expired jobs starts, to find the jobs of producers that were still open then.';
+
 create or replace function _failover_is_checked()
 returns boolean
 language sql
@@ -1381,6 +1727,59 @@ begin
   where s.job_id = old_id and (s.depth + shift >= 0 or s.is_signal and s.outcome is null)
   order by s.depth desc
   on conflict do nothing;
+end
+$$;
+
+create or replace function _group_limits_swept_until()
+returns timestamptz
+language sql
+stable
+return to_timestamp(nullif(current_setting(_setting_name('group_limits_swept'), true), '')::bigint);
+
+comment on function _group_limits_swept_until is 'Private: returns where this session''s last complete _sweep_group_limits ended, or null if there was none.';
+
+create or replace function _handle_failover()
+returns void
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  here constant bigint := _wal_timeline();
+  previous bigint;
+begin
+  while pg_sequence_last_value('timeline') is distinct from here loop
+    if pg_try_advisory_xact_lock(_epoch_lock_key()) then
+      -- Another session may have started the epoch since the loop's test.
+      previous := pg_sequence_last_value('timeline');
+      if previous is null then
+        perform setval('epoch', greatest(pg_sequence_last_value('epoch'), here));
+      elsif previous <> here then
+        -- The epoch rises by one for each timeline that has passed, because each may have used an
+        -- epoch that this server never received. A lower timeline means that pg_upgrade or a
+        -- restore has restarted the count.
+        perform _start_epoch(
+          step => case when here > previous then here - previous else here + 1 end,
+          at_least => here);
+      end if;
+      perform setval('timeline', here);
+    else
+      perform pg_sleep(0.001);
+    end if;
+  end loop;
+  -- A commit that wrote only unlogged tables does not wait for the WAL. A crash can therefore undo
+  -- the advance of job_id_seq for committed jobs.
+  while _is_unlogged() and pg_sequence_last_value('lost_ids') is null loop
+    if not pg_try_advisory_xact_lock(_epoch_lock_key()) then
+      perform pg_sleep(0.001);
+    elsif pg_sequence_last_value('lost_ids') is null then
+      perform _start_epoch(step => 1, at_least => here);
+      -- A second crash must not undo the new epoch after a session has used it.
+      perform _flush_wal();
+      perform setval('lost_ids', pg_sequence_last_value('job_id_seq'));
+    end if;
+  end loop;
+  perform _record_failover_check(here);
 end
 $$;
 
@@ -1861,6 +2260,78 @@ language sql
 immutable
 return array(select o.name from _option_keys() o where 'jobs' = any (o.applies_to));
 
+create or replace function _jobs_checked_past_head()
+returns integer
+language sql
+immutable
+return 100;
+
+comment on function _jobs_checked_past_head is 'Private: how many jobs from a lane''s head a claim checks for expired leases.';
+
+create or replace function _jobs_within_budget(task text, ids bigint[])
+returns bigint[]
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+set enable_hashjoin = off
+set enable_mergejoin = off
+as $$
+declare
+  budget constant jsonb := _budget();
+  allowed constant record := _budget_left(task);
+  taken bigint[];
+  spent_rows bigint := 0::bigint;
+  spent_bytes bigint := 0::bigint;
+  skips_trees boolean := false;
+  root bigint;
+  member bigint;
+  descendants bigint[];
+  tree_bytes bigint;
+begin
+  foreach root in array coalesce(ids, '{}') loop
+    -- The job that exceeds the budget is included, so that every call makes progress.
+    exit when spent_rows >= allowed.n or spent_bytes >= allowed.bytes;
+    tree_bytes := 0::bigint;
+    descendants := '{}';
+    -- A job's descendants die with it and are charged too.
+    if exists (select from job j where j.id = root and j.linked) then
+      continue when skips_trees;
+      descendants := array(
+        with recursive tree (id) as (
+          select root
+          union all
+          select l.on_id
+          from tree t
+          cross join lateral (
+            select x.on_id from link x
+            where x.job_id = t.id and x.child and x.outcome is null
+            offset 0
+          ) l
+        )
+        select t.id from tree t offset 1 limit budget['rows']::bigint + 1);
+      foreach member in array descendants loop
+        tree_bytes := tree_bytes + _job_bytes(member);
+        exit when tree_bytes > budget['bytes']::bigint;
+      end loop;
+      -- Only the budget of a claim has `statement`. A claim leaves a tree that alone exceeds its
+      -- budget to sweep, and then measures no further tree.
+      skips_trees := budget ? 'statement' and (
+        cardinality(descendants) > budget['rows']::bigint or tree_bytes > budget['bytes']::bigint);
+      continue when skips_trees;
+    end if;
+    taken := taken || root;
+    spent_rows := spent_rows + 1 + cardinality(descendants);
+    spent_bytes := spent_bytes + _job_bytes(root) + tree_bytes;
+  end loop;
+  perform _spend_budget(task, spent_rows, spent_bytes);
+  return taken;
+end
+$$;
+
 create or replace function _keeps_position(replaced job, r job_request, clock timestamptz)
 returns boolean
 language sql
@@ -1998,6 +2469,78 @@ begin
   for update;
 end
 $$;
+
+create or replace function _lock_jobs_to_recover(
+  lane_id bigint,
+  bounds mark,
+  n integer,
+  n_past_head integer,
+  clock timestamptz,
+  out retryable bigint[],
+  out exhausted bigint[],
+  out late bigint[]
+)
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  with candidates as (
+    -- Almost all running jobs lie between tail and head, so lease_until needs no index.
+    select j.id, j.run_at, j.expires_at
+    from job j
+    where j.lane_id = _lock_jobs_to_recover.lane_id
+      and j.lane_id > 0
+      and (j.run_at, j.id) >= (bounds.tail, bounds.tail_id)
+      and (j.run_at, j.id) < (bounds.head, bounds.head_id)
+      and (j.lease_until is null or j.lease_until <= clock)
+    order by j.run_at, j.id
+    -- A job behind a longer run of expired jobs waits until that run shrinks.
+    limit n::bigint + _max_expired_run()
+  ), below_head as (
+    select locked.*
+    from candidates seen
+    cross join lateral (
+      select j.id, j.lease_until, j.attempt, j.max_attempts, j.settings
+      from job j
+      where j.id = seen.id
+        -- Under the lock, these exclude a job that was concurrently requeued, claimed or renewed.
+        and j.run_at = seen.run_at
+        and (j.lease_until is null or j.lease_until <= clock)
+      for update of j skip locked
+    ) locked
+    -- Jobs past expires_at are left to _dead_letter_expired.
+    where seen.expires_at is null or seen.expires_at > clock
+    limit n
+  ), past_head as (
+    select j.id, j.lease_until, j.attempt, j.max_attempts, j.settings
+    from job j
+    where j.id = any (_expired_leases_past_head(
+        _lock_jobs_to_recover.lane_id, bounds.head, bounds.head_id, n_past_head))
+      -- Under the lock, this excludes a lease that was concurrently renewed.
+      and j.lease_until <= clock
+    for update of j skip locked
+  ), classified as (
+    select l.id, l.lease_until is not null as claimed,
+      l.attempt >= coalesce(
+        l.max_attempts,
+        (select q.max_attempts from queue q where q.version = l.settings)) as last_attempt
+    from (select * from below_head union all select * from past_head) l
+  )
+  select
+    array_agg(c.id) filter (where c.claimed and not c.last_attempt),
+    array_agg(c.id order by c.id) filter (where c.claimed and c.last_attempt),
+    array_agg(c.id) filter (where not c.claimed)
+  into retryable, exhausted, late
+  from classified c;
+end
+$$;
+
+comment on function _lock_jobs_to_recover is 'Private: locks up to n jobs of a lane that no claim can reach, and the expired leases past its head. It returns their ids by kind, with null for a kind that has none.';
 
 create or replace function _long_running_jobs(queue_id bigint, clock timestamptz)
 returns table (task text, ids bigint[], duration interval, usual interval)
@@ -2172,6 +2715,14 @@ return width_bucket(
   _next_maintenance_at(queue_id) - date_part('epoch', clock), 0, _maintenance_interval(), 1) <> 1;
 
 comment on function _maintenance_is_due is 'Private: returns whether a claim must call _maintain_for_claim.';
+
+create or replace function _maintenance_is_unfinished(queue_id bigint)
+returns boolean
+language sql
+stable
+return (current_setting(_setting_name('tended') || '_' || queue_id::text, true) = '0') is true;
+
+comment on function _maintenance_is_unfinished is 'Private: returns whether this session''s last maintenance of a queue left work.';
 
 create or replace function _matching_jobs(filter jsonb, after bigint, n integer)
 returns table (job_id bigint, job_state text)
@@ -2477,6 +3028,131 @@ $$;
 
 comment on function _new_declaration is 'Private: validates a list of schedules and returns its row for schedule_declaration.';
 
+create or replace function _next_claim(
+  target queue,
+  out outcome text,
+  out run_at timestamptz,
+  out delay_ms numeric
+)
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  stopped_early boolean := _maintenance_is_unfinished(target.id);
+  deferred boolean;
+  due timestamptz;
+begin
+  -- Unfinished maintenance and progress are each reported only once, so that the consumer does not
+  -- claim in a tight loop.
+  if stopped_early then
+    perform _clear_unfinished_maintenance(target.id);
+  else
+    run_at := next_run_at(target.name);
+    -- Dependents whose unpark is deferred are still parked, so next_run_at ignores them.
+    deferred := exists (
+      select from passed_over p
+      where p.queue_id = target.id and p.job_id is not null and not target.paused);
+    due := least(run_at, case when deferred then _now() end);
+    if due is not null and coalesce(target.max_running, target.rate_limit) is not null then
+      -- Limits delay jobs but not schedule ticks, which a claim enqueues even at a limit.
+      due := least(greatest(due, _limited_until(target)), _next_due(target));
+    end if;
+    delay_ms := ceil(1000 * (extract(epoch from due) - extract(epoch from _now())));
+    if _claim_made_progress(target.id) then
+      perform _clear_progress(target.id);
+      stopped_early := delay_ms <= 0;
+    end if;
+  end if;
+
+  if stopped_early then
+    outcome := 'again';
+    run_at := null;
+    delay_ms := 1;
+  elsif run_at <= _now() then
+    outcome := 'blocked';
+    run_at := case when delay_ms > 0 and due < 'infinity' then due end;
+  else
+    outcome := case when deferred or not target.notify then 'poll' else 'idle' end;
+  end if;
+  -- A job can be due although the claim was empty, for example while another transaction locks it.
+  -- Another claim at once would be empty too.
+  if delay_ms <= 0 then
+    delay_ms := 50;
+  end if;
+end
+$$;
+
+create or replace function _next_job_id()
+returns bigint
+language sql
+volatile
+as $$
+select case
+  when _failover_is_checked() then nextval('job_id_seq')
+  when _handle_failover() is not null then nextval('job_id_seq')
+end
+$$;
+
+create or replace function _next_maintenance_at(queue_id bigint)
+returns double precision
+language sql
+stable
+return coalesce(nullif(
+  current_setting(_setting_name('tended') || '_' || queue_id::text, true),
+  ''), '0')::double precision;
+
+create or replace function _no_open_producer(lane_id bigint)
+returns boolean
+language sql
+volatile
+return _lock_is_free(_lane_lock_key(lane_id)) and _lock_is_free(_lane_lock_key(_all_lanes()));
+
+create or replace function _nothing_to_sweep(queue_id bigint, clock timestamptz)
+returns boolean
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  since constant timestamptz := _expiry_checked_at(queue_id, clock) - _expiry_overlap();
+begin
+  return exists (
+    select
+    from queue q
+    where q.id = _nothing_to_sweep.queue_id
+      and q.current
+      and _side_rows_are_swept(clock)
+      and not exists (
+        -- The jobs of every queue count, because a claim also expires those of other queues.
+        select from job j where j.expires_at between since and clock
+        union all
+        -- _fire_due_schedules also fires the ticks that are about to become due.
+        select from schedule s where s.queue = q.name and s.due_at <= clock + interval '100 ms'
+        union all
+        select from dead_job d
+        where d.queue_id = q.id
+          and d.dead_at > (select s.dead_after from _dead_scan_start(q.id, clock) s)
+          -- The limit keeps the result within the range of timestamps.
+          and d.dead_at < clock - least(q.keep_dead, '2000 years')
+        union all
+        select from dead_purge p where p.queue_id = q.id and p.purge_at < clock
+        union all
+        select from dedup k
+        where k.queue_id = q.id
+          and k.sweep_at <= clock
+          and k.sweep_at >= coalesce(
+            (select m.head from _watermark(_key_cursor_id(q.id)) m where m.head <= clock),
+            '-infinity')
+        union all
+        select from passed_over p where p.queue_id = q.id));
+end
+$$;
+
 create or replace function _obtain_external_id(
   queue_id bigint,
   external_id text,
@@ -2557,6 +3233,29 @@ begin
 end
 $$;
 
+create or replace function _open_claim_budget()
+returns void
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  statement constant jsonb := extract(epoch from statement_timestamp())::text::jsonb;
+begin
+  -- All claims of one statement share a budget, so that a call that claims from many queues is
+  -- bounded too.
+  if (_budget() -> 'statement' = statement
+    -- A statement can also be a consumer's loop, which needs a new budget after a second.
+    and abs(date_part('epoch', _now()) - (_budget() -> 'spent_at')::double precision) < 1
+  ) is not true then
+    perform _set_budget(jsonb_build_object(
+      'rows', _claim_budget_rows(), 'bytes', _claim_budget_bytes(), 'statement', statement));
+  end if;
+end
+$$;
+
+comment on function _open_claim_budget is 'Private: opens the budget for the maintenance in a claim.';
+
 create or replace function _option_keys()
 returns table (name text, type text, release text, applies_to text[], in_follow_up boolean)
 language sql
@@ -2618,6 +3317,57 @@ end
 $$;
 
 comment on function _prepare_request is 'Private: runs the stages of enqueue that check and resolve a request, and returns it. The caller has applied _apply_job_options.';
+
+create or replace function _producer_clock(lane_id bigint)
+returns timestamptz
+language sql
+volatile
+as $$
+select case
+  when case _registered_lanes()
+    -- The transaction has not registered yet. An expression has no variable in which to keep the
+    -- clock, so it locks the bucket in which the statement began.
+    when '' then true
+      -- test point: enqueue lock
+      and pg_try_advisory_xact_lock_shared(_lane_lock_key(lane_id))
+      and pg_try_advisory_xact_lock_shared(_bucket_lock_key(lane_id, statement_timestamp()))
+      -- If that bucket has ended, a watermark may have passed it.
+      -- test point: enqueue bucket check
+      and _time_bucket(_now()) = _time_bucket(statement_timestamp())
+      and _set_registered_lanes(lane_id::text) is not null
+    -- The transaction has registered for this lane only.
+    when lane_id::text then true
+  end then _now()
+  -- This includes a session's first enqueue, which must check for a failover.
+  else _register_producer(lane_id)
+end
+$$;
+
+create or replace function _producer_horizon(lane_id bigint, since timestamptz)
+returns timestamptz
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  current_bucket constant timestamptz := _time_bucket(_now());
+  bucket timestamptz := _time_bucket(greatest(since, timestamptz '1970-01-01'));
+begin
+  if _no_open_producer(lane_id) then
+    return greatest(since, current_bucket);
+  end if;
+  -- One call tests the buckets of at most ten minutes, and the next continues from there.
+  for i in 1..6000 loop
+    exit when bucket >= current_bucket;
+    -- A past bucket whose lock is free is final: its producers have ended, and _register_producer
+    -- admits no new ones.
+    exit when not (_lock_is_free(_bucket_lock_key(lane_id, bucket))
+      and _lock_is_free(_bucket_lock_key(_all_lanes(), bucket)));
+    bucket := bucket + interval '100 ms';
+  end loop;
+  return greatest(since, bucket);
+end
+$$;
 
 create or replace function _prune_schedule(schedule_name text, clock timestamptz)
 returns boolean
@@ -2806,6 +3556,23 @@ $$;
 
 comment on function _record_failed_attempts is 'Private: locks the jobs of a batch that have a valid lease, and records their errors. It returns those without another attempt, in id order, or nulls if there are none.';
 
+create or replace function _record_failover_check(wal_timeline bigint)
+returns text
+language sql
+volatile
+return set_config(_setting_name('timeline'), wal_timeline::text, false);
+
+comment on function _record_failover_check is 'Private: makes _failover_is_checked true for this session.';
+
+create or replace function _record_group_limit_sweep(until timestamptz)
+returns text
+language sql
+volatile
+return set_config(
+  _setting_name('group_limits_swept'), floor(date_part('epoch', until))::bigint::text, false);
+
+comment on function _record_group_limit_sweep is 'Private: sets _group_limits_swept_until, in whole seconds.';
+
 create or replace function _record_link_outcome(
   ids bigint[],
   outcome text,
@@ -2896,6 +3663,15 @@ begin
   set attempt = excluded.attempt, max_held = excluded.max_held, holder = null;
 end
 $$;
+
+create or replace function _record_side_row_sweep(clock timestamptz)
+returns text
+language sql
+volatile
+return set_config(
+  _setting_name('errors_swept'), floor(date_part('epoch', clock) / 60)::bigint::text, false);
+
+comment on function _record_side_row_sweep is 'Private: makes _side_rows_are_swept true for the rest of the minute.';
 
 create or replace function _record_start(job_id bigint, token bigint, started_at timestamptz)
 returns void
@@ -3087,6 +3863,51 @@ begin
 end
 $$;
 
+create or replace function _register_producer(lane_id bigint)
+returns timestamptz
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  known constant text[] := string_to_array(_registered_lanes(), ',');
+  -- Registering for all lanes bounds the locks of a large transaction. A smaller one delays only
+  -- the watermarks of its own lanes.
+  lane constant bigint := case when cardinality(known) >= 16 then _all_lanes() else lane_id end;
+  clock timestamptz := _now();
+  bucket timestamptz;
+begin
+  -- The lock on the transaction's first bucket in a lane also protects its later jobs.
+  if known && array[lane_id::text, _all_lanes()::text] then
+    return clock;
+  end if;
+  -- After a failover, the server could issue the job ids of lost commits again.
+  if not _failover_is_checked() then
+    perform _handle_failover();
+  end if;
+  loop
+    bucket := _time_bucket(clock);
+    -- test point: producer lock
+    perform
+      pg_advisory_xact_lock_shared(_lane_lock_key(lane)),
+      pg_advisory_xact_lock_shared(_bucket_lock_key(lane, bucket)),
+      _set_registered_lanes(array_to_string(known || lane::text, ','));
+    -- If the bucket ended before it was locked, a watermark may have passed it.
+    clock := _now();
+    exit when _time_bucket(clock) = bucket;
+  end loop;
+  return clock;
+end
+$$;
+
+create or replace function _registered_lanes()
+returns text
+language sql
+stable
+return current_setting(_setting_name('lanes'), true);
+
+comment on function _registered_lanes is 'Private: returns the ids of the lanes for which this transaction is a producer, separated by commas. It returns null until the session first registers.';
+
 create or replace function _rejoin_absent_parent(ids bigint[], parent_id bigint)
 returns boolean
 language plpgsql
@@ -3122,6 +3943,222 @@ begin
   end loop;
   update job j set tree_id = root where j.id = any (ids);
   return true;
+end
+$$;
+
+create or replace function _remove_drained_lanes(queue_id bigint, n integer)
+returns integer
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  ids bigint[];
+  locked tid[];
+begin
+  ids := array(
+    select l.id
+    from (
+      select i.id from lane i
+      where i.id between _first_lane(queue_id) and _last_lane(queue_id)
+        and i.id <> _lane_id(queue_id)
+      group by i.id
+    ) l
+    left join _watermark(l.id) m on true
+    where not exists (
+      select from job j
+      where j.lane_id = l.id
+        and j.lane_id > 0
+        and (j.run_at, j.id) >= (coalesce(m.tail, '-infinity'), coalesce(m.tail_id, 0))
+      offset 0));
+  -- A queue with a few priorities keeps its lanes, so that it never adds one twice.
+  if cardinality(ids) <= _max_drained_lanes() then
+    return 0;
+  -- While an old snapshot is held, claims would still read every deleted row.
+  elsif exists (
+    select from pg_stat_activity a
+    where age(a.backend_xmin) > 10000 and (a.datname = current_database() or a.datid is null))
+  then
+    return 0;
+  end if;
+
+  -- Testing for producers here too spares them the duplicate row that a needless lock causes.
+  ids := array(select u.id from unnest(ids) u (id) where _no_open_producer(u.id));
+  -- A producer that registers after this lock adds its own row (_kept_lane). The second test finds
+  -- those that registered before it.
+  -- test point: lane lock
+  select array_agg(distinct x.id), array_agg(x.ctid) into ids, locked
+  from (select l.id, l.ctid from lane l where l.id = any (ids) limit n for update skip locked) x;
+  ids := array(select u.id from unnest(ids) u (id) where _no_open_producer(u.id));
+  -- The lane of priority 0 receives the flags. A producer can link a job that has just moved to
+  -- another priority, and flag its former lane. If that were the queue's only flag, claims would
+  -- ignore the link once the lane is removed.
+  perform _add_lane(_lane_id(queue_id), l.ordered, l.linked)
+  from lane l where l.ctid = any (locked) and (l.ordered or l.linked);
+  with removed as (
+    delete from lane l
+    where l.ctid = any (locked)
+      and l.id = any (ids)
+      -- This new snapshot sees the jobs of a producer that has just committed.
+      and not exists (select from job j where j.lane_id = l.id and j.lane_id > 0 offset 0)
+    returning l.id
+  )
+  select array(select r.id from removed r) into ids;
+  delete from mark k
+  where k.ctid = any (array(
+    select m.ctid from mark m where m.lane_id = any (ids) for update skip locked));
+  return cardinality(ids);
+end
+$$;
+
+create or replace function _renew_budget(task text default null)
+returns bigint
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  budget constant jsonb := _budget();
+  used bigint;
+  renewed jsonb;
+begin
+  select max(budget['rows']::bigint - t.value['rows']::bigint),
+    jsonb_object_agg(t.key, jsonb_set(t.value, '{rows}', budget['rows']))
+  into used, renewed
+  from jsonb_each(budget) t
+  where t.value ? 'rows' and t.key = coalesce(task, t.key);
+  if used > 0 then
+    perform _set_budget(budget || renewed);
+  end if;
+  return coalesce(used, 0);
+end
+$$;
+
+create or replace function _renewable_rows(n integer)
+returns bigint
+language sql
+immutable
+return case when _budget_is_per_queue(n) then 100000::bigint - n else 0::bigint end;
+
+comment on function _renewable_rows is 'Private: returns how many rows sweep(n) may add to its first n through _renew_budget. A call stops adding rows at a total of 100,000.';
+
+create or replace function _repair_job_links(queue_ids bigint[], n integer)
+returns bigint
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set enable_hashjoin = off
+set enable_mergejoin = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+  tombstones constant bigint[] := array(
+    select l.on_id from link l where l.job_id = _tombstone()
+    order by l.job_id, -l.on_id limit n);
+  -- Ids can begin anywhere and have wide gaps, so the start is a row at a random address.
+  page constant bigint :=
+    floor(random() * pg_relation_size('link') / current_setting('block_size')::integer)::bigint;
+  address constant tid := format('(%s,%s)', page, ceil(random() * 100)::integer)::tid;
+  start constant bigint := (
+    select greatest(l.job_id - 1, 0) from link l
+    where l.ctid >= address and l.ctid < format('(%s,0)', page + 10)::tid
+    limit 1);
+  with_dead_jobs constant bigint[] := array(
+    select q.id from unnest(queue_ids) q (id)
+    where exists (
+      select from dead_job d
+      where d.queue_id = q.id and d.dead_at > clock - interval '1 day'
+      offset 0));
+  parents bigint[];
+  orphans bigint[];
+  gone bigint[];
+  awaited bigint[];
+begin
+  -- A tombstone is needed only while a transaction that used depends_on is open.
+  if cardinality(tombstones) > 0
+    and pg_try_advisory_lock(_link_lock_key()) and pg_advisory_unlock(_link_lock_key())
+  then
+    delete from link l where l.job_id = _tombstone() and l.on_id = any (tombstones);
+  end if;
+
+  -- Check the oldest links, and others from a random position so that all are checked in time.
+  with recursive waiting (id) as (
+    select x.job_id
+    from unnest(array[0::bigint, start]) s (id)
+    cross join lateral (
+      select l.job_id from link l where l.job_id > s.id order by l.job_id limit 1
+    ) x
+    union
+    select (select l.job_id from link l where l.job_id > w.id order by l.job_id limit 1)
+    from waiting w
+    where w.id is not null
+  )
+  select
+    array_agg(w.id) filter (where j.id is null and d.id is null),
+    array_agg(j.waits_for) filter (where j.turn = _turn_parked_dependency() and o.id is null),
+    array_agg(d.id) filter (where d.dead_at > clock - interval '1 day')
+  into gone, awaited, parents
+  from (select x.id from waiting x where x.id is not null limit n) w
+  left join lateral (
+    select x.id, x.turn, x.waits_for from job x where x.id = w.id offset 0
+  ) j on true
+  left join lateral (select x.id, x.dead_at from dead_job x where x.id = w.id offset 0) d on true
+  left join lateral (select x.id from job x where x.id = j.waits_for offset 0) o on true;
+
+  -- A child outlives its parent if it was locked when the parent died. The search adds about 10 * n
+  -- jobs that died in the last day, the latest of each queue.
+  parents := parents || array(
+    select d.id
+    from unnest(with_dead_jobs) q (id)
+    cross join lateral (
+      select d.id, d.linked
+      from dead_job d
+      where d.queue_id = q.id and d.dead_at > clock - interval '1 day'
+      order by d.dead_at desc
+      limit least(n, 10::bigint * n / greatest(cardinality(with_dead_jobs), 1) + 1)
+    ) d
+    where d.linked);
+  orphans := _jobs_within_budget('orphans', array(
+    select j.id
+    from (select distinct unnest(parents)) d (id)
+    cross join lateral (
+      select x.on_id from link x where x.job_id = d.id and x.child and x.outcome is null offset 0
+    ) l
+    cross join lateral (
+      select x.id from job x where x.id = l.on_id for update skip locked
+    ) j
+    limit n));
+  if orphans is not null then
+    perform _dead_letter_jobs(orphans, 'parent died');
+  end if;
+  -- Links can outlast their job, such as a cancelled one whose history has expired.
+  if gone is not null then
+    -- A separate statement, so that most sweeps take no lock on history.
+    perform _delete_links(array(
+      select g.id
+      from unnest(gone) g (id)
+      where not exists (select from _stored_job(g.id, clock) s where s.state <> 'acked' offset 0)
+        and not exists (
+          select from link l
+          where l.on_id = g.id and l.on_id > 0 and _is_letter_link(l.child, l.outcome)
+          offset 0)));
+  end if;
+  -- As a safeguard, unpark the jobs that wait for a missing job, unless their unpark is deferred.
+  if awaited is not null then
+    awaited := array(
+      select a.id from unnest(awaited) a (id)
+      where a.id not in (select p.job_id from passed_over p where p.job_id is not null));
+    perform _unpark_dependents(awaited);
+  end if;
+  return (coalesce(cardinality(orphans), 0) + coalesce(cardinality(awaited), 0))::bigint;
 end
 $$;
 
@@ -3289,6 +4326,66 @@ begin
   return ended;
 end
 $$;
+
+create or replace function _requeue_swept_jobs(
+  lane_id bigint,
+  retryable bigint[],
+  late bigint[],
+  failed bigint[],
+  errors text[]
+)
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  -- Any other error than _expiry_error means that the attempt reached max_run_time.
+  overdue constant bigint[] := array(
+    select u.id from unnest(failed, errors) u (id, error) where u.error <> _expiry_error());
+begin
+  if retryable is not null then
+    -- A lease that was not renewed suggests that the job crashed its worker.
+    perform _record_suspects(array(select unnest(retryable) except select unnest(overdue)));
+  end if;
+
+  -- The clock is read after this call, so that no watermark has passed the new run_at.
+  perform _register_producer(lane_id);
+  update job j
+  -- An overdue job gets its backoff, as after any failure. The others are due at once.
+  set run_at = _now() + case when j.id = any (overdue) then (
+      select _backoff(
+        j.attempt, coalesce(j.retry_backoff, q.retry_backoff),
+        coalesce(j.retry_factor, q.retry_factor), coalesce(j.retry_delay, q.retry_delay),
+        _max_retry_delay(j.retry_delay, j.retry_max_delay, q),
+        coalesce(j.retry_jitter, q.retry_jitter))
+      from queue q where q.version = j.settings) else '0' end,
+    lease_until = null,
+    worker = null,
+    turn = case
+      when j.turn is null then null
+      -- A job keeps its group's slot between attempts.
+      when j.turn = _turn_holds_slot() or j.lease_until is not null then _turn_holds_slot()
+      -- The tail can now pass a late job's position, and the search for queued jobs starts there.
+      else _turn_unparked() end,
+    -- A job keeps its position if it has a group or becomes unparked.
+    resume_at = case when j.group_key is not null
+        or j.turn <> _turn_holds_slot() and j.lease_until is null
+      then coalesce(j.resume_at, j.run_at) end,
+    -- Jobs of its group may be parked behind it.
+    awaited = j.awaited or j.turn is not null,
+    -- width_bucket finds the id in the sorted array by binary search.
+    last_error = case when j.lease_until is null then j.last_error
+      else errors[width_bucket(j.id, failed)] end
+  where j.id = any (retryable || late);
+end
+$$;
+
+comment on function _requeue_swept_jobs is 'Private: gives retryable and late jobs a new run_at above their lane''s head, where claims find them.';
 
 create or replace function _require_read_committed(what text)
 returns void
@@ -3554,7 +4651,7 @@ begin
   -- Above READ COMMITTED, a watermark could pass jobs that the snapshot does not see. Such callers
   -- depend on other claims or on sweep.
   -- test point: maintenance isolation check
-  if current_setting('transaction_isolation') <> 'read committed'
+  if not _is_read_committed()
     -- A lasting failure must not delay every claim.
     or _maintenance_failed_at(queue_id) between clock - interval '1 second' and clock
   then
@@ -3890,6 +4987,43 @@ $$;
 
 comment on function _schedules_to_declare is 'Private: returns the schedules of a list, and with a null definition those that its application no longer lists.';
 
+create or replace function _select_queues_to_sweep(
+  n integer,
+  out ids bigint[],
+  out ends_pass boolean,
+  out earlier_work_left boolean
+)
+language plpgsql
+stable
+set search_path from current
+as $$
+declare
+  max_queues constant integer :=
+    greatest(n, case when _budget_is_per_queue(n) then 10000 else 100 end);
+  start constant record := _sweep_position();
+  covers_all boolean;
+begin
+  -- One more id shows whether the call leaves out a queue.
+  ids := _next_queues(start.after_id, max_queues + 1::bigint);
+  covers_all := cardinality(ids) <= max_queues;
+  ids := ids[1:max_queues];
+  -- _next_queues returns to the lowest id only after it has passed the highest.
+  ends_pass := covers_all or ids[max_queues] <= start.after_id;
+  -- A call that visits every queue finds the remaining work itself.
+  earlier_work_left := start.work_left and not covers_all;
+end
+$$;
+
+comment on function _select_queues_to_sweep is 'Private: returns the ids of the queues that sweep(n) visits, in order.';
+
+create or replace function _set_budget(budget jsonb)
+returns text
+language sql
+volatile
+return set_config(_setting_name('budget'), budget::text, true);
+
+comment on function _set_budget is 'Private: sets what _budget returns, until the transaction ends.';
+
 create or replace function _set_deferred_link_flags(ids bigint[])
 returns text
 language sql
@@ -3941,6 +5075,28 @@ volatile
 return set_config(_setting_name('tended') || '_' || queue_id::text, unix_time::text, false);
 
 comment on function _set_next_maintenance is 'Private: sets the time that _next_maintenance_at returns.';
+
+create or replace function _set_registered_lanes(lane_ids text)
+returns text
+language sql
+volatile
+return set_config(_setting_name('lanes'), lane_ids, true);
+
+comment on function _set_registered_lanes is 'Private: sets what _registered_lanes returns.';
+
+create or replace function _set_sweep_position(after_id bigint, work_left boolean)
+returns void
+language plpgsql
+volatile
+set search_path from current
+as $$
+begin
+  -- A sequence holds only one number, so its sign stores work_left.
+  perform setval('sweep_cursor', case when work_left then -after_id else after_id end);
+end
+$$;
+
+comment on function _set_sweep_position is 'Private: stores what _sweep_position returns.';
 
 create or replace function _set_tree_node(place text)
 returns text
@@ -4058,6 +5214,15 @@ begin
 end
 $$;
 
+create or replace function _side_rows_are_swept(clock timestamptz)
+returns boolean
+language sql
+stable
+return current_setting(_setting_name('errors_swept'), true)
+  is not distinct from floor(date_part('epoch', clock) / 60)::bigint::text;
+
+comment on function _side_rows_are_swept is 'Private: returns whether a claim of this session has finished _sweep_side_rows in the current minute.';
+
 create or replace function _side_rows_flag(options jsonb)
 returns integer
 language sql
@@ -4098,6 +5263,24 @@ begin
     end
   into ids, indexes, slice
   from unnest(job_ids) with ordinality x(id, idx);
+end
+$$;
+
+create or replace function _spend_budget(task text, n bigint, bytes bigint default 0)
+returns void
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  before record;
+begin
+  if n > 0 and _budget() is not null then
+    before := _budget_left(task);
+    perform _set_budget(_budget() || jsonb_build_object(
+      task, jsonb_build_object('rows', greatest(before.n - n, 0), 'bytes', before.bytes - bytes),
+      'spent_at', date_part('epoch', _now())));
+  end if;
 end
 $$;
 
@@ -4185,6 +5368,410 @@ $$;
 
 comment on function _supersede is 'Private: records that a new job takes the external id of a cancelled job. Returns false if that job has left history.';
 
+create or replace function _sweep_batch(queue_id bigint, n integer)
+returns boolean
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  most_counted constant bigint := 10::bigint * n;
+  deferred constant bigint := _count_deferred_unparks(queue_id, most_counted);
+  clock constant timestamptz := _now();
+  max_side_rows constant integer := least(n, 100);
+  target queue;
+begin
+  -- A group's backlog that stalls the head would hide the expired leases behind it.
+  if _head_is_stalled(queue_id, _now()) then
+    select * into target from queue q where q.id = _sweep_batch.queue_id and q.current;
+    perform _park_group_backlog(target, 100);
+  end if;
+  perform _spend_budget('lanes', _remove_drained_lanes(queue_id, (_budget_left('lanes')).n));
+  -- test point: maintenance sweep
+  perform _sweep_queue(queue_id, n);
+
+  -- Side rows are not indexed by queue. A session checks them only once a minute, because the scan
+  -- passes all deleted rows that a held snapshot can see.
+  if not _side_rows_are_swept(clock) then
+    if (_budget_left('shared')).n = 0 then
+      return true;
+    end if;
+    perform _spend_budget('shared', max_side_rows);
+    if _sweep_side_rows(max_side_rows) then
+      return true;
+    end if;
+    perform _record_side_row_sweep(clock);
+  end if;
+
+  -- The unpark of a locked job is deferred again. That task therefore continues only if it has too
+  -- many rows to count, or if their number has fallen.
+  if deferred > n then
+    if deferred = most_counted or deferred > _count_deferred_unparks(queue_id, deferred) then
+      return true;
+    end if;
+  end if;
+  return _budget_is_spent();
+end
+$$;
+
+create or replace function _sweep_bounds(lane_id bigint, clock timestamptz)
+returns mark
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  bounds mark;
+begin
+  -- A head in the future means that the clock was set back; see _watermark.
+  select * into bounds
+  from _watermark(_sweep_bounds.lane_id) m where m.head <= clock + interval '1 second';
+  if not found then
+    -- The range is then empty. No job is older than its queue, unless the clock was set back.
+    select case when min(q.created_at) <= clock then min(q.created_at) else '-infinity' end
+    into bounds.head
+    from queue q where q.id = _queue_of(lane_id);
+    bounds.tail := bounds.head;
+    bounds.head_id := 0::bigint;
+    bounds.tail_id := 0::bigint;
+  end if;
+  return bounds;
+end
+$$;
+
+comment on function _sweep_bounds is 'Private: returns the watermark between whose tail and head a lane is swept.';
+
+create or replace function _sweep_dropped_queue(queue_id bigint, n integer)
+returns bigint
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  ids bigint[];
+begin
+  select array_agg(x.id) into ids
+  from (
+    select j.id
+    from job j
+    where j.lane_id between _first_lane(_sweep_dropped_queue.queue_id)
+        and _last_lane(_sweep_dropped_queue.queue_id)
+      and j.lane_id > 0
+    limit n
+    for update skip locked
+  ) x;
+  ids := _jobs_within_budget('dropped', ids);
+  -- This deletes the lanes too. If jobs remain, a later sweep restores them (_restore_queue_lanes).
+  perform _delete_queue_rows(queue_id, n);
+  return case when ids is null then 0 else _dead_letter_jobs(ids, 'queue dropped') end;
+end
+$$;
+
+create or replace function _sweep_group_limits(n integer)
+returns boolean
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+  until constant timestamptz := clock - interval '1 minute';
+  stored constant timestamptz := _group_limits_swept_until();
+  -- A session continues where its last call ended, so that it does not pass the deleted rows that a
+  -- held snapshot can see. It starts again in each hour, which finds the rows that were locked or
+  -- committed late.
+  since constant timestamptz := case
+    when stored between date_trunc('hour', until, 'UTC') and until then stored
+    else '-infinity' end;
+  throttles bigint;
+  postponed bigint;
+  settings bigint;
+begin
+  delete from group_throttle d where d.ctid = any (array(
+    select x.ctid from group_throttle x
+    where x.counted_until between since and until and isfinite(x.counted_until)
+    order by x.counted_until
+    limit n for update skip locked));
+  get diagnostics throttles = row_count;
+  delete from postponed_job d where d.ctid = any (array(
+    select x.ctid from postponed_job x
+    where x.run_at between since and until and isfinite(x.run_at)
+    order by x.run_at
+    limit n for update skip locked));
+  get diagnostics postponed = row_count;
+  delete from group_setting d where d.ctid = any (array(
+    select x.ctid from group_setting x
+    where x.group_limit is null and x.rate_limit is null and x.rate_interval is null
+      and x.paused_until < clock - interval '1 hour'
+    limit n for update skip locked));
+  get diagnostics settings = row_count;
+  if greatest(throttles, postponed, settings) = n then
+    return true;
+  end if;
+  perform _record_group_limit_sweep(until);
+  return false;
+end
+$$;
+
+create or replace function _sweep_lane(
+  lane_id bigint,
+  n integer,
+  whole boolean,
+  out recovered bigint,
+  out exhausted bigint,
+  out late bigint
+)
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+  n_past_head constant integer := case when whole then n else _jobs_checked_past_head() end;
+  bounds mark := _sweep_bounds(lane_id, clock);
+  horizon timestamptz;
+  locked record;
+  failed bigint[];
+  errors text[];
+begin
+  -- The horizon comes first, so that later statements see every job that was committed before it.
+  horizon := _producer_horizon(lane_id, bounds.tail);
+  if whole then
+    -- Jobs lie below the tail if they were enqueued after the clock was set back.
+    bounds.tail := '-infinity';
+  end if;
+
+  locked := _lock_jobs_to_recover(lane_id, bounds, n, n_past_head, clock);
+  if locked.exhausted is not null then
+    -- Dead-lettering copies a job and its descendants. Jobs beyond the budget stay as they are.
+    locked.exhausted := _jobs_within_budget('leases', locked.exhausted);
+  end if;
+
+  -- Each expired lease is a failed attempt. _expiry_errors returns the errors in id order.
+  if locked.retryable is not null or locked.exhausted is not null then
+    failed := array(select unnest(locked.retryable || locked.exhausted) order by 1);
+    errors := _expiry_errors(failed);
+    perform _record_errors(failed, errors);
+  end if;
+
+  exhausted := case when locked.exhausted is null then 0 else _dead_letter_jobs(
+    locked.exhausted, 'max attempts exceeded', _expiry_errors(locked.exhausted)) end;
+
+  recovered := coalesce(cardinality(locked.retryable), 0)::bigint;
+  late := coalesce(cardinality(locked.late), 0)::bigint;
+  if recovered + late > 0 then
+    perform _requeue_swept_jobs(lane_id, locked.retryable, locked.late, failed, errors);
+  end if;
+
+  -- test point: sweep tail
+  perform _advance_tail(lane_id, bounds, horizon, clock,
+    unfinished => exhausted + recovered + late >= n or (_budget_left('leases')).n = 0);
+end
+$$;
+
+create or replace function _sweep_lanes(
+  queue_id bigint,
+  n integer,
+  whole boolean default false,
+  out recovered bigint,
+  out exhausted bigint,
+  out late bigint
+)
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_column
+declare
+  clock constant timestamptz := _now();
+  lane bigint;
+  swept record;
+begin
+  recovered := 0::bigint;
+  exhausted := 0::bigint;
+  late := 0::bigint;
+  for lane in
+    select l.id
+    from (
+      select distinct i.id from lane i
+      where i.id between _first_lane(_sweep_lanes.queue_id) and _last_lane(_sweep_lanes.queue_id)
+    ) l
+    left join _watermark(l.id) m on true
+    where whole
+      or _lane_sweep_is_due(m, clock)
+      -- The watermark does not show leases past the head.
+      or cardinality(_expired_leases_past_head(
+        l.id, m.head, m.head_id, _jobs_checked_past_head())) > 0
+    order by l.id desc
+  loop
+    n := least(n, (_budget_left('leases')).n);
+    exit when n = 0;
+    swept := _sweep_lane(lane, n, whole);
+    -- _jobs_within_budget has already charged the exhausted jobs.
+    perform _spend_budget('leases', swept.recovered + swept.late);
+    recovered := recovered + swept.recovered;
+    exhausted := exhausted + swept.exhausted;
+    late := late + swept.late;
+  end loop;
+  if recovered + late > 0 then
+    perform _notify_if_idle(queue_id);
+  end if;
+end
+$$;
+
+create or replace function _sweep_locks_tried()
+returns integer
+language sql
+stable
+return coalesce(length(current_setting(_setting_name('sweeps'), true)), 0);
+
+comment on function _sweep_locks_tried is 'Private: returns how many sweep locks this transaction has tried to keep.';
+
+create or replace function _sweep_position(out after_id bigint, out work_left boolean)
+language plpgsql
+stable
+set search_path from current
+set jit = off
+as $$
+begin
+  select abs(c.last_value), c.last_value < 0 into after_id, work_left from sweep_cursor c;
+end
+$$;
+
+comment on function _sweep_position is 'Private: returns the queue after which the next sweep starts, and whether a task has left work in the current pass over the queues.';
+
+create or replace function _sweep_queue(
+  queue_id bigint,
+  n integer,
+  whole boolean default false,
+  out recovered bigint,
+  out exhausted bigint,
+  out late bigint,
+  out expired bigint,
+  out purged bigint,
+  out stranded bigint
+)
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_column
+declare
+  target queue;
+  keys bigint;
+begin
+  select * into recovered, exhausted, late from _sweep_lanes(queue_id, n, whole);
+  -- No worker reports the end of these attempts.
+  if recovered + exhausted > 0 then
+    perform _add_to_series(
+      queue_id, _now(), jsonb_build_object('retried', recovered, 'dead', exhausted));
+  end if;
+  -- sweep and sweep_queue choose the jobs to expire themselves.
+  expired := case when whole then 0::bigint
+    else _expire_in_queue(queue_id, least(n, (_budget_left('expiry')).n), whole) end;
+
+  -- A dropped queue has no current version, so its last one decides how long dead jobs stay.
+  select * into target
+  from queue q where q.id = _sweep_queue.queue_id order by q.current desc, q.version desc limit 1;
+  keys := _sweep_keys(queue_id, least(n, (_budget_left('keys')).n), whole);
+  perform _spend_budget('keys', keys);
+  purged := _purge_dead_jobs(target, n) + keys;
+
+  n := least(n, (_budget_left('unparks')).n);
+  -- As a safeguard, a whole sweep looks for groups that have parked jobs and an unused slot.
+  if whole and target.current and exists (
+    select from lane l
+    where l.id between _first_lane(target.id) and _last_lane(target.id) and l.ordered)
+  then
+    perform _defer_group_unparks(target, n);
+  end if;
+  stranded := _retry_unparks(queue_id, n);
+  perform _spend_budget('unparks', stranded);
+end
+$$;
+
+create or replace function _sweep_queues(
+  ids bigint[],
+  n integer,
+  out recovered bigint,
+  out exhausted bigint,
+  out late bigint,
+  out purged bigint,
+  out stranded bigint,
+  out dropped bigint,
+  out first_at_limit bigint
+)
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  renewed bigint := 0::bigint;
+  queue_id bigint;
+  swept record;
+begin
+  recovered := 0::bigint;
+  exhausted := 0::bigint;
+  late := 0::bigint;
+  purged := 0::bigint;
+  stranded := 0::bigint;
+  dropped := 0::bigint;
+  foreach queue_id in array ids loop
+    swept := _sweep_whole_queue(queue_id, n);
+    recovered := recovered + swept.recovered;
+    exhausted := exhausted + swept.exhausted;
+    late := late + swept.late;
+    purged := purged + swept.purged;
+    stranded := stranded + swept.stranded;
+    -- A dropped queue has jobs if their producer committed after drop_queue.
+    if not exists (select from queue q where q.id = queue_id and q.current) then
+      dropped := dropped + _sweep_dropped_queue(queue_id, (_budget_left('dropped')).n);
+    end if;
+    -- The loop continues, because each of the other tasks has its own budget.
+    if first_at_limit is null and _budget_is_spent() then
+      first_at_limit := queue_id;
+    end if;
+    if renewed < _renewable_rows(n) then
+      renewed := renewed + _renew_budget();
+    end if;
+  end loop;
+end
+$$;
+
+comment on function _sweep_queues is 'Private: sweeps these queues for sweep(n). It returns the total of each task, and the first queue in which a task reached its limit, if any.';
+
 create or replace function _sweep_second(unix_time double precision)
 returns double precision
 language sql
@@ -4212,6 +5799,7 @@ set jit = off
 as $$
 begin
   if _pause_end(queue_id) <= _now() then
+    -- A sweep does not wait for a change of queues. A later one removes the ended pause.
     if _try_lock_queue_table() then
       with ended as (
         delete from queue_pause p
@@ -4223,6 +5811,7 @@ begin
   end if;
   perform _restore_queue_lanes(queue_id);
   perform _spend_budget('lanes', _remove_drained_lanes(queue_id, (_budget_left('lanes')).n));
+  -- The heads move first, because the sweep scans below them.
   perform _advance_heads(queue_id);
   select s.recovered, s.exhausted, s.late, s.purged, s.stranded
   into recovered, exhausted, late, purged, stranded
@@ -4354,6 +5943,26 @@ begin
   end if;
   return cardinality(ids) = cardinality(array(
     select j.id from job j where j.id = any (ids) for update skip locked));
+end
+$$;
+
+create or replace function _try_sweep_lock(queue_id bigint, unix_second double precision)
+returns boolean
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  key constant bigint :=
+    hashfloat8extended(unix_second, queue_id # ('mark'::regclass::bigint << 31));
+  max_kept constant integer := 16;
+begin
+  -- A transaction that claims for a long time, or from many queues, must not fill the lock table.
+  if _sweep_locks_tried() >= max_kept then
+    return _lock_is_free(key);
+  end if;
+  perform _count_sweep_lock();
+  return pg_try_advisory_xact_lock(key);
 end
 $$;
 
@@ -5852,6 +7461,40 @@ begin
 end
 $$;
 
+create or replace function reserve_sweep(every interval default '1 minute')
+returns interval
+language plpgsql
+volatile
+security definer
+set search_path from current
+as $$
+declare
+  started constant bigint := (select s.last_value from last_sweep s);
+  elapsed constant interval := _now() - to_timestamp(started / 1000.0);
+begin
+  if (every > interval '0') is not true then
+    raise exception 'every is % but must be positive', coalesce(every::text, 'null')
+      using errcode = '22023';
+  end if;
+  -- A negative value means that the last sweep left work undone, and a start in the future that the
+  -- clock was set back. Both make a sweep due.
+  if started > 0 and elapsed >= interval '0' and elapsed < every then
+    return every - elapsed;
+  end if;
+  -- The lock selects one of the callers that read the same value. That caller changes the value, so
+  -- its lock does not affect the next turn even if its transaction stays open.
+  if not pg_try_advisory_xact_lock(hashint8extended(started, 'last_sweep'::regclass::bigint)) then
+    return every;
+  end if;
+  -- Another caller may have taken the turn and released the lock since the first read.
+  if started <> (select s.last_value from last_sweep s) then
+    return every;
+  end if;
+  perform _record_sweep();
+  return interval '0';
+end
+$$;
+
 create or replace function restore_job(job_id bigint)
 returns text
 language plpgsql
@@ -6057,6 +7700,64 @@ begin
   ) k (kind, duration)
   where q.current
   order by q.name, k.kind;
+end
+$$;
+
+create or replace function sweep(n integer default 1000)
+returns table (task text, count bigint)
+language plpgsql
+volatile
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  selected record;
+  swept record;
+  expired bigint;
+  repaired bigint;
+  fired record;
+  history bigint;
+  budget_spent boolean;
+  side_rows_left boolean;
+  queues_left boolean;
+  unfinished boolean;
+begin
+  perform _begin_sweep('sweep', n);
+  perform _record_sweep();
+
+  selected := _select_queues_to_sweep(n);
+  swept := _sweep_queues(selected.ids, n);
+  -- All queues share the index of expiry times, so each queue adds one batch of the oldest jobs.
+  expired := _expire_in_batches(n, max_batches => cardinality(selected.ids));
+  budget_spent := _budget_is_spent();
+
+  side_rows_left := _sweep_side_rows(n);
+  repaired := _repair_job_links(selected.ids, n);
+  perform _sample_queues();
+  fired := _fire_due_schedules(n);
+  -- History comes last, because its readers wait from a truncation until the transaction ends.
+  history := _sweep_history();
+
+  queues_left := _advance_sweep_cursor(
+    selected.ids, selected.ends_pass, selected.earlier_work_left, swept.first_at_limit);
+  -- Stranded jobs are no sign of remaining work, because each sweep can count the same job again.
+  unfinished := queues_left or budget_spent or side_rows_left or fired.unfinished
+    or (_budget_left('history')).bytes <= 0;
+  if unfinished then
+    -- reserve_sweep then gives the next turn at once.
+    perform _record_sweep(unfinished => true);
+  end if;
+
+  return query values
+    ('recovered', swept.recovered), ('exhausted', swept.exhausted), ('late', swept.late),
+    ('expired', expired), ('purged', swept.purged), ('stranded', swept.stranded + repaired),
+    ('dropped', swept.dropped), ('fired', fired.enqueued), ('history', history);
+  -- The count is n, because older callers repeat while any count reaches n.
+  return query select 'unfinished', n::bigint where unfinished and n > 0;
 end
 $$;
 

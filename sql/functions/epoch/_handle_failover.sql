@@ -5,12 +5,7 @@
 --         Other sessions wait for the new epoch, not for that transaction.
 -- Raises: nothing.
 -- Notes:  No session outlives a failover, so each session calls this once, before it first enqueues
---         or claims. The epoch rises by one for each timeline that has passed, because each of them
---         may have used an epoch that this server never received. A lower timeline means that
---         pg_upgrade or a restore has restarted the count.
---         A commit that wrote only unlogged tables does not wait for the WAL. A crash can therefore
---         undo the advance of job_id_seq for committed jobs, and a second crash could undo the new
---         epoch unless it is flushed before any session uses it.
+--         or claims.
 create or replace function _handle_failover()
 returns void
 language plpgsql
@@ -23,10 +18,14 @@ declare
 begin
   while pg_sequence_last_value('timeline') is distinct from here loop
     if pg_try_advisory_xact_lock(_epoch_lock_key()) then
+      -- Another session may have started the epoch since the loop's test.
       previous := pg_sequence_last_value('timeline');
       if previous is null then
         perform setval('epoch', greatest(pg_sequence_last_value('epoch'), here));
       elsif previous <> here then
+        -- The epoch rises by one for each timeline that has passed, because each may have used an
+        -- epoch that this server never received. A lower timeline means that pg_upgrade or a
+        -- restore has restarted the count.
         perform _start_epoch(
           step => case when here > previous then here - previous else here + 1 end,
           at_least => here);
@@ -36,15 +35,18 @@ begin
       perform pg_sleep(0.001);
     end if;
   end loop;
+  -- A commit that wrote only unlogged tables does not wait for the WAL. A crash can therefore undo
+  -- the advance of job_id_seq for committed jobs.
   while _is_unlogged() and pg_sequence_last_value('lost_ids') is null loop
     if not pg_try_advisory_xact_lock(_epoch_lock_key()) then
       perform pg_sleep(0.001);
     elsif pg_sequence_last_value('lost_ids') is null then
       perform _start_epoch(step => 1, at_least => here);
+      -- A second crash must not undo the new epoch after a session has used it.
       perform _flush_wal();
       perform setval('lost_ids', pg_sequence_last_value('job_id_seq'));
     end if;
   end loop;
-  perform set_config(_setting_name('timeline'), here::text, false);
+  perform _record_failover_check(here);
 end
 $$;

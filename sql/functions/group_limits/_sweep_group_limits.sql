@@ -3,9 +3,6 @@
 --
 -- Locks:  those rows (SKIP LOCKED).
 -- Raises: nothing.
--- Notes:  A session continues where its last call ended, so that it does not pass the deleted rows
---         that a held snapshot can see. It starts again in each hour, which finds the rows that
---         were locked or committed late.
 create or replace function _sweep_group_limits(n integer)
 returns boolean
 language plpgsql
@@ -19,8 +16,10 @@ as $$
 declare
   clock constant timestamptz := _now();
   until constant timestamptz := clock - interval '1 minute';
-  setting constant text := _setting_name('group_limits_swept');
-  stored constant timestamptz := to_timestamp(nullif(current_setting(setting, true), '')::bigint);
+  stored constant timestamptz := _group_limits_swept_until();
+  -- A session continues where its last call ended, so that it does not pass the deleted rows that a
+  -- held snapshot can see. It starts again in each hour, which finds the rows that were locked or
+  -- committed late.
   since constant timestamptz := case
     when stored between date_trunc('hour', until, 'UTC') and until then stored
     else '-infinity' end;
@@ -49,7 +48,7 @@ begin
   if greatest(throttles, postponed, settings) = n then
     return true;
   end if;
-  perform set_config(setting, floor(date_part('epoch', until))::bigint::text, false);
+  perform _record_group_limit_sweep(until);
   return false;
 end
 $$;

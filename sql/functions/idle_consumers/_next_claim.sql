@@ -3,12 +3,6 @@
 -- Locks:  none.
 -- Raises: nothing.
 -- Notes:  outcome and run_at are as in settle_and_claim, and delay_ms as in claim_delay_ms.
---         Limits delay jobs but not schedule ticks, which a claim enqueues even at a limit.
---         A job can be due although the claim was empty, for example while another transaction
---         locks it. The delay is then 50, so that the consumer does not claim in a tight loop.
---         Dependents whose unpark is deferred have that delay too.
---         The outcome is `again` only once after each claim that made progress, for the same
---         reason. The session settings of _record_progress and _maintain_for_claim show that.
 create or replace function _next_claim(
   target queue,
   out outcome text,
@@ -20,26 +14,28 @@ volatile
 set search_path from current
 as $$
 declare
-  progress constant text := _setting_name('progress') || '_' || target.id;
-  tended constant text := _setting_name('tended') || '_' || target.id;
-  stopped_early boolean := current_setting(tended, true) = '0';
+  stopped_early boolean := _maintenance_is_unfinished(target.id);
   deferred boolean;
   due timestamptz;
 begin
+  -- Unfinished maintenance and progress are each reported only once, so that the consumer does not
+  -- claim in a tight loop.
   if stopped_early then
-    perform set_config(tended, '', false);
+    perform _clear_unfinished_maintenance(target.id);
   else
     run_at := next_run_at(target.name);
+    -- Dependents whose unpark is deferred are still parked, so next_run_at ignores them.
     deferred := exists (
       select from passed_over p
       where p.queue_id = target.id and p.job_id is not null and not target.paused);
     due := least(run_at, case when deferred then _now() end);
     if due is not null and coalesce(target.max_running, target.rate_limit) is not null then
+      -- Limits delay jobs but not schedule ticks, which a claim enqueues even at a limit.
       due := least(greatest(due, _limited_until(target)), _next_due(target));
     end if;
     delay_ms := ceil(1000 * (extract(epoch from due) - extract(epoch from _now())));
-    if current_setting(progress, true) = 'on' then
-      perform set_config(progress, '', false);
+    if _claim_made_progress(target.id) then
+      perform _clear_progress(target.id);
       stopped_early := delay_ms <= 0;
     end if;
   end if;
@@ -54,6 +50,8 @@ begin
   else
     outcome := case when deferred or not target.notify then 'poll' else 'idle' end;
   end if;
+  -- A job can be due although the claim was empty, for example while another transaction locks it.
+  -- Another claim at once would be empty too.
   if delay_ms <= 0 then
     delay_ms := 50;
   end if;

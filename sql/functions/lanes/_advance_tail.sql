@@ -2,11 +2,7 @@
 --
 -- Locks:  watermark rows older than 10 seconds (SKIP LOCKED).
 -- Raises: nothing.
--- Notes:  last is the watermark that the sweep used, and clock its start time. The tail advances to
---         the oldest live job, but not past the head or the horizon (_producer_horizon).
---         The next sweep is due at once if this one is unfinished. Otherwise it is due after one
---         second or 20 times this sweep's duration, whichever is longer. Sweeps slow down while a
---         producer stays open, or while a long job runs under a held snapshot.
+-- Notes:  last is the watermark that the sweep used, and clock its start time.
 create or replace function _advance_tail(
   lane_id bigint,
   last mark,
@@ -28,6 +24,7 @@ declare
   oldest timestamptz;
   oldest_id bigint;
 begin
+  -- The tail advances to the oldest live job, but not past the head.
   select j.run_at, j.id into oldest, oldest_id
   from job j
   where j.lane_id = _advance_tail.lane_id
@@ -42,8 +39,11 @@ begin
   end if;
   insert into mark (lane_id, head, head_id, tail, tail_id, made_at, sweep_at, busy)
   values (
+    -- An open producer can still commit jobs from the horizon on.
     lane_id, last.head, last.head_id, least(oldest, horizon),
     case when oldest <= horizon then oldest_id else 0 end, clock,
+    -- Sweeps become slow while a producer stays open, or while a long job runs under a held
+    -- snapshot. The pause limits them to about a twentieth of the time.
     case when unfinished then '-infinity'
       else _now() + greatest(interval '1 second', 20 * (_now() - clock)) end,
     coalesce(last.busy, false)

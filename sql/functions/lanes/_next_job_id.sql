@@ -9,7 +9,7 @@ language sql
 volatile
 as $$
 select case
-  when current_setting(_setting_name('timeline'), true) <> '' then nextval('job_id_seq')
+  when _failover_is_checked() then nextval('job_id_seq')
   when _handle_failover() is not null then nextval('job_id_seq')
 end
 $$;

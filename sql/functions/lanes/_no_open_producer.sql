@@ -2,9 +2,8 @@
 --
 -- Locks:  as _lock_is_free.
 -- Raises: nothing.
--- Notes:  Lane 0 stands for all lanes (_register_producer).
 create or replace function _no_open_producer(lane_id bigint)
 returns boolean
 language sql
 volatile
-return _lock_is_free(_lane_lock_key(lane_id)) and _lock_is_free(_lane_lock_key(0));
+return _lock_is_free(_lane_lock_key(lane_id)) and _lock_is_free(_lane_lock_key(_all_lanes()));

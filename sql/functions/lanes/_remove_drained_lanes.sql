@@ -2,17 +2,7 @@
 --
 -- Locks:  the rows of lane and mark (SKIP LOCKED); as _no_open_producer. No producer waits.
 -- Raises: nothing.
--- Notes:  Requires READ COMMITTED. The lane of priority 0 always stays. The function removes
---         nothing unless more than 8 other lanes are drained, so a queue with a few priorities
---         never adds a lane twice. It also removes nothing while a snapshot is 10,000 transactions
---         old, because claims would still read every deleted row.
---         1. Lock the rows. A producer that registers later adds its own row (_kept_lane).
---         2. Keep the lanes that have an open producer.
---         3. In a new snapshot, keep those with jobs, which a producer may just have committed.
---         The lane of priority 0 receives the flags `ordered` and `linked` of the locked rows. A
---         producer can read a job's lane, the job can then move to another priority, and the
---         producer then links the job and flags its former lane. Removing that lane must not
---         remove the queue's only flag, because claims would then ignore the link.
+-- Notes:  Requires READ COMMITTED. The lane of priority 0 always stays.
 create or replace function _remove_drained_lanes(queue_id bigint, n integer)
 returns integer
 language plpgsql
@@ -42,8 +32,10 @@ begin
         and j.lane_id > 0
         and (j.run_at, j.id) >= (coalesce(m.tail, '-infinity'), coalesce(m.tail_id, 0))
       offset 0));
-  if cardinality(ids) <= 8 then
+  -- A queue with a few priorities keeps its lanes, so that it never adds one twice.
+  if cardinality(ids) <= _max_drained_lanes() then
     return 0;
+  -- While an old snapshot is held, claims would still read every deleted row.
   elsif exists (
     select from pg_stat_activity a
     where age(a.backend_xmin) > 10000 and (a.datname = current_database() or a.datid is null))
@@ -53,16 +45,22 @@ begin
 
   -- Testing for producers here too spares them the duplicate row that a needless lock causes.
   ids := array(select u.id from unnest(ids) u (id) where _no_open_producer(u.id));
+  -- A producer that registers after this lock adds its own row (_kept_lane). The second test finds
+  -- those that registered before it.
   -- test point: lane lock
   select array_agg(distinct x.id), array_agg(x.ctid) into ids, locked
   from (select l.id, l.ctid from lane l where l.id = any (ids) limit n for update skip locked) x;
   ids := array(select u.id from unnest(ids) u (id) where _no_open_producer(u.id));
+  -- The lane of priority 0 receives the flags. A producer can link a job that has just moved to
+  -- another priority, and flag its former lane. If that were the queue's only flag, claims would
+  -- ignore the link once the lane is removed.
   perform _add_lane(_lane_id(queue_id), l.ordered, l.linked)
   from lane l where l.ctid = any (locked) and (l.ordered or l.linked);
   with removed as (
     delete from lane l
     where l.ctid = any (locked)
       and l.id = any (ids)
+      -- This new snapshot sees the jobs of a producer that has just committed.
       and not exists (select from job j where j.lane_id = l.id and j.lane_id > 0 offset 0)
     returning l.id
   )

@@ -8,14 +8,16 @@ language plpgsql
 volatile
 set search_path from current
 as $$
+declare
+  bytes_per_row constant bigint := 64::bigint * 1024;
 begin
   if n is null or n < 0 then
     raise exception 'n is % but must be at least 0', coalesce(n::text, 'null')
       using errcode = '22023';
   end if;
   perform _require_read_committed(caller);
-  perform set_config(_setting_name('budget'),
-    jsonb_build_object('rows', n, 'bytes', 65536::bigint * greatest(n, 32))::text, true);
+  perform _set_budget(
+    jsonb_build_object('rows', n, 'bytes', greatest(n * bytes_per_row, _claim_budget_bytes())));
   perform _forget_lost_jobs();
 end
 $$;

@@ -2,14 +2,8 @@
 --
 -- Locks:  the job rows (SKIP LOCKED), oldest first; as _dead_letter_expired.
 -- Raises: nothing.
--- Notes:  All queues share the index job_expires, so the function reads only its latest entries:
---         100, or 10 * n with `whole`. If there are more, it also searches the queue's own lanes.
---         A claim searches between tail and head, where _advance_heads leaves expired jobs. It
---         also does so once a minute, for jobs that had expired before they were committed.
---         A claim also expires the jobs that become its queue's dead letters (_expires_for). With
---         the rest of its budget, it expires the other entries that it has read, because their
---         queues may have no consumer. Those do not make the next claim continue at once.
---         `whole` searches all of each lane, and ignores _expiry_checked_at.
+-- Notes:  `whole` is true for sweep_queue, which expires only the queue's own jobs and can search
+--         all of each lane. A claim also expires jobs of other queues.
 create or replace function _expire_in_queue(queue_id bigint, n integer, whole boolean)
 returns bigint
 language plpgsql
@@ -31,6 +25,7 @@ declare
   crowded boolean;
   expired bigint := 0::bigint;
 begin
+  -- All queues share the index job_expires, so the search reads only its latest entries.
   select coalesce(array_agg(x.id) filter (where x.own), '{}'),
     array_agg(x.id) filter (where not x.own and not whole), count(*) > entries
   into ids, others, crowded
@@ -38,10 +33,12 @@ begin
     select j.id, case when whole then _queue_of(j.lane_id) = queue_id
       else _expires_for(queue_id, j.lane_id) end as own
     from job j
-    where j.expires_at between checked_at - interval '3 seconds' and clock
+    where j.expires_at between checked_at - _expiry_overlap() and clock
     order by j.expires_at desc
     limit entries + 1
   ) x;
+  -- If the index has more entries, the queue's lanes are searched too. A claim also does so once a
+  -- minute, for jobs that had expired before they were committed.
   if cardinality(ids) < n and (crowded or isfinite(checked_at)
     and date_bin('1 minute', clock, 'epoch') > checked_at)
   then
@@ -52,6 +49,7 @@ begin
         select distinct i.id from lane i
         where i.id between _first_lane(queue_id) and _last_lane(queue_id)
       ) l
+      -- A claim searches between tail and head, where _advance_heads leaves expired jobs.
       left join _watermark(l.id) m on not whole
       cross join lateral (
         select j.id from job j
@@ -80,6 +78,7 @@ begin
     perform _spend_budget('expiry', n);
     return expired;
   end if;
+  -- The rest of the budget goes to the other entries, because their queues may have no consumer.
   if others is not null and (_budget_left('expiry')).n > 0 then
     expired_others := _dead_letter_expired(array(
       select j.id from job j
@@ -88,6 +87,7 @@ begin
       limit n - expired
       for update skip locked));
   end if;
+  -- The next search starts from the recorded time, so it stays while this one may have left jobs.
   if (_budget_left('expiry')).n > 0 and not (crowded and expired_others > 0) then
     perform _record_expiry_check(queue_id, clock);
   end if;

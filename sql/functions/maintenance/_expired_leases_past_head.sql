@@ -1,12 +1,8 @@
 -- _expired_leases_past_head: returns the expired leases among the first n jobs from a lane's head.
--- A null head means the start of the lane.
+-- A null head means the start of the lane. Round robin can add up to 10 * n others.
 --
 -- Locks:  none.
 -- Raises: nothing.
--- Notes:  The head stops at the first unclaimed job. While an open transaction locks that row,
---         claims skip it, so their jobs lie just above the head.
---         Round robin claims jobs at any distance from the head. In a lane that has used it, the
---         result also has up to 10 * n expired leases from the index of slot holders.
 create or replace function _expired_leases_past_head(
   lane_id bigint,
   head timestamptz,
@@ -24,6 +20,8 @@ set jit = off
 as $$
 declare
   clock constant timestamptz := _now();
+  -- The head stops at the first unclaimed job. While an open transaction locks that row, claims
+  -- skip it, so their jobs lie just above the head.
   near constant bigint[] := array(
     select x.id
     from (
@@ -39,6 +37,8 @@ declare
     ) x
     where x.lease_until <= clock);
 begin
+  -- Round robin claims jobs at any distance from the head. In a lane that has used it, the index of
+  -- slot holders finds their leases.
   perform from group_cursor c
   where c.lane_id = _expired_leases_past_head.lane_id order by c.step desc limit 1;
   if not found then

@@ -4,7 +4,7 @@
 -- Locks:  none.
 -- Raises: nothing.
 -- Notes:  While a snapshot is held, job_expires accumulates entries of finished jobs. A claim
---         therefore continues from this time, less three seconds for open producers.
+--         therefore continues from this time, less _expiry_overlap.
 create or replace function _expiry_checked_at(queue_id bigint, clock timestamptz)
 returns timestamptz
 language sql

@@ -9,5 +9,5 @@ returns double precision
 language sql
 stable
 return coalesce(nullif(
-  current_setting(concat('pgq_sql.tended_', 'queue'::regclass::oid, '_', queue_id), true),
+  current_setting(_setting_name('tended') || '_' || queue_id::text, true),
   ''), '0')::double precision;

@@ -2,8 +2,6 @@
 --
 -- Locks:  none.
 -- Raises: nothing.
--- Notes:  Returns false until the session has run _sweep_batch in this minute, and if a job of any
---         queue has expired since the session last checked.
 create or replace function _nothing_to_sweep(queue_id bigint, clock timestamptz)
 returns boolean
 language plpgsql
@@ -15,23 +13,25 @@ set enable_bitmapscan = off
 set jit = off
 as $$
 declare
-  since constant timestamptz := _expiry_checked_at(queue_id, clock) - interval '3 seconds';
+  since constant timestamptz := _expiry_checked_at(queue_id, clock) - _expiry_overlap();
 begin
   return exists (
     select
     from queue q
     where q.id = _nothing_to_sweep.queue_id
       and q.current
-      and current_setting(_setting_name('errors_swept'), true)
-        = floor(date_part('epoch', clock) / 60)::bigint::text
+      and _side_rows_are_swept(clock)
       and not exists (
+        -- The jobs of every queue count, because a claim also expires those of other queues.
         select from job j where j.expires_at between since and clock
         union all
+        -- _fire_due_schedules also fires the ticks that are about to become due.
         select from schedule s where s.queue = q.name and s.due_at <= clock + interval '100 ms'
         union all
         select from dead_job d
         where d.queue_id = q.id
           and d.dead_at > (select s.dead_after from _dead_scan_start(q.id, clock) s)
+          -- The limit keeps the result within the range of timestamps.
           and d.dead_at < clock - least(q.keep_dead, '2000 years')
         union all
         select from dead_purge p where p.queue_id = q.id and p.purge_at < clock

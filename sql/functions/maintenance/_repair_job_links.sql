@@ -3,13 +3,6 @@
 --
 -- Locks:  as _dead_letter_jobs, _unpark_dependents and _delete_links.
 -- Raises: nothing.
--- Notes:  1. Delete tombstones if no transaction that used depends_on is open.
---         2. Dead-letter live children of jobs that died in the last day. These were locked when
---            the parent died. The search covers 10 * n dead jobs, the latest of each of the given
---            queues, and the parents that step 3 checks.
---         3. Check the oldest links and others from a random position. Delete the links of jobs
---            that are gone, such as cancelled ones whose history has expired. As a safeguard,
---            unpark jobs that wait for a missing job, unless their unpark is deferred.
 create or replace function _repair_job_links(queue_ids bigint[], n integer)
 returns bigint
 language plpgsql
@@ -46,12 +39,14 @@ declare
   gone bigint[];
   awaited bigint[];
 begin
+  -- A tombstone is needed only while a transaction that used depends_on is open.
   if cardinality(tombstones) > 0
     and pg_try_advisory_lock(_link_lock_key()) and pg_advisory_unlock(_link_lock_key())
   then
     delete from link l where l.job_id = _tombstone() and l.on_id = any (tombstones);
   end if;
 
+  -- Check the oldest links, and others from a random position so that all are checked in time.
   with recursive waiting (id) as (
     select x.job_id
     from unnest(array[0::bigint, start]) s (id)
@@ -75,6 +70,8 @@ begin
   left join lateral (select x.id, x.dead_at from dead_job x where x.id = w.id offset 0) d on true
   left join lateral (select x.id from job x where x.id = j.waits_for offset 0) o on true;
 
+  -- A child outlives its parent if it was locked when the parent died. The search adds about 10 * n
+  -- jobs that died in the last day, the latest of each queue.
   parents := parents || array(
     select d.id
     from unnest(with_dead_jobs) q (id)
@@ -99,6 +96,7 @@ begin
   if orphans is not null then
     perform _dead_letter_jobs(orphans, 'parent died');
   end if;
+  -- Links can outlast their job, such as a cancelled one whose history has expired.
   if gone is not null then
     -- A separate statement, so that most sweeps take no lock on history.
     perform _delete_links(array(
@@ -110,6 +108,7 @@ begin
           where l.on_id = g.id and l.on_id > 0 and _is_letter_link(l.child, l.outcome)
           offset 0)));
   end if;
+  -- As a safeguard, unpark the jobs that wait for a missing job, unless their unpark is deferred.
   if awaited is not null then
     awaited := array(
       select a.id from unnest(awaited) a (id)

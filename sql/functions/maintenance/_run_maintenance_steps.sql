@@ -34,7 +34,7 @@ begin
   -- Above READ COMMITTED, a watermark could pass jobs that the snapshot does not see. Such callers
   -- depend on other claims or on sweep.
   -- test point: maintenance isolation check
-  if current_setting('transaction_isolation') <> 'read committed'
+  if not _is_read_committed()
     -- A lasting failure must not delay every claim.
     or _maintenance_failed_at(queue_id) between clock - interval '1 second' and clock
   then

@@ -2,8 +2,7 @@
 --
 -- Locks:  the job rows (SKIP LOCKED); as _delete_queue_rows and _dead_letter_jobs.
 -- Raises: nothing.
--- Notes:  Such jobs come from producers that committed after drop_queue. Their lanes are
---         deleted too; if jobs remain, a later sweep restores them (_restore_queue_lanes).
+-- Notes:  Such jobs come from producers that committed after drop_queue.
 create or replace function _sweep_dropped_queue(queue_id bigint, n integer)
 returns bigint
 language plpgsql
@@ -28,6 +27,7 @@ begin
     for update skip locked
   ) x;
   ids := _jobs_within_budget('dropped', ids);
+  -- This deletes the lanes too. If jobs remain, a later sweep restores them (_restore_queue_lanes).
   perform _delete_queue_rows(queue_id, n);
   return case when ids is null then 0 else _dead_letter_jobs(ids, 'queue dropped') end;
 end

@@ -37,14 +37,16 @@ begin
     ) l
     left join _watermark(l.id) m on true
     where whole
-      or ((m.tail, m.tail_id) < (m.head, m.head_id)
-        and not m.sweep_at between clock and clock + interval '1 hour')
-      or cardinality(_expired_leases_past_head(l.id, m.head, m.head_id, 100)) > 0
+      or _lane_sweep_is_due(m, clock)
+      -- The watermark does not show leases past the head.
+      or cardinality(_expired_leases_past_head(
+        l.id, m.head, m.head_id, _jobs_checked_past_head())) > 0
     order by l.id desc
   loop
     n := least(n, (_budget_left('leases')).n);
     exit when n = 0;
     swept := _sweep_lane(lane, n, whole);
+    -- _jobs_within_budget has already charged the exhausted jobs.
     perform _spend_budget('leases', swept.recovered + swept.late);
     recovered := recovered + swept.recovered;
     exhausted := exhausted + swept.exhausted;

@@ -3,9 +3,8 @@
 --
 -- Locks:  as the functions that it calls, which skip locked jobs.
 -- Raises: nothing.
--- Notes:  n and the call's budget (_budget) limit each task. sweep passes `whole`, which scans
---         every lane from its start and checks groups for unused slots. Its callers choose which
---         jobs to expire. Without `whole`, this function dead-letters the queue's expired jobs.
+-- Notes:  n and the call's budget (_budget) limit each task. `whole` is true for sweep and
+--         sweep_queue, and false for a claim.
 create or replace function _sweep_queue(
   queue_id bigint,
   n integer,
@@ -31,13 +30,16 @@ declare
   keys bigint;
 begin
   select * into recovered, exhausted, late from _sweep_lanes(queue_id, n, whole);
+  -- No worker reports the end of these attempts.
   if recovered + exhausted > 0 then
     perform _add_to_series(
       queue_id, _now(), jsonb_build_object('retried', recovered, 'dead', exhausted));
   end if;
+  -- sweep and sweep_queue choose the jobs to expire themselves.
   expired := case when whole then 0::bigint
     else _expire_in_queue(queue_id, least(n, (_budget_left('expiry')).n), whole) end;
 
+  -- A dropped queue has no current version, so its last one decides how long dead jobs stay.
   select * into target
   from queue q where q.id = _sweep_queue.queue_id order by q.current desc, q.version desc limit 1;
   keys := _sweep_keys(queue_id, least(n, (_budget_left('keys')).n), whole);
@@ -45,6 +47,7 @@ begin
   purged := _purge_dead_jobs(target, n) + keys;
 
   n := least(n, (_budget_left('unparks')).n);
+  -- As a safeguard, a whole sweep looks for groups that have parked jobs and an unused slot.
   if whole and target.current and exists (
     select from lane l
     where l.id between _first_lane(target.id) and _last_lane(target.id) and l.ordered)

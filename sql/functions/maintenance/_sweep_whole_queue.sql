@@ -23,6 +23,7 @@ set jit = off
 as $$
 begin
   if _pause_end(queue_id) <= _now() then
+    -- A sweep does not wait for a change of queues. A later one removes the ended pause.
     if _try_lock_queue_table() then
       with ended as (
         delete from queue_pause p
@@ -34,6 +35,7 @@ begin
   end if;
   perform _restore_queue_lanes(queue_id);
   perform _spend_budget('lanes', _remove_drained_lanes(queue_id, (_budget_left('lanes')).n));
+  -- The heads move first, because the sweep scans below them.
   perform _advance_heads(queue_id);
   select s.recovered, s.exhausted, s.late, s.purged, s.stranded
   into recovered, exhausted, late, purged, stranded

@@ -13,12 +13,13 @@ as $$
 declare
   key constant bigint :=
     hashfloat8extended(unix_second, queue_id # ('mark'::regclass::bigint << 31));
-  tally constant text := current_setting(_setting_name('sweeps'), true);
+  max_kept constant integer := 16;
 begin
-  if length(tally) >= 16 then
+  -- A transaction that claims for a long time, or from many queues, must not fill the lock table.
+  if _sweep_locks_tried() >= max_kept then
     return _lock_is_free(key);
   end if;
-  perform set_config(_setting_name('sweeps'), concat(tally, '|'), true);
+  perform _count_sweep_lock();
   return pg_try_advisory_xact_lock(key);
 end
 $$;

@@ -2,9 +2,6 @@
 --
 -- Locks:  tries an advisory lock on the value of last_sweep.
 -- Raises: 22023 if every is null or not positive.
--- Notes:  The lock selects one of the callers that read the same value. That caller changes the
---         value, so its lock does not affect the next turn even if its transaction stays open.
---         A start in the future means that the clock was set back, and makes a sweep due.
 create or replace function reserve_sweep(every interval default '1 minute')
 returns interval
 language plpgsql
@@ -20,12 +17,17 @@ begin
     raise exception 'every is % but must be positive', coalesce(every::text, 'null')
       using errcode = '22023';
   end if;
+  -- A negative value means that the last sweep left work undone, and a start in the future that the
+  -- clock was set back. Both make a sweep due.
   if started > 0 and elapsed >= interval '0' and elapsed < every then
     return every - elapsed;
   end if;
+  -- The lock selects one of the callers that read the same value. That caller changes the value, so
+  -- its lock does not affect the next turn even if its transaction stays open.
   if not pg_try_advisory_xact_lock(hashint8extended(started, 'last_sweep'::regclass::bigint)) then
     return every;
   end if;
+  -- Another caller may have taken the turn and released the lock since the first read.
   if started <> (select s.last_value from last_sweep s) then
     return every;
   end if;

@@ -4,17 +4,8 @@
 -- Raises: 22023 if n is null or negative; 25001 if the transaction is not READ COMMITTED.
 -- Notes:  Claims under READ COMMITTED maintain their own queue. Other queues and history need this
 --         function, which workers call in turns (reserve_sweep).
---         It scans each lane from its start, to find jobs enqueued after the clock was set back.
---         While a snapshot is held, that scan passes every job finished since, so call it about
---         once a minute.
---         From the default n up, the rows of the budget are renewed for each queue, until the call
---         has used 100,000. A scheduler that calls it once a minute thus keeps up with many queues.
---         It visits up to max_queues queues, starting after sweep_cursor. The next call
---         starts after the first queue in which a task reached its limit, so that one queue cannot
---         use up every budget.
---         Work is left if a task reached its limit or if the pass over the queues is incomplete.
---         stranded is no sign of remaining work, because it can count a job again.
---         The count of `unfinished` is n, because older callers repeat while any count reaches n.
+--         It scans each lane from its start. While a snapshot is held, that scan passes every job
+--         finished since, so call it about once a minute.
 create or replace function sweep(n integer default 1000)
 returns table (task text, count bigint)
 language plpgsql
@@ -27,80 +18,48 @@ set enable_bitmapscan = off
 set jit = off
 as $$
 declare
-  per_queue constant boolean := n >= 1000;
-  max_queues constant integer := greatest(n, case when per_queue then 10000 else 100 end);
-  extra_rows constant bigint := case when per_queue then 100000::bigint - n else 0::bigint end;
-  renewed bigint := 0::bigint;
-  start bigint;
-  queue_ids bigint[];
-  covers_all boolean;
-  target_id bigint;
-  stopped_at bigint;
+  selected record;
   swept record;
-  recovered bigint := 0::bigint;
-  exhausted bigint := 0::bigint;
-  late bigint := 0::bigint;
-  purged bigint := 0::bigint;
-  stranded bigint := 0::bigint;
-  dropped bigint := 0::bigint;
-  expired bigint := 0::bigint;
+  expired bigint;
+  repaired bigint;
   fired record;
   history bigint;
-  next_start bigint;
+  budget_spent boolean;
+  side_rows_left boolean;
+  queues_left boolean;
   unfinished boolean;
 begin
   perform _begin_sweep('sweep', n);
   perform _record_sweep();
-  select c.last_value into start from sweep_cursor c;
-  queue_ids := _next_queues(abs(start), max_queues + 1::bigint);
-  covers_all := cardinality(queue_ids) <= max_queues;
-  queue_ids := queue_ids[1:max_queues];
-  foreach target_id in array queue_ids loop
-    swept := _sweep_whole_queue(target_id, n);
-    recovered := recovered + swept.recovered;
-    exhausted := exhausted + swept.exhausted;
-    late := late + swept.late;
-    purged := purged + swept.purged;
-    stranded := stranded + swept.stranded;
-    if not exists (select from queue q where q.id = target_id and q.current) then
-      dropped := dropped + _sweep_dropped_queue(target_id, (_budget_left('dropped')).n);
-    end if;
-    if stopped_at is null and _budget_is_spent() then
-      stopped_at := target_id;
-    end if;
-    if renewed < extra_rows then
-      renewed := renewed + _renew_budget();
-    end if;
-  end loop;
-  next_start := case
-    when stopped_at is not null then -stopped_at
-    when covers_all or target_id <= abs(start) then 0
-    when start < 0 then -target_id
-    else target_id end;
 
+  selected := _select_queues_to_sweep(n);
+  swept := _sweep_queues(selected.ids, n);
   -- All queues share the index of expiry times, so each queue adds one batch of the oldest jobs.
-  renewed := 0::bigint;
-  for queues_left in reverse greatest(cardinality(queue_ids) - 1, 0)..0 loop
-    expired := expired + _expire_oldest_jobs(n);
-    exit when queues_left = 0 or renewed >= extra_rows or (_budget_left('expiry')).n > 0;
-    renewed := renewed + _renew_budget('expiry');
-    exit when (_budget_left('expiry')).n = 0;
-  end loop;
-  unfinished := true = any (array[
-    next_start <> 0, start < 0 and not covers_all, _budget_is_spent(), _sweep_side_rows(n)]);
-  stranded := stranded + _repair_job_links(queue_ids, n);
+  expired := _expire_in_batches(n, max_batches => cardinality(selected.ids));
+  budget_spent := _budget_is_spent();
+
+  side_rows_left := _sweep_side_rows(n);
+  repaired := _repair_job_links(selected.ids, n);
   perform _sample_queues();
   fired := _fire_due_schedules(n);
+  -- History comes last, because its readers wait from a truncation until the transaction ends.
   history := _sweep_history();
-  unfinished := unfinished or fired.unfinished or (_budget_left('history')).bytes <= 0;
-  perform setval('sweep_cursor', next_start);
+
+  queues_left := _advance_sweep_cursor(
+    selected.ids, selected.ends_pass, selected.earlier_work_left, swept.first_at_limit);
+  -- Stranded jobs are no sign of remaining work, because each sweep can count the same job again.
+  unfinished := queues_left or budget_spent or side_rows_left or fired.unfinished
+    or (_budget_left('history')).bytes <= 0;
   if unfinished then
+    -- reserve_sweep then gives the next turn at once.
     perform _record_sweep(unfinished => true);
   end if;
+
   return query values
-    ('recovered', recovered), ('exhausted', exhausted), ('late', late), ('expired', expired),
-    ('purged', purged), ('stranded', stranded), ('dropped', dropped), ('fired', fired.enqueued),
-    ('history', history);
+    ('recovered', swept.recovered), ('exhausted', swept.exhausted), ('late', swept.late),
+    ('expired', expired), ('purged', swept.purged), ('stranded', swept.stranded + repaired),
+    ('dropped', swept.dropped), ('fired', fired.enqueued), ('history', history);
+  -- The count is n, because older callers repeat while any count reaches n.
   return query select 'unfinished', n::bigint where unfinished and n > 0;
 end
 $$;

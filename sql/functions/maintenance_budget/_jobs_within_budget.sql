@@ -3,9 +3,6 @@
 --
 -- Locks:  none.
 -- Raises: nothing.
--- Notes:  The job that exceeds the budget is included, so that every call makes progress.
---         A job's descendants die with it and are charged too. If they alone exceed the budget of a
---         claim, the claim leaves the job to sweep. It then measures no further tree.
 create or replace function _jobs_within_budget(task text, ids bigint[])
 returns bigint[]
 language plpgsql
@@ -31,9 +28,11 @@ declare
   tree_bytes bigint;
 begin
   foreach root in array coalesce(ids, '{}') loop
+    -- The job that exceeds the budget is included, so that every call makes progress.
     exit when spent_rows >= allowed.n or spent_bytes >= allowed.bytes;
     tree_bytes := 0::bigint;
     descendants := '{}';
+    -- A job's descendants die with it and are charged too.
     if exists (select from job j where j.id = root and j.linked) then
       continue when skips_trees;
       descendants := array(
@@ -53,6 +52,8 @@ begin
         tree_bytes := tree_bytes + _job_bytes(member);
         exit when tree_bytes > budget['bytes']::bigint;
       end loop;
+      -- Only the budget of a claim has `statement`. A claim leaves a tree that alone exceeds its
+      -- budget to sweep, and then measures no further tree.
       skips_trees := budget ? 'statement' and (
         cardinality(descendants) > budget['rows']::bigint or tree_bytes > budget['bytes']::bigint);
       continue when skips_trees;

@@ -21,7 +21,7 @@ begin
   from jsonb_each(budget) t
   where t.value ? 'rows' and t.key = coalesce(task, t.key);
   if used > 0 then
-    perform set_config(_setting_name('budget'), (budget || renewed)::text, true);
+    perform _set_budget(budget || renewed);
   end if;
   return coalesce(used, 0);
 end

@@ -13,9 +13,9 @@ declare
 begin
   if n > 0 and _budget() is not null then
     before := _budget_left(task);
-    perform set_config(_setting_name('budget'), (_budget() || jsonb_build_object(
+    perform _set_budget(_budget() || jsonb_build_object(
       task, jsonb_build_object('rows', greatest(before.n - n, 0), 'bytes', before.bytes - bytes),
-      'spent_at', date_part('epoch', _now())))::text, true);
+      'spent_at', date_part('epoch', _now())));
   end if;
 end
 $$;

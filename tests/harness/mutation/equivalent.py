@@ -62,7 +62,7 @@ EQUIVALENT = {
     "_expired_leases_past_head/comparison/(j.run_at, j.id) >= (coalesce(head, '-infinity'), coalesce(_expired_leases_past_head.head_id, 0))": (
         "the watermark first advances past a running job at the head"
     ),
-    "_expired_leases_past_head/fence/x.lease_until <= clock": "_sweep_lane repeats the check",
+    "_expired_leases_past_head/fence/x.lease_until <= clock": "_lock_jobs_to_recover repeats the check",
     "_explain_limits/fence/j.lease_until is not null": "the count checks each lease again",
     "_first_in_groups/comparison/coalesce(j.resume_at, j.run_at) <= clock": (
         "falls back to _next_in_groups"

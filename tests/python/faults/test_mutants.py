@@ -19,7 +19,8 @@ KILLERS = {
         "races/test_interleavings_trees.py::test_a_tree_that_is_being_cancelled_starts_no_more_work"
         "[job_id from claim('q', 'w')-4-2-6]"
     ),
-    "_sweep_lane/fence/j.lease_until <= clock (after 100 end)) and)": (
+    "_lock_jobs_to_recover/fence/j.lease_until <= clock"
+    " (after bounds.head_id, n_past_head)) and)": (
         "races/test_order_races.py::test_sweep_keeps_a_lease_renewed_after_its_snapshot"
     ),
     "_select_for_round/clock/_now() (after if; clock :=)": (
@@ -28,7 +29,7 @@ KILLERS = {
     "promote/comparison/j.run_at < 'infinity'": (
         "races/test_interleavings.py::test_races_on_an_unclaimed_job[suspend-commits-promote]"
     ),
-    "_sweep_lane/call/_register_producer(lane_id)": (
+    "_requeue_swept_jobs/call/_register_producer(lane_id)": (
         "races/test_producer_registration.py::test_call_that_sets_run_at_registers_a_producer"
         "[given11-count(*) from sweep()-1]"
     ),

@@ -1,0 +1,9 @@
+-- _all_lanes: the lane id under which a producer registers for every lane.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _all_lanes()
+returns bigint
+language sql
+immutable
+return 0::bigint;

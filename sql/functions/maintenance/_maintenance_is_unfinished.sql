@@ -1,0 +1,9 @@
+-- _maintenance_is_unfinished: returns whether this session's last maintenance of a queue left work.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _maintenance_is_unfinished(queue_id bigint)
+returns boolean
+language sql
+stable
+return (current_setting(_setting_name('tended') || '_' || queue_id::text, true) = '0') is true;

@@ -1,0 +1,9 @@
+-- _set_budget: sets what _budget returns, until the transaction ends.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _set_budget(budget jsonb)
+returns text
+language sql
+volatile
+return set_config(_setting_name('budget'), budget::text, true);
