@@ -459,7 +459,7 @@ create table throttle (
 );
 
 comment on table throttle is
-  'Usage of queue limits. _claim_limited appends a row and deletes the previous one.';
+  'Usage of queue limits. _claim_within_limits appends a row and deletes the previous one.';
 comment on column throttle.queue_id is 'Id of the queue.';
 comment on column throttle.seq is 'The highest value of a queue marks its current row.';
 comment on column throttle.job_ids is 'Jobs that were leased when the row was written.';
@@ -496,7 +496,7 @@ comment on column passed_over.job_id is 'An ended job with parked dependents, or
 -- suspect: jobs that may be crashing their workers.
 --
 -- The jobs of a crashed worker expire together, and would be claimed together again until all were
--- dead. _record_suspects lists them here, and _defer_suspects keeps them apart. A row applies to
+-- dead. _record_suspects lists them here, and _release_suspects keeps them apart. A row applies to
 -- one attempt, so ending a job need not touch this table: _sweep_suspects deletes the row later.
 -- A row of an earlier attempt shows that it did not crash; see _record_reported_failures.
 create table suspect (
@@ -2685,6 +2685,7 @@ comment on function _clear_progress is 'Private: undoes _record_progress.';
 --
 -- Locks:  none.
 -- Raises: nothing.
+-- Notes:  The value is a setting, because the maintenance within the claims spends it too.
 create or replace function _locks_left()
 returns integer
 language sql
@@ -2692,20 +2693,6 @@ volatile
 return nullif(current_setting(_setting_name('locks_left'), true), '')::integer;
 
 comment on function _locks_left is 'Private: returns how many more group and limit locks a call that claims from several queues may take, or null in other calls.';
-
--- _max_bytes: returns the bytes of payloads and headers that settle_and_claim may still claim, or
--- null if there is no limit.
---
--- Locks:  none.
--- Raises: nothing.
--- Notes:  The value is a setting, because the arguments of claim and claim_group are released.
-create or replace function _max_bytes()
-returns bigint
-language sql
-volatile
-return nullif(current_setting(_setting_name('max_bytes'), true), '')::bigint;
-
-comment on function _max_bytes is 'Private: returns the bytes of payloads and headers that settle_and_claim may still claim, or null if there is no limit.';
 
 -- _record_progress: records that a claim has removed waiting jobs from the front of a queue, so
 -- that the next claim reaches further.
@@ -2733,6 +2720,18 @@ volatile
 return set_config(_setting_name('budget'), budget::text, true);
 
 comment on function _set_budget is 'Private: sets what _budget returns, until the transaction ends.';
+
+-- _set_locks_left: sets _locks_left. Null removes the limit.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _set_locks_left(n integer)
+returns text
+language sql
+volatile
+return set_config(_setting_name('locks_left'), coalesce(n::text, ''), true);
+
+comment on function _set_locks_left is 'Private: sets _locks_left. Null removes the limit.';
 
 -- _set_tree_node: sets the result of _tree_node. Null means that the tree is complete.
 --
@@ -2768,8 +2767,7 @@ create or replace function _spend_locks(n integer)
 returns text
 language sql
 volatile
-return case when _locks_left() is not null
-  then set_config(_setting_name('locks_left'), (_locks_left() - n)::text, true) end;
+return case when _locks_left() is not null then _set_locks_left(_locks_left() - n) end;
 
 comment on function _spend_locks is 'Private: subtracts n from _locks_left, if that is set.';
 
@@ -4035,6 +4033,20 @@ immutable
 return (linked and children is null) is true;
 
 comment on function _needs_evaluation is 'Private: returns whether a job has links that no claim has evaluated yet.';
+
+-- _next_token: returns the token of a job's next lease.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  The epoch is the upper half, so the token exceeds those that were lost in a failover.
+--         Claims pass it as a subquery, which is evaluated once for all their jobs.
+create or replace function _next_token(token bigint, epoch bigint)
+returns bigint
+language sql
+immutable
+return greatest(token, epoch << 32) + 1;
+
+comment on function _next_token is 'Private: returns the token of a job''s next lease.';
 
 -- _no_job: returns the job_id of a dedup key or an external id that no job holds.
 --
@@ -8370,7 +8382,7 @@ set search_path from current
 as $$
 begin
   perform _record_start(
-    job_id, greatest(old_token, pg_sequence_last_value('epoch') << 32) + 1, clock);
+    job_id, _next_token(old_token, pg_sequence_last_value('epoch')), clock);
   return visibility_timeout;
 end
 $$;
@@ -8858,7 +8870,8 @@ $$;
 
 comment on function _sweep_job_retentions is 'Private: checks up to n rows of job_retention, deletes those whose job can no longer be or become dead, and returns whether more may be due.';
 
--- _backlogged_groups: returns up to 250 groups whose due jobs may be unable to run, in claim order.
+-- _backlogged_groups: returns the first groups whose due jobs may be unable to run, in claim
+-- order.
 --
 -- Locks:  none.
 -- Raises: nothing.
@@ -8924,11 +8937,11 @@ begin
         and w.group_key = g.key
         and w.turn = _turn_parked_group()
       offset 0)
-  limit 250;
+  limit _max_groups_per_scan();
 end
 $$;
 
-comment on function _backlogged_groups is 'Private: returns up to 250 groups whose due jobs may be unable to run, in claim order.';
+comment on function _backlogged_groups is 'Private: returns the first groups whose due jobs may be unable to run, in claim order.';
 
 -- _blocked_in_group: returns whether a retried or released job must wait for another in its group.
 -- That is an earlier slot holder that is not yet due, or a blocking dead job.
@@ -9098,7 +9111,6 @@ comment on function _excess_slot_holders is 'Private: returns the slot holders b
 --
 -- Locks:  tries the job's row. If that succeeds, the lock is held until the transaction ends.
 -- Raises: nothing.
--- Notes:  A row whose xmax is 0 has never been locked, so the usual call locks nothing.
 create or replace function _first_job_is_locked(
   queue_id bigint,
   key text,
@@ -9128,7 +9140,7 @@ begin
         and j.run_at between tail and clock
         and j.lease_until is null
       order by j.run_at
-      limit 250
+      limit _holder_lookahead()
     )
     union all
     select x.id, x.xmax, false, x.due
@@ -9149,6 +9161,7 @@ begin
   ) l
   order by l.holds_slot desc, l.due, l.id
   limit 1;
+  -- A row whose xmax is 0 has never been locked, so the usual call locks nothing.
   if not found or first.xmax = '0'::xid then
     return false;
   end if;
@@ -9164,11 +9177,7 @@ comment on function _first_job_is_locked is 'Private: returns whether another tr
 --
 -- Locks:  none.
 -- Raises: nothing.
--- Notes:  Callers unpark this many jobs. The result is therefore at most what the group's rate
---         allows, and a group with unlimited slots has at most 250 unparked jobs, which each
---         call counts.
---         An unparked job takes no slot if a parked job precedes it, because it cannot start first.
---         That happens when _hold_group parks a retried job after it has postponed a later one.
+-- Notes:  Callers unpark this many jobs.
 create or replace function _free_slots(target queue, group_key text)
 returns bigint
 language plpgsql
@@ -9180,8 +9189,11 @@ set enable_bitmapscan = off
 set jit = off
 as $$
 declare
+  max_unparked constant bigint := 250::bigint;
   clock constant timestamptz := _now();
   limits record;
+  vacant bigint;
+  unparked bigint;
 begin
   select l.slots, l.allowance into limits from _group_limits(target, group_key, clock) l;
   if limits.allowance = 0 or exists (
@@ -9190,30 +9202,42 @@ begin
   then
     return 0::bigint;
   end if;
-  return least(limits.allowance, case limits.slots when unlimited() then 250 else limits.slots - (
-    select count(*)
+
+  if limits.slots = unlimited() then
+    -- Each call counts the unparked jobs, so their number needs a bound.
+    vacant := max_unparked;
+  else
+    select limits.slots - count(*) into vacant
     from job j
     where _queue_of(j.lane_id) = target.id
       and j.group_key = _free_slots.group_key
       and j.turn = _turn_holds_slot()
-      and j.run_at >= _queue_tail(target.id, clock)
-  ) end) - (
-    select count(*)
-    from job j
-    where _queue_of(j.lane_id) = target.id
-      and j.group_key = _free_slots.group_key
-      and j.turn = _turn_unparked()
-      and j.run_at <= clock
-      and ((coalesce(j.resume_at, j.run_at), j.id) > (
-        select coalesce(p.resume_at, p.run_at), p.id
-        from job p
-        where _queue_of(p.lane_id) = target.id
-          and p.group_key = _free_slots.group_key
-          and p.turn = _turn_parked_group()
-          and (p.expires_at is null or p.expires_at > clock)
-        order by coalesce(p.resume_at, p.run_at), p.id
-        limit 1)) is not true
-  );
+      and j.run_at >= _queue_tail(target.id, clock);
+  end if;
+
+  with first_parked as (
+    select coalesce(p.resume_at, p.run_at) as due, p.id
+    from job p
+    where _queue_of(p.lane_id) = target.id
+      and p.group_key = _free_slots.group_key
+      and p.turn = _turn_parked_group()
+      and (p.expires_at is null or p.expires_at > clock)
+    order by coalesce(p.resume_at, p.run_at), p.id
+    limit 1
+  )
+  select count(*) into unparked
+  from job j
+  where _queue_of(j.lane_id) = target.id
+    and j.group_key = _free_slots.group_key
+    and j.turn = _turn_unparked()
+    and j.run_at <= clock
+    -- A job that follows a parked one takes no slot, because it cannot start first. That happens
+    -- when _hold_group parks a retried job after it has postponed a later one.
+    and ((coalesce(j.resume_at, j.run_at), j.id) > (select f.due, f.id from first_parked f))
+      is not true;
+
+  -- The allowance is the number of starts that the group's rate permits, or null without a rate.
+  return least(vacant, limits.allowance) - unparked;
 end
 $$;
 
@@ -9514,6 +9538,33 @@ $$;
 
 comment on function _hold_group is 'Private: takes the due jobs of a paused or exhausted group out of the claims'' scan, and returns whether there were any. It parks up to n queued jobs.';
 
+-- _holder_lookahead: returns how many of a group's due slot holders a search for its next jobs
+-- reads, besides those that it may return.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  A group with unlimited slots can have any number of holders.
+create or replace function _holder_lookahead()
+returns integer
+language sql
+immutable
+return 250;
+
+comment on function _holder_lookahead is 'Private: returns how many of a group''s due slot holders a search for its next jobs reads, besides those that it may return.';
+
+-- _max_groups_per_scan: returns how many groups one scan of a queue may lock or select for parking.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  Each group lock takes an entry in the server's shared lock table.
+create or replace function _max_groups_per_scan()
+returns integer
+language sql
+immutable
+return 250;
+
+comment on function _max_groups_per_scan is 'Private: returns how many groups one scan of a queue may lock or select for parking.';
+
 -- _move_group_cursor: records the last group that round robin visited in a lane.
 --
 -- Locks:  the rows of group_cursor that it deletes (SKIP LOCKED).
@@ -9765,7 +9816,7 @@ comment on function _park_group_jobs is 'Private: parks the due jobs of one grou
 -- Raises: nothing.
 -- Notes:  A round visits the keys in descending order, so ever higher new keys cannot prolong it.
 --         Concurrent claims start at the same cursor and skip each other's locked groups.
---         The search ends after one round or 500 skipped groups. The next claim continues it.
+--         The search ends after one round or max_skipped groups. The next claim continues it.
 create or replace function _rotate_groups(
   target queue,
   lane bigint,
@@ -9785,6 +9836,7 @@ set enable_hashagg = off
 set jit = off
 as $$
 declare
+  max_skipped constant integer := 500;
   origin group_cursor;
   bound text collate "C";
   wrapped boolean := false;
@@ -9809,7 +9861,7 @@ begin
         exit search when cardinality(groups) = n;
       else
         skipped := skipped + 1;
-        exit search when skipped = 500;
+        exit search when skipped = max_skipped;
       end if;
     end loop;
     continue when found;
@@ -9833,7 +9885,7 @@ begin
       limit 1
     )) || '+';
   end loop;
-  bound := case when skipped = 500 then bound else groups[cardinality(groups)] end;
+  bound := case when skipped = max_skipped then bound else groups[cardinality(groups)] end;
   if bound is not null then
     perform _move_group_cursor(lane, coalesce(origin.step + 1, 0), bound);
   end if;
@@ -11340,14 +11392,12 @@ $$;
 
 comment on function _queue_run_limit is 'Private: returns the max_run_time of a queue, or null.';
 
--- _start_deadline: records and returns the deadline of the attempt that a claim is starting, or
+-- _record_deadline: records and returns the deadline of the attempt that a claim is starting, or
 -- returns null if the job has no max_run_time.
 --
 -- Locks:  none. The caller has locked the job.
 -- Raises: nothing.
--- Notes:  pop is exempt, because its lease must last until its ack. Claims call this only if
---         the job has side rows or its queue has a limit.
-create or replace function _start_deadline(
+create or replace function _record_deadline(
   job_id bigint,
   old_token bigint,
   queue_limit interval,
@@ -11363,23 +11413,24 @@ set enable_bitmapscan = off
 set jit = off
 as $$
 declare
+  -- The row with token 0 has the job's own limit.
   duration constant interval := coalesce(
     (select r.max_run_time from run_limit r
-      where r.job_id = _start_deadline.job_id and r.token = 0),
+      where r.job_id = _record_deadline.job_id and r.token = 0),
     queue_limit);
 begin
-  if duration is null or current_setting(_setting_name('popping'), true) = 'on' then
+  if duration is null then
     return null;
   end if;
   insert into run_limit (job_id, token, max_run_time, deadline, sweep_at)
-  values (job_id, greatest(old_token, pg_sequence_last_value('epoch') << 32) + 1, duration,
+  values (job_id, _next_token(old_token, pg_sequence_last_value('epoch')), duration,
     clock + duration, clock + interval '1 minute')
   on conflict do nothing;
   return clock + duration;
 end
 $$;
 
-comment on function _start_deadline is 'Private: records and returns the deadline of the attempt that a claim is starting, or returns null if the job has no max_run_time.';
+comment on function _record_deadline is 'Private: records and returns the deadline of the attempt that a claim is starting, or returns null if the job has no max_run_time.';
 
 -- _sweep_run_limits: checks up to n rows of run_limit, deletes those whose attempt has ended or
 -- whose job is no longer stored, and returns whether more may be due.
@@ -36811,38 +36862,6 @@ $$;
 
 comment on function _long_running_jobs is 'Private: returns the jobs of a queue that have run far longer than is usual, with one row for each task. usual is the task''s mean run time, or null if too few runs were reported.';
 
--- _candidates_within_bytes: returns the jobs up to the one at which their size exceeds _max_bytes.
---
--- Locks:  none.
--- Raises: nothing.
-create or replace function _candidates_within_bytes(ctids tid[])
-returns tid[]
-language plpgsql
-volatile
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-declare
-  max_bytes constant bigint := _max_bytes();
-begin
-  return ctids[1:coalesce((
-    select x.idx
-    from (
-      select u.idx,
-        sum((select _payload_bytes(j.payload, j.headers) from job j where j.ctid = u.ctid))
-          over (order by u.idx rows unbounded preceding) as bytes
-      from unnest(ctids) with ordinality u (ctid, idx)
-    ) x
-    where x.bytes > max_bytes
-    limit 1), cardinality(ctids))];
-end
-$$;
-
-comment on function _candidates_within_bytes is 'Private: returns the jobs up to the one at which their size exceeds _max_bytes.';
-
 -- _choose_batch: returns the ctids of the jobs that claim_group should claim.
 --
 -- Locks:  as _try_lock_ready and _lock_group_batch.
@@ -36878,6 +36897,138 @@ end
 $$;
 
 comment on function _choose_batch is 'Private: returns the ctids of the jobs that claim_group should claim.';
+
+-- _choose_for_round: selects the jobs that one round of _claim_in_rounds should try to lease.
+--
+-- Locks:  as _scan_in_order or _scan_round_robin, _evaluate_deps, _try_lock_in_order and
+--         _choose_batch.
+-- Raises: nothing.
+-- Notes:  The caller leases `free` (ids of ungrouped jobs) and then `candidates`, in order, until
+--         it has n jobs. `clock` is the start of the leases. `skipped_jobs` and `reached_target`
+--         are as in _scan_in_order. `jobs_may_remain` means that the scan stopped early or made
+--         further jobs claimable.
+--         If a group of the queue may be paused or have a rate or limits of its own, `states` has
+--         those of the locked groups, and `ids` and `keys` the ids and groups of the candidates.
+--         The caller must then call _enforce_group_limits.
+create or replace function _choose_for_round(
+  target queue,
+  n integer,
+  max_bytes bigint,
+  linked boolean,
+  together boolean,
+  round integer,
+  inout use_round_robin boolean,
+  out free bigint[],
+  out candidates tid[],
+  out clock timestamptz,
+  out skipped_jobs integer,
+  out reached_target boolean,
+  out jobs_may_remain boolean,
+  out states group_state[],
+  out ids bigint[],
+  out keys text[]
+)
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  -- One statement, because most queues have none of these rows.
+  features constant text[] := array(
+    select o.name from queue_option o where o.queue_id = target.id and o.value <> '"fifo"'
+    union all
+    (select 'group_setting' from group_setting s where s.queue_id = target.id limit 1));
+  limited constant boolean := features && '{group_rate_limit,group_setting}';
+  front record;
+  within record;
+  several boolean := target.group_limit > 1;
+  shares integer[];
+  grouped tid[];
+  ungrouped bigint[];
+  tail timestamptz;
+begin
+  -- 1. Lock groups and select their next jobs. Round robin leaves a batch of ungrouped jobs for
+  -- claim_group to the next round, which scans in order.
+  if use_round_robin or round = 1 and 'group_order' = any (features) then
+    use_round_robin := true;
+    front := _scan_round_robin(target, case when together then 1 else n end, linked, limited);
+    free := '{}';
+    candidates := front.candidates;
+    grouped := candidates;
+    states := front.states;
+    several := several or limited;
+    jobs_may_remain := true;
+    clock := _now();
+    tail := case when together then _queue_tail(target.id, clock) end;
+  else
+    clock := _now();
+    front := _scan_in_order(target, n, together, round, limited);
+    perform _spend_locks(cardinality(front.groups));
+    free := front.free;
+    -- Read the tail under the group locks: a slot holder may be in a lane that was just added.
+    tail := _queue_tail(target.id, clock);
+    jobs_may_remain := front.reached_target;
+    if cardinality(front.unevaluated) > 0 then
+      jobs_may_remain := _evaluate_deps(front.unevaluated[1:1000]) > 0 or jobs_may_remain;
+    end if;
+    if linked then
+      perform _evaluate_group_heads(target, front.groups);
+    end if;
+    -- test point: grouped claim clock
+    clock := _now();
+    -- The scan's snapshot preceded the group locks, so the jobs are selected in a new one.
+    if limited or several then
+      shares := case when front.reached_target then front.shares
+        else array_fill(n, array[cardinality(front.groups)]) end;
+      if limited then
+        within := _next_within_limits(target, front.groups, shares, tail, clock);
+        candidates := within.candidates;
+        several := within.several;
+        states := within.states;
+      else
+        candidates := _next_in_groups(target, front.groups, shares, tail, clock, null);
+      end if;
+    else
+      candidates := _first_in_groups(target, front.groups, tail, clock);
+    end if;
+    if round > 2 or several then
+      -- A widened scan or a group with several slots can yield more than n candidates.
+      grouped := candidates;
+      candidates := _order_candidates(free, candidates, not several);
+      ungrouped := free;
+      free := '{}';
+    end if;
+  end if;
+  -- 2. If a group can have several candidates, none may overtake one that is locked.
+  if several and cardinality(grouped) > 1 then
+    -- test point: lock candidates in order
+    candidates := _try_lock_in_order(
+      candidates, grouped, case when together then 1 else n end, clock);
+  end if;
+  -- 3. For claim_group, replace the candidates with one batch.
+  if together and cardinality(candidates) > 0 then
+    candidates := _choose_batch(target, candidates, ungrouped, n, tail, clock);
+    clock := _now();
+  end if;
+  -- 4. Keep the first candidates, up to max_bytes. They are locked first, so that the jobs of other
+  -- claims do not count.
+  if n > 1 and max_bytes is not null then
+    if cardinality(free) > 0 then
+      candidates := _order_candidates(free, candidates, not several);
+      free := '{}';
+    end if;
+    candidates := _trim_to_bytes(_try_lock_ready(candidates, n, clock), max_bytes);
+  end if;
+  skipped_jobs := front.skipped_jobs;
+  reached_target := front.reached_target;
+  if states is not null then
+    select array_agg(j.id), array_agg(j.group_key) into ids, keys
+    from job j where j.ctid = any (candidates);
+  end if;
+end
+$$;
+
+comment on function _choose_for_round is 'Private: selects the jobs that one round of _claim_in_rounds should try to lease.';
 
 -- _evaluate_deps: evaluates the prerequisites of jobs of one queue and returns how many may run.
 -- The others are parked, or cancelled or held according to on_dead.
@@ -36998,9 +37149,6 @@ comment on function _evaluate_group_heads is 'Private: evaluates the dependencie
 --
 -- Locks:  as _evaluate_deps and _unpark_for_claim.
 -- Raises: nothing.
--- Notes:  If too few may run, the scan widens to 1,000 jobs. One failure can cancel thousands of
---         dependents, and an empty claim would make the worker sleep. If there are still too few,
---         it unparks deferred dependents and scans again. They become due after the call began.
 create or replace function _evaluate_lane_heads(queue_id bigint, n integer)
 returns void
 language plpgsql
@@ -37014,6 +37162,7 @@ set enable_mergejoin = off
 set jit = off
 as $$
 declare
+  max_reach constant integer := 1000;
   clock timestamptz := _now();
   reach bigint := n::bigint + 10;
   candidates bigint[];
@@ -37050,9 +37199,13 @@ begin
       ready := ready + _evaluate_deps(candidates);
     end if;
     exit when ready >= n;
-    if candidates is not null and reach < 1000 then
-      reach := least(10 * reach, 1000);
+    if candidates is not null and reach < max_reach then
+      -- Widen the scan. One failure can cancel thousands of dependents, and an empty claim would
+      -- make the worker sleep.
+      reach := least(10 * reach, max_reach);
     else
+      -- Unpark deferred dependents, once. They become due after the call began, so the next scan
+      -- needs a new time.
       exit when unparked or not _unpark_for_claim(queue_id);
       unparked := true;
       clock := _now();
@@ -37310,7 +37463,7 @@ comment on function _lock_group_batch is 'Private: locks up to n consecutive run
 --         If `run` is not null, a group with a free slot returns a batch of that size, in which
 --         null stands for a job that cannot run yet.
 --         A group with unlimited slots can have many holders. Only those that have been due
---         longest are read: 250 more than the group may return.
+--         longest are read: _holder_lookahead more than the group may return.
 create or replace function _next_in_groups(
   target queue,
   groups text[],
@@ -37347,7 +37500,7 @@ declare
             and (j.lease_until is null or target.group_limit < unlimited())
           order by j.run_at
           limit case target.group_limit
-            when unlimited() then coalesce(run, g.share) + 250::bigint end
+            when unlimited() then coalesce(run, g.share) + _holder_lookahead()::bigint end
         )
         union all
         select null, false, target.group_limit
@@ -37539,21 +37692,28 @@ $$;
 
 comment on function _order_candidates is 'Private: merges ungrouped jobs (free) and grouped candidates into claim order.';
 
+-- _record_failed_unpark: makes _unpark_failed_in true for a queue and second.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _record_failed_unpark(queue_id bigint, unix_second bigint)
+returns text
+language sql
+volatile
+return set_config(_setting_name('unpark_tried') || '_' || queue_id::text, unix_second::text, false);
+
+comment on function _record_failed_unpark is 'Private: makes _unpark_failed_in true for a queue and second.';
+
 -- _scan_in_order: scans a queue in claim order until it has enough candidates for n jobs.
 --
--- Locks:  tries the locks of up to n groups that can start a job, and at most 250 in all, held
---         until the transaction ends; as _group_can_start.
+-- Locks:  tries the locks of up to n groups that can start a job, and at most _max_groups_per_scan
+--         in all, held until the transaction ends; as _group_can_start.
 -- Raises: nothing.
 -- Notes:  Returns the ungrouped jobs (free), the locked groups, how many jobs each group can
 --         contribute (shares), and the unevaluated jobs. `skipped_jobs` counts the jobs of groups
 --         that it could not use. `reached_target` means that it stopped at the wanted number of
 --         jobs or groups. `together` is set for claim_group.
---         Round 2 scans no further than round 1, because the competing claim has usually committed
---         by then. Later rounds widen the scan, but lock only groups that can start a job.
---         If the queue has group limits (`limited`), a group's share is at most its `cap`. Round 1
---         reads the cap only at a group's second job. A paused or exhausted group is locked but not
---         counted, so that the claim holds it.
---         Groups are compared by lock key, which is cheaper than comparing text.
+--         If the queue has group limits (`limited`), a group's share is at most its `cap`.
 create or replace function _scan_in_order(
   target queue,
   n integer,
@@ -37576,12 +37736,17 @@ set enable_bitmapscan = off
 set jit = off
 as $$
 declare
+  lookahead constant integer := 5000;
+  lookahead_if_held constant integer := 1000;
+  stopped_groups_per_round constant integer := 250;
   clock constant timestamptz := _now();
+  -- Round 2 scans no further than round 1, because the competing claim has usually committed by
+  -- then.
   further constant bigint := greatest(round - 2, 0)::bigint;
   wanted constant bigint := n + 100 * further * further;
-  max_groups integer := case when together then 1 else least(n, 250) end;
-  max_scanned bigint := n::bigint + 5000;
-  max_stopped constant bigint := 250 + 250 * further;
+  max_groups integer := case when together then 1 else least(n, _max_groups_per_scan()) end;
+  max_scanned bigint := n::bigint + lookahead;
+  max_stopped constant bigint := stopped_groups_per_round * (further + 1);
   ready record;
   keys bigint[] := array[]::bigint[];
   busy bigint[] := array[]::bigint[];
@@ -37641,15 +37806,18 @@ begin
     elsif together and further = 0 and cardinality(free) > 0 or ready.key = any (busy) then
       skipped_jobs := skipped_jobs + 1;
     else
+      -- Groups are compared by lock key, which is cheaper than comparing text.
       idx := array_position(keys, ready.key);
       if limited then
         own := target;
         cap := caps[idx];
+        -- Round 1 saves this lookup until it meets a group's second job.
         if cap is null and (idx is not null or round > 1) then
           select l.slots, least(l.slots, l.allowance) into own.group_limit, cap
           from _group_limits(target, ready.group_key, clock) l;
         end if;
       end if;
+      -- A widened scan meets many groups, so it locks only those that can start a job.
       if idx is null and further > 0 and cap > 0 then
         tail := coalesce(tail, _queue_tail(target.id, clock));
         if not _group_can_start(coalesce(own, target), ready.group_key, tail) then
@@ -37675,10 +37843,11 @@ begin
         idx := array_position(keys, ready.key);
         if idx is not null and caps[idx] is null then
           caps[idx] := cap;
+          -- A paused or exhausted group is locked so that the claim holds it, but yields no job.
           if cap = 0 then
             found := found - 1;
-            max_groups := least(max_groups + 1, 250);
-            max_scanned := n::bigint + 1000;
+            max_groups := least(max_groups + 1, _max_groups_per_scan());
+            max_scanned := n::bigint + lookahead_if_held;
           end if;
         end if;
       end if;
@@ -37696,8 +37865,8 @@ comment on function _scan_in_order is 'Private: scans a queue in claim order unt
 
 -- _scan_round_robin: returns the ctids of up to n jobs to claim under round robin.
 --
--- Locks:  the rows of ungrouped candidates (SKIP LOCKED); tries up to 250 group locks; as
---         _rotate_groups and _evaluate_group_heads.
+-- Locks:  the rows of ungrouped candidates (SKIP LOCKED); tries up to _max_groups_per_scan group
+--         locks; as _rotate_groups and _evaluate_group_heads.
 -- Raises: nothing.
 -- Notes:  `limited`, `skipped_jobs` and `reached_target` are as in _scan_in_order, and `states` is
 --         as in _next_within_limits. For each lane, highest priority first:
@@ -37769,7 +37938,7 @@ begin
       if front.free is not null then
         candidates := candidates || _try_lock_ready(front.free, n - cardinality(candidates), clock);
       end if;
-      wanted := least(n - cardinality(candidates), 250 - cardinality(locked));
+      wanted := least(n - cardinality(candidates), _max_groups_per_scan() - cardinality(locked));
       if rotating and wanted > 0 then
         groups := _rotate_groups(target, lane.id, wanted, locked, lane.tail, clock);
       else
@@ -37811,7 +37980,8 @@ begin
       end if;
       perform _spend_locks(coalesce(cardinality(groups), 0));
       locked := locked || groups;
-      reached_target := cardinality(candidates) >= n or cardinality(locked) >= 250;
+      reached_target := cardinality(candidates) >= n
+        or cardinality(locked) >= _max_groups_per_scan();
       if reached_target then
         return;
       end if;
@@ -37822,138 +37992,35 @@ $$;
 
 comment on function _scan_round_robin is 'Private: returns the ctids of up to n jobs to claim under round robin.';
 
--- _select_for_round: selects the jobs that one round of _claim_grouped should try to lease.
+-- _trim_to_bytes: returns the jobs up to the one at which their size exceeds max_bytes.
 --
--- Locks:  as _scan_in_order or _scan_round_robin, _evaluate_deps, _try_lock_in_order and
---         _choose_batch.
+-- Locks:  none.
 -- Raises: nothing.
--- Notes:  1. Scan the queue in claim order and lock groups until there are n candidates.
---         2. Evaluate dependencies.
---         3. Select the next jobs of each group, in a snapshot taken under the group locks.
---         4. If a group can have several candidates, lock them in order.
---         5. For claim_group (`together`), replace the candidates with one batch.
---         6. Under max_bytes, keep only the first candidates.
---         Under round robin, _scan_round_robin replaces steps 1 to 3 of the first round. It also
---         does so if the caller passes `use_round_robin`. A batch of ungrouped jobs for claim_group
---         is left to the next round.
---         The caller leases `free` (ids of ungrouped jobs) and then `candidates`, in order, until
---         it has n jobs. `clock` is the start of the leases. `skipped_jobs` and `reached_target`
---         are as in _scan_in_order. `jobs_may_remain` means that the scan stopped early or made
---         further jobs claimable.
---         If a group of the queue may be paused or have a rate or limits of its own, `states` has
---         those of the locked groups, and `ids` and `keys` the ids and groups of the candidates.
---         The caller must then call _enforce_group_limits.
-create or replace function _select_for_round(
-  target queue,
-  n integer,
-  linked boolean,
-  together boolean,
-  round integer,
-  inout use_round_robin boolean,
-  out free bigint[],
-  out candidates tid[],
-  out clock timestamptz,
-  out skipped_jobs integer,
-  out reached_target boolean,
-  out jobs_may_remain boolean,
-  out states group_state[],
-  out ids bigint[],
-  out keys text[]
-)
+create or replace function _trim_to_bytes(ctids tid[], max_bytes bigint)
+returns tid[]
 language plpgsql
-volatile
+stable
 set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
 as $$
-declare
-  -- One statement, because most queues have none of these rows.
-  features constant text[] := array(
-    select o.name from queue_option o where o.queue_id = target.id and o.value <> '"fifo"'
-    union all
-    (select 'group_setting' from group_setting s where s.queue_id = target.id limit 1));
-  limited constant boolean := features && '{group_rate_limit,group_setting}';
-  front record;
-  within record;
-  several boolean := target.group_limit > 1;
-  shares integer[];
-  grouped tid[];
-  ungrouped bigint[];
-  tail timestamptz;
 begin
-  if use_round_robin or round = 1 and 'group_order' = any (features) then
-    use_round_robin := true;
-    front := _scan_round_robin(target, case when together then 1 else n end, linked, limited);
-    free := '{}';
-    candidates := front.candidates;
-    grouped := candidates;
-    states := front.states;
-    several := several or limited;
-    jobs_may_remain := true;
-    clock := _now();
-    tail := case when together then _queue_tail(target.id, clock) end;
-  else
-    clock := _now();
-    front := _scan_in_order(target, n, together, round, limited);
-    perform _spend_locks(cardinality(front.groups));
-    free := front.free;
-    -- Read the tail under the group locks: a slot holder may be in a lane that was just added.
-    tail := _queue_tail(target.id, clock);
-    jobs_may_remain := front.reached_target;
-    if cardinality(front.unevaluated) > 0 then
-      jobs_may_remain := _evaluate_deps(front.unevaluated[1:1000]) > 0 or jobs_may_remain;
-    end if;
-    if linked then
-      perform _evaluate_group_heads(target, front.groups);
-    end if;
-    -- test point: grouped claim clock
-    clock := _now();
-    if limited or several then
-      shares := case when front.reached_target then front.shares
-        else array_fill(n, array[cardinality(front.groups)]) end;
-      if limited then
-        within := _next_within_limits(target, front.groups, shares, tail, clock);
-        candidates := within.candidates;
-        several := within.several;
-        states := within.states;
-      else
-        candidates := _next_in_groups(target, front.groups, shares, tail, clock, null);
-      end if;
-    else
-      candidates := _first_in_groups(target, front.groups, tail, clock);
-    end if;
-    if round > 2 or several then
-      -- A widened scan or a group with several slots can yield more than n candidates.
-      grouped := candidates;
-      candidates := _order_candidates(free, candidates, not several);
-      ungrouped := free;
-      free := '{}';
-    end if;
-  end if;
-  if several and cardinality(grouped) > 1 then
-    -- test point: lock candidates in order
-    candidates := _try_lock_in_order(
-      candidates, grouped, case when together then 1 else n end, clock);
-  end if;
-  if together and cardinality(candidates) > 0 then
-    candidates := _choose_batch(target, candidates, ungrouped, n, tail, clock);
-    clock := _now();
-  end if;
-  if n > 1 and _max_bytes() is not null then
-    if cardinality(free) > 0 then
-      candidates := _order_candidates(free, candidates, not several);
-      free := '{}';
-    end if;
-    candidates := _candidates_within_bytes(_try_lock_ready(candidates, n, clock));
-  end if;
-  skipped_jobs := front.skipped_jobs;
-  reached_target := front.reached_target;
-  if states is not null then
-    select array_agg(j.id), array_agg(j.group_key) into ids, keys
-    from job j where j.ctid = any (candidates);
-  end if;
+  return ctids[1:coalesce((
+    select x.idx
+    from (
+      select u.idx,
+        sum((select _payload_bytes(j.payload, j.headers) from job j where j.ctid = u.ctid))
+          over (order by u.idx rows unbounded preceding) as bytes
+      from unnest(ctids) with ordinality u (ctid, idx)
+    ) x
+    where x.bytes > max_bytes
+    limit 1), cardinality(ctids))];
 end
 $$;
 
-comment on function _select_for_round is 'Private: selects the jobs that one round of _claim_grouped should try to lease.';
+comment on function _trim_to_bytes is 'Private: returns the jobs up to the one at which their size exceeds max_bytes.';
 
 -- _try_lock_in_order: locks the first n claimable candidates and returns their ctids. It omits the
 -- jobs that follow one of their group that it cannot lock.
@@ -38043,6 +38110,20 @@ $$;
 
 comment on function _try_lock_ready is 'Private: locks the first n of the jobs that are claimable and returns their ctids.';
 
+-- _unpark_failed_in: returns whether this session found all of a queue's deferred dependents locked
+-- in the given second of Unix time.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _unpark_failed_in(queue_id bigint, unix_second bigint)
+returns boolean
+language sql
+volatile
+return current_setting(_setting_name('unpark_tried') || '_' || queue_id::text, true)
+  is not distinct from unix_second::text;
+
+comment on function _unpark_failed_in is 'Private: returns whether this session found all of a queue''s deferred dependents locked in the given second of Unix time.';
+
 -- _unpark_for_claim: unparks a batch of a queue's deferred dependents, and returns whether it
 -- unparked any.
 --
@@ -38051,8 +38132,6 @@ comment on function _try_lock_ready is 'Private: locks the first n of the jobs t
 -- Notes:  Maintenance does this only once a second, and a consumer may stop at its first empty
 --         claim. The work counts toward the budget of the claim's maintenance, and like that it is
 --         skipped above READ COMMITTED.
---         If all the jobs are locked, the session waits for the next second. An attempt notifies
---         idle consumers, whose claims would otherwise repeat it without a pause.
 create or replace function _unpark_for_claim(queue_id bigint)
 returns boolean
 language plpgsql
@@ -38064,8 +38143,7 @@ set enable_bitmapscan = off
 set jit = off
 as $$
 declare
-  tried_at text;
-  this_second text;
+  this_second bigint;
   allowed integer;
 begin
   perform from passed_over p
@@ -38073,17 +38151,18 @@ begin
   if not found or current_setting('transaction_isolation') <> 'read committed' then
     return false;
   end if;
-  tried_at := _setting_name('unpark_tried') || '_' || queue_id::text;
-  this_second := floor(date_part('epoch', _now()))::bigint::text;
+  this_second := floor(date_part('epoch', _now()))::bigint;
   perform _open_claim_budget();
   allowed := (_budget_left('dependents')).n;
-  if allowed = 0 or current_setting(tried_at, true) = this_second then
+  if allowed = 0 or _unpark_failed_in(queue_id, this_second) then
     return false;
   end if;
   if _unpark_deferred_dependents(queue_id, _unpark_batch()) > 0
     and (_budget_left('dependents')).n = allowed
   then
-    perform set_config(tried_at, this_second, false);
+    -- All the jobs are locked, so wait for the next second. An attempt notifies idle consumers,
+    -- whose claims would otherwise repeat it without a pause.
+    perform _record_failed_unpark(queue_id, this_second);
   end if;
   return (_budget_left('dependents')).n < allowed;
 end
@@ -38510,29 +38589,207 @@ Example:
   select pgq_sql.wait_end(queue => 'emails');
 $comment$;
 
--- _claim_grouped: claims up to n jobs from a queue with groups. `linked` means that the queue may
--- have dependencies, and `together` that the caller is claim_group.
+-- _attempt_deadline: records and returns the time at which max_run_time ends the attempt that a
+-- claim is starting, or returns null if there is no limit.
 --
--- Locks:  the claimed rows (SKIP LOCKED); as _select_for_round, _enforce_group_limits,
---         _park_group_backlog and _defer_suspects.
--- Raises: 25001 above READ COMMITTED, because an old snapshot can miss slot holders.
--- Notes:  Runs up to six rounds, beginning with `round`. The result can have fewer than n jobs.
---         docs/internals/grouped-claim.md has a table of the rounds. Each has these steps:
---         1. Select candidates and lock their groups.
---         2. Lease them. A job keeps its slot through retries and releases. Under
---            max_running it is flagged as awaited, so that the end of its lease notifies.
---         3. Apply the pauses and rates of the groups, if the queue has any.
---         4. If the round took too few jobs or skipped many, park the backlog, so that an idle
---            consumer is notified when a slot is freed. _maintain_for_claim parks the rest.
---         5. Repeat if it took too few jobs, and jobs may remain or parking has moved some.
-create or replace function _claim_grouped(
+-- Locks:  as _record_deadline.
+-- Raises: nothing.
+-- Notes:  A plain job needs no lookup. pop is exempt, because its lease must last until its ack.
+create or replace function _attempt_deadline(
+  j job,
+  queue_limit interval,
+  clock timestamptz,
+  popping boolean
+)
+returns timestamptz
+language sql
+volatile
+return case when (_has_side_rows(j) or queue_limit is not null) and not popping
+  then _record_deadline(j.id, j.token, queue_limit, clock) end;
+
+comment on function _attempt_deadline is 'Private: records and returns the time at which max_run_time ends the attempt that a claim is starting, or returns null if there is no limit.';
+
+-- _claim_after_suspects: continues a claim of n jobs that took only `taken`, because
+-- _release_suspects released the others.
+--
+-- Locks:  as _postpone_suspects and _claim_jobs.
+-- Raises: as _claim_jobs.
+create or replace function _claim_after_suspects(
   queue text,
   worker text,
   n integer,
   visibility_timeout interval,
-  linked boolean,
-  together boolean default false,
-  round integer default 1
+  max_bytes bigint,
+  together boolean,
+  taken integer
+)
+returns setof claimed_job
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  max_claims constant integer := 3;
+  target constant queue := _find_queue(queue);
+  threshold integer;
+  more integer;
+begin
+  for i in 1..max_claims loop
+    threshold := _suspect_threshold();
+    exit when threshold is null or taken >= n;
+    -- Another claim could select a second group, and would receive all of max_bytes again.
+    exit when taken > 0 and (together or max_bytes is not null);
+    perform _set_suspect_threshold(null);
+    -- Postponing the next suspects in bulk is cheaper than claiming and releasing them.
+    exit when not _postpone_suspects(target.id, n - taken, threshold);
+    return query select * from _claim_jobs(
+      queue, worker, n - taken, visibility_timeout, max_bytes, together, continuing => true);
+    get diagnostics more = row_count;
+    taken := taken + more;
+  end loop;
+  perform _set_suspect_threshold(null);
+end
+$$;
+
+comment on function _claim_after_suspects is 'Private: continues a claim of n jobs that took only `taken`, because _release_suspects released the others.';
+
+-- _claim_from_queues: claims up to n jobs from a list of queue names and patterns. The arguments
+-- and rows are those of settle_and_claim.
+--
+-- Locks:  as _claim_jobs. No further claim starts once the claims have taken max_locks group and
+--         limit locks, or have updated max_other_updates jobs besides those that they return.
+-- Raises: as _claim_listed_queue.
+-- Notes:  Maintenance has its own budget, which the claims of one statement share.
+create or replace function _claim_from_queues(
+  queues text[],
+  worker text,
+  n integer,
+  visibility_timeout interval,
+  max_bytes bigint,
+  limits integer[],
+  by_group boolean[]
+)
+returns table (
+  outcome text,
+  ordinal bigint,
+  job_id bigint,
+  token bigint,
+  queue text,
+  payload jsonb,
+  headers jsonb,
+  attempt integer,
+  max_attempts integer,
+  priority integer,
+  group_key text,
+  run_at timestamptz,
+  enqueued_at timestamptz,
+  lease_until timestamptz,
+  observed_at timestamptz,
+  last_error text,
+  parent_id bigint,
+  children bigint
+)
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  max_locks constant integer := 500;
+  max_other_updates constant integer := 5000;
+  several constant boolean := cardinality(queues) > 1 or _is_queue_pattern(queues[1]);
+  last_update bigint;
+  bytes_left bigint;
+  is_pattern boolean;
+  together boolean;
+  names text[];
+  listed text;
+  wanted integer;
+  size integer;
+  taken integer;
+begin
+  -- One claim bounds its own work. Several need a common bound, however many queues there are.
+  if several then
+    perform _set_locks_left(max_locks);
+    last_update := _job_updates() + max_other_updates;
+  end if;
+  for i in 1..cardinality(queues) loop
+    wanted := least(coalesce(n, 0), limits[i]);
+    continue when wanted <= 0;
+    -- With limits, the first elements must not starve the last. Each then has its own max_bytes,
+    -- which workers rely on, and an equal share of the remaining locks.
+    if max_bytes is not null and (limits is not null or i = 1) then
+      bytes_left := greatest(max_bytes, 0);
+    end if;
+    together := by_group[i] is true;
+    is_pattern := _is_queue_pattern(queues[i]);
+    names := array[queues[i]];
+    if is_pattern then
+      -- A random order is fair on average and needs no state.
+      names := array(
+        select p.queue from poll_queues(names) p where p.due_in = '0' order by random());
+    end if;
+
+    foreach listed in array names loop
+      exit when wanted = 0 or bytes_left < 0;
+      if several and (_locks_left() <= 0 or _job_updates() > last_update) then
+        -- The queue was not tried, so the consumer must claim again instead of sleeping.
+        perform _record_progress(q.id) from queue q where q.name = listed collate "C" and q.current;
+        continue;
+      end if;
+      size := case when several and limits is not null and not together
+        then _within_lock_share(listed, wanted, cardinality(queues) - i + 1) else wanted end;
+
+      -- Measuring a compressed payload is expensive, so do it only if a later queue gets the rest.
+      if max_bytes is not null and (is_pattern or limits is null and i < cardinality(queues)) then
+        taken := 0;
+        for outcome, ordinal, job_id, token, queue, payload, headers, attempt, max_attempts,
+          priority, group_key, run_at, enqueued_at, lease_until, observed_at, last_error, parent_id,
+          children
+        in
+          select 'claimed', i::bigint, c.* from _claim_listed_queue(
+            listed, worker, size, visibility_timeout, bytes_left, together, is_pattern) c
+        loop
+          bytes_left := bytes_left - _payload_bytes(payload, headers);
+          taken := taken + 1;
+          return next;
+        end loop;
+      else
+        return query
+        select 'claimed', i::bigint, c.* from _claim_listed_queue(
+          listed, worker, size, visibility_timeout, bytes_left, together, is_pattern) c;
+        get diagnostics taken = row_count;
+      end if;
+      n := n - taken;
+      wanted := wanted - taken;
+      last_update := last_update + taken;  -- The leases themselves do not count.
+      exit when together and taken > 0;  -- An element yields one batch.
+    end loop;
+  end loop;
+  if several then
+    perform _set_locks_left(null);
+  end if;
+end
+$$;
+
+comment on function _claim_from_queues is 'Private: claims up to n jobs from a list of queue names and patterns. The arguments and rows are those of settle_and_claim.';
+
+-- _claim_in_rounds: claims up to n jobs from a queue with groups. `has_side_rows` means that the
+-- queue may have dependencies or a max_run_time. The other arguments are as in _claim_jobs.
+--
+-- Locks:  the claimed rows (SKIP LOCKED); as _choose_for_round, _enforce_group_limits,
+--         _park_group_backlog and _release_suspects.
+-- Raises: 25001 above READ COMMITTED, because an old snapshot can miss slot holders.
+-- Notes:  The result can have fewer than n jobs. docs/internals/grouped-claim.md has a table of the
+--         rounds.
+create or replace function _claim_in_rounds(
+  queue text,
+  worker text,
+  n integer,
+  visibility_timeout interval,
+  max_bytes bigint,
+  together boolean,
+  popping boolean,
+  has_side_rows boolean
 )
 returns setof claimed_job
 language plpgsql
@@ -38544,8 +38801,12 @@ set enable_bitmapscan = off
 set jit = off
 as $$
 declare
+  max_rounds constant integer := 6;
+  rounds_before_parking constant integer := 3;
+  max_skipped_jobs constant integer := 200;
+  max_parked_per_group constant integer := 1000;
   target constant queue := _find_queue(queue);
-  run_time constant interval := case when linked then _queue_run_limit(target.id) end;
+  run_time constant interval := case when has_side_rows then _queue_run_limit(target.id) end;
   chosen record;
   taken integer;
   too_few_jobs boolean;
@@ -38553,31 +38814,35 @@ declare
   use_round_robin boolean := false;
   applied record;
 begin
-  if target.paused or n is null or n < 1 then
+  if target.paused then
     return;
   end if;
   perform _require_read_committed('claiming from a queue with groups or limits');
 
-  loop
-    chosen := _select_for_round(target, n, linked, together, round, use_round_robin);
+  for round in 1..max_rounds loop
+    -- 1. Select candidates and lock their groups.
+    chosen := _choose_for_round(
+      target, n, max_bytes, has_side_rows, together, round, use_round_robin);
+
+    -- 2. Lease those that are still ready. The lease is computed as in _claim_jobs.
     -- test point: grouped claim update
     return query
     with claimed as (
       update job j
-      set token = greatest(j.token, (select pg_sequence_last_value('epoch')) << 32) + 1,
+      set token = _next_token(j.token, (select pg_sequence_last_value('epoch'))),
         attempt = j.attempt + 1,
+        -- A job keeps its slot through retries and releases.
         turn = case when j.group_key is not null then _turn_holds_slot() else j.turn end,
+        -- Under max_running, the end of the lease must notify idle consumers.
         awaited = case when target.max_running is null then j.awaited else true end,
-        worker = _claim_grouped.worker,
-        lease_until = least(chosen.clock + coalesce(
-          (select _note_custom_lease(
-            _claim_grouped.visibility_timeout, target.id, _claim_grouped.worker, chosen.clock)),
-          _start_custom_lease(_claim_grouped.visibility_timeout, j.id, j.token, chosen.clock),
-          j.visibility_timeout,
-          case when j.settings = target.version then target.visibility_timeout
-            else _version_timeout(j.settings) end),
-          case when _has_side_rows(j) or run_time is not null
-            then _start_deadline(j.id, j.token, run_time, chosen.clock) end)
+        worker = _claim_in_rounds.worker,
+        lease_until = least(
+          chosen.clock + coalesce(
+            (select _note_custom_lease(_claim_in_rounds.visibility_timeout, target.id,
+              _claim_in_rounds.worker, chosen.clock)),
+            _start_custom_lease(_claim_in_rounds.visibility_timeout, j.id, j.token, chosen.clock),
+            _job_timeout(j, target.version, target.visibility_timeout)),
+          _attempt_deadline(j, run_time, chosen.clock, popping))
       where j.ctid = any (array(
           select x.ctid
           from job x
@@ -38606,7 +38871,7 @@ begin
         j.parent_id, j.children
     )
     select
-      c.id, c.token, _claim_grouped.queue, c.payload, c.headers, c.attempt,
+      c.id, c.token, _claim_in_rounds.queue, c.payload, c.headers, c.attempt,
       coalesce(
         c.max_attempts,
         case when c.settings = target.version then target.max_attempts
@@ -38616,12 +38881,15 @@ begin
       c.enqueued_at, c.lease_until, chosen.clock, c.last_error, c.parent_id,
       nullif(c.children, 0)
     from claimed c
-    where not exists (select from claimed a where _may_be_suspect(a.last_error)) or c.id <> all ((
-      select _defer_suspects(array(select a.id from claimed a), _claim_grouped.worker))::bigint[])
+    -- One suspect affects all rows, because the later jobs of its group are released with it.
+    where popping or not exists (select from claimed a where _may_be_suspect(a.last_error))
+      or c.id <> all ((select _release_suspects(
+        array(select a.id from claimed a), _claim_in_rounds.worker))::bigint[])
     order by case when together then coalesce(c.resume_at, c.run_at) end,
       case when not together then -c.lane_id end, case when not together then c.run_at end, c.id;
-
     get diagnostics taken = row_count;
+
+    -- 3. Apply the pauses and rates of the groups, if the queue has any.
     if chosen.states is not null then
       if taken < cardinality(chosen.free) + cardinality(chosen.candidates) then
         -- No other claim can have leased a candidate of a locked group.
@@ -38638,37 +38906,48 @@ begin
       use_round_robin := applied.backlog_hides_groups
         or chosen.use_round_robin and applied.limits_moved_jobs;
     end if;
-    -- A concurrent claim may have taken the next job of a group that the scan counted.
+
+    -- 4. If the round took too few jobs or skipped many, park the backlog, so that an idle consumer
+    -- is notified when a slot is freed. Maintenance parks the rest. If the scan reached its target,
+    -- one job is enough: a concurrent claim may have taken others that the scan counted.
     too_few_jobs := taken < case when together or chosen.reached_target then 1 else n end;
-    exit when not too_few_jobs and chosen.skipped_jobs <= 200;
+    exit when not too_few_jobs and chosen.skipped_jobs <= max_skipped_jobs;
     parking_moved_jobs := false;
-    if round > 3 or not chosen.jobs_may_remain or chosen.skipped_jobs > 200 then
-      parking_moved_jobs := _park_group_backlog(target, 1000);
+    if round > rounds_before_parking or not chosen.jobs_may_remain
+      or chosen.skipped_jobs > max_skipped_jobs
+    then
+      parking_moved_jobs := _park_group_backlog(target, max_parked_per_group);
     end if;
-    exit when not (too_few_jobs and (chosen.jobs_may_remain or parking_moved_jobs) and round < 6);
+
+    -- 5. Repeat if another scan may find the missing jobs.
+    exit when not (too_few_jobs and (chosen.jobs_may_remain or parking_moved_jobs));
     -- Another round would receive all of max_bytes again.
-    exit when taken > 0 and _max_bytes() is not null;
+    exit when taken > 0 and max_bytes is not null;
     n := n - taken;
-    round := round + 1;
   end loop;
 end
 $$;
 
-comment on function _claim_grouped is 'Private: claims up to n jobs from a queue with groups. `linked` means that the queue may have dependencies, and `together` that the caller is claim_group.';
+comment on function _claim_in_rounds is 'Private: claims up to n jobs from a queue with groups. `has_side_rows` means that the queue may have dependencies or a max_run_time. The other arguments are as in _claim_jobs.';
 
--- _claim_limited: claims as many of n jobs as max_running and rate_limit allow.
+-- _claim_jobs: leases up to n ready jobs of one queue. Every kind of claim runs these stages.
 --
--- Locks:  as _lock_limit_usage and _claim_grouped.
--- Raises: as _claim_grouped.
--- Notes:  One claim per queue proceeds at a time. Concurrent claims return no rows.
---         A call that already holds many locks takes no more for queues that cannot start a job.
-create or replace function _claim_limited(
+-- Locks:  as _prepare_claim; the claimed rows (SKIP LOCKED); as _claim_within_limits,
+--         _claim_in_rounds, _release_suspects and _claim_after_suspects.
+-- Raises: as _prepare_claim and _claim_in_rounds.
+-- Notes:  `max_bytes` is as in settle_and_claim.
+--         `together` takes the jobs from one group, for claim_group.
+--         `popping` exempts pop, which holds no job, from max_run_time and the limit on suspects.
+--         `continuing` marks the further claims of stage 3.
+create or replace function _claim_jobs(
   queue text,
   worker text,
   n integer,
   visibility_timeout interval,
-  linked boolean,
-  together boolean default false
+  max_bytes bigint default null,
+  together boolean default false,
+  popping boolean default false,
+  continuing boolean default false
 )
 returns setof claimed_job
 language plpgsql
@@ -38680,14 +38959,165 @@ set enable_bitmapscan = off
 set jit = off
 as $$
 declare
+  target record;
+  clock timestamptz;
+  taken integer;
+begin
+  -- 1. Check the arguments, and read and maintain the queue.
+  target := _prepare_claim(queue, worker, n, visibility_timeout, max_bytes);
+  if target.max_jobs is null then
+    return;
+  end if;
+
+  -- 2. Lease the jobs. Limits and groups need locks of their own. Other queues need one statement.
+  if target.has_limits then
+    return query select * from _claim_within_limits(queue, worker, target.max_jobs,
+      target.custom_timeout, max_bytes, together, popping, target.has_side_rows);
+  elsif target.has_groups or together then
+    return query select * from _claim_in_rounds(queue, worker, target.max_jobs,
+      target.custom_timeout, max_bytes, together, popping, target.has_side_rows);
+  else
+    clock := _now();
+    -- test point: claim update
+    return query
+    with claimed as (
+      -- No index has these columns, so the update is HOT.
+      update job j
+      set token = _next_token(j.token, (select pg_sequence_last_value('epoch'))),
+        attempt = j.attempt + 1,
+        worker = _claim_jobs.worker,
+        lease_until = least(
+          clock + coalesce(
+            -- The caller's timeout, if any, is recorded once for the claim or else for each job.
+            (select _note_custom_lease(
+              target.custom_timeout, target.id, _claim_jobs.worker, clock)),
+            _start_custom_lease(target.custom_timeout, j.id, j.token, clock),
+            _job_timeout(j, target.version, target.default_timeout)),
+          _attempt_deadline(j, target.max_run_time, clock, popping))
+      -- An array of ctids allows only one plan, whatever the statistics. A row that has changed
+      -- since the statement's snapshot is left for the next claim.
+      where j.ctid = any (array(
+        select ready.ctid
+        from (
+          select distinct l.id from lane l
+          where l.id between _first_lane(target.id) and _last_lane(target.id)
+          order by l.id desc  -- Each priority has a lane. The highest comes first.
+        ) lane
+        left join _watermark(lane.id) m on m.head <= clock  -- The clock may have been set back.
+        cross join lateral (
+          select r.ctid from job r
+          where r.lane_id = lane.id
+            and r.lane_id > 0  -- The predicate of the index job_claim.
+            -- Starting at the watermark skips the index entries of finished jobs.
+            and (r.run_at, r.id) >= (coalesce(m.head, '-infinity'), coalesce(m.head_id, 0))
+            and r.run_at <= clock
+            -- test point: claim lease check
+            and r.lease_until is null  -- Maintenance recovers expired leases.
+            and r.turn is null  -- The job has no group and waits for no other job.
+            and (r.expires_at is null or r.expires_at > clock)
+          order by r.run_at, r.id
+          limit target.max_jobs
+          for update skip locked
+        ) ready
+        limit target.max_jobs))
+      returning j.id, j.token, _claim_jobs.queue, j.payload, j.headers, j.attempt,
+        coalesce(j.max_attempts, case when j.settings = target.version then target.max_attempts
+          else (select q.max_attempts from queue q where q.version = j.settings) end),
+        _priority_of(j.lane_id) as priority, null::text as group_key, j.run_at, j.enqueued_at,
+        j.lease_until, clock as observed_at, j.last_error, j.parent_id, nullif(j.children, 0)
+    )
+    select * from claimed c
+    -- A worker may hold only a few suspects, which are jobs whose leases keep expiring.
+    where not _may_be_suspect(c.last_error) or popping or c.id <> all ((
+      select _release_suspects(array(select a.id from claimed a), _claim_jobs.worker))::bigint[])
+    order by c.priority desc, c.run_at, c.id;
+  end if;
+
+  -- 3. Claim other jobs in place of the suspects that stage 2 released.
+  if _suspect_threshold() is not null and not continuing then
+    get diagnostics taken = row_count;
+    return query select * from _claim_after_suspects(
+      queue, worker, target.max_jobs, visibility_timeout, max_bytes, together, taken);
+  end if;
+end
+$$;
+
+comment on function _claim_jobs is 'Private: leases up to n ready jobs of one queue. Every kind of claim runs these stages.';
+
+-- _claim_listed_queue: calls _claim_jobs. With `missing_ok`, it returns no rows if the queue does
+-- not exist, as when it was dropped after it matched a pattern.
+--
+-- Locks:  as _claim_jobs.
+-- Raises: as _claim_jobs.
+create or replace function _claim_listed_queue(
+  queue text,
+  worker text,
+  n integer,
+  visibility_timeout interval,
+  max_bytes bigint,
+  together boolean,
+  missing_ok boolean
+)
+returns setof claimed_job
+language plpgsql
+volatile
+set search_path from current
+as $$
+begin
+  -- An exception block starts a subtransaction, which a named queue does not need.
+  if not missing_ok then
+    return query
+    select * from _claim_jobs(queue, worker, n, visibility_timeout, max_bytes, together);
+    return;
+  end if;
+  begin
+    -- test point: claim matched queue
+    return query
+    select * from _claim_jobs(queue, worker, n, visibility_timeout, max_bytes, together);
+  exception when sqlstate 'JQ001' then
+    -- _claim_jobs raises the error before it returns any row.
+    return;
+  end;
+end
+$$;
+
+comment on function _claim_listed_queue is 'Private: calls _claim_jobs. With `missing_ok`, it returns no rows if the queue does not exist, as when it was dropped after it matched a pattern.';
+
+-- _claim_within_limits: claims as many of n jobs as max_running and rate_limit allow.
+--
+-- Locks:  as _lock_limit_usage and _claim_in_rounds.
+-- Raises: as _claim_in_rounds.
+-- Notes:  The arguments are those of _claim_in_rounds.
+create or replace function _claim_within_limits(
+  queue text,
+  worker text,
+  n integer,
+  visibility_timeout interval,
+  max_bytes bigint,
+  together boolean,
+  popping boolean,
+  has_side_rows boolean
+)
+returns setof claimed_job
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  reserved_locks constant integer := 400;
   target constant queue := _find_queue(queue);
   state throttle;
 begin
-  if target.paused or n is null or n < 1 then
+  if target.paused then
     return;
   end if;
   perform _require_read_committed('claiming from a queue with groups or limits');
-  if _locks_left() < 400 then
+  -- A call that claims from many queues reserves most of its locks for those that can start a job.
+  if _locks_left() < reserved_locks then
     if (next_run_at(queue) <= _now()) is not true or _limited_until(target) > _now() then
       return;
     end if;
@@ -38698,15 +39128,19 @@ begin
     n,
     target.max_running - cardinality(state.job_ids),
     target.rate_limit - (select coalesce(sum(c), 0)::integer from unnest(state.counted) c));
+  -- One claim per queue proceeds at a time. The state is null if another holds the limit lock.
   if n < 1 or state.queue_id is null then
     return;
   end if;
   return query
   with claimed as materialized (
-    select * from _claim_grouped(queue, worker, n, visibility_timeout, linked, together)
+    select * from _claim_in_rounds(
+      queue, worker, n, visibility_timeout, max_bytes, together, popping, has_side_rows)
   ), recorded as (
     insert into throttle (queue_id, job_ids, tokens, counted_until, counted)
     select target.id, state.job_ids || array_agg(c.job_id), state.tokens || array_agg(c.token),
+      -- Starts in the same hundredth of the interval share an entry, which bounds the arrays. They
+      -- count for one interval from the end of that hundredth.
       state.counted_until || date_bin(
           target.rate_interval / 100, max(c.observed_at), timestamptz '2000-01-01 00:00:00+00')
         + target.rate_interval * 1.01,
@@ -38721,106 +39155,17 @@ begin
 end
 $$;
 
-comment on function _claim_limited is 'Private: claims as many of n jobs as max_running and rate_limit allow.';
+comment on function _claim_within_limits is 'Private: claims as many of n jobs as max_running and rate_limit allow.';
 
--- _claim_past_suspects: continues a claim of n jobs that took only `taken`, because _defer_suspects
--- released the others. `together` means that the caller is claim_group.
+-- _count_within_bytes: returns how many of a queue's next n jobs it takes to exceed
+-- max_bytes, or n. A queue with groups returns n, because _trim_to_bytes limits it.
 --
--- Locks:  as _postpone_suspects and claim.
--- Raises: as claim.
--- Notes:  Postpones the further suspects in bulk and claims again, up to three times. The setting
---         `continuing` keeps those claims from continuing in turn.
---         A batch or a claim with max_bytes ends once it has a job.
-create or replace function _claim_past_suspects(
-  queue text,
-  worker text,
-  n integer,
-  taken integer,
-  visibility_timeout interval,
-  together boolean
-)
-returns setof claimed_job
-language plpgsql
-volatile
-set search_path from current
-as $$
-declare
-  target constant queue := _find_queue(queue);
-  held integer;
-  more integer;
-begin
-  if current_setting(_setting_name('continuing'), true) = 'on' then
-    return;
-  end if;
-  perform set_config(_setting_name('continuing'), 'on', true);
-  for round in 1..3 loop
-    held := nullif(current_setting(_setting_name('held')), '')::integer;
-    exit when held is null or taken >= n or taken > 0 and (together or _max_bytes() is not null);
-    perform set_config(_setting_name('held'), '', true);
-    exit when not _postpone_suspects(target.id, n - taken, held);
-    return query
-    select *
-    from _claim_within_bytes(queue, worker, n - taken, visibility_timeout, together, false);
-    get diagnostics more = row_count;
-    taken := taken + more;
-  end loop;
-  perform set_config(_setting_name('continuing'), '', true),
-    set_config(_setting_name('held'), '', true);
-end
-$$;
-
-comment on function _claim_past_suspects is 'Private: continues a claim of n jobs that took only `taken`, because _defer_suspects released the others. `together` means that the caller is claim_group.';
-
--- _claim_within_bytes: calls claim, or claim_group if `together` is set, within _max_bytes.
---
--- Locks:  as claim and claim_group.
--- Raises: as claim and claim_group.
--- Notes:  With `spend`, the jobs are subtracted from _max_bytes. The last queue of a call skips
---         that, because measuring a compressed payload is expensive.
-create or replace function _claim_within_bytes(
-  queue text,
-  worker text,
-  n integer,
-  visibility_timeout interval,
-  together boolean,
-  spend boolean
-)
-returns setof claimed_job
-language plpgsql
-volatile
-set search_path from current
-as $$
-begin
-  if n > 1 and _max_bytes() is not null then
-    n := _plain_jobs_within_bytes((_find_queue(queue)).id, n);
-  end if;
-  if together then
-    return query
-    select * from claim_group(queue, worker, n, visibility_timeout) c
-    where not spend or _spend_bytes(c.payload, c.headers);
-  else
-    return query
-    select * from claim(queue, worker, n, visibility_timeout) c
-    where not spend or _spend_bytes(c.payload, c.headers);
-  end if;
-end
-$$;
-
-comment on function _claim_within_bytes is 'Private: calls claim, or claim_group if `together` is set, within _max_bytes.';
-
--- _defer_suspects: releases the newly claimed suspects that a worker may not hold, and returns
--- their ids.
---
--- Locks:  tries an advisory lock on the worker label, held until the transaction ends; the jobs'
---         rows of suspect, and those of the worker's ended jobs (SKIP LOCKED); as release_many.
+-- Locks:  none.
 -- Raises: nothing.
--- Notes:  Filtering after the claim costs other claims nothing, and moves the deferred jobs away
---         from the lane's head. The later jobs of a group are deferred with its suspect, which
---         preserves their order. pop holds no job and is exempt.
---         If any job is released, the setting `held` tells the claim to continue. It is the highest
---         max_held of the suspects that the worker may not hold.
-create or replace function _defer_suspects(job_ids bigint[], worker text)
-returns bigint[]
+-- Notes:  This is an estimate, because concurrent claims can change which jobs come next. Releasing
+--         the excess after a claim would be exact, but would reorder the queue.
+create or replace function _count_within_bytes(queue_id bigint, n integer, max_bytes bigint)
+returns integer
 language plpgsql
 volatile
 set search_path from current
@@ -38831,75 +39176,89 @@ set jit = off
 as $$
 declare
   clock constant timestamptz := _now();
-  held bigint;
-  max_held integer := 0;
-  claimed record;
-  in_group integer;
-  ids bigint[];
-  tokens bigint[];
-  groups text[];
-  delays interval[];
 begin
-  if current_setting(_setting_name('popping'), true) = 'on'
-    or not exists (select from suspect s where s.job_id = any (job_ids))
-  then
-    return array[]::bigint[];
+  -- The first job is claimed whatever its size.
+  if n = 1 then
+    return n;
   end if;
-  if pg_try_advisory_xact_lock(hashtextextended(worker, 'suspect'::regclass::bigint)) then
-    -- Otherwise each claim would read every suspect that the worker has completed.
-    delete from suspect s
-    where s.job_id = any (array(
-      select e.job_id
-      from suspect e
-      where e.holder = _defer_suspects.worker collate "C"
-        and not exists (select from job j where j.id = e.job_id offset 0)
-      for update skip locked));
-
-    select count(*), min(s.max_held) into held, max_held
-    from suspect s
-    where s.holder = _defer_suspects.worker collate "C"
-      and s.job_id <> all (job_ids)
-      and exists (
-        select from job j
-        where j.id = s.job_id and j.attempt = s.attempt and j.lease_until > clock
-        offset 0);
-  end if;
-
-  for claimed in
-    select j.id, j.token, j.group_key, s.max_held, s.since
-    from job j
-    left join lateral (
-      select * from suspect i where i.job_id = j.id and i.attempt = j.attempt offset 0
-    ) s on true
-    where j.id = any (job_ids)
-    order by case when j.group_key is null then j.lane_id end desc,
-      coalesce(j.resume_at, j.run_at), j.id
-  loop
-    in_group := case when claimed.group_key is not null
-      then array_position(groups, claimed.group_key) end;
-    continue when in_group is null and claimed.max_held is null;
-    if in_group is null and held < least(max_held, claimed.max_held) then
-      update suspect s set holder = _defer_suspects.worker where s.job_id = claimed.id;
-      held := held + 1;
-      max_held := least(max_held, claimed.max_held);
-    else
-      ids := ids || claimed.id;
-      tokens := tokens || claimed.token;
-      groups := groups || claimed.group_key;
-      delays := delays || coalesce(delays[in_group], _suspect_delay(clock - claimed.since));
-    end if;
-  end loop;
-  if ids is null then
-    return array[]::bigint[];
-  end if;
-  perform set_config(_setting_name('held'),
-    case when held is null or held >= max_held then 2147483647 else held end::text, true);
-  return array(
-    select r.job_id from release_many(ids, tokens, delays) r where r.outcome = 'released');
+  return coalesce((
+    select x.jobs
+    from (
+      select row_number() over w as jobs, sum(ready.bytes) over w as bytes
+      from (
+        select distinct l.id, bool_or(l.ordered) over () as ordered
+        from lane l
+        where l.id between _first_lane(queue_id) and _last_lane(queue_id)
+        order by l.id desc
+      ) lane
+      left join _watermark(lane.id) m on m.head <= clock
+      cross join lateral (
+        select _payload_bytes(j.payload, j.headers) as bytes
+        from job j
+        where j.lane_id = lane.id
+          and j.lane_id > 0
+          and (j.run_at, j.id) >= (coalesce(m.head, '-infinity'), coalesce(m.head_id, 0))
+          and j.run_at <= clock
+          and j.lease_until is null
+          and j.turn is null
+          and (j.expires_at is null or j.expires_at > clock)
+          and not lane.ordered
+        order by j.run_at, j.id
+        limit n
+      ) ready
+      window w as (rows unbounded preceding)
+      limit n
+    ) x
+    where x.bytes > max_bytes
+    limit 1)::integer, n);
 end
 $$;
 
-comment on function _defer_suspects is 'Private: releases the newly claimed suspects that a worker may not hold, and returns their ids.';
+comment on function _count_within_bytes is 'Private: returns how many of a queue''s next n jobs it takes to exceed max_bytes, or n. A queue with groups returns n, because _trim_to_bytes limits it.';
+
+-- _is_queue_pattern: returns whether an element of a list of queues is a pattern.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _is_queue_pattern(element text)
+returns boolean
+language sql
+immutable
+return strpos(element collate "C", '*') > 0;
+
+comment on function _is_queue_pattern is 'Private: returns whether an element of a list of queues is a pattern.';
+
+-- _version_timeout: returns the visibility timeout in a version of a queue's settings.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  Only jobs enqueued before an alter_queue need it, but every claim would have to
+--         initialize a subquery. The planner settings are those of the calling claim.
+create or replace function _version_timeout(settings bigint)
+returns interval
+language plpgsql
+stable
+set search_path from current
+as $$
+begin
+  return (select q.visibility_timeout from queue q where q.version = settings);
+end
+$$;
+
+comment on function _version_timeout is 'Private: returns the visibility timeout in a version of a queue''s settings.';
+
+-- _job_updates: returns a counter that increases with each row of job that this transaction
+-- updates.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _job_updates()
+returns bigint
+language sql
+volatile
+return pg_stat_get_xact_tuples_updated('job'::regclass);
+
+comment on function _job_updates is 'Private: returns a counter that increases with each row of job that this transaction updates.';
 
 -- _limit_lock_key: returns the key of the advisory lock that serializes claims under limits.
 --
@@ -38920,11 +39279,7 @@ comment on function _limit_lock_key is 'Private: returns the key of the advisory
 --         lease (SKIP LOCKED).
 -- Raises: nothing.
 -- Notes:  The count is exact because every earlier claim ended before these statements began. A job
---         with an uncommitted ack, release or heartbeat counts as running. A job with an expired
---         lease gets a new token before its capacity is reused, so that no heartbeat can renew the
---         lease, whatever time it has read. The attempt's deadline and start pass to the new token.
---         If the queue has no throttle row, as after setting a limit, its jobs are scanned once.
---         That scan misses a claim that began before the limit and is still uncommitted.
+--         with an uncommitted ack, release or heartbeat counts as running.
 create or replace function _lock_limit_usage(target queue)
 returns throttle
 language plpgsql
@@ -38945,6 +39300,8 @@ begin
   clock := _now();
   select * into state
   from throttle t where t.queue_id = target.id order by t.seq desc limit 1;
+  -- A queue has no throttle row after a limit is set, so its jobs are scanned once. The scan misses
+  -- a claim that began before the limit and is still uncommitted.
   if not found then
     select coalesce(array_agg(j.id), '{}'), coalesce(array_agg(j.token), '{}')
     into state.job_ids, state.tokens
@@ -38962,6 +39319,9 @@ begin
     ) j;
   end if;
 
+  -- A job with an expired lease gets a new token before its capacity is reused, so that no
+  -- heartbeat can renew the lease, whatever time it has read. The attempt's deadline and start pass
+  -- to the new token.
   -- test point: limit usage read
   with revoked as (
     update job j
@@ -39008,71 +39368,13 @@ $$;
 
 comment on function _lock_limit_usage is 'Private: returns the leases and recent starts that count toward a queue''s limits. It returns null if another claim holds the limit lock.';
 
--- _plain_jobs_within_bytes: returns how many of a queue's next n jobs it takes to exceed
--- _max_bytes, or n. A queue with groups returns n, because _candidates_within_bytes limits it.
---
--- Locks:  none.
--- Raises: nothing.
--- Notes:  This is an estimate, because concurrent claims can change which jobs come next. Releasing
---         the excess after a claim would be exact, but would reorder the queue.
-create or replace function _plain_jobs_within_bytes(queue_id bigint, n integer)
-returns integer
-language plpgsql
-volatile
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-declare
-  clock constant timestamptz := _now();
-  max_bytes constant bigint := _max_bytes();
-begin
-  return coalesce((
-    select x.jobs
-    from (
-      select row_number() over w as jobs, sum(ready.bytes) over w as bytes
-      from (
-        select distinct l.id, bool_or(l.ordered) over () as ordered
-        from lane l
-        where l.id between _first_lane(queue_id) and _last_lane(queue_id)
-        order by l.id desc
-      ) lane
-      left join _watermark(lane.id) m on m.head <= clock
-      cross join lateral (
-        select _payload_bytes(j.payload, j.headers) as bytes
-        from job j
-        where j.lane_id = lane.id
-          and j.lane_id > 0
-          and (j.run_at, j.id) >= (coalesce(m.head, '-infinity'), coalesce(m.head_id, 0))
-          and j.run_at <= clock
-          and j.lease_until is null
-          and j.turn is null
-          and (j.expires_at is null or j.expires_at > clock)
-          and not lane.ordered
-        order by j.run_at, j.id
-        limit n
-      ) ready
-      window w as (rows unbounded preceding)
-      limit n
-    ) x
-    where x.bytes > max_bytes
-    limit 1)::integer, n);
-end
-$$;
-
-comment on function _plain_jobs_within_bytes is 'Private: returns how many of a queue''s next n jobs it takes to exceed _max_bytes, or n. A queue with groups returns n, because _candidates_within_bytes limits it.';
-
 -- _postpone_suspects: postpones the suspects that precede a queue's next n other jobs and that a
 -- worker may not hold, and returns whether another claim may find a job.
 --
 -- Locks:  the postponed rows (SKIP LOCKED); as _register_job_lanes.
 -- Raises: nothing.
--- Notes:  The worker may hold only suspects whose max_held exceeds `held`. Suspects that precede no
---         other job stay ready for other workers, unless they fill the scan of 1,000 jobs.
---         The result is that of a claim and a release. A grouped suspect keeps its slot, so the
---         later jobs of its group still wait for it.
+-- Notes:  The worker may hold only suspects whose max_held exceeds `held`. The effect is that of a
+--         claim and a release.
 create or replace function _postpone_suspects(queue_id bigint, n integer, held integer)
 returns boolean
 language plpgsql
@@ -39084,6 +39386,7 @@ set enable_bitmapscan = off
 set jit = off
 as $$
 declare
+  max_scanned constant integer := 1000;
   clock constant timestamptz := _now();
   ready record;
   scanned integer := 0;
@@ -39135,12 +39438,14 @@ begin
       groups := groups || ready.group_key;
     else
       in_front := cardinality(ids);
+      -- A grouped suspect keeps its slot, so the later jobs of its group still wait for it.
       others := others + case when ready.group_key = any (groups) then 0 else 1 end;
     end if;
     scanned := scanned + 1;
-    exit when others >= n or scanned = 1000;
+    exit when others >= n or scanned = max_scanned;
   end loop;
-  if scanned = 1000 then
+  -- Suspects that precede no other job stay ready for other workers, unless they fill the scan.
+  if scanned = max_scanned then
     in_front := cardinality(ids);
   end if;
 
@@ -39161,18 +39466,250 @@ $$;
 
 comment on function _postpone_suspects is 'Private: postpones the suspects that precede a queue''s next n other jobs and that a worker may not hold, and returns whether another claim may find a job.';
 
--- _spend_bytes: subtracts a claimed job from _max_bytes, and returns true.
+-- _prepare_claim: checks the arguments of a claim, maintains its queue, and returns what
+-- _claim_jobs needs to lease the jobs.
+--
+-- Locks:  as _maintain_for_claim and _evaluate_lane_heads.
+-- Raises: JQ001 if the queue does not exist; 22023 for a null queue or an invalid worker or
+--         visibility_timeout.
+-- Notes:  `max_jobs` is null if the claim must lease nothing. `custom_timeout` is the caller's
+--         visibility_timeout. The other results describe the queue. The planner settings are those
+--         of _claim_jobs.
+create or replace function _prepare_claim(
+  queue text,
+  worker text,
+  n integer,
+  visibility_timeout interval,
+  max_bytes bigint,
+  out max_jobs integer,
+  out custom_timeout interval,
+  out id bigint,
+  out version bigint,
+  out default_timeout interval,
+  out max_attempts integer,
+  out max_run_time interval,
+  out has_limits boolean,
+  out has_groups boolean,
+  out has_side_rows boolean
+)
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  has_pause boolean;
+  must_read_lanes boolean;
+begin
+  -- 1. Read the queue.
+  loop
+    select q.id, q.version, q.visibility_timeout, q.max_attempts, q.paused,
+      coalesce(q.max_running, q.rate_limit) is not null,
+      exists (
+        select from lane l
+        where l.id between _first_lane(q.id) and _last_lane(q.id)
+          and (l.ordered or _lane_has_side_rows(l)))
+    into id, version, default_timeout, max_attempts, has_pause, has_limits, must_read_lanes
+    from queue q
+    where q.name = _prepare_claim.queue collate "C" and q.current;
+    exit when found;
+    -- test point: claim missing queue
+    perform _find_queue(queue);  -- Raises an error, unless the queue has just been created.
+  end loop;
+
+  -- 2. Check the arguments.
+  if visibility_timeout is not null then
+    perform _check_lease('visibility_timeout', visibility_timeout);
+    custom_timeout := _fixed_interval(visibility_timeout);
+  end if;
+  if (octet_length(worker) between 1 and 200) is not true then
+    raise exception 'worker must be a label of 1 to 200 bytes'
+      using errcode = '22023',
+        detail = coalesce('worker has ' || octet_length(worker) || ' bytes', 'worker is null'),
+        hint = 'Use the host name and process id, for example.';
+  end if;
+  if (n > 0) is not true then
+    return;
+  end if;
+
+  -- 3. Maintain the queue, even if it is paused, since there may be no separate sweeper.
+  if _maintenance_is_due(id, _now()) then
+    if not _maintain_for_claim(id) then
+      return;
+    end if;
+    -- Maintenance may have added jobs, such as the queue's first one with a group.
+    must_read_lanes := true;
+  end if;
+
+  -- 4. Prepare for groups, dependencies and max_run_time. A plain queue has none of them.
+  if must_read_lanes then
+    select bool_or(l.ordered), bool_or(_lane_has_side_rows(l)) into has_groups, has_side_rows
+    from lane l where l.id between _first_lane(_prepare_claim.id) and _last_lane(_prepare_claim.id);
+    if has_side_rows then
+      perform _evaluate_lane_heads(id, n);
+      max_run_time := _queue_run_limit(id);
+    end if;
+  end if;
+
+  -- 5. Decide how many jobs to lease. This comes last, because stages 3 and 4 make jobs ready.
+  if has_pause then
+    -- A timed pause may have reached its end.
+    if _pause_end(id) > _now() then
+      return;
+    end if;
+  end if;
+  if max_bytes is null then
+    max_jobs := n;
+  else
+    max_jobs := _count_within_bytes(id, n, max_bytes);
+  end if;
+end
+$$;
+
+comment on function _prepare_claim is 'Private: checks the arguments of a claim, maintains its queue, and returns what _claim_jobs needs to lease the jobs.';
+
+-- _release_suspects: releases the newly claimed suspects that a worker may not hold, and returns
+-- their ids.
+--
+-- Locks:  tries an advisory lock on the worker label, held until the transaction ends; the jobs'
+--         rows of suspect, and those of the worker's ended jobs (SKIP LOCKED); as release_many.
+-- Raises: nothing.
+-- Notes:  Filtering after the claim costs other claims nothing, and moves the released jobs away
+--         from the lane's head.
+create or replace function _release_suspects(job_ids bigint[], worker text)
+returns bigint[]
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  any_max_held constant integer := 2147483647;
+  clock constant timestamptz := _now();
+  held bigint;
+  max_held integer := 0;
+  claimed record;
+  in_group integer;
+  ids bigint[];
+  tokens bigint[];
+  groups text[];
+  delays interval[];
+begin
+  if not exists (select from suspect s where s.job_id = any (job_ids)) then
+    return array[]::bigint[];
+  end if;
+  -- A concurrent claim under this label would make the count wrong. In that case `held` stays null,
+  -- and all suspects are released.
+  if pg_try_advisory_xact_lock(hashtextextended(worker, 'suspect'::regclass::bigint)) then
+    -- Otherwise each claim would read every suspect that the worker has completed.
+    delete from suspect s
+    where s.job_id = any (array(
+      select e.job_id
+      from suspect e
+      where e.holder = _release_suspects.worker collate "C"
+        and not exists (select from job j where j.id = e.job_id offset 0)
+      for update skip locked));
+
+    select count(*), min(s.max_held) into held, max_held
+    from suspect s
+    where s.holder = _release_suspects.worker collate "C"
+      and s.job_id <> all (job_ids)
+      and exists (
+        select from job j
+        where j.id = s.job_id and j.attempt = s.attempt and j.lease_until > clock
+        offset 0);
+  end if;
+
+  for claimed in
+    select j.id, j.token, j.group_key, s.max_held, s.since
+    from job j
+    left join lateral (
+      select * from suspect i where i.job_id = j.id and i.attempt = j.attempt offset 0
+    ) s on true
+    where j.id = any (job_ids)
+    order by case when j.group_key is null then j.lane_id end desc,
+      coalesce(j.resume_at, j.run_at), j.id
+  loop
+    -- The later jobs of a group are released with its suspect, which preserves their order.
+    in_group := case when claimed.group_key is not null
+      then array_position(groups, claimed.group_key) end;
+    continue when in_group is null and claimed.max_held is null;
+    if in_group is null and held < least(max_held, claimed.max_held) then
+      update suspect s set holder = _release_suspects.worker where s.job_id = claimed.id;
+      held := held + 1;
+      max_held := least(max_held, claimed.max_held);
+    else
+      ids := ids || claimed.id;
+      tokens := tokens || claimed.token;
+      groups := groups || claimed.group_key;
+      delays := delays || coalesce(delays[in_group], _suspect_delay(clock - claimed.since));
+    end if;
+  end loop;
+  if ids is null then
+    return array[]::bigint[];
+  end if;
+  -- Tells the claim to continue. A worker that is full, or was not counted, may hold no suspect.
+  perform _set_suspect_threshold(
+    case when held is null or held >= max_held then any_max_held else held::integer end);
+  return array(
+    select r.job_id from release_many(ids, tokens, delays) r where r.outcome = 'released');
+end
+$$;
+
+comment on function _release_suspects is 'Private: releases the newly claimed suspects that a worker may not hold, and returns their ids.';
+
+-- _set_suspect_threshold: sets _suspect_threshold. Null clears it.
 --
 -- Locks:  none.
 -- Raises: nothing.
-create or replace function _spend_bytes(payload jsonb, headers jsonb)
-returns boolean
+create or replace function _set_suspect_threshold(threshold integer)
+returns text
 language sql
 volatile
-return set_config(_setting_name('max_bytes'),
-  (_max_bytes() - _payload_bytes(payload, headers))::text, true) is not null;
+return set_config(_setting_name('held'), coalesce(threshold::text, ''), true);
 
-comment on function _spend_bytes is 'Private: subtracts a claimed job from _max_bytes, and returns true.';
+comment on function _set_suspect_threshold is 'Private: sets _suspect_threshold. Null clears it.';
+
+-- _settle_before_claim: settles the jobs of a call of settle_and_claim, and returns their outcomes.
+--
+-- Locks:  as _settle_mixed.
+-- Raises: as _settle_mixed.
+create or replace function _settle_before_claim(
+  job_ids bigint[],
+  tokens bigint[],
+  actions text[],
+  results jsonb[],
+  errors text[],
+  delays interval[],
+  resent boolean[],
+  error_details jsonb[],
+  keep_dones interval[]
+)
+returns text[]
+language plpgsql
+volatile
+set search_path from current
+as $$
+begin
+  if num_nonnulls(actions, results, errors, delays, resent, error_details, keep_dones) > 0 then
+    if keep_dones is not null then
+      perform _set_keep_done(job_ids, tokens, keep_dones, actions);
+    end if;
+    return _settle_mixed(job_ids, tokens, actions, results, errors, delays, resent, error_details);
+  end if;
+  -- Plain acks need no checks of the other arrays, and ack is cheaper than ack_many for one job.
+  if job_ids = array[job_ids[1]] and tokens = array[tokens[1]] then
+    return array[ack(job_ids[1], tokens[1])];
+  elsif num_nonnulls(job_ids, tokens) > 0 then
+    return array(select a.outcome from ack_many(job_ids, tokens) a);
+  end if;
+  return array[]::text[];
+end
+$$;
+
+comment on function _settle_before_claim is 'Private: settles the jobs of a call of settle_and_claim, and returns their outcomes.';
 
 -- _suspect_delay: returns how long to postpone a suspect that has waited for the given time.
 --
@@ -39188,24 +39725,20 @@ return (0.05 + 0.95 * random()) * least(greatest(waited / 4, '1 second'), '5 min
 
 comment on function _suspect_delay is 'Private: returns how long to postpone a suspect that has waited for the given time.';
 
--- _version_timeout: returns the visibility timeout in a version of a queue's settings.
+-- _suspect_threshold: returns the highest max_held of the suspects that the worker may not hold, or
+-- null if the current claim has released no suspect.
 --
 -- Locks:  none.
 -- Raises: nothing.
--- Notes:  Only jobs enqueued before an alter_queue need it, but every claim would have to
---         initialize a subquery. The planner settings are those of the calling claim.
-create or replace function _version_timeout(settings bigint)
-returns interval
-language plpgsql
-stable
-set search_path from current
-as $$
-begin
-  return (select q.visibility_timeout from queue q where q.version = settings);
-end
-$$;
+-- Notes:  The value arises within the leasing statement. It is a setting, because RETURN QUERY
+--         cannot also assign a variable.
+create or replace function _suspect_threshold()
+returns integer
+language sql
+volatile
+return nullif(current_setting(_setting_name('held'), true), '')::integer;
 
-comment on function _version_timeout is 'Private: returns the visibility timeout in a version of a queue''s settings.';
+comment on function _suspect_threshold is 'Private: returns the highest max_held of the suspects that the worker may not hold, or null if the current claim has released no suspect.';
 
 -- _within_lock_share: returns n, reduced so that a claim from a queue with groups takes only one of
 -- several equal shares of _locks_left.
@@ -39244,15 +39777,10 @@ comment on function _within_lock_share is 'Private: returns n, reduced so that a
 
 -- claim: leases up to n ready jobs of a queue, in order of priority, run time and id.
 --
--- Locks:  the claimed rows (SKIP LOCKED); as _defer_suspects and _claim_past_suspects.
--- Raises: JQ001 if the queue does not exist; 22023 for a null queue or an invalid worker or
---         visibility_timeout; as _claim_grouped.
--- Notes:  Runs _maintain_for_claim first, even for a paused queue. Queues with limits continue in
---         _claim_limited, and queues with groups in _claim_grouped.
---         Each lane is scanned from its watermark, which skips the index entries of finished jobs.
---         The ctid array and the planner settings force range scans of job_claim regardless of
---         statistics. A row that changed after the statement's snapshot is left for the next claim.
---         RETURNING builds the final rows, so that the outer query needs no projection.
+-- Locks:  as _claim_jobs.
+-- Raises: as _claim_jobs.
+-- Notes:  Read _claim_jobs next. It has the stages of a claim and the leasing statement, which
+--         claim_group, pop and settle_and_claim use with further arguments.
 create or replace function claim(
   queue text,
   worker text,
@@ -39264,137 +39792,9 @@ language plpgsql
 volatile
 security definer
 set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
 as $$
-declare
-  clock timestamptz := _now();
-  target record;
-  ordered boolean;
-  linked boolean;
-  run_time interval;
-  taken integer;
 begin
-  select q.id, q.version, q.visibility_timeout, q.max_attempts,
-    q.paused and _pause_end(q.id) > clock as paused,
-    coalesce(q.max_running, q.rate_limit) is not null as limited,
-    exists (
-      select from lane l
-      where l.id between _first_lane(q.id) and _last_lane(q.id)
-        and (l.ordered or _lane_has_side_rows(l))) as waits
-  into target
-  from queue q
-  where q.name = claim.queue collate "C" and q.current;
-
-  if not coalesce(target.id > 0 and octet_length(worker) between 1 and 200
-    and visibility_timeout is null, false)
-  then
-    if target.id is null then
-      -- test point: claim missing queue
-      perform _find_queue(queue);
-      -- The queue was created after the first statement.
-      return query select * from claim(queue, worker, n, visibility_timeout);
-      return;
-    end if;
-    perform _check_lease('visibility_timeout', visibility_timeout);
-    visibility_timeout := _fixed_interval(visibility_timeout);
-    if not coalesce(octet_length(worker) between 1 and 200, false) then
-      raise exception 'worker must be a label of 1 to 200 bytes'
-        using errcode = '22023',
-          detail = coalesce('worker has ' || octet_length(worker) || ' bytes', 'worker is null'),
-          hint = 'Use the host name and process id, for example.';
-    end if;
-  end if;
-
-  if n > 0 and _maintenance_is_due(target.id, clock) then
-    if not _maintain_for_claim(target.id) then
-      return;
-    end if;
-    clock := _now();
-    -- Maintenance may have added jobs, such as the queue's first one with a group.
-    target.waits := true;
-  end if;
-
-  if target.waits then
-    select bool_or(l.ordered), bool_or(_lane_has_side_rows(l)) into ordered, linked
-    from lane l where l.id between _first_lane(target.id) and _last_lane(target.id);
-    if linked then
-      perform _evaluate_lane_heads(target.id, n);
-      clock := _now();
-      run_time := _queue_run_limit(target.id);
-    end if;
-    if _max_bytes() is not null then
-      n := _plain_jobs_within_bytes(target.id, n);
-    end if;
-  end if;
-  if target.limited then
-    return query select * from _claim_limited(queue, worker, n, visibility_timeout, linked);
-  elsif ordered then
-    return query select * from _claim_grouped(queue, worker, n, visibility_timeout, linked);
-  else
-    -- test point: claim update
-    return query
-    with claimed as (
-      update job j
-      set token = greatest(j.token, (select pg_sequence_last_value('epoch')) << 32) + 1,
-        attempt = j.attempt + 1,
-        worker = claim.worker,
-        lease_until = least(clock + coalesce(
-          (select _note_custom_lease(claim.visibility_timeout, target.id, claim.worker, clock)),
-          _start_custom_lease(claim.visibility_timeout, j.id, j.token, clock),
-          j.visibility_timeout,
-          case when j.settings = target.version then target.visibility_timeout
-            else _version_timeout(j.settings) end),
-          case when _has_side_rows(j) or run_time is not null
-            then _start_deadline(j.id, j.token, run_time, clock) end)
-      where j.ctid = any (array(
-        select ready.ctid
-        from (
-          select distinct l.id
-          from lane l
-          where l.id between _first_lane(target.id) and _last_lane(target.id)
-          order by l.id desc
-        ) lane
-        left join _watermark(lane.id) m on m.head <= clock
-        cross join lateral (
-          select r.ctid
-          from job r
-          where r.lane_id = lane.id
-            and r.lane_id > 0
-            and (r.run_at, r.id) >= (coalesce(m.head, '-infinity'), coalesce(m.head_id, 0))
-            and r.run_at <= clock
-            -- test point: claim lease check
-            and r.lease_until is null
-            and r.turn is null
-            and (r.expires_at is null or r.expires_at > clock)
-          order by r.run_at, r.id
-          limit n
-          for update skip locked
-        ) ready
-        limit case when target.paused then 0 else greatest(n, 0) end
-      ))
-      returning j.id, j.token, claim.queue, j.payload, j.headers, j.attempt,
-        coalesce(
-          j.max_attempts,
-          case when j.settings = target.version then target.max_attempts
-            else (select q.max_attempts from queue q where q.version = j.settings) end),
-        _priority_of(j.lane_id) as priority, null::text, j.run_at, j.enqueued_at, j.lease_until,
-        clock, j.last_error, j.parent_id, nullif(j.children, 0)
-    )
-    select *
-    from claimed c
-    where not _may_be_suspect(c.last_error) or c.id <> all ((
-      select _defer_suspects(array(select a.id from claimed a), claim.worker))::bigint[])
-    order by c.priority desc, c.run_at, c.id;
-  end if;
-
-  if current_setting(_setting_name('held'), true) <> '' then
-    get diagnostics taken = row_count;
-    return query
-    select * from _claim_past_suspects(queue, worker, n, taken, visibility_timeout, false);
-  end if;
+  return query select * from _claim_jobs(queue, worker, n, visibility_timeout);
 end
 $$;
 
@@ -39443,42 +39843,8 @@ volatile
 security definer
 set search_path from current
 as $$
-declare
-  target constant queue := _find_queue(queue);
-  linked boolean;
-  taken integer;
 begin
-  -- Claims nothing, but checks the arguments.
-  perform claim(queue, worker, 0, visibility_timeout);
-  visibility_timeout := _fixed_interval(visibility_timeout);
-  if n > 0 then
-    if _maintenance_is_due(target.id, _now()) then
-      if not _maintain_for_claim(target.id) then
-        return;
-      end if;
-    end if;
-    linked := exists (
-      select from lane l
-      where l.id between _first_lane(target.id) and _last_lane(target.id)
-        and _lane_has_side_rows(l));
-    if linked then
-      perform _evaluate_lane_heads(target.id, n);
-    end if;
-    if num_nonnulls(target.max_running, target.rate_limit) > 0 then
-      return query
-      select *
-      from _claim_limited(queue, worker, n, visibility_timeout, linked, together => true);
-    else
-      return query
-      select *
-      from _claim_grouped(queue, worker, n, visibility_timeout, linked, together => true);
-    end if;
-    if current_setting(_setting_name('held'), true) <> '' then
-      get diagnostics taken = row_count;
-      return query
-      select * from _claim_past_suspects(queue, worker, n, taken, visibility_timeout, true);
-    end if;
-  end if;
+  return query select * from _claim_jobs(queue, worker, n, visibility_timeout, together => true);
 end
 $$;
 
@@ -39507,9 +39873,7 @@ $comment$;
 --
 -- Locks:  as claim and ack_many.
 -- Raises: as claim.
--- Notes:  The jobs are lost if the caller crashes after committing; a rollback restores them. The
---         lease is fixed because the queue's own could expire during this call. The setting
---         `popping` exempts the claim from max_run_time and from the limit on suspects.
+-- Notes:  The jobs are lost if the caller crashes after committing; a rollback restores them.
 create or replace function pop(queue text, n integer default 1)
 returns setof claimed_job
 language plpgsql
@@ -39522,13 +39886,12 @@ declare
   job_ids bigint[] := array[]::bigint[];
   tokens bigint[] := array[]::bigint[];
 begin
-  perform set_config(_setting_name('popping'), 'on', true);
-  for taken in select * from claim(queue, 'pop', n, interval '1 hour') loop
+  -- The lease is fixed, because the queue's own could expire during this call.
+  for taken in select * from _claim_jobs(queue, 'pop', n, interval '1 hour', popping => true) loop
     job_ids := job_ids || taken.job_id;
     tokens := tokens || taken.token;
     return next taken;
   end loop;
-  perform set_config(_setting_name('popping'), '', true);
   if cardinality(job_ids) > 0 then
     perform ack_many(job_ids, tokens);
   end if;
@@ -39553,15 +39916,9 @@ $comment$;
 
 -- settle_and_claim: settles finished jobs and then claims from a list of queues.
 --
--- Locks:  as _settle_mixed, then as claim, which skips locked rows. No further claim starts once
---         the claims have taken 500 group and limit locks, or have updated 5,000 other jobs.
--- Raises: as _settle_mixed, claim and claim_group; JQ005 for an unknown option.
--- Notes:  Plain acks and a single queue skip the checks of the other arguments. The queues of a
---         pattern are tried in random order, which is fair on average and needs no state. One that
---         is dropped meanwhile is skipped; claim raises JQ001 before it returns any row.
---         With limits, the first elements must not starve the last. Each element then has its own
---         max_bytes, which workers rely on, and an equal share of the remaining locks.
---         Maintenance has its own budget, which the claims of one statement share.
+-- Locks:  as _settle_before_claim, then as _claim_jobs or _claim_from_queues, which skip locked
+--         rows.
+-- Raises: as those functions; JQ005 for an unknown option.
 create or replace function settle_and_claim(
   queues text[],
   worker text,
@@ -39608,17 +39965,10 @@ set search_path from current
 as $$
 declare
   outcomes text[];
-  names text[];
-  listed text;
-  wanted integer;
-  is_pattern boolean;
-  several boolean;
-  size integer;
-  taken integer;
-  max_updates bigint;
-  with_next_claim boolean;
+  with_next_claim boolean := false;
   next_claim record;
 begin
+  -- 1. Read the options. Any key that remains is rejected in stage 3.
   if options -> 'next_claim' is not null then
     if jsonb_typeof(options -> 'next_claim') <> 'boolean' then
       raise exception 'next_claim must be true or false' using errcode = '22023';
@@ -39626,17 +39976,10 @@ begin
     with_next_claim := options -> 'next_claim' = 'true';
     options := options - 'next_claim';
   end if;
-  if num_nonnulls(actions, results, errors, delays, resent, error_details, keep_dones) > 0 then
-    if keep_dones is not null then
-      perform _set_keep_done(job_ids, tokens, keep_dones, actions);
-    end if;
-    outcomes := _settle_mixed(
-      job_ids, tokens, actions, results, errors, delays, resent, error_details);
-  elsif job_ids = array[job_ids[1]] and tokens = array[tokens[1]] then
-    outcomes := array[ack(job_ids[1], tokens[1])];
-  elsif num_nonnulls(job_ids, tokens) > 0 then
-    outcomes := array(select a.outcome from ack_many(job_ids, tokens) a);
-  end if;
+
+  -- 2. Settle. This comes first, so that the claim can use the slots that the jobs held.
+  outcomes := _settle_before_claim(
+    job_ids, tokens, actions, results, errors, delays, resent, error_details, keep_dones);
   ordinal := 0::bigint;
   foreach outcome in array coalesce(outcomes, '{}') loop
     ordinal := ordinal + 1;
@@ -39644,85 +39987,27 @@ begin
     return next;
   end loop;
 
-  if queues = array[queues[1]] and strpos(queues[1] collate "C", '*') = 0
-    and num_nonnulls(limits, by_group, max_bytes) = 0 and options = '{}'
+  -- 3. Claim. A single named queue has no list to check and no limits to share.
+  if queues = array[queues[1]] and not _is_queue_pattern(queues[1])
+    and num_nonnulls(limits, by_group) = 0 and options = '{}'
+    -- With max_bytes, a call that only settles must succeed even if the queue is missing.
+    and (n > 0 or max_bytes is null)
   then
     return query
-    select 'claimed', 1::bigint, c.* from claim(queues[1], worker, n, visibility_timeout) c;
-  elsif queues = array[queues[1]] and strpos(queues[1] collate "C", '*') = 0
-    and num_nonnulls(limits, by_group) = 0 and options = '{}' and n > 0
-  then
-    perform set_config(_setting_name('max_bytes'), greatest(max_bytes, 0)::text, true);
-    n := _plain_jobs_within_bytes((_find_queue(queues[1])).id, n);
-    return query
-    select 'claimed', 1::bigint, c.* from claim(queues[1], worker, n, visibility_timeout) c;
-    perform set_config(_setting_name('max_bytes'), '', true);
+    select 'claimed', 1::bigint, c.*
+    from _claim_jobs(queues[1], worker, n, visibility_timeout, max_bytes) c;
   else
     perform _check_queue_list(queues, limits, by_group), _check_options(options);
-    several := cardinality(queues) > 1 or strpos(queues[1] collate "C", '*') > 0;
-    if several then
-      perform set_config(_setting_name('locks_left'), '500', true);
-      max_updates := pg_stat_get_xact_tuples_updated('job'::regclass) + 5000;
-    end if;
-    for i in 1..cardinality(queues) loop
-      wanted := greatest(least(coalesce(n, 0), limits[i]), 0);
-      continue when wanted = 0;
-      if max_bytes is not null and (limits is not null or i = 1) then
-        perform set_config(_setting_name('max_bytes'), greatest(max_bytes, 0)::text, true);
-      end if;
-      is_pattern := strpos(queues[i] collate "C", '*') > 0;
-      names := array[queues[i]];
-      if is_pattern then
-        names := array(
-          select p.queue from poll_queues(names) p where p.due_in = '0' order by random());
-      end if;
-      foreach listed in array names loop
-        exit when wanted = 0 or _max_bytes() < 0;
-        size := wanted;
-        if several then
-          if _locks_left() <= 0 or pg_stat_get_xact_tuples_updated('job'::regclass) > max_updates
-          then
-            perform _record_progress(q.id)
-            from queue q where q.name = listed collate "C" and q.current;
-            continue;
-          end if;
-          if limits is not null and by_group[i] is not true then
-            size := _within_lock_share(listed, wanted, cardinality(queues) - i + 1);
-          end if;
-        end if;
-        taken := 0;
-        if is_pattern then
-          begin
-            -- test point: claim matched queue
-            return query
-            select 'claimed', i::bigint, c.*
-            from _claim_within_bytes(
-              listed, worker, size, visibility_timeout, by_group[i], max_bytes is not null) c;
-            get diagnostics taken = row_count;
-          exception when sqlstate 'JQ001' then
-            null;
-          end;
-        else
-          return query
-          select 'claimed', i::bigint, c.*
-          from _claim_within_bytes(listed, worker, size, visibility_timeout, by_group[i],
-            max_bytes is not null and limits is null and i < cardinality(queues)) c;
-          get diagnostics taken = row_count;
-        end if;
-        n := n - taken;
-        max_updates := max_updates + taken;
-        wanted := case when by_group[i] and taken > 0 then 0 else wanted - taken end;
-      end loop;
-    end loop;
-    perform set_config(_setting_name('max_bytes'), '', true),
-      set_config(_setting_name('locks_left'), '', true);
+    return query select * from _claim_from_queues(
+      queues, worker, n, visibility_timeout, max_bytes, limits, by_group);
   end if;
 
+  -- 4. Report when to claim again, once for each named queue.
   if with_next_claim then
     job_id := null;
     for i in 1..cardinality(queues) loop
       queue := queues[i];
-      continue when strpos(queue collate "C", '*') > 0 or array_position(queues, queue) < i;
+      continue when _is_queue_pattern(queue) or array_position(queues, queue) < i;
       next_claim := _next_claim(_find_queue(queue));
       outcome := next_claim.outcome;
       ordinal := i::bigint;
@@ -39791,6 +40076,22 @@ Example:
     queues => '{emails}', worker => 'worker-1', n => 10, job_ids => '{1}', tokens => '{1}');
   -- {acked,claimed} | {1,2}
 $comment$;
+
+-- _job_timeout: returns a job's own visibility timeout, or else the one in its version of the
+-- queue's settings.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _job_timeout(j job, current_version bigint, current_timeout interval)
+returns interval
+language sql
+stable
+return coalesce(
+  j.visibility_timeout,
+  case when j.settings = current_version then current_timeout
+    else _version_timeout(j.settings) end);
+
+comment on function _job_timeout is 'Private: returns a job''s own visibility timeout, or else the one in its version of the queue''s settings.';
 
 -- Retired functions, which only calls of the previous release use.
 
@@ -39881,6 +40182,38 @@ begin
       coalesce(lane.sweep_at, clock), lane.passed
     );
   end loop;
+end
+$$;
+
+create or replace function _start_deadline(
+  job_id bigint,
+  old_token bigint,
+  queue_limit interval,
+  clock timestamptz
+)
+returns timestamptz
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  duration constant interval := coalesce(
+    (select r.max_run_time from run_limit r
+      where r.job_id = _start_deadline.job_id and r.token = 0),
+    queue_limit);
+begin
+  if duration is null or current_setting(_setting_name('popping'), true) = 'on' then
+    return null;
+  end if;
+  insert into run_limit (job_id, token, max_run_time, deadline, sweep_at)
+  values (job_id, greatest(old_token, pg_sequence_last_value('epoch') << 32) + 1, duration,
+    clock + duration, clock + interval '1 minute')
+  on conflict do nothing;
+  return clock + duration;
 end
 $$;
 
@@ -40072,6 +40405,367 @@ begin
       using errcode = 'JQ004', hint = 'Call sweep() to see the whole error.';
   end if;
   return unfinished;
+end
+$$;
+
+create or replace function _claim_grouped(
+  queue text,
+  worker text,
+  n integer,
+  visibility_timeout interval,
+  linked boolean,
+  together boolean default false,
+  round integer default 1
+)
+returns setof claimed_job
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  target constant queue := _find_queue(queue);
+  run_time constant interval := case when linked then _queue_run_limit(target.id) end;
+  chosen record;
+  taken integer;
+  too_few_jobs boolean;
+  parking_moved_jobs boolean;
+  use_round_robin boolean := false;
+  applied record;
+begin
+  if target.paused or n is null or n < 1 then
+    return;
+  end if;
+  perform _require_read_committed('claiming from a queue with groups or limits');
+
+  loop
+    chosen := _select_for_round(target, n, linked, together, round, use_round_robin);
+    -- test point: grouped claim update
+    return query
+    with claimed as (
+      update job j
+      set token = greatest(j.token, (select pg_sequence_last_value('epoch')) << 32) + 1,
+        attempt = j.attempt + 1,
+        turn = case when j.group_key is not null then _turn_holds_slot() else j.turn end,
+        awaited = case when target.max_running is null then j.awaited else true end,
+        worker = _claim_grouped.worker,
+        lease_until = least(chosen.clock + coalesce(
+          (select _note_custom_lease(
+            _claim_grouped.visibility_timeout, target.id, _claim_grouped.worker, chosen.clock)),
+          _start_custom_lease(_claim_grouped.visibility_timeout, j.id, j.token, chosen.clock),
+          j.visibility_timeout,
+          case when j.settings = target.version then target.visibility_timeout
+            else _version_timeout(j.settings) end),
+          case when _has_side_rows(j) or run_time is not null
+            then _start_deadline(j.id, j.token, run_time, chosen.clock) end)
+      where j.ctid = any (array(
+          select x.ctid
+          from job x
+          where x.id = any (chosen.free)
+            and x.group_key is null
+            and x.run_at <= chosen.clock
+            and x.lease_until is null
+            and (x.expires_at is null or x.expires_at > chosen.clock)
+          for update skip locked
+        ) || array(
+          select x.ctid
+          from unnest(chosen.candidates) u (ctid)
+          cross join lateral (
+            select y.ctid
+            from job y
+            where y.ctid = u.ctid
+              and y.run_at <= chosen.clock
+              and y.lease_until is null
+              and (y.expires_at is null or y.expires_at > chosen.clock)
+            for update skip locked
+          ) x
+          limit n - cardinality(chosen.free)
+        ))
+      returning j.id, j.token, j.payload, j.headers, j.attempt, j.max_attempts, j.settings,
+        j.lane_id, j.group_key, j.run_at, j.resume_at, j.enqueued_at, j.lease_until, j.last_error,
+        j.parent_id, j.children
+    )
+    select
+      c.id, c.token, _claim_grouped.queue, c.payload, c.headers, c.attempt,
+      coalesce(
+        c.max_attempts,
+        case when c.settings = target.version then target.max_attempts
+          else (select q.max_attempts from queue q where q.version = c.settings) end),
+      _priority_of(c.lane_id), c.group_key,
+      case when c.attempt > 1 then c.run_at else coalesce(c.resume_at, c.run_at) end,
+      c.enqueued_at, c.lease_until, chosen.clock, c.last_error, c.parent_id,
+      nullif(c.children, 0)
+    from claimed c
+    where not exists (select from claimed a where _may_be_suspect(a.last_error)) or c.id <> all ((
+      select _defer_suspects(array(select a.id from claimed a), _claim_grouped.worker))::bigint[])
+    order by case when together then coalesce(c.resume_at, c.run_at) end,
+      case when not together then -c.lane_id end, case when not together then c.run_at end, c.id;
+
+    get diagnostics taken = row_count;
+    if chosen.states is not null then
+      if taken < cardinality(chosen.free) + cardinality(chosen.candidates) then
+        -- No other claim can have leased a candidate of a locked group.
+        chosen.keys := array(
+          select j.group_key from job j
+          where j.id = any (chosen.ids) and j.lease_until is not null);
+      end if;
+      applied := _enforce_group_limits(target, chosen.states, chosen.keys, chosen.clock);
+      if applied.limits_moved_jobs then
+        chosen.reached_target := false;
+        chosen.jobs_may_remain := true;
+      end if;
+      -- A backlog that is not yet parked would hide the other groups from a scan.
+      use_round_robin := applied.backlog_hides_groups
+        or chosen.use_round_robin and applied.limits_moved_jobs;
+    end if;
+    -- A concurrent claim may have taken the next job of a group that the scan counted.
+    too_few_jobs := taken < case when together or chosen.reached_target then 1 else n end;
+    exit when not too_few_jobs and chosen.skipped_jobs <= 200;
+    parking_moved_jobs := false;
+    if round > 3 or not chosen.jobs_may_remain or chosen.skipped_jobs > 200 then
+      parking_moved_jobs := _park_group_backlog(target, 1000);
+    end if;
+    exit when not (too_few_jobs and (chosen.jobs_may_remain or parking_moved_jobs) and round < 6);
+    -- Another round would receive all of max_bytes again.
+    exit when taken > 0 and _max_bytes() is not null;
+    n := n - taken;
+    round := round + 1;
+  end loop;
+end
+$$;
+
+create or replace function _claim_limited(
+  queue text,
+  worker text,
+  n integer,
+  visibility_timeout interval,
+  linked boolean,
+  together boolean default false
+)
+returns setof claimed_job
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  target constant queue := _find_queue(queue);
+  state throttle;
+begin
+  if target.paused or n is null or n < 1 then
+    return;
+  end if;
+  perform _require_read_committed('claiming from a queue with groups or limits');
+  if _locks_left() < 400 then
+    if (next_run_at(queue) <= _now()) is not true or _limited_until(target) > _now() then
+      return;
+    end if;
+  end if;
+  perform _spend_locks(1);
+  state := _lock_limit_usage(target);
+  n := least(
+    n,
+    target.max_running - cardinality(state.job_ids),
+    target.rate_limit - (select coalesce(sum(c), 0)::integer from unnest(state.counted) c));
+  if n < 1 or state.queue_id is null then
+    return;
+  end if;
+  return query
+  with claimed as materialized (
+    select * from _claim_grouped(queue, worker, n, visibility_timeout, linked, together)
+  ), recorded as (
+    insert into throttle (queue_id, job_ids, tokens, counted_until, counted)
+    select target.id, state.job_ids || array_agg(c.job_id), state.tokens || array_agg(c.token),
+      state.counted_until || date_bin(
+          target.rate_interval / 100, max(c.observed_at), timestamptz '2000-01-01 00:00:00+00')
+        + target.rate_interval * 1.01,
+      state.counted || count(*)::integer
+    from claimed c
+    having count(*) > 0
+  ), superseded as (
+    delete from throttle t
+    where t.queue_id = target.id and t.seq = state.seq and exists (select from claimed)
+  )
+  select * from claimed;
+end
+$$;
+
+create or replace function _defer_suspects(job_ids bigint[], worker text)
+returns bigint[]
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+  held bigint;
+  max_held integer := 0;
+  claimed record;
+  in_group integer;
+  ids bigint[];
+  tokens bigint[];
+  groups text[];
+  delays interval[];
+begin
+  if current_setting(_setting_name('popping'), true) = 'on'
+    or not exists (select from suspect s where s.job_id = any (job_ids))
+  then
+    return array[]::bigint[];
+  end if;
+  if pg_try_advisory_xact_lock(hashtextextended(worker, 'suspect'::regclass::bigint)) then
+    -- Otherwise each claim would read every suspect that the worker has completed.
+    delete from suspect s
+    where s.job_id = any (array(
+      select e.job_id
+      from suspect e
+      where e.holder = _defer_suspects.worker collate "C"
+        and not exists (select from job j where j.id = e.job_id offset 0)
+      for update skip locked));
+
+    select count(*), min(s.max_held) into held, max_held
+    from suspect s
+    where s.holder = _defer_suspects.worker collate "C"
+      and s.job_id <> all (job_ids)
+      and exists (
+        select from job j
+        where j.id = s.job_id and j.attempt = s.attempt and j.lease_until > clock
+        offset 0);
+  end if;
+
+  for claimed in
+    select j.id, j.token, j.group_key, s.max_held, s.since
+    from job j
+    left join lateral (
+      select * from suspect i where i.job_id = j.id and i.attempt = j.attempt offset 0
+    ) s on true
+    where j.id = any (job_ids)
+    order by case when j.group_key is null then j.lane_id end desc,
+      coalesce(j.resume_at, j.run_at), j.id
+  loop
+    in_group := case when claimed.group_key is not null
+      then array_position(groups, claimed.group_key) end;
+    continue when in_group is null and claimed.max_held is null;
+    if in_group is null and held < least(max_held, claimed.max_held) then
+      update suspect s set holder = _defer_suspects.worker where s.job_id = claimed.id;
+      held := held + 1;
+      max_held := least(max_held, claimed.max_held);
+    else
+      ids := ids || claimed.id;
+      tokens := tokens || claimed.token;
+      groups := groups || claimed.group_key;
+      delays := delays || coalesce(delays[in_group], _suspect_delay(clock - claimed.since));
+    end if;
+  end loop;
+  if ids is null then
+    return array[]::bigint[];
+  end if;
+  perform set_config(_setting_name('held'),
+    case when held is null or held >= max_held then 2147483647 else held end::text, true);
+  return array(
+    select r.job_id from release_many(ids, tokens, delays) r where r.outcome = 'released');
+end
+$$;
+
+create or replace function _candidates_within_bytes(ctids tid[])
+returns tid[]
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  max_bytes constant bigint := _max_bytes();
+begin
+  return ctids[1:coalesce((
+    select x.idx
+    from (
+      select u.idx,
+        sum((select _payload_bytes(j.payload, j.headers) from job j where j.ctid = u.ctid))
+          over (order by u.idx rows unbounded preceding) as bytes
+      from unnest(ctids) with ordinality u (ctid, idx)
+    ) x
+    where x.bytes > max_bytes
+    limit 1), cardinality(ctids))];
+end
+$$;
+
+create or replace function _claim_past_suspects(
+  queue text,
+  worker text,
+  n integer,
+  taken integer,
+  visibility_timeout interval,
+  together boolean
+)
+returns setof claimed_job
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  target constant queue := _find_queue(queue);
+  held integer;
+  more integer;
+begin
+  if current_setting(_setting_name('continuing'), true) = 'on' then
+    return;
+  end if;
+  perform set_config(_setting_name('continuing'), 'on', true);
+  for round in 1..3 loop
+    held := nullif(current_setting(_setting_name('held')), '')::integer;
+    exit when held is null or taken >= n or taken > 0 and (together or _max_bytes() is not null);
+    perform set_config(_setting_name('held'), '', true);
+    exit when not _postpone_suspects(target.id, n - taken, held);
+    return query
+    select *
+    from _claim_within_bytes(queue, worker, n - taken, visibility_timeout, together, false);
+    get diagnostics more = row_count;
+    taken := taken + more;
+  end loop;
+  perform set_config(_setting_name('continuing'), '', true),
+    set_config(_setting_name('held'), '', true);
+end
+$$;
+
+create or replace function _claim_within_bytes(
+  queue text,
+  worker text,
+  n integer,
+  visibility_timeout interval,
+  together boolean,
+  spend boolean
+)
+returns setof claimed_job
+language plpgsql
+volatile
+set search_path from current
+as $$
+begin
+  if n > 1 and _max_bytes() is not null then
+    n := _plain_jobs_within_bytes((_find_queue(queue)).id, n);
+  end if;
+  if together then
+    return query
+    select * from claim_group(queue, worker, n, visibility_timeout) c
+    where not spend or _spend_bytes(c.payload, c.headers);
+  else
+    return query
+    select * from claim(queue, worker, n, visibility_timeout) c
+    where not spend or _spend_bytes(c.payload, c.headers);
+  end if;
 end
 $$;
 
@@ -40281,6 +40975,66 @@ begin
 end
 $$;
 
+create or replace function _max_bytes()
+returns bigint
+language sql
+volatile
+return nullif(current_setting(_setting_name('max_bytes'), true), '')::bigint;
+
+create or replace function _plain_jobs_within_bytes(queue_id bigint, n integer)
+returns integer
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+  max_bytes constant bigint := _max_bytes();
+begin
+  return coalesce((
+    select x.jobs
+    from (
+      select row_number() over w as jobs, sum(ready.bytes) over w as bytes
+      from (
+        select distinct l.id, bool_or(l.ordered) over () as ordered
+        from lane l
+        where l.id between _first_lane(queue_id) and _last_lane(queue_id)
+        order by l.id desc
+      ) lane
+      left join _watermark(lane.id) m on m.head <= clock
+      cross join lateral (
+        select _payload_bytes(j.payload, j.headers) as bytes
+        from job j
+        where j.lane_id = lane.id
+          and j.lane_id > 0
+          and (j.run_at, j.id) >= (coalesce(m.head, '-infinity'), coalesce(m.head_id, 0))
+          and j.run_at <= clock
+          and j.lease_until is null
+          and j.turn is null
+          and (j.expires_at is null or j.expires_at > clock)
+          and not lane.ordered
+        order by j.run_at, j.id
+        limit n
+      ) ready
+      window w as (rows unbounded preceding)
+      limit n
+    ) x
+    where x.bytes > max_bytes
+    limit 1)::integer, n);
+end
+$$;
+
+create or replace function _spend_bytes(payload jsonb, headers jsonb)
+returns boolean
+language sql
+volatile
+return set_config(_setting_name('max_bytes'),
+  (_max_bytes() - _payload_bytes(payload, headers))::text, true) is not null;
+
 create or replace function _store_keep_dead(job_ids bigint[], duration interval)
 returns void
 language plpgsql
@@ -40298,6 +41052,116 @@ begin
   from unnest(job_ids) u (id)
   group by u.id
   on conflict (job_id) do update set keep_dead = excluded.keep_dead;
+end
+$$;
+
+create or replace function _select_for_round(
+  target queue,
+  n integer,
+  linked boolean,
+  together boolean,
+  round integer,
+  inout use_round_robin boolean,
+  out free bigint[],
+  out candidates tid[],
+  out clock timestamptz,
+  out skipped_jobs integer,
+  out reached_target boolean,
+  out jobs_may_remain boolean,
+  out states group_state[],
+  out ids bigint[],
+  out keys text[]
+)
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  -- One statement, because most queues have none of these rows.
+  features constant text[] := array(
+    select o.name from queue_option o where o.queue_id = target.id and o.value <> '"fifo"'
+    union all
+    (select 'group_setting' from group_setting s where s.queue_id = target.id limit 1));
+  limited constant boolean := features && '{group_rate_limit,group_setting}';
+  front record;
+  within record;
+  several boolean := target.group_limit > 1;
+  shares integer[];
+  grouped tid[];
+  ungrouped bigint[];
+  tail timestamptz;
+begin
+  if use_round_robin or round = 1 and 'group_order' = any (features) then
+    use_round_robin := true;
+    front := _scan_round_robin(target, case when together then 1 else n end, linked, limited);
+    free := '{}';
+    candidates := front.candidates;
+    grouped := candidates;
+    states := front.states;
+    several := several or limited;
+    jobs_may_remain := true;
+    clock := _now();
+    tail := case when together then _queue_tail(target.id, clock) end;
+  else
+    clock := _now();
+    front := _scan_in_order(target, n, together, round, limited);
+    perform _spend_locks(cardinality(front.groups));
+    free := front.free;
+    -- Read the tail under the group locks: a slot holder may be in a lane that was just added.
+    tail := _queue_tail(target.id, clock);
+    jobs_may_remain := front.reached_target;
+    if cardinality(front.unevaluated) > 0 then
+      jobs_may_remain := _evaluate_deps(front.unevaluated[1:1000]) > 0 or jobs_may_remain;
+    end if;
+    if linked then
+      perform _evaluate_group_heads(target, front.groups);
+    end if;
+    -- test point: grouped claim clock
+    clock := _now();
+    if limited or several then
+      shares := case when front.reached_target then front.shares
+        else array_fill(n, array[cardinality(front.groups)]) end;
+      if limited then
+        within := _next_within_limits(target, front.groups, shares, tail, clock);
+        candidates := within.candidates;
+        several := within.several;
+        states := within.states;
+      else
+        candidates := _next_in_groups(target, front.groups, shares, tail, clock, null);
+      end if;
+    else
+      candidates := _first_in_groups(target, front.groups, tail, clock);
+    end if;
+    if round > 2 or several then
+      -- A widened scan or a group with several slots can yield more than n candidates.
+      grouped := candidates;
+      candidates := _order_candidates(free, candidates, not several);
+      ungrouped := free;
+      free := '{}';
+    end if;
+  end if;
+  if several and cardinality(grouped) > 1 then
+    -- test point: lock candidates in order
+    candidates := _try_lock_in_order(
+      candidates, grouped, case when together then 1 else n end, clock);
+  end if;
+  if together and cardinality(candidates) > 0 then
+    candidates := _choose_batch(target, candidates, ungrouped, n, tail, clock);
+    clock := _now();
+  end if;
+  if n > 1 and _max_bytes() is not null then
+    if cardinality(free) > 0 then
+      candidates := _order_candidates(free, candidates, not several);
+      free := '{}';
+    end if;
+    candidates := _candidates_within_bytes(_try_lock_ready(candidates, n, clock));
+  end if;
+  skipped_jobs := front.skipped_jobs;
+  reached_target := front.reached_target;
+  if states is not null then
+    select array_agg(j.id), array_agg(j.group_key) into ids, keys
+    from job j where j.ctid = any (candidates);
+  end if;
 end
 $$;
 
@@ -40323,6 +41187,8 @@ $$;
 
 comment on function _advance_watermarks is 'Private: advances the head of each lane of a queue in which claims have progressed.';
 
+comment on function _start_deadline is 'Private: records and returns the deadline of the attempt that a claim is starting, or returns null if the job has no max_run_time.';
+
 comment on function _store_run_limit is 'Private: gives jobs their own max_run_time.';
 
 comment on function _store_job_options is 'Private: stores the options of jobs that the caller has just inserted or replaced.';
@@ -40331,13 +41197,33 @@ comment on function _maintain_queue is 'Private: runs the bounded maintenance of
 
 comment on function _run_maintenance is 'Private: runs the steps of _maintain_queue, and returns whether work is left.';
 
+comment on function _claim_grouped is 'Private: claims up to n jobs from a queue with groups. `linked` means that the queue may have dependencies, and `together` that the caller is claim_group.';
+
+comment on function _claim_limited is 'Private: claims as many of n jobs as max_running and rate_limit allow.';
+
+comment on function _defer_suspects is 'Private: releases the newly claimed suspects that a worker may not hold, and returns their ids.';
+
+comment on function _candidates_within_bytes is 'Private: returns the jobs up to the one at which their size exceeds _max_bytes.';
+
+comment on function _claim_past_suspects is 'Private: continues a claim of n jobs that took only `taken`, because _defer_suspects released the others. `together` means that the caller is claim_group.';
+
+comment on function _claim_within_bytes is 'Private: calls claim, or claim_group if `together` is set, within _max_bytes.';
+
 comment on function _head_is_behind is 'Private: returns whether this claim''s maintenance left a head within a run of expired jobs.';
 
 comment on function _insert_job is 'Private: inserts, replaces or deduplicates one job. The caller has applied _check_job, _apply_job_options, _checked_request and _apply_policy. The field `options` is ignored.';
 
 comment on function _insert_job_with_options is 'Private: calls _insert_job unless the job''s external id is taken, and stores the options of the request.';
 
+comment on function _max_bytes is 'Private: returns the bytes of payloads and headers that settle_and_claim may still claim, or null if there is no limit.';
+
+comment on function _plain_jobs_within_bytes is 'Private: returns how many of a queue''s next n jobs it takes to exceed _max_bytes, or n. A queue with groups returns n, because _candidates_within_bytes limits it.';
+
+comment on function _spend_bytes is 'Private: subtracts a claimed job from _max_bytes, and returns true.';
+
 comment on function _store_keep_dead is 'Private: gives jobs their own keep_dead.';
+
+comment on function _select_for_round is 'Private: selects the jobs that one round of _claim_grouped should try to lease.';
 
 comment on function _store_failure_hook is 'Private: gives jobs the option on_failure.';
 

@@ -1,7 +1,7 @@
 -- suspect: jobs that may be crashing their workers.
 --
 -- The jobs of a crashed worker expire together, and would be claimed together again until all were
--- dead. _record_suspects lists them here, and _defer_suspects keeps them apart. A row applies to
+-- dead. _record_suspects lists them here, and _release_suspects keeps them apart. A row applies to
 -- one attempt, so ending a job need not touch this table: _sweep_suspects deletes the row later.
 -- A row of an earlier attempt shows that it did not crash; see _record_reported_failures.
 create table suspect (

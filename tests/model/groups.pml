@@ -190,7 +190,7 @@ inline lease_next() {
   }
 }
 
-/* One round of _claim_grouped. `atomic` joins a statement with the local tests after it. */
+/* One round of _claim_in_rounds. `atomic` joins a statement with the local tests after it. */
 inline claim() {
   do
   :: atomic { lease_next(); if :: taken -> taken = 0; break :: else fi };

@@ -665,6 +665,85 @@ begin
 end
 $$;
 
+create or replace function _attempt_deadline(
+  j job,
+  queue_limit interval,
+  clock timestamptz,
+  popping boolean
+)
+returns timestamptz
+language sql
+volatile
+return case when (_has_side_rows(j) or queue_limit is not null) and not popping
+  then _record_deadline(j.id, j.token, queue_limit, clock) end;
+
+comment on function _attempt_deadline is 'Private: records and returns the time at which max_run_time ends the attempt that a claim is starting, or returns null if there is no limit.';
+
+create or replace function _backlogged_groups(
+  target queue,
+  n integer,
+  tail timestamptz,
+  clock timestamptz
+)
+returns table (group_key text, large boolean)
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  return query
+  select g.key, g.ready >= 100
+  from (
+    select r.group_key collate "C" as key, count(*) as ready,
+      bool_or(r.turn <> _turn_holds_slot()) as needs_slot
+    from (select distinct l.id from lane l
+      where l.id between _first_lane(target.id) and _last_lane(target.id)) lane
+    left join _watermark(lane.id) m on m.head <= clock
+    cross join lateral (
+      select lane.id as lane_id, j.run_at, j.group_key, j.turn
+      from job j
+      where j.lane_id = lane.id
+        and j.lane_id > 0
+        and (j.run_at, j.id) >= (coalesce(m.head, '-infinity'), coalesce(m.head_id, 0))
+        and j.run_at <= clock
+        and j.lease_until is null
+      order by j.run_at, j.id
+      limit n
+    ) r
+    where not _is_parked(r.turn)
+    group by 1
+    order by max(r.lane_id) desc, min(r.run_at)
+  ) g
+  where g.ready > target.group_limit
+    or g.ready >= 100
+    or exists (
+      select from job h
+      where _queue_of(h.lane_id) = target.id
+        and h.group_key = g.key
+        and h.turn = _turn_holds_slot()
+        and h.run_at >= tail
+        and (g.needs_slot or h.lease_until is not null or h.run_at > clock)
+      offset 0)
+    or exists (
+      select from dead_job d
+      where d.queue_id = target.id and d.group_key = g.key and d.blocks
+      offset 0)
+    or g.needs_slot and exists (
+      select from job w
+      where _queue_of(w.lane_id) = target.id
+        and w.group_key = g.key
+        and w.turn = _turn_parked_group()
+      offset 0)
+  limit _max_groups_per_scan();
+end
+$$;
+
+comment on function _backlogged_groups is 'Private: returns the first groups whose due jobs may be unable to run, in claim order.';
+
 create or replace function _begin_sweep(caller text, n integer)
 returns void
 language plpgsql
@@ -810,6 +889,165 @@ $$;
 
 comment on function _check_other_job_options is 'Private: rejects unknown job options, and validates those that _apply_job_options does not check itself.';
 
+create or replace function _choose_for_round(
+  target queue,
+  n integer,
+  max_bytes bigint,
+  linked boolean,
+  together boolean,
+  round integer,
+  inout use_round_robin boolean,
+  out free bigint[],
+  out candidates tid[],
+  out clock timestamptz,
+  out skipped_jobs integer,
+  out reached_target boolean,
+  out jobs_may_remain boolean,
+  out states group_state[],
+  out ids bigint[],
+  out keys text[]
+)
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  -- One statement, because most queues have none of these rows.
+  features constant text[] := array(
+    select o.name from queue_option o where o.queue_id = target.id and o.value <> '"fifo"'
+    union all
+    (select 'group_setting' from group_setting s where s.queue_id = target.id limit 1));
+  limited constant boolean := features && '{group_rate_limit,group_setting}';
+  front record;
+  within record;
+  several boolean := target.group_limit > 1;
+  shares integer[];
+  grouped tid[];
+  ungrouped bigint[];
+  tail timestamptz;
+begin
+  -- 1. Lock groups and select their next jobs. Round robin leaves a batch of ungrouped jobs for
+  -- claim_group to the next round, which scans in order.
+  if use_round_robin or round = 1 and 'group_order' = any (features) then
+    use_round_robin := true;
+    front := _scan_round_robin(target, case when together then 1 else n end, linked, limited);
+    free := '{}';
+    candidates := front.candidates;
+    grouped := candidates;
+    states := front.states;
+    several := several or limited;
+    jobs_may_remain := true;
+    clock := _now();
+    tail := case when together then _queue_tail(target.id, clock) end;
+  else
+    clock := _now();
+    front := _scan_in_order(target, n, together, round, limited);
+    perform _spend_locks(cardinality(front.groups));
+    free := front.free;
+    -- Read the tail under the group locks: a slot holder may be in a lane that was just added.
+    tail := _queue_tail(target.id, clock);
+    jobs_may_remain := front.reached_target;
+    if cardinality(front.unevaluated) > 0 then
+      jobs_may_remain := _evaluate_deps(front.unevaluated[1:1000]) > 0 or jobs_may_remain;
+    end if;
+    if linked then
+      perform _evaluate_group_heads(target, front.groups);
+    end if;
+    -- test point: grouped claim clock
+    clock := _now();
+    -- The scan's snapshot preceded the group locks, so the jobs are selected in a new one.
+    if limited or several then
+      shares := case when front.reached_target then front.shares
+        else array_fill(n, array[cardinality(front.groups)]) end;
+      if limited then
+        within := _next_within_limits(target, front.groups, shares, tail, clock);
+        candidates := within.candidates;
+        several := within.several;
+        states := within.states;
+      else
+        candidates := _next_in_groups(target, front.groups, shares, tail, clock, null);
+      end if;
+    else
+      candidates := _first_in_groups(target, front.groups, tail, clock);
+    end if;
+    if round > 2 or several then
+      -- A widened scan or a group with several slots can yield more than n candidates.
+      grouped := candidates;
+      candidates := _order_candidates(free, candidates, not several);
+      ungrouped := free;
+      free := '{}';
+    end if;
+  end if;
+  -- 2. If a group can have several candidates, none may overtake one that is locked.
+  if several and cardinality(grouped) > 1 then
+    -- test point: lock candidates in order
+    candidates := _try_lock_in_order(
+      candidates, grouped, case when together then 1 else n end, clock);
+  end if;
+  -- 3. For claim_group, replace the candidates with one batch.
+  if together and cardinality(candidates) > 0 then
+    candidates := _choose_batch(target, candidates, ungrouped, n, tail, clock);
+    clock := _now();
+  end if;
+  -- 4. Keep the first candidates, up to max_bytes. They are locked first, so that the jobs of other
+  -- claims do not count.
+  if n > 1 and max_bytes is not null then
+    if cardinality(free) > 0 then
+      candidates := _order_candidates(free, candidates, not several);
+      free := '{}';
+    end if;
+    candidates := _trim_to_bytes(_try_lock_ready(candidates, n, clock), max_bytes);
+  end if;
+  skipped_jobs := front.skipped_jobs;
+  reached_target := front.reached_target;
+  if states is not null then
+    select array_agg(j.id), array_agg(j.group_key) into ids, keys
+    from job j where j.ctid = any (candidates);
+  end if;
+end
+$$;
+
+comment on function _choose_for_round is 'Private: selects the jobs that one round of _claim_in_rounds should try to lease.';
+
+create or replace function _claim_after_suspects(
+  queue text,
+  worker text,
+  n integer,
+  visibility_timeout interval,
+  max_bytes bigint,
+  together boolean,
+  taken integer
+)
+returns setof claimed_job
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  max_claims constant integer := 3;
+  target constant queue := _find_queue(queue);
+  threshold integer;
+  more integer;
+begin
+  for i in 1..max_claims loop
+    threshold := _suspect_threshold();
+    exit when threshold is null or taken >= n;
+    -- Another claim could select a second group, and would receive all of max_bytes again.
+    exit when taken > 0 and (together or max_bytes is not null);
+    perform _set_suspect_threshold(null);
+    -- Postponing the next suspects in bulk is cheaper than claiming and releasing them.
+    exit when not _postpone_suspects(target.id, n - taken, threshold);
+    return query select * from _claim_jobs(
+      queue, worker, n - taken, visibility_timeout, max_bytes, together, continuing => true);
+    get diagnostics more = row_count;
+    taken := taken + more;
+  end loop;
+  perform _set_suspect_threshold(null);
+end
+$$;
+
+comment on function _claim_after_suspects is 'Private: continues a claim of n jobs that took only `taken`, because _release_suspects released the others.';
+
 create or replace function _claim_budget_bytes()
 returns bigint
 language sql
@@ -826,6 +1064,407 @@ return 1000;
 
 comment on function _claim_budget_rows is 'Private: the rows that each maintenance task may handle in a claim.';
 
+create or replace function _claim_from_queues(
+  queues text[],
+  worker text,
+  n integer,
+  visibility_timeout interval,
+  max_bytes bigint,
+  limits integer[],
+  by_group boolean[]
+)
+returns table (
+  outcome text,
+  ordinal bigint,
+  job_id bigint,
+  token bigint,
+  queue text,
+  payload jsonb,
+  headers jsonb,
+  attempt integer,
+  max_attempts integer,
+  priority integer,
+  group_key text,
+  run_at timestamptz,
+  enqueued_at timestamptz,
+  lease_until timestamptz,
+  observed_at timestamptz,
+  last_error text,
+  parent_id bigint,
+  children bigint
+)
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  max_locks constant integer := 500;
+  max_other_updates constant integer := 5000;
+  several constant boolean := cardinality(queues) > 1 or _is_queue_pattern(queues[1]);
+  last_update bigint;
+  bytes_left bigint;
+  is_pattern boolean;
+  together boolean;
+  names text[];
+  listed text;
+  wanted integer;
+  size integer;
+  taken integer;
+begin
+  -- One claim bounds its own work. Several need a common bound, however many queues there are.
+  if several then
+    perform _set_locks_left(max_locks);
+    last_update := _job_updates() + max_other_updates;
+  end if;
+  for i in 1..cardinality(queues) loop
+    wanted := least(coalesce(n, 0), limits[i]);
+    continue when wanted <= 0;
+    -- With limits, the first elements must not starve the last. Each then has its own max_bytes,
+    -- which workers rely on, and an equal share of the remaining locks.
+    if max_bytes is not null and (limits is not null or i = 1) then
+      bytes_left := greatest(max_bytes, 0);
+    end if;
+    together := by_group[i] is true;
+    is_pattern := _is_queue_pattern(queues[i]);
+    names := array[queues[i]];
+    if is_pattern then
+      -- A random order is fair on average and needs no state.
+      names := array(
+        select p.queue from poll_queues(names) p where p.due_in = '0' order by random());
+    end if;
+
+    foreach listed in array names loop
+      exit when wanted = 0 or bytes_left < 0;
+      if several and (_locks_left() <= 0 or _job_updates() > last_update) then
+        -- The queue was not tried, so the consumer must claim again instead of sleeping.
+        perform _record_progress(q.id) from queue q where q.name = listed collate "C" and q.current;
+        continue;
+      end if;
+      size := case when several and limits is not null and not together
+        then _within_lock_share(listed, wanted, cardinality(queues) - i + 1) else wanted end;
+
+      -- Measuring a compressed payload is expensive, so do it only if a later queue gets the rest.
+      if max_bytes is not null and (is_pattern or limits is null and i < cardinality(queues)) then
+        taken := 0;
+        for outcome, ordinal, job_id, token, queue, payload, headers, attempt, max_attempts,
+          priority, group_key, run_at, enqueued_at, lease_until, observed_at, last_error, parent_id,
+          children
+        in
+          select 'claimed', i::bigint, c.* from _claim_listed_queue(
+            listed, worker, size, visibility_timeout, bytes_left, together, is_pattern) c
+        loop
+          bytes_left := bytes_left - _payload_bytes(payload, headers);
+          taken := taken + 1;
+          return next;
+        end loop;
+      else
+        return query
+        select 'claimed', i::bigint, c.* from _claim_listed_queue(
+          listed, worker, size, visibility_timeout, bytes_left, together, is_pattern) c;
+        get diagnostics taken = row_count;
+      end if;
+      n := n - taken;
+      wanted := wanted - taken;
+      last_update := last_update + taken;  -- The leases themselves do not count.
+      exit when together and taken > 0;  -- An element yields one batch.
+    end loop;
+  end loop;
+  if several then
+    perform _set_locks_left(null);
+  end if;
+end
+$$;
+
+comment on function _claim_from_queues is 'Private: claims up to n jobs from a list of queue names and patterns. The arguments and rows are those of settle_and_claim.';
+
+create or replace function _claim_in_rounds(
+  queue text,
+  worker text,
+  n integer,
+  visibility_timeout interval,
+  max_bytes bigint,
+  together boolean,
+  popping boolean,
+  has_side_rows boolean
+)
+returns setof claimed_job
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  max_rounds constant integer := 6;
+  rounds_before_parking constant integer := 3;
+  max_skipped_jobs constant integer := 200;
+  max_parked_per_group constant integer := 1000;
+  target constant queue := _find_queue(queue);
+  run_time constant interval := case when has_side_rows then _queue_run_limit(target.id) end;
+  chosen record;
+  taken integer;
+  too_few_jobs boolean;
+  parking_moved_jobs boolean;
+  use_round_robin boolean := false;
+  applied record;
+begin
+  if target.paused then
+    return;
+  end if;
+  perform _require_read_committed('claiming from a queue with groups or limits');
+
+  for round in 1..max_rounds loop
+    -- 1. Select candidates and lock their groups.
+    chosen := _choose_for_round(
+      target, n, max_bytes, has_side_rows, together, round, use_round_robin);
+
+    -- 2. Lease those that are still ready. The lease is computed as in _claim_jobs.
+    -- test point: grouped claim update
+    return query
+    with claimed as (
+      update job j
+      set token = _next_token(j.token, (select pg_sequence_last_value('epoch'))),
+        attempt = j.attempt + 1,
+        -- A job keeps its slot through retries and releases.
+        turn = case when j.group_key is not null then _turn_holds_slot() else j.turn end,
+        -- Under max_running, the end of the lease must notify idle consumers.
+        awaited = case when target.max_running is null then j.awaited else true end,
+        worker = _claim_in_rounds.worker,
+        lease_until = least(
+          chosen.clock + coalesce(
+            (select _note_custom_lease(_claim_in_rounds.visibility_timeout, target.id,
+              _claim_in_rounds.worker, chosen.clock)),
+            _start_custom_lease(_claim_in_rounds.visibility_timeout, j.id, j.token, chosen.clock),
+            _job_timeout(j, target.version, target.visibility_timeout)),
+          _attempt_deadline(j, run_time, chosen.clock, popping))
+      where j.ctid = any (array(
+          select x.ctid
+          from job x
+          where x.id = any (chosen.free)
+            and x.group_key is null
+            and x.run_at <= chosen.clock
+            and x.lease_until is null
+            and (x.expires_at is null or x.expires_at > chosen.clock)
+          for update skip locked
+        ) || array(
+          select x.ctid
+          from unnest(chosen.candidates) u (ctid)
+          cross join lateral (
+            select y.ctid
+            from job y
+            where y.ctid = u.ctid
+              and y.run_at <= chosen.clock
+              and y.lease_until is null
+              and (y.expires_at is null or y.expires_at > chosen.clock)
+            for update skip locked
+          ) x
+          limit n - cardinality(chosen.free)
+        ))
+      returning j.id, j.token, j.payload, j.headers, j.attempt, j.max_attempts, j.settings,
+        j.lane_id, j.group_key, j.run_at, j.resume_at, j.enqueued_at, j.lease_until, j.last_error,
+        j.parent_id, j.children
+    )
+    select
+      c.id, c.token, _claim_in_rounds.queue, c.payload, c.headers, c.attempt,
+      coalesce(
+        c.max_attempts,
+        case when c.settings = target.version then target.max_attempts
+          else (select q.max_attempts from queue q where q.version = c.settings) end),
+      _priority_of(c.lane_id), c.group_key,
+      case when c.attempt > 1 then c.run_at else coalesce(c.resume_at, c.run_at) end,
+      c.enqueued_at, c.lease_until, chosen.clock, c.last_error, c.parent_id,
+      nullif(c.children, 0)
+    from claimed c
+    -- One suspect affects all rows, because the later jobs of its group are released with it.
+    where popping or not exists (select from claimed a where _may_be_suspect(a.last_error))
+      or c.id <> all ((select _release_suspects(
+        array(select a.id from claimed a), _claim_in_rounds.worker))::bigint[])
+    order by case when together then coalesce(c.resume_at, c.run_at) end,
+      case when not together then -c.lane_id end, case when not together then c.run_at end, c.id;
+    get diagnostics taken = row_count;
+
+    -- 3. Apply the pauses and rates of the groups, if the queue has any.
+    if chosen.states is not null then
+      if taken < cardinality(chosen.free) + cardinality(chosen.candidates) then
+        -- No other claim can have leased a candidate of a locked group.
+        chosen.keys := array(
+          select j.group_key from job j
+          where j.id = any (chosen.ids) and j.lease_until is not null);
+      end if;
+      applied := _enforce_group_limits(target, chosen.states, chosen.keys, chosen.clock);
+      if applied.limits_moved_jobs then
+        chosen.reached_target := false;
+        chosen.jobs_may_remain := true;
+      end if;
+      -- A backlog that is not yet parked would hide the other groups from a scan.
+      use_round_robin := applied.backlog_hides_groups
+        or chosen.use_round_robin and applied.limits_moved_jobs;
+    end if;
+
+    -- 4. If the round took too few jobs or skipped many, park the backlog, so that an idle consumer
+    -- is notified when a slot is freed. Maintenance parks the rest. If the scan reached its target,
+    -- one job is enough: a concurrent claim may have taken others that the scan counted.
+    too_few_jobs := taken < case when together or chosen.reached_target then 1 else n end;
+    exit when not too_few_jobs and chosen.skipped_jobs <= max_skipped_jobs;
+    parking_moved_jobs := false;
+    if round > rounds_before_parking or not chosen.jobs_may_remain
+      or chosen.skipped_jobs > max_skipped_jobs
+    then
+      parking_moved_jobs := _park_group_backlog(target, max_parked_per_group);
+    end if;
+
+    -- 5. Repeat if another scan may find the missing jobs.
+    exit when not (too_few_jobs and (chosen.jobs_may_remain or parking_moved_jobs));
+    -- Another round would receive all of max_bytes again.
+    exit when taken > 0 and max_bytes is not null;
+    n := n - taken;
+  end loop;
+end
+$$;
+
+comment on function _claim_in_rounds is 'Private: claims up to n jobs from a queue with groups. `has_side_rows` means that the queue may have dependencies or a max_run_time. The other arguments are as in _claim_jobs.';
+
+create or replace function _claim_jobs(
+  queue text,
+  worker text,
+  n integer,
+  visibility_timeout interval,
+  max_bytes bigint default null,
+  together boolean default false,
+  popping boolean default false,
+  continuing boolean default false
+)
+returns setof claimed_job
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  target record;
+  clock timestamptz;
+  taken integer;
+begin
+  -- 1. Check the arguments, and read and maintain the queue.
+  target := _prepare_claim(queue, worker, n, visibility_timeout, max_bytes);
+  if target.max_jobs is null then
+    return;
+  end if;
+
+  -- 2. Lease the jobs. Limits and groups need locks of their own. Other queues need one statement.
+  if target.has_limits then
+    return query select * from _claim_within_limits(queue, worker, target.max_jobs,
+      target.custom_timeout, max_bytes, together, popping, target.has_side_rows);
+  elsif target.has_groups or together then
+    return query select * from _claim_in_rounds(queue, worker, target.max_jobs,
+      target.custom_timeout, max_bytes, together, popping, target.has_side_rows);
+  else
+    clock := _now();
+    -- test point: claim update
+    return query
+    with claimed as (
+      -- No index has these columns, so the update is HOT.
+      update job j
+      set token = _next_token(j.token, (select pg_sequence_last_value('epoch'))),
+        attempt = j.attempt + 1,
+        worker = _claim_jobs.worker,
+        lease_until = least(
+          clock + coalesce(
+            -- The caller's timeout, if any, is recorded once for the claim or else for each job.
+            (select _note_custom_lease(
+              target.custom_timeout, target.id, _claim_jobs.worker, clock)),
+            _start_custom_lease(target.custom_timeout, j.id, j.token, clock),
+            _job_timeout(j, target.version, target.default_timeout)),
+          _attempt_deadline(j, target.max_run_time, clock, popping))
+      -- An array of ctids allows only one plan, whatever the statistics. A row that has changed
+      -- since the statement's snapshot is left for the next claim.
+      where j.ctid = any (array(
+        select ready.ctid
+        from (
+          select distinct l.id from lane l
+          where l.id between _first_lane(target.id) and _last_lane(target.id)
+          order by l.id desc  -- Each priority has a lane. The highest comes first.
+        ) lane
+        left join _watermark(lane.id) m on m.head <= clock  -- The clock may have been set back.
+        cross join lateral (
+          select r.ctid from job r
+          where r.lane_id = lane.id
+            and r.lane_id > 0  -- The predicate of the index job_claim.
+            -- Starting at the watermark skips the index entries of finished jobs.
+            and (r.run_at, r.id) >= (coalesce(m.head, '-infinity'), coalesce(m.head_id, 0))
+            and r.run_at <= clock
+            -- test point: claim lease check
+            and r.lease_until is null  -- Maintenance recovers expired leases.
+            and r.turn is null  -- The job has no group and waits for no other job.
+            and (r.expires_at is null or r.expires_at > clock)
+          order by r.run_at, r.id
+          limit target.max_jobs
+          for update skip locked
+        ) ready
+        limit target.max_jobs))
+      returning j.id, j.token, _claim_jobs.queue, j.payload, j.headers, j.attempt,
+        coalesce(j.max_attempts, case when j.settings = target.version then target.max_attempts
+          else (select q.max_attempts from queue q where q.version = j.settings) end),
+        _priority_of(j.lane_id) as priority, null::text as group_key, j.run_at, j.enqueued_at,
+        j.lease_until, clock as observed_at, j.last_error, j.parent_id, nullif(j.children, 0)
+    )
+    select * from claimed c
+    -- A worker may hold only a few suspects, which are jobs whose leases keep expiring.
+    where not _may_be_suspect(c.last_error) or popping or c.id <> all ((
+      select _release_suspects(array(select a.id from claimed a), _claim_jobs.worker))::bigint[])
+    order by c.priority desc, c.run_at, c.id;
+  end if;
+
+  -- 3. Claim other jobs in place of the suspects that stage 2 released.
+  if _suspect_threshold() is not null and not continuing then
+    get diagnostics taken = row_count;
+    return query select * from _claim_after_suspects(
+      queue, worker, target.max_jobs, visibility_timeout, max_bytes, together, taken);
+  end if;
+end
+$$;
+
+comment on function _claim_jobs is 'Private: leases up to n ready jobs of one queue. Every kind of claim runs these stages.';
+
+create or replace function _claim_listed_queue(
+  queue text,
+  worker text,
+  n integer,
+  visibility_timeout interval,
+  max_bytes bigint,
+  together boolean,
+  missing_ok boolean
+)
+returns setof claimed_job
+language plpgsql
+volatile
+set search_path from current
+as $$
+begin
+  -- An exception block starts a subtransaction, which a named queue does not need.
+  if not missing_ok then
+    return query
+    select * from _claim_jobs(queue, worker, n, visibility_timeout, max_bytes, together);
+    return;
+  end if;
+  begin
+    -- test point: claim matched queue
+    return query
+    select * from _claim_jobs(queue, worker, n, visibility_timeout, max_bytes, together);
+  exception when sqlstate 'JQ001' then
+    -- _claim_jobs raises the error before it returns any row.
+    return;
+  end;
+end
+$$;
+
+comment on function _claim_listed_queue is 'Private: calls _claim_jobs. With `missing_ok`, it returns no rows if the queue does not exist, as when it was dropped after it matched a pattern.';
+
 create or replace function _claim_made_progress(queue_id bigint)
 returns boolean
 language sql
@@ -833,6 +1472,75 @@ stable
 return (current_setting(_setting_name('progress') || '_' || queue_id::text, true) = 'on') is true;
 
 comment on function _claim_made_progress is 'Private: returns whether this session has called _record_progress for a queue since _clear_progress.';
+
+create or replace function _claim_within_limits(
+  queue text,
+  worker text,
+  n integer,
+  visibility_timeout interval,
+  max_bytes bigint,
+  together boolean,
+  popping boolean,
+  has_side_rows boolean
+)
+returns setof claimed_job
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  reserved_locks constant integer := 400;
+  target constant queue := _find_queue(queue);
+  state throttle;
+begin
+  if target.paused then
+    return;
+  end if;
+  perform _require_read_committed('claiming from a queue with groups or limits');
+  -- A call that claims from many queues reserves most of its locks for those that can start a job.
+  if _locks_left() < reserved_locks then
+    if (next_run_at(queue) <= _now()) is not true or _limited_until(target) > _now() then
+      return;
+    end if;
+  end if;
+  perform _spend_locks(1);
+  state := _lock_limit_usage(target);
+  n := least(
+    n,
+    target.max_running - cardinality(state.job_ids),
+    target.rate_limit - (select coalesce(sum(c), 0)::integer from unnest(state.counted) c));
+  -- One claim per queue proceeds at a time. The state is null if another holds the limit lock.
+  if n < 1 or state.queue_id is null then
+    return;
+  end if;
+  return query
+  with claimed as materialized (
+    select * from _claim_in_rounds(
+      queue, worker, n, visibility_timeout, max_bytes, together, popping, has_side_rows)
+  ), recorded as (
+    insert into throttle (queue_id, job_ids, tokens, counted_until, counted)
+    select target.id, state.job_ids || array_agg(c.job_id), state.tokens || array_agg(c.token),
+      -- Starts in the same hundredth of the interval share an entry, which bounds the arrays. They
+      -- count for one interval from the end of that hundredth.
+      state.counted_until || date_bin(
+          target.rate_interval / 100, max(c.observed_at), timestamptz '2000-01-01 00:00:00+00')
+        + target.rate_interval * 1.01,
+      state.counted || count(*)::integer
+    from claimed c
+    having count(*) > 0
+  ), superseded as (
+    delete from throttle t
+    where t.queue_id = target.id and t.seq = state.seq and exists (select from claimed)
+  )
+  select * from claimed;
+end
+$$;
+
+comment on function _claim_within_limits is 'Private: claims as many of n jobs as max_running and rate_limit allow.';
 
 create or replace function _clean_up_acks(
   items loose_end[],
@@ -961,6 +1669,58 @@ volatile
 return set_config(_setting_name('sweeps'), repeat('|', _sweep_locks_tried() + 1), true);
 
 comment on function _count_sweep_lock is 'Private: adds one to _sweep_locks_tried.';
+
+create or replace function _count_within_bytes(queue_id bigint, n integer, max_bytes bigint)
+returns integer
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+begin
+  -- The first job is claimed whatever its size.
+  if n = 1 then
+    return n;
+  end if;
+  return coalesce((
+    select x.jobs
+    from (
+      select row_number() over w as jobs, sum(ready.bytes) over w as bytes
+      from (
+        select distinct l.id, bool_or(l.ordered) over () as ordered
+        from lane l
+        where l.id between _first_lane(queue_id) and _last_lane(queue_id)
+        order by l.id desc
+      ) lane
+      left join _watermark(lane.id) m on m.head <= clock
+      cross join lateral (
+        select _payload_bytes(j.payload, j.headers) as bytes
+        from job j
+        where j.lane_id = lane.id
+          and j.lane_id > 0
+          and (j.run_at, j.id) >= (coalesce(m.head, '-infinity'), coalesce(m.head_id, 0))
+          and j.run_at <= clock
+          and j.lease_until is null
+          and j.turn is null
+          and (j.expires_at is null or j.expires_at > clock)
+          and not lane.ordered
+        order by j.run_at, j.id
+        limit n
+      ) ready
+      window w as (rows unbounded preceding)
+      limit n
+    ) x
+    where x.bytes > max_bytes
+    limit 1)::integer, n);
+end
+$$;
+
+comment on function _count_within_bytes is 'Private: returns how many of a queue''s next n jobs it takes to exceed max_bytes, or n. A queue with groups returns n, because _trim_to_bytes limits it.';
 
 create or replace function _dead_letter_jobs(ids bigint[], reason text, errors text[] default null)
 returns bigint
@@ -1310,6 +2070,71 @@ begin
 end
 $$;
 
+create or replace function _evaluate_lane_heads(queue_id bigint, n integer)
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set enable_hashjoin = off
+set enable_mergejoin = off
+set jit = off
+as $$
+declare
+  max_reach constant integer := 1000;
+  clock timestamptz := _now();
+  reach bigint := n::bigint + 10;
+  candidates bigint[];
+  ready bigint;
+  unparked boolean := false;
+begin
+  if _pending_link_flags() is not null then
+    perform _flag_linked(_pending_link_flags());
+  end if;
+  loop
+    select array_agg(r.id) filter (where r.unevaluated), count(*) filter (where not r.unevaluated)
+    into candidates, ready
+    from (
+      select distinct l.id
+      from lane l
+      where l.id between _first_lane(_evaluate_lane_heads.queue_id)
+        and _last_lane(_evaluate_lane_heads.queue_id)
+    ) lane
+    left join _watermark(lane.id) m on m.head <= clock
+    cross join lateral (
+      select j.id,
+        j.turn is not null and _needs_evaluation(j.linked, j.children) as unevaluated
+      from job j
+      where j.lane_id = lane.id
+        and j.lane_id > 0
+        and (j.run_at, j.id) >= (coalesce(m.head, '-infinity'), coalesce(m.head_id, 0))
+        and j.run_at <= clock
+        and j.lease_until is null
+        and (j.expires_at is null or j.expires_at > clock)
+      order by j.run_at, j.id
+      limit reach
+    ) r;
+    if candidates is not null then
+      ready := ready + _evaluate_deps(candidates);
+    end if;
+    exit when ready >= n;
+    if candidates is not null and reach < max_reach then
+      -- Widen the scan. One failure can cancel thousands of dependents, and an empty claim would
+      -- make the worker sleep.
+      reach := least(10 * reach, max_reach);
+    else
+      -- Unpark deferred dependents, once. They become due after the call began, so the next scan
+      -- needs a new time.
+      exit when unparked or not _unpark_for_claim(queue_id);
+      unparked := true;
+      clock := _now();
+    end if;
+  end loop;
+end
+$$;
+
 create or replace function _expire_in_batches(n integer, max_batches integer)
 returns bigint
 language plpgsql
@@ -1587,6 +2412,65 @@ begin
 end
 $$;
 
+create or replace function _first_job_is_locked(
+  queue_id bigint,
+  key text,
+  tail timestamptz,
+  clock timestamptz
+)
+returns boolean
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  first record;
+begin
+  select l.id, l.xmax into first
+  from (
+    (
+      select j.id, j.xmax, true as holds_slot, coalesce(j.resume_at, j.run_at) as due
+      from job j
+      where _queue_of(j.lane_id) = queue_id
+        and j.group_key = key
+        and j.turn = _turn_holds_slot()
+        and j.run_at between tail and clock
+        and j.lease_until is null
+      order by j.run_at
+      limit _holder_lookahead()
+    )
+    union all
+    select x.id, x.xmax, false, x.due
+    from (values (_turn_queued(), tail), (_turn_unparked(), '-infinity'),
+      (_turn_parked_group(), '-infinity')) state (turn, since)
+    cross join lateral (
+      select j.id, j.xmax, coalesce(j.resume_at, j.run_at) as due
+      from job j
+      where _queue_of(j.lane_id) = queue_id
+        and j.group_key = key
+        and j.turn = state.turn
+        and j.turn <> _turn_holds_slot()
+        and coalesce(j.resume_at, j.run_at) between state.since and clock
+        and (j.run_at <= clock or j.turn = _turn_parked_group())
+      order by coalesce(j.resume_at, j.run_at), j.id
+      limit 1
+    ) x
+  ) l
+  order by l.holds_slot desc, l.due, l.id
+  limit 1;
+  -- A row whose xmax is 0 has never been locked, so the usual call locks nothing.
+  if not found or first.xmax = '0'::xid then
+    return false;
+  end if;
+  perform from job j where j.id = first.id for update skip locked;
+  return not found;
+end
+$$;
+
 create or replace function _flag_links_on_replica()
 returns void
 language plpgsql
@@ -1730,6 +2614,69 @@ begin
 end
 $$;
 
+create or replace function _free_slots(target queue, group_key text)
+returns bigint
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  max_unparked constant bigint := 250::bigint;
+  clock constant timestamptz := _now();
+  limits record;
+  vacant bigint;
+  unparked bigint;
+begin
+  select l.slots, l.allowance into limits from _group_limits(target, group_key, clock) l;
+  if limits.allowance = 0 or exists (
+    select from dead_job d
+    where d.queue_id = target.id and d.group_key = _free_slots.group_key and d.blocks)
+  then
+    return 0::bigint;
+  end if;
+
+  if limits.slots = unlimited() then
+    -- Each call counts the unparked jobs, so their number needs a bound.
+    vacant := max_unparked;
+  else
+    select limits.slots - count(*) into vacant
+    from job j
+    where _queue_of(j.lane_id) = target.id
+      and j.group_key = _free_slots.group_key
+      and j.turn = _turn_holds_slot()
+      and j.run_at >= _queue_tail(target.id, clock);
+  end if;
+
+  with first_parked as (
+    select coalesce(p.resume_at, p.run_at) as due, p.id
+    from job p
+    where _queue_of(p.lane_id) = target.id
+      and p.group_key = _free_slots.group_key
+      and p.turn = _turn_parked_group()
+      and (p.expires_at is null or p.expires_at > clock)
+    order by coalesce(p.resume_at, p.run_at), p.id
+    limit 1
+  )
+  select count(*) into unparked
+  from job j
+  where _queue_of(j.lane_id) = target.id
+    and j.group_key = _free_slots.group_key
+    and j.turn = _turn_unparked()
+    and j.run_at <= clock
+    -- A job that follows a parked one takes no slot, because it cannot start first. That happens
+    -- when _hold_group parks a retried job after it has postponed a later one.
+    and ((coalesce(j.resume_at, j.run_at), j.id) > (select f.due, f.id from first_parked f))
+      is not true;
+
+  -- The allowance is the number of starts that the group's rate permits, or null without a rate.
+  return least(vacant, limits.allowance) - unparked;
+end
+$$;
+
 create or replace function _group_limits_swept_until()
 returns timestamptz
 language sql
@@ -1815,6 +2762,14 @@ stable
 return options ?| '{keep_dead,max_run_time,on_failure}';
 
 comment on function _has_side_options is 'Private: returns whether job options have a key that _store_side_options stores.';
+
+create or replace function _holder_lookahead()
+returns integer
+language sql
+immutable
+return 250;
+
+comment on function _holder_lookahead is 'Private: returns how many of a group''s due slot holders a search for its next jobs reads, besides those that it may return.';
 
 create or replace function _import_lines_read()
 returns bigint
@@ -2028,6 +2983,14 @@ return case when jsonb_typeof(on_failure -> 'queue') = 'string'
   else false end;
 
 comment on function _is_plain_follow_up is 'Private: returns whether the option on_failure is valid and has no settings, only the name of a queue and perhaps headers.';
+
+create or replace function _is_queue_pattern(element text)
+returns boolean
+language sql
+immutable
+return strpos(element collate "C", '*') > 0;
+
+comment on function _is_queue_pattern is 'Private: returns whether an element of a list of queues is a pattern.';
 
 create or replace function _is_read_committed()
 returns boolean
@@ -2259,6 +3222,25 @@ returns text[]
 language sql
 immutable
 return array(select o.name from _option_keys() o where 'jobs' = any (o.applies_to));
+
+create or replace function _job_timeout(j job, current_version bigint, current_timeout interval)
+returns interval
+language sql
+stable
+return coalesce(
+  j.visibility_timeout,
+  case when j.settings = current_version then current_timeout
+    else _version_timeout(j.settings) end);
+
+comment on function _job_timeout is 'Private: returns a job''s own visibility timeout, or else the one in its version of the queue''s settings.';
+
+create or replace function _job_updates()
+returns bigint
+language sql
+volatile
+return pg_stat_get_xact_tuples_updated('job'::regclass);
+
+comment on function _job_updates is 'Private: returns a counter that increases with each row of job that this transaction updates.';
 
 create or replace function _jobs_checked_past_head()
 returns integer
@@ -2541,6 +3523,92 @@ end
 $$;
 
 comment on function _lock_jobs_to_recover is 'Private: locks up to n jobs of a lane that no claim can reach, and the expired leases past its head. It returns their ids by kind, with null for a kind that has none.';
+
+create or replace function _lock_limit_usage(target queue)
+returns throttle
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock timestamptz;
+  state throttle;
+begin
+  if not pg_try_advisory_xact_lock(_limit_lock_key(target.id)) then
+    return null;
+  end if;
+  clock := _now();
+  select * into state
+  from throttle t where t.queue_id = target.id order by t.seq desc limit 1;
+  -- A queue has no throttle row after a limit is set, so its jobs are scanned once. The scan misses
+  -- a claim that began before the limit and is still uncommitted.
+  if not found then
+    select coalesce(array_agg(j.id), '{}'), coalesce(array_agg(j.token), '{}')
+    into state.job_ids, state.tokens
+    from (
+      select distinct l.id
+      from lane l where l.id between _first_lane(target.id) and _last_lane(target.id)
+    ) lane
+    cross join lateral (
+      select r.id, r.token
+      from job r
+      where r.lane_id = lane.id
+        and r.lane_id > 0
+        and r.run_at <= clock
+        and r.lease_until is not null
+    ) j;
+  end if;
+
+  -- A job with an expired lease gets a new token before its capacity is reused, so that no
+  -- heartbeat can renew the lease, whatever time it has read. The attempt's deadline and start pass
+  -- to the new token.
+  -- test point: limit usage read
+  with revoked as (
+    update job j
+    set token = j.token + 1
+    where j.id = any (array(
+      select x.id
+      from job x
+      where x.id = any (state.job_ids)
+        and x.lease_until <= clock
+        and x.token = state.tokens[array_position(state.job_ids, x.id)]
+      for update skip locked))
+    returning j.id, j.token, (
+      select _record_start(j.id, j.token, s.started_at)
+      from attempt_start s where s.job_id = j.id and s.token = j.token - 1)
+  )
+  insert into run_limit (job_id, token, max_run_time, deadline, sweep_at)
+  select v.id, v.token, d.max_run_time, d.deadline, d.sweep_at
+  from revoked v
+  cross join lateral (
+    select * from run_limit l where l.job_id = v.id and l.token = v.token - 1 offset 0
+  ) d
+  on conflict do nothing;
+  select coalesce(array_agg(r.id), '{}'), coalesce(array_agg(r.token), '{}')
+  into state.job_ids, state.tokens
+  from unnest(state.job_ids, state.tokens) r (id, token)
+  cross join lateral (
+    select from job j
+    where j.id = r.id and j.token = r.token and j.lease_until is not null
+    offset 0
+  ) running;
+
+  select coalesce(array_agg(s.until), '{}'), coalesce(array_agg(s.n), '{}')
+  into state.counted_until, state.counted
+  from (
+    select c.until, sum(c.n)::integer as n
+    from unnest(state.counted_until, state.counted) c (until, n)
+    where c.until > clock
+    group by c.until
+  ) s;
+  state.queue_id := target.id;
+  return state;
+end
+$$;
 
 create or replace function _long_running_jobs(queue_id bigint, clock timestamptz)
 returns table (task text, ids bigint[], duration interval, usual interval)
@@ -2839,6 +3907,14 @@ return 8192;
 
 comment on function _max_follow_up_bytes is 'Private: returns the limit on the JSON text of the option on_failure.';
 
+create or replace function _max_groups_per_scan()
+returns integer
+language sql
+immutable
+return 250;
+
+comment on function _max_groups_per_scan is 'Private: returns how many groups one scan of a queue may lock or select for parking.';
+
 create or replace function _max_integer()
 returns integer
 language sql
@@ -3083,6 +4159,121 @@ begin
 end
 $$;
 
+create or replace function _next_in_groups(
+  target queue,
+  groups text[],
+  shares integer[],
+  tail timestamptz,
+  clock timestamptz,
+  run integer
+)
+returns tid[]
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  heads constant tid[] := array(
+    select case when heads.ready then heads.ctid end
+    from unnest(groups, shares) g (key, share)
+    cross join lateral (
+      select array_agg(holder.ctid) filter (where holder.waits) as waiting,
+        target.group_limit - coalesce(sum(holder.slots) filter (where not holder.waits), 0) as free
+      from (
+        (
+          select j.ctid, j.lease_until is null as waits, 1 as slots
+          from job j
+          where _queue_of(j.lane_id) = target.id
+            and j.group_key = g.key
+            and j.turn = _turn_holds_slot()
+            and j.run_at >= tail
+            and j.run_at <= case target.group_limit when unlimited() then clock else 'infinity' end
+            and (j.lease_until is null or target.group_limit < unlimited())
+          order by j.run_at
+          limit case target.group_limit
+            when unlimited() then coalesce(run, g.share) + _holder_lookahead()::bigint end
+        )
+        union all
+        select null, false, target.group_limit
+        from dead_job d
+        where exists (select from dead_job x where x.queue_id = target.id and x.blocks)
+          and d.queue_id = target.id and d.group_key = g.key and d.blocks
+      ) holder
+    ) slots
+    cross join lateral (
+      select first.ctid, first.ready
+      from (
+        select l.ctid, l.ready,
+          bool_or(l.stops) over (order by l.begun desc, l.due, l.id rows unbounded preceding)
+            as stopped
+        from (
+          (
+            select j.ctid, j.id, _has_started(j.token) as begun,
+              coalesce(j.resume_at, j.run_at) as due,
+              j.run_at <= clock and not _needs_evaluation(j.linked, j.children) as ready,
+              false as stops
+            from job j
+            where j.ctid = any (slots.waiting)
+          )
+          union all
+          (
+            select j.ctid, j.id, _has_started(j.token), coalesce(j.resume_at, j.run_at) as due,
+              not _needs_evaluation(j.linked, j.children) and (j.expires_at <= clock) is not true,
+              _needs_evaluation(j.linked, j.children)
+            from job j
+            where _queue_of(j.lane_id) = target.id
+              and j.group_key = g.key
+              and j.turn = _turn_queued()
+              and coalesce(j.resume_at, j.run_at) >= tail
+              and coalesce(j.resume_at, j.run_at) <= clock
+              and j.run_at <= clock
+              and (j.expires_at is null or j.expires_at > clock or target.dead_group = 'block')
+            order by due, j.id
+            limit coalesce(run, least(target.group_limit, g.share + 10::bigint))
+          )
+          union all
+          (
+            select j.ctid, j.id, _has_started(j.token), coalesce(j.resume_at, j.run_at) as due,
+              j.run_at <= clock
+                and not _needs_evaluation(j.linked, j.children)
+                and (j.expires_at <= clock) is not true,
+              j.run_at > clock or _needs_evaluation(j.linked, j.children)
+            from job j
+            where _queue_of(j.lane_id) = target.id
+              and j.group_key = g.key
+              and j.turn = _turn_unparked()
+              and least(j.resume_at, j.run_at) <= clock
+              and (j.expires_at is null or j.expires_at > clock or target.dead_group = 'block')
+            order by due, j.id
+            limit coalesce(run, least(target.group_limit, g.share + 10::bigint))
+          )
+          union all
+          (
+            select j.ctid, j.id, false, coalesce(j.resume_at, j.run_at) as due, false, true
+            from job j
+            where _queue_of(j.lane_id) = target.id
+              and j.group_key = g.key
+              and j.turn = _turn_parked_group()
+              and (j.expires_at is null or j.expires_at > clock or target.dead_group = 'block')
+            order by due, j.id
+            limit coalesce(run, least(target.group_limit, g.share + 10::bigint))
+          )
+        ) l
+        order by l.begun desc, l.due, l.id
+        limit case when slots.free > 0 then coalesce(run, slots.free) else 0 end
+      ) first
+      where not first.stopped and (first.ready or run is not null)
+      limit g.share
+    ) heads);
+begin
+  return case when run is null then array_remove(heads, null) else heads end;
+end
+$$;
+
 create or replace function _next_job_id()
 returns bigint
 language sql
@@ -3101,6 +4292,14 @@ stable
 return coalesce(nullif(
   current_setting(_setting_name('tended') || '_' || queue_id::text, true),
   ''), '0')::double precision;
+
+create or replace function _next_token(token bigint, epoch bigint)
+returns bigint
+language sql
+immutable
+return greatest(token, epoch << 32) + 1;
+
+comment on function _next_token is 'Private: returns the token of a job''s next lease.';
 
 create or replace function _no_open_producer(lane_id bigint)
 returns boolean
@@ -3302,6 +4501,187 @@ stable
 return _deferred_link_flags()
   || string_to_array(nullif(current_setting('pgq_sql.links', true), ''), ',')::bigint[];
 
+create or replace function _postpone_suspects(queue_id bigint, n integer, held integer)
+returns boolean
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  max_scanned constant integer := 1000;
+  clock constant timestamptz := _now();
+  ready record;
+  scanned integer := 0;
+  others integer := 0;
+  ids bigint[] := array[]::bigint[];
+  groups text[] := array[]::text[];
+  delays interval[] := array[]::interval[];
+  in_front integer;
+  ctids tid[] := array[]::tid[];
+  stamp timestamptz;
+begin
+  for ready in
+    select r.ctid, r.id, r.group_key, s.since
+    from (
+      select distinct l.id
+      from lane l
+      where l.id between _first_lane(queue_id) and _last_lane(queue_id)
+      order by l.id desc
+    ) lane
+    left join _watermark(lane.id) m on m.head <= clock
+    cross join lateral (
+      select j.ctid, j.id, j.group_key, j.attempt, j.turn
+      from job j
+      where j.lane_id = lane.id
+        and j.lane_id > 0
+        and (j.run_at, j.id) >= (coalesce(m.head, '-infinity'), coalesce(m.head_id, 0))
+        and j.run_at <= clock
+        and j.lease_until is null
+        and (j.expires_at is null or j.expires_at > clock)
+      order by j.run_at, j.id
+    ) r
+    left join lateral (
+      select i.since
+      from suspect i
+      where i.job_id = r.id
+        and i.attempt = r.attempt + 1
+        and i.max_held <= held
+        and (r.turn is null or r.turn = _turn_holds_slot())
+      offset 0
+    ) s on true
+  loop
+    if ready.since is not null then
+      ctids := ctids || ready.ctid;
+      ids := ids || ready.id;
+      delays := delays || coalesce(
+        case when ready.group_key is not null
+          then delays[array_position(groups, ready.group_key)] end,
+        _suspect_delay(clock - ready.since));
+      groups := groups || ready.group_key;
+    else
+      in_front := cardinality(ids);
+      -- A grouped suspect keeps its slot, so the later jobs of its group still wait for it.
+      others := others + case when ready.group_key = any (groups) then 0 else 1 end;
+    end if;
+    scanned := scanned + 1;
+    exit when others >= n or scanned = max_scanned;
+  end loop;
+  -- Suspects that precede no other job stay ready for other workers, unless they fill the scan.
+  if scanned = max_scanned then
+    in_front := cardinality(ids);
+  end if;
+
+  if in_front > 0 then
+    ctids := _try_lock_ready(ctids[1:in_front], in_front, clock);
+    stamp := _register_job_lanes(ids[1:in_front]);
+    update job j
+    set run_at = stamp + delays[array_position(ids, j.id)],
+      resume_at = case when j.group_key is not null then coalesce(j.resume_at, j.run_at) end
+    where j.ctid = any (ctids);
+    if found then
+      perform _record_progress(queue_id);
+    end if;
+  end if;
+  return in_front is not null;
+end
+$$;
+
+create or replace function _prepare_claim(
+  queue text,
+  worker text,
+  n integer,
+  visibility_timeout interval,
+  max_bytes bigint,
+  out max_jobs integer,
+  out custom_timeout interval,
+  out id bigint,
+  out version bigint,
+  out default_timeout interval,
+  out max_attempts integer,
+  out max_run_time interval,
+  out has_limits boolean,
+  out has_groups boolean,
+  out has_side_rows boolean
+)
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  has_pause boolean;
+  must_read_lanes boolean;
+begin
+  -- 1. Read the queue.
+  loop
+    select q.id, q.version, q.visibility_timeout, q.max_attempts, q.paused,
+      coalesce(q.max_running, q.rate_limit) is not null,
+      exists (
+        select from lane l
+        where l.id between _first_lane(q.id) and _last_lane(q.id)
+          and (l.ordered or _lane_has_side_rows(l)))
+    into id, version, default_timeout, max_attempts, has_pause, has_limits, must_read_lanes
+    from queue q
+    where q.name = _prepare_claim.queue collate "C" and q.current;
+    exit when found;
+    -- test point: claim missing queue
+    perform _find_queue(queue);  -- Raises an error, unless the queue has just been created.
+  end loop;
+
+  -- 2. Check the arguments.
+  if visibility_timeout is not null then
+    perform _check_lease('visibility_timeout', visibility_timeout);
+    custom_timeout := _fixed_interval(visibility_timeout);
+  end if;
+  if (octet_length(worker) between 1 and 200) is not true then
+    raise exception 'worker must be a label of 1 to 200 bytes'
+      using errcode = '22023',
+        detail = coalesce('worker has ' || octet_length(worker) || ' bytes', 'worker is null'),
+        hint = 'Use the host name and process id, for example.';
+  end if;
+  if (n > 0) is not true then
+    return;
+  end if;
+
+  -- 3. Maintain the queue, even if it is paused, since there may be no separate sweeper.
+  if _maintenance_is_due(id, _now()) then
+    if not _maintain_for_claim(id) then
+      return;
+    end if;
+    -- Maintenance may have added jobs, such as the queue's first one with a group.
+    must_read_lanes := true;
+  end if;
+
+  -- 4. Prepare for groups, dependencies and max_run_time. A plain queue has none of them.
+  if must_read_lanes then
+    select bool_or(l.ordered), bool_or(_lane_has_side_rows(l)) into has_groups, has_side_rows
+    from lane l where l.id between _first_lane(_prepare_claim.id) and _last_lane(_prepare_claim.id);
+    if has_side_rows then
+      perform _evaluate_lane_heads(id, n);
+      max_run_time := _queue_run_limit(id);
+    end if;
+  end if;
+
+  -- 5. Decide how many jobs to lease. This comes last, because stages 3 and 4 make jobs ready.
+  if has_pause then
+    -- A timed pause may have reached its end.
+    if _pause_end(id) > _now() then
+      return;
+    end if;
+  end if;
+  if max_bytes is null then
+    max_jobs := n;
+  else
+    max_jobs := _count_within_bytes(id, n, max_bytes);
+  end if;
+end
+$$;
+
+comment on function _prepare_claim is 'Private: checks the arguments of a claim, maintains its queue, and returns what _claim_jobs needs to lease the jobs.';
+
 create or replace function _prepare_request(target queue, request job_request)
 returns job_request
 language plpgsql
@@ -3467,6 +4847,41 @@ $$;
 
 comment on function _recent_outcomes is 'Private: returns how many attempts in a queue the workers have reported as completed and as retried, in the last `minutes` minutes including the current one.';
 
+create or replace function _record_deadline(
+  job_id bigint,
+  old_token bigint,
+  queue_limit interval,
+  clock timestamptz
+)
+returns timestamptz
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  -- The row with token 0 has the job's own limit.
+  duration constant interval := coalesce(
+    (select r.max_run_time from run_limit r
+      where r.job_id = _record_deadline.job_id and r.token = 0),
+    queue_limit);
+begin
+  if duration is null then
+    return null;
+  end if;
+  insert into run_limit (job_id, token, max_run_time, deadline, sweep_at)
+  values (job_id, _next_token(old_token, pg_sequence_last_value('epoch')), duration,
+    clock + duration, clock + interval '1 minute')
+  on conflict do nothing;
+  return clock + duration;
+end
+$$;
+
+comment on function _record_deadline is 'Private: records and returns the deadline of the attempt that a claim is starting, or returns null if the job has no max_run_time.';
+
 create or replace function _record_declaration(
   list schedule_declaration,
   changed text[],
@@ -3555,6 +4970,14 @@ end
 $$;
 
 comment on function _record_failed_attempts is 'Private: locks the jobs of a batch that have a valid lease, and records their errors. It returns those without another attempt, in id order, or nulls if there are none.';
+
+create or replace function _record_failed_unpark(queue_id bigint, unix_second bigint)
+returns text
+language sql
+volatile
+return set_config(_setting_name('unpark_tried') || '_' || queue_id::text, unix_second::text, false);
+
+comment on function _record_failed_unpark is 'Private: makes _unpark_failed_in true for a queue and second.';
 
 create or replace function _record_failover_check(wal_timeline bigint)
 returns text
@@ -3945,6 +5368,91 @@ begin
   return true;
 end
 $$;
+
+create or replace function _release_suspects(job_ids bigint[], worker text)
+returns bigint[]
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  any_max_held constant integer := 2147483647;
+  clock constant timestamptz := _now();
+  held bigint;
+  max_held integer := 0;
+  claimed record;
+  in_group integer;
+  ids bigint[];
+  tokens bigint[];
+  groups text[];
+  delays interval[];
+begin
+  if not exists (select from suspect s where s.job_id = any (job_ids)) then
+    return array[]::bigint[];
+  end if;
+  -- A concurrent claim under this label would make the count wrong. In that case `held` stays null,
+  -- and all suspects are released.
+  if pg_try_advisory_xact_lock(hashtextextended(worker, 'suspect'::regclass::bigint)) then
+    -- Otherwise each claim would read every suspect that the worker has completed.
+    delete from suspect s
+    where s.job_id = any (array(
+      select e.job_id
+      from suspect e
+      where e.holder = _release_suspects.worker collate "C"
+        and not exists (select from job j where j.id = e.job_id offset 0)
+      for update skip locked));
+
+    select count(*), min(s.max_held) into held, max_held
+    from suspect s
+    where s.holder = _release_suspects.worker collate "C"
+      and s.job_id <> all (job_ids)
+      and exists (
+        select from job j
+        where j.id = s.job_id and j.attempt = s.attempt and j.lease_until > clock
+        offset 0);
+  end if;
+
+  for claimed in
+    select j.id, j.token, j.group_key, s.max_held, s.since
+    from job j
+    left join lateral (
+      select * from suspect i where i.job_id = j.id and i.attempt = j.attempt offset 0
+    ) s on true
+    where j.id = any (job_ids)
+    order by case when j.group_key is null then j.lane_id end desc,
+      coalesce(j.resume_at, j.run_at), j.id
+  loop
+    -- The later jobs of a group are released with its suspect, which preserves their order.
+    in_group := case when claimed.group_key is not null
+      then array_position(groups, claimed.group_key) end;
+    continue when in_group is null and claimed.max_held is null;
+    if in_group is null and held < least(max_held, claimed.max_held) then
+      update suspect s set holder = _release_suspects.worker where s.job_id = claimed.id;
+      held := held + 1;
+      max_held := least(max_held, claimed.max_held);
+    else
+      ids := ids || claimed.id;
+      tokens := tokens || claimed.token;
+      groups := groups || claimed.group_key;
+      delays := delays || coalesce(delays[in_group], _suspect_delay(clock - claimed.since));
+    end if;
+  end loop;
+  if ids is null then
+    return array[]::bigint[];
+  end if;
+  -- Tells the claim to continue. A worker that is full, or was not counted, may hold no suspect.
+  perform _set_suspect_threshold(
+    case when held is null or held >= max_held then any_max_held else held::integer end);
+  return array(
+    select r.job_id from release_many(ids, tokens, delays) r where r.outcome = 'released');
+end
+$$;
+
+comment on function _release_suspects is 'Private: releases the newly claimed suspects that a worker may not hold, and returns their ids.';
 
 create or replace function _remove_drained_lanes(queue_id bigint, n integer)
 returns integer
@@ -4623,6 +6131,82 @@ begin
 end
 $$;
 
+create or replace function _rotate_groups(
+  target queue,
+  lane bigint,
+  n integer,
+  excluded text[],
+  tail timestamptz,
+  clock timestamptz
+)
+returns text[]
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set enable_hashagg = off
+set jit = off
+as $$
+declare
+  max_skipped constant integer := 500;
+  origin group_cursor;
+  bound text collate "C";
+  wrapped boolean := false;
+  groups text[] := array[]::text[];
+  runnable boolean;
+  skipped integer := 0;
+begin
+  select * into origin
+  from group_cursor c where c.lane_id = lane order by c.step desc, c.writer desc limit 1;
+  bound := coalesce(origin.group_key, '');
+  <<search>>
+  loop
+    for bound, runnable in
+      select * from _groups_below(
+        target.id, target.group_limit, lane, bound, n + skipped, tail, clock)
+    loop
+      exit search when wrapped and bound < origin.group_key;
+      if runnable and bound <> all (excluded)
+        and pg_try_advisory_xact_lock(_group_lock_key(target.id, bound))
+      then
+        groups := groups || bound;
+        exit search when cardinality(groups) = n;
+      else
+        skipped := skipped + 1;
+        exit search when skipped = max_skipped;
+      end if;
+    end loop;
+    continue when found;
+    exit when wrapped;
+    wrapped := true;
+    -- Any suffix makes the highest key an exclusive upper bound.
+    bound := greatest((
+      select j.group_key from job j
+      where _queue_of(j.lane_id) = target.id
+        and j.group_key is not null
+        and j.turn <> _turn_holds_slot()
+      order by j.group_key desc
+      limit 1
+    ), (
+      select j.group_key from job j
+      where _queue_of(j.lane_id) = target.id
+        and j.group_key is not null
+        and j.turn = _turn_holds_slot()
+        and j.run_at >= tail
+      order by j.group_key desc
+      limit 1
+    )) || '+';
+  end loop;
+  bound := case when skipped = max_skipped then bound else groups[cardinality(groups)] end;
+  if bound is not null then
+    perform _move_group_cursor(lane, coalesce(origin.step + 1, 0), bound);
+  end if;
+  return groups;
+end
+$$;
+
 create or replace function _run_maintenance_steps(
   queue_id bigint,
   sweep_due boolean,
@@ -4725,6 +6309,153 @@ returns timestamptz
 language sql
 stable
 return coalesce(clock + _fixed_interval(delay), greatest(clock, run_at));
+
+create or replace function _scan_in_order(
+  target queue,
+  n integer,
+  together boolean,
+  round integer,
+  limited boolean,
+  out free bigint[],
+  out groups text[],
+  out shares integer[],
+  out unevaluated bigint[],
+  out skipped_jobs integer,
+  out reached_target boolean
+)
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  lookahead constant integer := 5000;
+  lookahead_if_held constant integer := 1000;
+  stopped_groups_per_round constant integer := 250;
+  clock constant timestamptz := _now();
+  -- Round 2 scans no further than round 1, because the competing claim has usually committed by
+  -- then.
+  further constant bigint := greatest(round - 2, 0)::bigint;
+  wanted constant bigint := n + 100 * further * further;
+  max_groups integer := case when together then 1 else least(n, _max_groups_per_scan()) end;
+  max_scanned bigint := n::bigint + lookahead;
+  max_stopped constant bigint := stopped_groups_per_round * (further + 1);
+  ready record;
+  keys bigint[] := array[]::bigint[];
+  busy bigint[] := array[]::bigint[];
+  idx integer;
+  own queue;
+  caps integer[];
+  cap integer := target.group_limit;
+  tail timestamptz;
+  stopped integer := 0;
+  found bigint := 0::bigint;
+  scanned bigint := 0::bigint;
+begin
+  free := array[]::bigint[];
+  groups := array[]::text[];
+  shares := array[]::integer[];
+  unevaluated := array[]::bigint[];
+  skipped_jobs := 0;
+  for ready in
+    select r.id, r.group_key, r.key, r.runs, r.unevaluated
+    from (
+      select distinct l.id
+      from lane l
+      where l.id between _first_lane(target.id) and _last_lane(target.id)
+      order by l.id desc
+    ) lane
+    left join _watermark(lane.id) m on m.head <= clock
+    cross join lateral (
+      select j.id, j.group_key, _group_lock_key(target.id, j.group_key) as key,
+        j.lease_until is not null as runs,
+        j.turn is not null and _needs_evaluation(j.linked, j.children) as unevaluated
+      from job j
+      where j.lane_id = lane.id
+        and j.lane_id > 0
+        and (j.run_at, j.id) >= (coalesce(m.head, '-infinity'), coalesce(m.head_id, 0))
+        and j.run_at <= clock
+        and (j.expires_at is null or j.expires_at > clock)
+        and (j.lease_until is null or j.group_key is not null and target.group_limit = 1)
+      order by j.run_at, j.id
+    ) r
+  loop
+    if ready.runs then
+      if limited then
+        continue when exists (
+          select from group_setting s
+          where s.queue_id = target.id and s.group_key = ready.group_key and s.group_limit > 1);
+      end if;
+      -- A running job occupies its group's only slot.
+      busy := busy || ready.key;
+      continue;
+    end if;
+    scanned := scanned + 1;
+    if ready.unevaluated then
+      unevaluated := unevaluated || ready.id;
+    elsif ready.group_key is null then
+      free := free || ready.id;
+      found := found + 1;
+    elsif together and further = 0 and cardinality(free) > 0 or ready.key = any (busy) then
+      skipped_jobs := skipped_jobs + 1;
+    else
+      -- Groups are compared by lock key, which is cheaper than comparing text.
+      idx := array_position(keys, ready.key);
+      if limited then
+        own := target;
+        cap := caps[idx];
+        -- Round 1 saves this lookup until it meets a group's second job.
+        if cap is null and (idx is not null or round > 1) then
+          select l.slots, least(l.slots, l.allowance) into own.group_limit, cap
+          from _group_limits(target, ready.group_key, clock) l;
+        end if;
+      end if;
+      -- A widened scan meets many groups, so it locks only those that can start a job.
+      if idx is null and further > 0 and cap > 0 then
+        tail := coalesce(tail, _queue_tail(target.id, clock));
+        if not _group_can_start(coalesce(own, target), ready.group_key, tail) then
+          busy := busy || ready.key;
+          stopped := stopped + 1;
+          exit when stopped = max_stopped;
+          continue;
+        end if;
+      end if;
+      if idx is null and pg_try_advisory_xact_lock(ready.key) then
+        keys := keys || ready.key;
+        groups := groups || ready.group_key;
+        shares := shares || 1;
+        found := found + 1;
+      elsif shares[idx] < cap then
+        shares[idx] := shares[idx] + 1;
+        found := found + 1;
+      else
+        -- The group has reached its limit, or another claim holds its lock.
+        busy := busy || ready.key;
+      end if;
+      if limited then
+        idx := array_position(keys, ready.key);
+        if idx is not null and caps[idx] is null then
+          caps[idx] := cap;
+          -- A paused or exhausted group is locked so that the claim holds it, but yields no job.
+          if cap = 0 then
+            found := found - 1;
+            max_groups := least(max_groups + 1, _max_groups_per_scan());
+            max_scanned := n::bigint + lookahead_if_held;
+          end if;
+        end if;
+      end if;
+    end if;
+    exit when found >= wanted
+      or cardinality(groups) >= max_groups
+      or scanned >= max_scanned;
+  end loop;
+  reached_target := found >= wanted or cardinality(groups) >= max_groups
+    or stopped = max_stopped;
+end
+$$;
 
 create or replace function _scan_jobs(
   filter jsonb,
@@ -4880,6 +6611,122 @@ begin
       and not exists (select from job_step t where t.job_id = s.id and t.depth = 0 offset 0)
     then 'retrying' else _substate(s.id, clock) end
   ) u (substate);
+end
+$$;
+
+create or replace function _scan_round_robin(
+  target queue,
+  n integer,
+  linked boolean,
+  limited boolean,
+  out candidates tid[],
+  out states group_state[],
+  out skipped_jobs integer,
+  out reached_target boolean
+)
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+  lane record;
+  front record;
+  rotating boolean;
+  wanted integer;
+  share integer;
+  groups text[];
+  locked text[] := array[]::text[];
+  within record;
+begin
+  candidates := array[]::tid[];
+  skipped_jobs := 0;
+  reached_target := false;
+  for lane in
+    select l.id, coalesce(m.head, '-infinity') as head, coalesce(m.head_id, 0) as head_id,
+      min(coalesce(m.tail, '-infinity')) over () as tail
+    from (
+      select distinct i.id from lane i
+      where i.id between _first_lane(target.id) and _last_lane(target.id)
+    ) l
+    left join _watermark(l.id) m on m.head <= clock
+    order by l.id desc
+  loop
+    foreach rotating in array array[true, false] loop
+      select count(*) as jobs,
+        array_agg(r.ctid) filter (where r.free and r.ctid <> all (candidates)) as free,
+        array_agg(r.group_key) filter (where not rotating and r.group_key is not null) as keys
+      into front
+      from (
+        select j.ctid, j.group_key, j.group_key is null
+          and (j.turn is null or not _needs_evaluation(j.linked, j.children)) as free
+        from job j
+        where j.lane_id = lane.id
+          and j.lane_id > 0
+          and (j.run_at, j.id) >= (lane.head, lane.head_id)
+          and j.run_at <= clock
+          and j.lease_until is null
+          and (j.expires_at is null or j.expires_at > clock)
+        order by j.run_at, j.id
+        limit case when rotating then n - cardinality(candidates) else 1000 end
+      ) r;
+      exit when front.jobs = 0;
+      if front.free is not null then
+        candidates := candidates || _try_lock_ready(front.free, n - cardinality(candidates), clock);
+      end if;
+      wanted := least(n - cardinality(candidates), _max_groups_per_scan() - cardinality(locked));
+      if rotating and wanted > 0 then
+        groups := _rotate_groups(target, lane.id, wanted, locked, lane.tail, clock);
+      else
+        skipped_jobs := skipped_jobs + coalesce(cardinality(front.keys), 0);
+        groups := array(
+          select k.key
+          from (
+            select u.key
+            from unnest(front.keys) with ordinality u (key, idx)
+            group by u.key
+            having u.key <> all (locked)
+            order by min(u.idx)
+            offset 0
+          ) k
+          where case when _first_in_groups(target, array[k.key], lane.tail, clock) <> '{}'
+            then pg_try_advisory_xact_lock(_group_lock_key(target.id, k.key)) end
+          limit wanted);
+      end if;
+      if linked then
+        perform _evaluate_group_heads(target, groups);
+      end if;
+      -- Read the tail under the group locks: a slot holder may be in a lane that was just added.
+      wanted := n - cardinality(candidates);
+      if limited then
+        -- Start with equal shares, so that the work is not n jobs for each of n groups.
+        share := greatest(wanted - 1, 0) / greatest(cardinality(groups), 1) + 1;
+        loop
+          within := _next_within_limits(
+            target, groups, array_fill(share, array[coalesce(cardinality(groups), 0)]),
+            _queue_tail(target.id, clock), _now());
+          exit when cardinality(within.candidates) not between share and wanted - 1;
+          share := 4 * share;
+        end loop;
+        candidates := candidates || within.candidates[1:wanted];
+        states := states || within.states;
+      else
+        candidates := candidates
+          || _interleave_groups(target, groups, wanted, _queue_tail(target.id, clock), _now());
+      end if;
+      perform _spend_locks(coalesce(cardinality(groups), 0));
+      locked := locked || groups;
+      reached_target := cardinality(candidates) >= n
+        or cardinality(locked) >= _max_groups_per_scan();
+      if reached_target then
+        return;
+      end if;
+    end loop;
+  end loop;
 end
 $$;
 
@@ -5068,6 +6915,14 @@ $$;
 
 comment on function _set_initial_state is 'Private: applies the options child_results, suspended, attempt and last_error to jobs that the caller has just inserted.';
 
+create or replace function _set_locks_left(n integer)
+returns text
+language sql
+volatile
+return set_config(_setting_name('locks_left'), coalesce(n::text, ''), true);
+
+comment on function _set_locks_left is 'Private: sets _locks_left. Null removes the limit.';
+
 create or replace function _set_next_maintenance(queue_id bigint, unix_time double precision)
 returns text
 language sql
@@ -5083,6 +6938,14 @@ volatile
 return set_config(_setting_name('lanes'), lane_ids, true);
 
 comment on function _set_registered_lanes is 'Private: sets what _registered_lanes returns.';
+
+create or replace function _set_suspect_threshold(threshold integer)
+returns text
+language sql
+volatile
+return set_config(_setting_name('held'), coalesce(threshold::text, ''), true);
+
+comment on function _set_suspect_threshold is 'Private: sets _suspect_threshold. Null clears it.';
 
 create or replace function _set_sweep_position(after_id bigint, work_left boolean)
 returns void
@@ -5105,6 +6968,41 @@ volatile
 return set_config(_setting_name('node'), coalesce(place, ''), true);
 
 comment on function _set_tree_node is 'Private: sets the result of _tree_node. Null means that the tree is complete.';
+
+create or replace function _settle_before_claim(
+  job_ids bigint[],
+  tokens bigint[],
+  actions text[],
+  results jsonb[],
+  errors text[],
+  delays interval[],
+  resent boolean[],
+  error_details jsonb[],
+  keep_dones interval[]
+)
+returns text[]
+language plpgsql
+volatile
+set search_path from current
+as $$
+begin
+  if num_nonnulls(actions, results, errors, delays, resent, error_details, keep_dones) > 0 then
+    if keep_dones is not null then
+      perform _set_keep_done(job_ids, tokens, keep_dones, actions);
+    end if;
+    return _settle_mixed(job_ids, tokens, actions, results, errors, delays, resent, error_details);
+  end if;
+  -- Plain acks need no checks of the other arrays, and ack is cheaper than ack_many for one job.
+  if job_ids = array[job_ids[1]] and tokens = array[tokens[1]] then
+    return array[ack(job_ids[1], tokens[1])];
+  elsif num_nonnulls(job_ids, tokens) > 0 then
+    return array(select a.outcome from ack_many(job_ids, tokens) a);
+  end if;
+  return array[]::text[];
+end
+$$;
+
+comment on function _settle_before_claim is 'Private: settles the jobs of a call of settle_and_claim, and returns their outcomes.';
 
 create or replace function _settle_mixed(
   job_ids bigint[],
@@ -5284,6 +7182,31 @@ begin
 end
 $$;
 
+create or replace function _spend_locks(n integer)
+returns text
+language sql
+volatile
+return case when _locks_left() is not null then _set_locks_left(_locks_left() - n) end;
+
+create or replace function _start_custom_lease(
+  visibility_timeout interval,
+  job_id bigint,
+  old_token bigint,
+  clock timestamptz
+)
+returns interval
+language plpgsql
+volatile
+strict
+set search_path from current
+as $$
+begin
+  perform _record_start(
+    job_id, _next_token(old_token, pg_sequence_last_value('epoch')), clock);
+  return visibility_timeout;
+end
+$$;
+
 create or replace function _store_side_options(job_ids bigint[], options jsonb)
 returns void
 language plpgsql
@@ -5367,6 +7290,14 @@ end
 $$;
 
 comment on function _supersede is 'Private: records that a new job takes the external id of a cancelled job. Returns false if that job has left history.';
+
+create or replace function _suspect_threshold()
+returns integer
+language sql
+volatile
+return nullif(current_setting(_setting_name('held'), true), '')::integer;
+
+comment on function _suspect_threshold is 'Private: returns the highest max_held of the suspects that the worker may not hold, or null if the current claim has released no suspect.';
 
 create or replace function _sweep_batch(queue_id bigint, n integer)
 returns boolean
@@ -5921,6 +7852,32 @@ $$;
 
 comment on function _take_keys is 'Private: takes the external id and the dedup key of a request, and returns the job id and the outcome of its enqueue.';
 
+create or replace function _trim_to_bytes(ctids tid[], max_bytes bigint)
+returns tid[]
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  return ctids[1:coalesce((
+    select x.idx
+    from (
+      select u.idx,
+        sum((select _payload_bytes(j.payload, j.headers) from job j where j.ctid = u.ctid))
+          over (order by u.idx rows unbounded preceding) as bytes
+      from unnest(ctids) with ordinality u (ctid, idx)
+    ) x
+    where x.bytes > max_bytes
+    limit 1), cardinality(ctids))];
+end
+$$;
+
+comment on function _trim_to_bytes is 'Private: returns the jobs up to the one at which their size exceeds max_bytes.';
+
 create or replace function _try_lock_jobs(ids bigint[])
 returns boolean
 language plpgsql
@@ -6004,6 +7961,51 @@ end
 $$;
 
 comment on function _undo_wait_times is 'Private: returns cancelled jobs for the history. A future run time that a wait has set is replaced with the start of that wait.';
+
+create or replace function _unpark_failed_in(queue_id bigint, unix_second bigint)
+returns boolean
+language sql
+volatile
+return current_setting(_setting_name('unpark_tried') || '_' || queue_id::text, true)
+  is not distinct from unix_second::text;
+
+comment on function _unpark_failed_in is 'Private: returns whether this session found all of a queue''s deferred dependents locked in the given second of Unix time.';
+
+create or replace function _unpark_for_claim(queue_id bigint)
+returns boolean
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  this_second bigint;
+  allowed integer;
+begin
+  perform from passed_over p
+  where p.queue_id = _unpark_for_claim.queue_id and p.job_id is not null limit 1;
+  if not found or current_setting('transaction_isolation') <> 'read committed' then
+    return false;
+  end if;
+  this_second := floor(date_part('epoch', _now()))::bigint;
+  perform _open_claim_budget();
+  allowed := (_budget_left('dependents')).n;
+  if allowed = 0 or _unpark_failed_in(queue_id, this_second) then
+    return false;
+  end if;
+  if _unpark_deferred_dependents(queue_id, _unpark_batch()) > 0
+    and (_budget_left('dependents')).n = allowed
+  then
+    -- All the jobs are locked, so wait for the next second. An attempt notifies idle consumers,
+    -- whose claims would otherwise repeat it without a pause.
+    perform _record_failed_unpark(queue_id, this_second);
+  end if;
+  return (_budget_left('dependents')).n < allowed;
+end
+$$;
 
 create or replace function _unwrap_dead_letter(letter_id bigint, members bigint[])
 returns bigint
@@ -6293,137 +8295,9 @@ language plpgsql
 volatile
 security definer
 set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
 as $$
-declare
-  clock timestamptz := _now();
-  target record;
-  ordered boolean;
-  linked boolean;
-  run_time interval;
-  taken integer;
 begin
-  select q.id, q.version, q.visibility_timeout, q.max_attempts,
-    q.paused and _pause_end(q.id) > clock as paused,
-    coalesce(q.max_running, q.rate_limit) is not null as limited,
-    exists (
-      select from lane l
-      where l.id between _first_lane(q.id) and _last_lane(q.id)
-        and (l.ordered or _lane_has_side_rows(l))) as waits
-  into target
-  from queue q
-  where q.name = claim.queue collate "C" and q.current;
-
-  if not coalesce(target.id > 0 and octet_length(worker) between 1 and 200
-    and visibility_timeout is null, false)
-  then
-    if target.id is null then
-      -- test point: claim missing queue
-      perform _find_queue(queue);
-      -- The queue was created after the first statement.
-      return query select * from claim(queue, worker, n, visibility_timeout);
-      return;
-    end if;
-    perform _check_lease('visibility_timeout', visibility_timeout);
-    visibility_timeout := _fixed_interval(visibility_timeout);
-    if not coalesce(octet_length(worker) between 1 and 200, false) then
-      raise exception 'worker must be a label of 1 to 200 bytes'
-        using errcode = '22023',
-          detail = coalesce('worker has ' || octet_length(worker) || ' bytes', 'worker is null'),
-          hint = 'Use the host name and process id, for example.';
-    end if;
-  end if;
-
-  if n > 0 and _maintenance_is_due(target.id, clock) then
-    if not _maintain_for_claim(target.id) then
-      return;
-    end if;
-    clock := _now();
-    -- Maintenance may have added jobs, such as the queue's first one with a group.
-    target.waits := true;
-  end if;
-
-  if target.waits then
-    select bool_or(l.ordered), bool_or(_lane_has_side_rows(l)) into ordered, linked
-    from lane l where l.id between _first_lane(target.id) and _last_lane(target.id);
-    if linked then
-      perform _evaluate_lane_heads(target.id, n);
-      clock := _now();
-      run_time := _queue_run_limit(target.id);
-    end if;
-    if _max_bytes() is not null then
-      n := _plain_jobs_within_bytes(target.id, n);
-    end if;
-  end if;
-  if target.limited then
-    return query select * from _claim_limited(queue, worker, n, visibility_timeout, linked);
-  elsif ordered then
-    return query select * from _claim_grouped(queue, worker, n, visibility_timeout, linked);
-  else
-    -- test point: claim update
-    return query
-    with claimed as (
-      update job j
-      set token = greatest(j.token, (select pg_sequence_last_value('epoch')) << 32) + 1,
-        attempt = j.attempt + 1,
-        worker = claim.worker,
-        lease_until = least(clock + coalesce(
-          (select _note_custom_lease(claim.visibility_timeout, target.id, claim.worker, clock)),
-          _start_custom_lease(claim.visibility_timeout, j.id, j.token, clock),
-          j.visibility_timeout,
-          case when j.settings = target.version then target.visibility_timeout
-            else _version_timeout(j.settings) end),
-          case when _has_side_rows(j) or run_time is not null
-            then _start_deadline(j.id, j.token, run_time, clock) end)
-      where j.ctid = any (array(
-        select ready.ctid
-        from (
-          select distinct l.id
-          from lane l
-          where l.id between _first_lane(target.id) and _last_lane(target.id)
-          order by l.id desc
-        ) lane
-        left join _watermark(lane.id) m on m.head <= clock
-        cross join lateral (
-          select r.ctid
-          from job r
-          where r.lane_id = lane.id
-            and r.lane_id > 0
-            and (r.run_at, r.id) >= (coalesce(m.head, '-infinity'), coalesce(m.head_id, 0))
-            and r.run_at <= clock
-            -- test point: claim lease check
-            and r.lease_until is null
-            and r.turn is null
-            and (r.expires_at is null or r.expires_at > clock)
-          order by r.run_at, r.id
-          limit n
-          for update skip locked
-        ) ready
-        limit case when target.paused then 0 else greatest(n, 0) end
-      ))
-      returning j.id, j.token, claim.queue, j.payload, j.headers, j.attempt,
-        coalesce(
-          j.max_attempts,
-          case when j.settings = target.version then target.max_attempts
-            else (select q.max_attempts from queue q where q.version = j.settings) end),
-        _priority_of(j.lane_id) as priority, null::text, j.run_at, j.enqueued_at, j.lease_until,
-        clock, j.last_error, j.parent_id, nullif(j.children, 0)
-    )
-    select *
-    from claimed c
-    where not _may_be_suspect(c.last_error) or c.id <> all ((
-      select _defer_suspects(array(select a.id from claimed a), claim.worker))::bigint[])
-    order by c.priority desc, c.run_at, c.id;
-  end if;
-
-  if current_setting(_setting_name('held'), true) <> '' then
-    get diagnostics taken = row_count;
-    return query
-    select * from _claim_past_suspects(queue, worker, n, taken, visibility_timeout, false);
-  end if;
+  return query select * from _claim_jobs(queue, worker, n, visibility_timeout);
 end
 $$;
 
@@ -6439,42 +8313,8 @@ volatile
 security definer
 set search_path from current
 as $$
-declare
-  target constant queue := _find_queue(queue);
-  linked boolean;
-  taken integer;
 begin
-  -- Claims nothing, but checks the arguments.
-  perform claim(queue, worker, 0, visibility_timeout);
-  visibility_timeout := _fixed_interval(visibility_timeout);
-  if n > 0 then
-    if _maintenance_is_due(target.id, _now()) then
-      if not _maintain_for_claim(target.id) then
-        return;
-      end if;
-    end if;
-    linked := exists (
-      select from lane l
-      where l.id between _first_lane(target.id) and _last_lane(target.id)
-        and _lane_has_side_rows(l));
-    if linked then
-      perform _evaluate_lane_heads(target.id, n);
-    end if;
-    if num_nonnulls(target.max_running, target.rate_limit) > 0 then
-      return query
-      select *
-      from _claim_limited(queue, worker, n, visibility_timeout, linked, together => true);
-    else
-      return query
-      select *
-      from _claim_grouped(queue, worker, n, visibility_timeout, linked, together => true);
-    end if;
-    if current_setting(_setting_name('held'), true) <> '' then
-      get diagnostics taken = row_count;
-      return query
-      select * from _claim_past_suspects(queue, worker, n, taken, visibility_timeout, true);
-    end if;
-  end if;
+  return query select * from _claim_jobs(queue, worker, n, visibility_timeout, together => true);
 end
 $$;
 
@@ -7389,6 +9229,30 @@ begin
 end
 $$;
 
+create or replace function pop(queue text, n integer default 1)
+returns setof claimed_job
+language plpgsql
+volatile
+security definer
+set search_path from current
+as $$
+declare
+  taken claimed_job;
+  job_ids bigint[] := array[]::bigint[];
+  tokens bigint[] := array[]::bigint[];
+begin
+  -- The lease is fixed, because the queue's own could expire during this call.
+  for taken in select * from _claim_jobs(queue, 'pop', n, interval '1 hour', popping => true) loop
+    job_ids := job_ids || taken.job_id;
+    tokens := tokens || taken.token;
+    return next taken;
+  end loop;
+  if cardinality(job_ids) > 0 then
+    perform ack_many(job_ids, tokens);
+  end if;
+end
+$$;
+
 create or replace function release_many(
   job_ids bigint[],
   tokens bigint[],
@@ -7663,6 +9527,106 @@ Example:
   -- 0006
 $comment$;
 
+create or replace function settle_and_claim(
+  queues text[],
+  worker text,
+  n integer default 1,
+  job_ids bigint[] default null,
+  tokens bigint[] default null,
+  actions text[] default null,
+  results jsonb[] default null,
+  errors text[] default null,
+  delays interval[] default null,
+  resent boolean[] default null,
+  limits integer[] default null,
+  by_group boolean[] default null,
+  max_bytes bigint default null,
+  visibility_timeout interval default null,
+  error_details jsonb[] default null,
+  keep_dones interval[] default null,
+  options jsonb default '{}'
+)
+returns table (
+  outcome text,
+  ordinal bigint,
+  job_id bigint,
+  token bigint,
+  queue text,
+  payload jsonb,
+  headers jsonb,
+  attempt integer,
+  max_attempts integer,
+  priority integer,
+  group_key text,
+  run_at timestamptz,
+  enqueued_at timestamptz,
+  lease_until timestamptz,
+  observed_at timestamptz,
+  last_error text,
+  parent_id bigint,
+  children bigint
+)
+language plpgsql
+volatile
+security definer
+set search_path from current
+as $$
+declare
+  outcomes text[];
+  with_next_claim boolean := false;
+  next_claim record;
+begin
+  -- 1. Read the options. Any key that remains is rejected in stage 3.
+  if options -> 'next_claim' is not null then
+    if jsonb_typeof(options -> 'next_claim') <> 'boolean' then
+      raise exception 'next_claim must be true or false' using errcode = '22023';
+    end if;
+    with_next_claim := options -> 'next_claim' = 'true';
+    options := options - 'next_claim';
+  end if;
+
+  -- 2. Settle. This comes first, so that the claim can use the slots that the jobs held.
+  outcomes := _settle_before_claim(
+    job_ids, tokens, actions, results, errors, delays, resent, error_details, keep_dones);
+  ordinal := 0::bigint;
+  foreach outcome in array coalesce(outcomes, '{}') loop
+    ordinal := ordinal + 1;
+    job_id := job_ids[ordinal];
+    return next;
+  end loop;
+
+  -- 3. Claim. A single named queue has no list to check and no limits to share.
+  if queues = array[queues[1]] and not _is_queue_pattern(queues[1])
+    and num_nonnulls(limits, by_group) = 0 and options = '{}'
+    -- With max_bytes, a call that only settles must succeed even if the queue is missing.
+    and (n > 0 or max_bytes is null)
+  then
+    return query
+    select 'claimed', 1::bigint, c.*
+    from _claim_jobs(queues[1], worker, n, visibility_timeout, max_bytes) c;
+  else
+    perform _check_queue_list(queues, limits, by_group), _check_options(options);
+    return query select * from _claim_from_queues(
+      queues, worker, n, visibility_timeout, max_bytes, limits, by_group);
+  end if;
+
+  -- 4. Report when to claim again, once for each named queue.
+  if with_next_claim then
+    job_id := null;
+    for i in 1..cardinality(queues) loop
+      queue := queues[i];
+      continue when _is_queue_pattern(queue) or array_position(queues, queue) < i;
+      next_claim := _next_claim(_find_queue(queue));
+      outcome := next_claim.outcome;
+      ordinal := i::bigint;
+      run_at := next_claim.run_at;
+      observed_at := _now();
+      return next;
+    end loop;
+  end if;
+end
+$$;
+
 create or replace function stall_metrics()
 returns table (queue text, kind text, duration interval)
 language plpgsql
@@ -7764,7 +9728,22 @@ $$;
 comment on table replacement is
   'Replacements made by triggers. Appended by enqueue and deleted at commit.';
 
+comment on table throttle is
+  'Usage of queue limits. _claim_within_limits appends a row and deletes the previous one.';
+
 comment on function _advance_watermarks is null;
+
+comment on function _candidates_within_bytes is null;
+
+comment on function _claim_grouped is null;
+
+comment on function _claim_limited is null;
+
+comment on function _claim_past_suspects is null;
+
+comment on function _claim_within_bytes is null;
+
+comment on function _defer_suspects is null;
 
 comment on function _head_is_behind is null;
 
@@ -7774,7 +9753,17 @@ comment on function _insert_job_with_options is null;
 
 comment on function _maintain_queue is null;
 
+comment on function _max_bytes is null;
+
+comment on function _plain_jobs_within_bytes is null;
+
 comment on function _run_maintenance is null;
+
+comment on function _select_for_round is null;
+
+comment on function _spend_bytes is null;
+
+comment on function _start_deadline is null;
 
 comment on function _store_failure_hook is null;
 
@@ -7786,6 +9775,18 @@ comment on function _store_run_limit is null;
 
 drop function _advance_watermarks;
 
+drop function _candidates_within_bytes;
+
+drop function _claim_grouped;
+
+drop function _claim_limited;
+
+drop function _claim_past_suspects;
+
+drop function _claim_within_bytes;
+
+drop function _defer_suspects;
+
 drop function _head_is_behind;
 
 drop function _insert_job;
@@ -7794,7 +9795,17 @@ drop function _insert_job_with_options;
 
 drop function _maintain_queue;
 
+drop function _max_bytes;
+
+drop function _plain_jobs_within_bytes;
+
 drop function _run_maintenance;
+
+drop function _select_for_round;
+
+drop function _spend_bytes;
+
+drop function _start_deadline;
 
 drop function _store_failure_hook;
 

@@ -2,6 +2,6 @@
 
 do $$
 begin
-  perform _lock_for_migration('{{job, comment}, {replacement, comment},
+  perform _lock_for_migration('{{job, comment}, {replacement, comment}, {throttle, comment},
     {access_grant, share row exclusive}}');
 end $$;

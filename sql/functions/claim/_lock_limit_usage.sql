@@ -5,11 +5,7 @@
 --         lease (SKIP LOCKED).
 -- Raises: nothing.
 -- Notes:  The count is exact because every earlier claim ended before these statements began. A job
---         with an uncommitted ack, release or heartbeat counts as running. A job with an expired
---         lease gets a new token before its capacity is reused, so that no heartbeat can renew the
---         lease, whatever time it has read. The attempt's deadline and start pass to the new token.
---         If the queue has no throttle row, as after setting a limit, its jobs are scanned once.
---         That scan misses a claim that began before the limit and is still uncommitted.
+--         with an uncommitted ack, release or heartbeat counts as running.
 create or replace function _lock_limit_usage(target queue)
 returns throttle
 language plpgsql
@@ -30,6 +26,8 @@ begin
   clock := _now();
   select * into state
   from throttle t where t.queue_id = target.id order by t.seq desc limit 1;
+  -- A queue has no throttle row after a limit is set, so its jobs are scanned once. The scan misses
+  -- a claim that began before the limit and is still uncommitted.
   if not found then
     select coalesce(array_agg(j.id), '{}'), coalesce(array_agg(j.token), '{}')
     into state.job_ids, state.tokens
@@ -47,6 +45,9 @@ begin
     ) j;
   end if;
 
+  -- A job with an expired lease gets a new token before its capacity is reused, so that no
+  -- heartbeat can renew the lease, whatever time it has read. The attempt's deadline and start pass
+  -- to the new token.
   -- test point: limit usage read
   with revoked as (
     update job j

@@ -3,10 +3,8 @@
 --
 -- Locks:  the postponed rows (SKIP LOCKED); as _register_job_lanes.
 -- Raises: nothing.
--- Notes:  The worker may hold only suspects whose max_held exceeds `held`. Suspects that precede no
---         other job stay ready for other workers, unless they fill the scan of 1,000 jobs.
---         The result is that of a claim and a release. A grouped suspect keeps its slot, so the
---         later jobs of its group still wait for it.
+-- Notes:  The worker may hold only suspects whose max_held exceeds `held`. The effect is that of a
+--         claim and a release.
 create or replace function _postpone_suspects(queue_id bigint, n integer, held integer)
 returns boolean
 language plpgsql
@@ -18,6 +16,7 @@ set enable_bitmapscan = off
 set jit = off
 as $$
 declare
+  max_scanned constant integer := 1000;
   clock constant timestamptz := _now();
   ready record;
   scanned integer := 0;
@@ -69,12 +68,14 @@ begin
       groups := groups || ready.group_key;
     else
       in_front := cardinality(ids);
+      -- A grouped suspect keeps its slot, so the later jobs of its group still wait for it.
       others := others + case when ready.group_key = any (groups) then 0 else 1 end;
     end if;
     scanned := scanned + 1;
-    exit when others >= n or scanned = 1000;
+    exit when others >= n or scanned = max_scanned;
   end loop;
-  if scanned = 1000 then
+  -- Suspects that precede no other job stay ready for other workers, unless they fill the scan.
+  if scanned = max_scanned then
     in_front := cardinality(ids);
   end if;
 

@@ -17,42 +17,8 @@ volatile
 security definer
 set search_path from current
 as $$
-declare
-  target constant queue := _find_queue(queue);
-  linked boolean;
-  taken integer;
 begin
-  -- Claims nothing, but checks the arguments.
-  perform claim(queue, worker, 0, visibility_timeout);
-  visibility_timeout := _fixed_interval(visibility_timeout);
-  if n > 0 then
-    if _maintenance_is_due(target.id, _now()) then
-      if not _maintain_for_claim(target.id) then
-        return;
-      end if;
-    end if;
-    linked := exists (
-      select from lane l
-      where l.id between _first_lane(target.id) and _last_lane(target.id)
-        and _lane_has_side_rows(l));
-    if linked then
-      perform _evaluate_lane_heads(target.id, n);
-    end if;
-    if num_nonnulls(target.max_running, target.rate_limit) > 0 then
-      return query
-      select *
-      from _claim_limited(queue, worker, n, visibility_timeout, linked, together => true);
-    else
-      return query
-      select *
-      from _claim_grouped(queue, worker, n, visibility_timeout, linked, together => true);
-    end if;
-    if current_setting(_setting_name('held'), true) <> '' then
-      get diagnostics taken = row_count;
-      return query
-      select * from _claim_past_suspects(queue, worker, n, taken, visibility_timeout, true);
-    end if;
-  end if;
+  return query select * from _claim_jobs(queue, worker, n, visibility_timeout, together => true);
 end
 $$;
 

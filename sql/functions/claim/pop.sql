@@ -2,9 +2,7 @@
 --
 -- Locks:  as claim and ack_many.
 -- Raises: as claim.
--- Notes:  The jobs are lost if the caller crashes after committing; a rollback restores them. The
---         lease is fixed because the queue's own could expire during this call. The setting
---         `popping` exempts the claim from max_run_time and from the limit on suspects.
+-- Notes:  The jobs are lost if the caller crashes after committing; a rollback restores them.
 create or replace function pop(queue text, n integer default 1)
 returns setof claimed_job
 language plpgsql
@@ -17,13 +15,12 @@ declare
   job_ids bigint[] := array[]::bigint[];
   tokens bigint[] := array[]::bigint[];
 begin
-  perform set_config(_setting_name('popping'), 'on', true);
-  for taken in select * from claim(queue, 'pop', n, interval '1 hour') loop
+  -- The lease is fixed, because the queue's own could expire during this call.
+  for taken in select * from _claim_jobs(queue, 'pop', n, interval '1 hour', popping => true) loop
     job_ids := job_ids || taken.job_id;
     tokens := tokens || taken.token;
     return next taken;
   end loop;
-  perform set_config(_setting_name('popping'), '', true);
   if cardinality(job_ids) > 0 then
     perform ack_many(job_ids, tokens);
   end if;

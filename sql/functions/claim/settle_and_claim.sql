@@ -1,14 +1,8 @@
 -- settle_and_claim: settles finished jobs and then claims from a list of queues.
 --
--- Locks:  as _settle_mixed, then as claim, which skips locked rows. No further claim starts once
---         the claims have taken 500 group and limit locks, or have updated 5,000 other jobs.
--- Raises: as _settle_mixed, claim and claim_group; JQ005 for an unknown option.
--- Notes:  Plain acks and a single queue skip the checks of the other arguments. The queues of a
---         pattern are tried in random order, which is fair on average and needs no state. One that
---         is dropped meanwhile is skipped; claim raises JQ001 before it returns any row.
---         With limits, the first elements must not starve the last. Each element then has its own
---         max_bytes, which workers rely on, and an equal share of the remaining locks.
---         Maintenance has its own budget, which the claims of one statement share.
+-- Locks:  as _settle_before_claim, then as _claim_jobs or _claim_from_queues, which skip locked
+--         rows.
+-- Raises: as those functions; JQ005 for an unknown option.
 create or replace function settle_and_claim(
   queues text[],
   worker text,
@@ -55,17 +49,10 @@ set search_path from current
 as $$
 declare
   outcomes text[];
-  names text[];
-  listed text;
-  wanted integer;
-  is_pattern boolean;
-  several boolean;
-  size integer;
-  taken integer;
-  max_updates bigint;
-  with_next_claim boolean;
+  with_next_claim boolean := false;
   next_claim record;
 begin
+  -- 1. Read the options. Any key that remains is rejected in stage 3.
   if options -> 'next_claim' is not null then
     if jsonb_typeof(options -> 'next_claim') <> 'boolean' then
       raise exception 'next_claim must be true or false' using errcode = '22023';
@@ -73,17 +60,10 @@ begin
     with_next_claim := options -> 'next_claim' = 'true';
     options := options - 'next_claim';
   end if;
-  if num_nonnulls(actions, results, errors, delays, resent, error_details, keep_dones) > 0 then
-    if keep_dones is not null then
-      perform _set_keep_done(job_ids, tokens, keep_dones, actions);
-    end if;
-    outcomes := _settle_mixed(
-      job_ids, tokens, actions, results, errors, delays, resent, error_details);
-  elsif job_ids = array[job_ids[1]] and tokens = array[tokens[1]] then
-    outcomes := array[ack(job_ids[1], tokens[1])];
-  elsif num_nonnulls(job_ids, tokens) > 0 then
-    outcomes := array(select a.outcome from ack_many(job_ids, tokens) a);
-  end if;
+
+  -- 2. Settle. This comes first, so that the claim can use the slots that the jobs held.
+  outcomes := _settle_before_claim(
+    job_ids, tokens, actions, results, errors, delays, resent, error_details, keep_dones);
   ordinal := 0::bigint;
   foreach outcome in array coalesce(outcomes, '{}') loop
     ordinal := ordinal + 1;
@@ -91,85 +71,27 @@ begin
     return next;
   end loop;
 
-  if queues = array[queues[1]] and strpos(queues[1] collate "C", '*') = 0
-    and num_nonnulls(limits, by_group, max_bytes) = 0 and options = '{}'
+  -- 3. Claim. A single named queue has no list to check and no limits to share.
+  if queues = array[queues[1]] and not _is_queue_pattern(queues[1])
+    and num_nonnulls(limits, by_group) = 0 and options = '{}'
+    -- With max_bytes, a call that only settles must succeed even if the queue is missing.
+    and (n > 0 or max_bytes is null)
   then
     return query
-    select 'claimed', 1::bigint, c.* from claim(queues[1], worker, n, visibility_timeout) c;
-  elsif queues = array[queues[1]] and strpos(queues[1] collate "C", '*') = 0
-    and num_nonnulls(limits, by_group) = 0 and options = '{}' and n > 0
-  then
-    perform set_config(_setting_name('max_bytes'), greatest(max_bytes, 0)::text, true);
-    n := _plain_jobs_within_bytes((_find_queue(queues[1])).id, n);
-    return query
-    select 'claimed', 1::bigint, c.* from claim(queues[1], worker, n, visibility_timeout) c;
-    perform set_config(_setting_name('max_bytes'), '', true);
+    select 'claimed', 1::bigint, c.*
+    from _claim_jobs(queues[1], worker, n, visibility_timeout, max_bytes) c;
   else
     perform _check_queue_list(queues, limits, by_group), _check_options(options);
-    several := cardinality(queues) > 1 or strpos(queues[1] collate "C", '*') > 0;
-    if several then
-      perform set_config(_setting_name('locks_left'), '500', true);
-      max_updates := pg_stat_get_xact_tuples_updated('job'::regclass) + 5000;
-    end if;
-    for i in 1..cardinality(queues) loop
-      wanted := greatest(least(coalesce(n, 0), limits[i]), 0);
-      continue when wanted = 0;
-      if max_bytes is not null and (limits is not null or i = 1) then
-        perform set_config(_setting_name('max_bytes'), greatest(max_bytes, 0)::text, true);
-      end if;
-      is_pattern := strpos(queues[i] collate "C", '*') > 0;
-      names := array[queues[i]];
-      if is_pattern then
-        names := array(
-          select p.queue from poll_queues(names) p where p.due_in = '0' order by random());
-      end if;
-      foreach listed in array names loop
-        exit when wanted = 0 or _max_bytes() < 0;
-        size := wanted;
-        if several then
-          if _locks_left() <= 0 or pg_stat_get_xact_tuples_updated('job'::regclass) > max_updates
-          then
-            perform _record_progress(q.id)
-            from queue q where q.name = listed collate "C" and q.current;
-            continue;
-          end if;
-          if limits is not null and by_group[i] is not true then
-            size := _within_lock_share(listed, wanted, cardinality(queues) - i + 1);
-          end if;
-        end if;
-        taken := 0;
-        if is_pattern then
-          begin
-            -- test point: claim matched queue
-            return query
-            select 'claimed', i::bigint, c.*
-            from _claim_within_bytes(
-              listed, worker, size, visibility_timeout, by_group[i], max_bytes is not null) c;
-            get diagnostics taken = row_count;
-          exception when sqlstate 'JQ001' then
-            null;
-          end;
-        else
-          return query
-          select 'claimed', i::bigint, c.*
-          from _claim_within_bytes(listed, worker, size, visibility_timeout, by_group[i],
-            max_bytes is not null and limits is null and i < cardinality(queues)) c;
-          get diagnostics taken = row_count;
-        end if;
-        n := n - taken;
-        max_updates := max_updates + taken;
-        wanted := case when by_group[i] and taken > 0 then 0 else wanted - taken end;
-      end loop;
-    end loop;
-    perform set_config(_setting_name('max_bytes'), '', true),
-      set_config(_setting_name('locks_left'), '', true);
+    return query select * from _claim_from_queues(
+      queues, worker, n, visibility_timeout, max_bytes, limits, by_group);
   end if;
 
+  -- 4. Report when to claim again, once for each named queue.
   if with_next_claim then
     job_id := null;
     for i in 1..cardinality(queues) loop
       queue := queues[i];
-      continue when strpos(queue collate "C", '*') > 0 or array_position(queues, queue) < i;
+      continue when _is_queue_pattern(queue) or array_position(queues, queue) < i;
       next_claim := _next_claim(_find_queue(queue));
       outcome := next_claim.outcome;
       ordinal := i::bigint;

@@ -2,9 +2,6 @@
 --
 -- Locks:  as _evaluate_deps and _unpark_for_claim.
 -- Raises: nothing.
--- Notes:  If too few may run, the scan widens to 1,000 jobs. One failure can cancel thousands of
---         dependents, and an empty claim would make the worker sleep. If there are still too few,
---         it unparks deferred dependents and scans again. They become due after the call began.
 create or replace function _evaluate_lane_heads(queue_id bigint, n integer)
 returns void
 language plpgsql
@@ -18,6 +15,7 @@ set enable_mergejoin = off
 set jit = off
 as $$
 declare
+  max_reach constant integer := 1000;
   clock timestamptz := _now();
   reach bigint := n::bigint + 10;
   candidates bigint[];
@@ -54,9 +52,13 @@ begin
       ready := ready + _evaluate_deps(candidates);
     end if;
     exit when ready >= n;
-    if candidates is not null and reach < 1000 then
-      reach := least(10 * reach, 1000);
+    if candidates is not null and reach < max_reach then
+      -- Widen the scan. One failure can cancel thousands of dependents, and an empty claim would
+      -- make the worker sleep.
+      reach := least(10 * reach, max_reach);
     else
+      -- Unpark deferred dependents, once. They become due after the call began, so the next scan
+      -- needs a new time.
       exit when unparked or not _unpark_for_claim(queue_id);
       unparked := true;
       clock := _now();

@@ -15,7 +15,7 @@
 --         If `run` is not null, a group with a free slot returns a batch of that size, in which
 --         null stands for a job that cannot run yet.
 --         A group with unlimited slots can have many holders. Only those that have been due
---         longest are read: 250 more than the group may return.
+--         longest are read: _holder_lookahead more than the group may return.
 create or replace function _next_in_groups(
   target queue,
   groups text[],
@@ -52,7 +52,7 @@ declare
             and (j.lease_until is null or target.group_limit < unlimited())
           order by j.run_at
           limit case target.group_limit
-            when unlimited() then coalesce(run, g.share) + 250::bigint end
+            when unlimited() then coalesce(run, g.share) + _holder_lookahead()::bigint end
         )
         union all
         select null, false, target.group_limit

@@ -1,18 +1,13 @@
 -- _scan_in_order: scans a queue in claim order until it has enough candidates for n jobs.
 --
--- Locks:  tries the locks of up to n groups that can start a job, and at most 250 in all, held
---         until the transaction ends; as _group_can_start.
+-- Locks:  tries the locks of up to n groups that can start a job, and at most _max_groups_per_scan
+--         in all, held until the transaction ends; as _group_can_start.
 -- Raises: nothing.
 -- Notes:  Returns the ungrouped jobs (free), the locked groups, how many jobs each group can
 --         contribute (shares), and the unevaluated jobs. `skipped_jobs` counts the jobs of groups
 --         that it could not use. `reached_target` means that it stopped at the wanted number of
 --         jobs or groups. `together` is set for claim_group.
---         Round 2 scans no further than round 1, because the competing claim has usually committed
---         by then. Later rounds widen the scan, but lock only groups that can start a job.
---         If the queue has group limits (`limited`), a group's share is at most its `cap`. Round 1
---         reads the cap only at a group's second job. A paused or exhausted group is locked but not
---         counted, so that the claim holds it.
---         Groups are compared by lock key, which is cheaper than comparing text.
+--         If the queue has group limits (`limited`), a group's share is at most its `cap`.
 create or replace function _scan_in_order(
   target queue,
   n integer,
@@ -35,12 +30,17 @@ set enable_bitmapscan = off
 set jit = off
 as $$
 declare
+  lookahead constant integer := 5000;
+  lookahead_if_held constant integer := 1000;
+  stopped_groups_per_round constant integer := 250;
   clock constant timestamptz := _now();
+  -- Round 2 scans no further than round 1, because the competing claim has usually committed by
+  -- then.
   further constant bigint := greatest(round - 2, 0)::bigint;
   wanted constant bigint := n + 100 * further * further;
-  max_groups integer := case when together then 1 else least(n, 250) end;
-  max_scanned bigint := n::bigint + 5000;
-  max_stopped constant bigint := 250 + 250 * further;
+  max_groups integer := case when together then 1 else least(n, _max_groups_per_scan()) end;
+  max_scanned bigint := n::bigint + lookahead;
+  max_stopped constant bigint := stopped_groups_per_round * (further + 1);
   ready record;
   keys bigint[] := array[]::bigint[];
   busy bigint[] := array[]::bigint[];
@@ -100,15 +100,18 @@ begin
     elsif together and further = 0 and cardinality(free) > 0 or ready.key = any (busy) then
       skipped_jobs := skipped_jobs + 1;
     else
+      -- Groups are compared by lock key, which is cheaper than comparing text.
       idx := array_position(keys, ready.key);
       if limited then
         own := target;
         cap := caps[idx];
+        -- Round 1 saves this lookup until it meets a group's second job.
         if cap is null and (idx is not null or round > 1) then
           select l.slots, least(l.slots, l.allowance) into own.group_limit, cap
           from _group_limits(target, ready.group_key, clock) l;
         end if;
       end if;
+      -- A widened scan meets many groups, so it locks only those that can start a job.
       if idx is null and further > 0 and cap > 0 then
         tail := coalesce(tail, _queue_tail(target.id, clock));
         if not _group_can_start(coalesce(own, target), ready.group_key, tail) then
@@ -134,10 +137,11 @@ begin
         idx := array_position(keys, ready.key);
         if idx is not null and caps[idx] is null then
           caps[idx] := cap;
+          -- A paused or exhausted group is locked so that the claim holds it, but yields no job.
           if cap = 0 then
             found := found - 1;
-            max_groups := least(max_groups + 1, 250);
-            max_scanned := n::bigint + 1000;
+            max_groups := least(max_groups + 1, _max_groups_per_scan());
+            max_scanned := n::bigint + lookahead_if_held;
           end if;
         end if;
       end if;

@@ -1,7 +1,7 @@
 -- _scan_round_robin: returns the ctids of up to n jobs to claim under round robin.
 --
--- Locks:  the rows of ungrouped candidates (SKIP LOCKED); tries up to 250 group locks; as
---         _rotate_groups and _evaluate_group_heads.
+-- Locks:  the rows of ungrouped candidates (SKIP LOCKED); tries up to _max_groups_per_scan group
+--         locks; as _rotate_groups and _evaluate_group_heads.
 -- Raises: nothing.
 -- Notes:  `limited`, `skipped_jobs` and `reached_target` are as in _scan_in_order, and `states` is
 --         as in _next_within_limits. For each lane, highest priority first:
@@ -73,7 +73,7 @@ begin
       if front.free is not null then
         candidates := candidates || _try_lock_ready(front.free, n - cardinality(candidates), clock);
       end if;
-      wanted := least(n - cardinality(candidates), 250 - cardinality(locked));
+      wanted := least(n - cardinality(candidates), _max_groups_per_scan() - cardinality(locked));
       if rotating and wanted > 0 then
         groups := _rotate_groups(target, lane.id, wanted, locked, lane.tail, clock);
       else
@@ -115,7 +115,8 @@ begin
       end if;
       perform _spend_locks(coalesce(cardinality(groups), 0));
       locked := locked || groups;
-      reached_target := cardinality(candidates) >= n or cardinality(locked) >= 250;
+      reached_target := cardinality(candidates) >= n
+        or cardinality(locked) >= _max_groups_per_scan();
       if reached_target then
         return;
       end if;

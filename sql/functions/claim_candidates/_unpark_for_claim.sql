@@ -6,8 +6,6 @@
 -- Notes:  Maintenance does this only once a second, and a consumer may stop at its first empty
 --         claim. The work counts toward the budget of the claim's maintenance, and like that it is
 --         skipped above READ COMMITTED.
---         If all the jobs are locked, the session waits for the next second. An attempt notifies
---         idle consumers, whose claims would otherwise repeat it without a pause.
 create or replace function _unpark_for_claim(queue_id bigint)
 returns boolean
 language plpgsql
@@ -19,8 +17,7 @@ set enable_bitmapscan = off
 set jit = off
 as $$
 declare
-  tried_at text;
-  this_second text;
+  this_second bigint;
   allowed integer;
 begin
   perform from passed_over p
@@ -28,17 +25,18 @@ begin
   if not found or current_setting('transaction_isolation') <> 'read committed' then
     return false;
   end if;
-  tried_at := _setting_name('unpark_tried') || '_' || queue_id::text;
-  this_second := floor(date_part('epoch', _now()))::bigint::text;
+  this_second := floor(date_part('epoch', _now()))::bigint;
   perform _open_claim_budget();
   allowed := (_budget_left('dependents')).n;
-  if allowed = 0 or current_setting(tried_at, true) = this_second then
+  if allowed = 0 or _unpark_failed_in(queue_id, this_second) then
     return false;
   end if;
   if _unpark_deferred_dependents(queue_id, _unpark_batch()) > 0
     and (_budget_left('dependents')).n = allowed
   then
-    perform set_config(tried_at, this_second, false);
+    -- All the jobs are locked, so wait for the next second. An attempt notifies idle consumers,
+    -- whose claims would otherwise repeat it without a pause.
+    perform _record_failed_unpark(queue_id, this_second);
   end if;
   return (_budget_left('dependents')).n < allowed;
 end

@@ -1,4 +1,5 @@
--- _backlogged_groups: returns up to 250 groups whose due jobs may be unable to run, in claim order.
+-- _backlogged_groups: returns the first groups whose due jobs may be unable to run, in claim
+-- order.
 --
 -- Locks:  none.
 -- Raises: nothing.
@@ -64,6 +65,6 @@ begin
         and w.group_key = g.key
         and w.turn = _turn_parked_group()
       offset 0)
-  limit 250;
+  limit _max_groups_per_scan();
 end
 $$;

@@ -3,7 +3,6 @@
 --
 -- Locks:  tries the job's row. If that succeeds, the lock is held until the transaction ends.
 -- Raises: nothing.
--- Notes:  A row whose xmax is 0 has never been locked, so the usual call locks nothing.
 create or replace function _first_job_is_locked(
   queue_id bigint,
   key text,
@@ -33,7 +32,7 @@ begin
         and j.run_at between tail and clock
         and j.lease_until is null
       order by j.run_at
-      limit 250
+      limit _holder_lookahead()
     )
     union all
     select x.id, x.xmax, false, x.due
@@ -54,6 +53,7 @@ begin
   ) l
   order by l.holds_slot desc, l.due, l.id
   limit 1;
+  -- A row whose xmax is 0 has never been locked, so the usual call locks nothing.
   if not found or first.xmax = '0'::xid then
     return false;
   end if;

@@ -3,11 +3,7 @@
 --
 -- Locks:  none.
 -- Raises: nothing.
--- Notes:  Callers unpark this many jobs. The result is therefore at most what the group's rate
---         allows, and a group with unlimited slots has at most 250 unparked jobs, which each
---         call counts.
---         An unparked job takes no slot if a parked job precedes it, because it cannot start first.
---         That happens when _hold_group parks a retried job after it has postponed a later one.
+-- Notes:  Callers unpark this many jobs.
 create or replace function _free_slots(target queue, group_key text)
 returns bigint
 language plpgsql
@@ -19,8 +15,11 @@ set enable_bitmapscan = off
 set jit = off
 as $$
 declare
+  max_unparked constant bigint := 250::bigint;
   clock constant timestamptz := _now();
   limits record;
+  vacant bigint;
+  unparked bigint;
 begin
   select l.slots, l.allowance into limits from _group_limits(target, group_key, clock) l;
   if limits.allowance = 0 or exists (
@@ -29,29 +28,41 @@ begin
   then
     return 0::bigint;
   end if;
-  return least(limits.allowance, case limits.slots when unlimited() then 250 else limits.slots - (
-    select count(*)
+
+  if limits.slots = unlimited() then
+    -- Each call counts the unparked jobs, so their number needs a bound.
+    vacant := max_unparked;
+  else
+    select limits.slots - count(*) into vacant
     from job j
     where _queue_of(j.lane_id) = target.id
       and j.group_key = _free_slots.group_key
       and j.turn = _turn_holds_slot()
-      and j.run_at >= _queue_tail(target.id, clock)
-  ) end) - (
-    select count(*)
-    from job j
-    where _queue_of(j.lane_id) = target.id
-      and j.group_key = _free_slots.group_key
-      and j.turn = _turn_unparked()
-      and j.run_at <= clock
-      and ((coalesce(j.resume_at, j.run_at), j.id) > (
-        select coalesce(p.resume_at, p.run_at), p.id
-        from job p
-        where _queue_of(p.lane_id) = target.id
-          and p.group_key = _free_slots.group_key
-          and p.turn = _turn_parked_group()
-          and (p.expires_at is null or p.expires_at > clock)
-        order by coalesce(p.resume_at, p.run_at), p.id
-        limit 1)) is not true
-  );
+      and j.run_at >= _queue_tail(target.id, clock);
+  end if;
+
+  with first_parked as (
+    select coalesce(p.resume_at, p.run_at) as due, p.id
+    from job p
+    where _queue_of(p.lane_id) = target.id
+      and p.group_key = _free_slots.group_key
+      and p.turn = _turn_parked_group()
+      and (p.expires_at is null or p.expires_at > clock)
+    order by coalesce(p.resume_at, p.run_at), p.id
+    limit 1
+  )
+  select count(*) into unparked
+  from job j
+  where _queue_of(j.lane_id) = target.id
+    and j.group_key = _free_slots.group_key
+    and j.turn = _turn_unparked()
+    and j.run_at <= clock
+    -- A job that follows a parked one takes no slot, because it cannot start first. That happens
+    -- when _hold_group parks a retried job after it has postponed a later one.
+    and ((coalesce(j.resume_at, j.run_at), j.id) > (select f.due, f.id from first_parked f))
+      is not true;
+
+  -- The allowance is the number of starts that the group's rate permits, or null without a rate.
+  return least(vacant, limits.allowance) - unparked;
 end
 $$;

@@ -5,7 +5,7 @@
 -- Raises: nothing.
 -- Notes:  A round visits the keys in descending order, so ever higher new keys cannot prolong it.
 --         Concurrent claims start at the same cursor and skip each other's locked groups.
---         The search ends after one round or 500 skipped groups. The next claim continues it.
+--         The search ends after one round or max_skipped groups. The next claim continues it.
 create or replace function _rotate_groups(
   target queue,
   lane bigint,
@@ -25,6 +25,7 @@ set enable_hashagg = off
 set jit = off
 as $$
 declare
+  max_skipped constant integer := 500;
   origin group_cursor;
   bound text collate "C";
   wrapped boolean := false;
@@ -49,7 +50,7 @@ begin
         exit search when cardinality(groups) = n;
       else
         skipped := skipped + 1;
-        exit search when skipped = 500;
+        exit search when skipped = max_skipped;
       end if;
     end loop;
     continue when found;
@@ -73,7 +74,7 @@ begin
       limit 1
     )) || '+';
   end loop;
-  bound := case when skipped = 500 then bound else groups[cardinality(groups)] end;
+  bound := case when skipped = max_skipped then bound else groups[cardinality(groups)] end;
   if bound is not null then
     perform _move_group_cursor(lane, coalesce(origin.step + 1, 0), bound);
   end if;

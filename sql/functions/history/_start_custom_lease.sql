@@ -19,7 +19,7 @@ set search_path from current
 as $$
 begin
   perform _record_start(
-    job_id, greatest(old_token, pg_sequence_last_value('epoch') << 32) + 1, clock);
+    job_id, _next_token(old_token, pg_sequence_last_value('epoch')), clock);
   return visibility_timeout;
 end
 $$;

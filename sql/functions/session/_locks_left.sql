@@ -3,6 +3,7 @@
 --
 -- Locks:  none.
 -- Raises: nothing.
+-- Notes:  The value is a setting, because the maintenance within the claims spends it too.
 create or replace function _locks_left()
 returns integer
 language sql

@@ -6,5 +6,4 @@ create or replace function _spend_locks(n integer)
 returns text
 language sql
 volatile
-return case when _locks_left() is not null
-  then set_config(_setting_name('locks_left'), (_locks_left() - n)::text, true) end;
+return case when _locks_left() is not null then _set_locks_left(_locks_left() - n) end;

@@ -43,7 +43,7 @@ EQUIVALENT = {
     ),
     "_defer_group_unparks/clock/_now()": "records an extra group",
     "_defer_group_unparks/comparison/(j.run_at, j.id) >= ('infinity', 0)": "no job has the id 0",
-    "_claim_grouped/fence/y.lease_until is null": "a claimed row has a different ctid",
+    "_claim_in_rounds/fence/y.lease_until is null": "a claimed row has a different ctid",
     "_delete_for_replace/fence/deleted.token > 0": "a job that was never claimed is no suspect",
     "_delete_links/lock/for update skip locked": "the delete locks the same rows",
     "_evaluate_deps/comparison/j.run_at < 'infinity'": "a suspended job stays suspended",
@@ -111,8 +111,9 @@ EQUIVALENT = {
     "_reserve_key/clock/existing.until > _now()": (
         "affects only a window that ends during the lock wait"
     ),
-    "_select_for_round/clock/_now() (after else clock :=)": "an earlier time only lowers the tail",
-    "_select_for_round/comparison/target.group_limit > 1": "the candidates are already in that order",
+    "_choose_for_round/clock/_now() (after else clock :=)": "an earlier time only lowers the tail",
+    "_choose_for_round/comparison/target.group_limit > 1": "the candidates are already in that order",
+    "_prepare_claim/clock/_pause_end(id) > _now()": "affects only a pause that ends during the claim",
     "_reset_side_rows/fence/r.token = 0": "the job's other rows are of ended attempts",
     "_settle_mixed/clock/j.lease_until > _now()": "the settling statement repeats the check",
     "_try_lock_ready/fence/y.lease_until is null": "the claiming update repeats the check",

@@ -143,7 +143,7 @@ def test_rate_limit(receipts, conn):
     conn.execute("select alter_queue('receipts', rate_limit => 1, rate_interval => '400 ms')")
     conn.execute("create sequence claims")
     counted = "perform nextval('claims'); return query select * from ORIGINAL;"
-    inject(conn, redefine("_claim_limited", counted))
+    inject(conn, redefine("_claim_within_limits", counted))
     jobs = [receipts.enqueue(order) for order in range(3)]
     receipts.start(poll_ms=FOREVER * 1000)
     receipts.wait_done(jobs[-1])

@@ -23,7 +23,7 @@ KILLERS = {
     " (after bounds.head_id, n_past_head)) and)": (
         "races/test_order_races.py::test_sweep_keeps_a_lease_renewed_after_its_snapshot"
     ),
-    "_select_for_round/clock/_now() (after if; clock :=)": (
+    "_choose_for_round/clock/_now() (after if; clock :=)": (
         "races/test_order_races.py::test_lease_starts_after_the_claim_has_its_locks[unchanged]"
     ),
     "promote/comparison/j.run_at < 'infinity'": (

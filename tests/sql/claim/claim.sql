@@ -2,7 +2,7 @@
 begin;
 set local search_path = pgq_sql, tap, public;
 \ir ../support/clock.sql
-select plan(26);
+select plan(27);
 select create_queue('q');
 
 select is_empty($$ select * from claim('q', 'w') $$, 'an empty queue returns no row');
@@ -74,6 +74,11 @@ select is_empty($$ select * from claim('lease', 'w') $$,
 select results_eq(
   $$ select reason from dead_jobs where queue = 'lease' $$,
   $$ values ('max attempts exceeded') $$, 'the exhausted job is dead');
+
+select create_queue('linked');
+select enqueue('linked', depends_on => array[(enqueue('linked')).job_id]);
+select is_empty($$ select * from claim('linked', 'w', -11) $$,
+  'n < 0 claims nothing from a queue with dependencies');
 
 select throws_ok($$ select claim('nowhere', 'w') $$, 'JQ001', null, 'an unknown queue is rejected');
 select throws_ok($$ select claim('q', '') $$, '22023', null, 'an empty worker name is rejected');

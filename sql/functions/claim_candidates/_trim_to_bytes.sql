@@ -1,19 +1,17 @@
--- _candidates_within_bytes: returns the jobs up to the one at which their size exceeds _max_bytes.
+-- _trim_to_bytes: returns the jobs up to the one at which their size exceeds max_bytes.
 --
 -- Locks:  none.
 -- Raises: nothing.
-create or replace function _candidates_within_bytes(ctids tid[])
+create or replace function _trim_to_bytes(ctids tid[], max_bytes bigint)
 returns tid[]
 language plpgsql
-volatile
+stable
 set search_path from current
 set plan_cache_mode = force_generic_plan
 set enable_seqscan = off
 set enable_bitmapscan = off
 set jit = off
 as $$
-declare
-  max_bytes constant bigint := _max_bytes();
 begin
   return ctids[1:coalesce((
     select x.idx

@@ -1,15 +1,12 @@
--- _defer_suspects: releases the newly claimed suspects that a worker may not hold, and returns
+-- _release_suspects: releases the newly claimed suspects that a worker may not hold, and returns
 -- their ids.
 --
 -- Locks:  tries an advisory lock on the worker label, held until the transaction ends; the jobs'
 --         rows of suspect, and those of the worker's ended jobs (SKIP LOCKED); as release_many.
 -- Raises: nothing.
--- Notes:  Filtering after the claim costs other claims nothing, and moves the deferred jobs away
---         from the lane's head. The later jobs of a group are deferred with its suspect, which
---         preserves their order. pop holds no job and is exempt.
---         If any job is released, the setting `held` tells the claim to continue. It is the highest
---         max_held of the suspects that the worker may not hold.
-create or replace function _defer_suspects(job_ids bigint[], worker text)
+-- Notes:  Filtering after the claim costs other claims nothing, and moves the released jobs away
+--         from the lane's head.
+create or replace function _release_suspects(job_ids bigint[], worker text)
 returns bigint[]
 language plpgsql
 volatile
@@ -20,6 +17,7 @@ set enable_bitmapscan = off
 set jit = off
 as $$
 declare
+  any_max_held constant integer := 2147483647;
   clock constant timestamptz := _now();
   held bigint;
   max_held integer := 0;
@@ -30,24 +28,24 @@ declare
   groups text[];
   delays interval[];
 begin
-  if current_setting(_setting_name('popping'), true) = 'on'
-    or not exists (select from suspect s where s.job_id = any (job_ids))
-  then
+  if not exists (select from suspect s where s.job_id = any (job_ids)) then
     return array[]::bigint[];
   end if;
+  -- A concurrent claim under this label would make the count wrong. In that case `held` stays null,
+  -- and all suspects are released.
   if pg_try_advisory_xact_lock(hashtextextended(worker, 'suspect'::regclass::bigint)) then
     -- Otherwise each claim would read every suspect that the worker has completed.
     delete from suspect s
     where s.job_id = any (array(
       select e.job_id
       from suspect e
-      where e.holder = _defer_suspects.worker collate "C"
+      where e.holder = _release_suspects.worker collate "C"
         and not exists (select from job j where j.id = e.job_id offset 0)
       for update skip locked));
 
     select count(*), min(s.max_held) into held, max_held
     from suspect s
-    where s.holder = _defer_suspects.worker collate "C"
+    where s.holder = _release_suspects.worker collate "C"
       and s.job_id <> all (job_ids)
       and exists (
         select from job j
@@ -65,11 +63,12 @@ begin
     order by case when j.group_key is null then j.lane_id end desc,
       coalesce(j.resume_at, j.run_at), j.id
   loop
+    -- The later jobs of a group are released with its suspect, which preserves their order.
     in_group := case when claimed.group_key is not null
       then array_position(groups, claimed.group_key) end;
     continue when in_group is null and claimed.max_held is null;
     if in_group is null and held < least(max_held, claimed.max_held) then
-      update suspect s set holder = _defer_suspects.worker where s.job_id = claimed.id;
+      update suspect s set holder = _release_suspects.worker where s.job_id = claimed.id;
       held := held + 1;
       max_held := least(max_held, claimed.max_held);
     else
@@ -82,8 +81,9 @@ begin
   if ids is null then
     return array[]::bigint[];
   end if;
-  perform set_config(_setting_name('held'),
-    case when held is null or held >= max_held then 2147483647 else held end::text, true);
+  -- Tells the claim to continue. A worker that is full, or was not counted, may hold no suspect.
+  perform _set_suspect_threshold(
+    case when held is null or held >= max_held then any_max_held else held::integer end);
   return array(
     select r.job_id from release_many(ids, tokens, delays) r where r.outcome = 'released');
 end

@@ -1,27 +1,19 @@
--- _select_for_round: selects the jobs that one round of _claim_grouped should try to lease.
+-- _choose_for_round: selects the jobs that one round of _claim_in_rounds should try to lease.
 --
 -- Locks:  as _scan_in_order or _scan_round_robin, _evaluate_deps, _try_lock_in_order and
 --         _choose_batch.
 -- Raises: nothing.
--- Notes:  1. Scan the queue in claim order and lock groups until there are n candidates.
---         2. Evaluate dependencies.
---         3. Select the next jobs of each group, in a snapshot taken under the group locks.
---         4. If a group can have several candidates, lock them in order.
---         5. For claim_group (`together`), replace the candidates with one batch.
---         6. Under max_bytes, keep only the first candidates.
---         Under round robin, _scan_round_robin replaces steps 1 to 3 of the first round. It also
---         does so if the caller passes `use_round_robin`. A batch of ungrouped jobs for claim_group
---         is left to the next round.
---         The caller leases `free` (ids of ungrouped jobs) and then `candidates`, in order, until
+-- Notes:  The caller leases `free` (ids of ungrouped jobs) and then `candidates`, in order, until
 --         it has n jobs. `clock` is the start of the leases. `skipped_jobs` and `reached_target`
 --         are as in _scan_in_order. `jobs_may_remain` means that the scan stopped early or made
 --         further jobs claimable.
 --         If a group of the queue may be paused or have a rate or limits of its own, `states` has
 --         those of the locked groups, and `ids` and `keys` the ids and groups of the candidates.
 --         The caller must then call _enforce_group_limits.
-create or replace function _select_for_round(
+create or replace function _choose_for_round(
   target queue,
   n integer,
+  max_bytes bigint,
   linked boolean,
   together boolean,
   round integer,
@@ -55,6 +47,8 @@ declare
   ungrouped bigint[];
   tail timestamptz;
 begin
+  -- 1. Lock groups and select their next jobs. Round robin leaves a batch of ungrouped jobs for
+  -- claim_group to the next round, which scans in order.
   if use_round_robin or round = 1 and 'group_order' = any (features) then
     use_round_robin := true;
     front := _scan_round_robin(target, case when together then 1 else n end, linked, limited);
@@ -82,6 +76,7 @@ begin
     end if;
     -- test point: grouped claim clock
     clock := _now();
+    -- The scan's snapshot preceded the group locks, so the jobs are selected in a new one.
     if limited or several then
       shares := case when front.reached_target then front.shares
         else array_fill(n, array[cardinality(front.groups)]) end;
@@ -104,21 +99,25 @@ begin
       free := '{}';
     end if;
   end if;
+  -- 2. If a group can have several candidates, none may overtake one that is locked.
   if several and cardinality(grouped) > 1 then
     -- test point: lock candidates in order
     candidates := _try_lock_in_order(
       candidates, grouped, case when together then 1 else n end, clock);
   end if;
+  -- 3. For claim_group, replace the candidates with one batch.
   if together and cardinality(candidates) > 0 then
     candidates := _choose_batch(target, candidates, ungrouped, n, tail, clock);
     clock := _now();
   end if;
-  if n > 1 and _max_bytes() is not null then
+  -- 4. Keep the first candidates, up to max_bytes. They are locked first, so that the jobs of other
+  -- claims do not count.
+  if n > 1 and max_bytes is not null then
     if cardinality(free) > 0 then
       candidates := _order_candidates(free, candidates, not several);
       free := '{}';
     end if;
-    candidates := _candidates_within_bytes(_try_lock_ready(candidates, n, clock));
+    candidates := _trim_to_bytes(_try_lock_ready(candidates, n, clock), max_bytes);
   end if;
   skipped_jobs := front.skipped_jobs;
   reached_target := front.reached_target;

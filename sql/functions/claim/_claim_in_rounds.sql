@@ -1,26 +1,20 @@
--- _claim_grouped: claims up to n jobs from a queue with groups. `linked` means that the queue may
--- have dependencies, and `together` that the caller is claim_group.
+-- _claim_in_rounds: claims up to n jobs from a queue with groups. `has_side_rows` means that the
+-- queue may have dependencies or a max_run_time. The other arguments are as in _claim_jobs.
 --
--- Locks:  the claimed rows (SKIP LOCKED); as _select_for_round, _enforce_group_limits,
---         _park_group_backlog and _defer_suspects.
+-- Locks:  the claimed rows (SKIP LOCKED); as _choose_for_round, _enforce_group_limits,
+--         _park_group_backlog and _release_suspects.
 -- Raises: 25001 above READ COMMITTED, because an old snapshot can miss slot holders.
--- Notes:  Runs up to six rounds, beginning with `round`. The result can have fewer than n jobs.
---         docs/internals/grouped-claim.md has a table of the rounds. Each has these steps:
---         1. Select candidates and lock their groups.
---         2. Lease them. A job keeps its slot through retries and releases. Under
---            max_running it is flagged as awaited, so that the end of its lease notifies.
---         3. Apply the pauses and rates of the groups, if the queue has any.
---         4. If the round took too few jobs or skipped many, park the backlog, so that an idle
---            consumer is notified when a slot is freed. _maintain_for_claim parks the rest.
---         5. Repeat if it took too few jobs, and jobs may remain or parking has moved some.
-create or replace function _claim_grouped(
+-- Notes:  The result can have fewer than n jobs. docs/internals/grouped-claim.md has a table of the
+--         rounds.
+create or replace function _claim_in_rounds(
   queue text,
   worker text,
   n integer,
   visibility_timeout interval,
-  linked boolean,
-  together boolean default false,
-  round integer default 1
+  max_bytes bigint,
+  together boolean,
+  popping boolean,
+  has_side_rows boolean
 )
 returns setof claimed_job
 language plpgsql
@@ -32,8 +26,12 @@ set enable_bitmapscan = off
 set jit = off
 as $$
 declare
+  max_rounds constant integer := 6;
+  rounds_before_parking constant integer := 3;
+  max_skipped_jobs constant integer := 200;
+  max_parked_per_group constant integer := 1000;
   target constant queue := _find_queue(queue);
-  run_time constant interval := case when linked then _queue_run_limit(target.id) end;
+  run_time constant interval := case when has_side_rows then _queue_run_limit(target.id) end;
   chosen record;
   taken integer;
   too_few_jobs boolean;
@@ -41,31 +39,35 @@ declare
   use_round_robin boolean := false;
   applied record;
 begin
-  if target.paused or n is null or n < 1 then
+  if target.paused then
     return;
   end if;
   perform _require_read_committed('claiming from a queue with groups or limits');
 
-  loop
-    chosen := _select_for_round(target, n, linked, together, round, use_round_robin);
+  for round in 1..max_rounds loop
+    -- 1. Select candidates and lock their groups.
+    chosen := _choose_for_round(
+      target, n, max_bytes, has_side_rows, together, round, use_round_robin);
+
+    -- 2. Lease those that are still ready. The lease is computed as in _claim_jobs.
     -- test point: grouped claim update
     return query
     with claimed as (
       update job j
-      set token = greatest(j.token, (select pg_sequence_last_value('epoch')) << 32) + 1,
+      set token = _next_token(j.token, (select pg_sequence_last_value('epoch'))),
         attempt = j.attempt + 1,
+        -- A job keeps its slot through retries and releases.
         turn = case when j.group_key is not null then _turn_holds_slot() else j.turn end,
+        -- Under max_running, the end of the lease must notify idle consumers.
         awaited = case when target.max_running is null then j.awaited else true end,
-        worker = _claim_grouped.worker,
-        lease_until = least(chosen.clock + coalesce(
-          (select _note_custom_lease(
-            _claim_grouped.visibility_timeout, target.id, _claim_grouped.worker, chosen.clock)),
-          _start_custom_lease(_claim_grouped.visibility_timeout, j.id, j.token, chosen.clock),
-          j.visibility_timeout,
-          case when j.settings = target.version then target.visibility_timeout
-            else _version_timeout(j.settings) end),
-          case when _has_side_rows(j) or run_time is not null
-            then _start_deadline(j.id, j.token, run_time, chosen.clock) end)
+        worker = _claim_in_rounds.worker,
+        lease_until = least(
+          chosen.clock + coalesce(
+            (select _note_custom_lease(_claim_in_rounds.visibility_timeout, target.id,
+              _claim_in_rounds.worker, chosen.clock)),
+            _start_custom_lease(_claim_in_rounds.visibility_timeout, j.id, j.token, chosen.clock),
+            _job_timeout(j, target.version, target.visibility_timeout)),
+          _attempt_deadline(j, run_time, chosen.clock, popping))
       where j.ctid = any (array(
           select x.ctid
           from job x
@@ -94,7 +96,7 @@ begin
         j.parent_id, j.children
     )
     select
-      c.id, c.token, _claim_grouped.queue, c.payload, c.headers, c.attempt,
+      c.id, c.token, _claim_in_rounds.queue, c.payload, c.headers, c.attempt,
       coalesce(
         c.max_attempts,
         case when c.settings = target.version then target.max_attempts
@@ -104,12 +106,15 @@ begin
       c.enqueued_at, c.lease_until, chosen.clock, c.last_error, c.parent_id,
       nullif(c.children, 0)
     from claimed c
-    where not exists (select from claimed a where _may_be_suspect(a.last_error)) or c.id <> all ((
-      select _defer_suspects(array(select a.id from claimed a), _claim_grouped.worker))::bigint[])
+    -- One suspect affects all rows, because the later jobs of its group are released with it.
+    where popping or not exists (select from claimed a where _may_be_suspect(a.last_error))
+      or c.id <> all ((select _release_suspects(
+        array(select a.id from claimed a), _claim_in_rounds.worker))::bigint[])
     order by case when together then coalesce(c.resume_at, c.run_at) end,
       case when not together then -c.lane_id end, case when not together then c.run_at end, c.id;
-
     get diagnostics taken = row_count;
+
+    -- 3. Apply the pauses and rates of the groups, if the queue has any.
     if chosen.states is not null then
       if taken < cardinality(chosen.free) + cardinality(chosen.candidates) then
         -- No other claim can have leased a candidate of a locked group.
@@ -126,18 +131,24 @@ begin
       use_round_robin := applied.backlog_hides_groups
         or chosen.use_round_robin and applied.limits_moved_jobs;
     end if;
-    -- A concurrent claim may have taken the next job of a group that the scan counted.
+
+    -- 4. If the round took too few jobs or skipped many, park the backlog, so that an idle consumer
+    -- is notified when a slot is freed. Maintenance parks the rest. If the scan reached its target,
+    -- one job is enough: a concurrent claim may have taken others that the scan counted.
     too_few_jobs := taken < case when together or chosen.reached_target then 1 else n end;
-    exit when not too_few_jobs and chosen.skipped_jobs <= 200;
+    exit when not too_few_jobs and chosen.skipped_jobs <= max_skipped_jobs;
     parking_moved_jobs := false;
-    if round > 3 or not chosen.jobs_may_remain or chosen.skipped_jobs > 200 then
-      parking_moved_jobs := _park_group_backlog(target, 1000);
+    if round > rounds_before_parking or not chosen.jobs_may_remain
+      or chosen.skipped_jobs > max_skipped_jobs
+    then
+      parking_moved_jobs := _park_group_backlog(target, max_parked_per_group);
     end if;
-    exit when not (too_few_jobs and (chosen.jobs_may_remain or parking_moved_jobs) and round < 6);
+
+    -- 5. Repeat if another scan may find the missing jobs.
+    exit when not (too_few_jobs and (chosen.jobs_may_remain or parking_moved_jobs));
     -- Another round would receive all of max_bytes again.
-    exit when taken > 0 and _max_bytes() is not null;
+    exit when taken > 0 and max_bytes is not null;
     n := n - taken;
-    round := round + 1;
   end loop;
 end
 $$;

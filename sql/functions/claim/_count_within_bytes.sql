@@ -1,11 +1,11 @@
--- _plain_jobs_within_bytes: returns how many of a queue's next n jobs it takes to exceed
--- _max_bytes, or n. A queue with groups returns n, because _candidates_within_bytes limits it.
+-- _count_within_bytes: returns how many of a queue's next n jobs it takes to exceed
+-- max_bytes, or n. A queue with groups returns n, because _trim_to_bytes limits it.
 --
 -- Locks:  none.
 -- Raises: nothing.
 -- Notes:  This is an estimate, because concurrent claims can change which jobs come next. Releasing
 --         the excess after a claim would be exact, but would reorder the queue.
-create or replace function _plain_jobs_within_bytes(queue_id bigint, n integer)
+create or replace function _count_within_bytes(queue_id bigint, n integer, max_bytes bigint)
 returns integer
 language plpgsql
 volatile
@@ -17,8 +17,11 @@ set jit = off
 as $$
 declare
   clock constant timestamptz := _now();
-  max_bytes constant bigint := _max_bytes();
 begin
+  -- The first job is claimed whatever its size.
+  if n = 1 then
+    return n;
+  end if;
   return coalesce((
     select x.jobs
     from (

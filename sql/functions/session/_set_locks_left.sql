@@ -1,0 +1,9 @@
+-- _set_locks_left: sets _locks_left. Null removes the limit.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _set_locks_left(n integer)
+returns text
+language sql
+volatile
+return set_config(_setting_name('locks_left'), coalesce(n::text, ''), true);
