@@ -5629,6 +5629,7 @@ as $$
 declare
   seconds constant double precision := date_part('epoch', (r.options ->> 'retry_for')::interval);
   longest constant double precision := _longest_retry_delay(seconds);
+  chosen record;
 begin
   -- The search takes longer than the rest of an enqueue. It is needed only to fit other settings,
   -- to warn of a shorter expires_in, and for delays that must be rounded.
@@ -5637,11 +5638,14 @@ begin
     or date_part('epoch', coalesce(r.expires_in, target.expires_in)) < seconds
     or not _has_retry_formula(seconds)
   then
-    select *
-    into r.max_attempts, r.retry_backoff, r.retry_factor, r.retry_delay, r.retry_max_delay,
-      r.retry_jitter
-    from _retry_settings(r.options, coalesce(r.expires_in, target.expires_in), r.max_attempts,
+    chosen := _retry_settings(r.options, coalesce(r.expires_in, target.expires_in), r.max_attempts,
       r.retry_backoff, r.retry_factor, r.retry_delay, r.retry_max_delay, r.retry_jitter);
+    r.max_attempts := chosen.max_attempts;
+    r.retry_backoff := chosen.retry_backoff;
+    r.retry_factor := chosen.retry_factor;
+    r.retry_delay := chosen.retry_delay;
+    r.retry_max_delay := chosen.retry_max_delay;
+    r.retry_jitter := chosen.retry_jitter;
   else
     r.max_attempts := _retry_formula(seconds, longest);
     r.retry_backoff := 'exponential';
@@ -14758,8 +14762,8 @@ comment on function _undo_wait_times is 'Private: returns cancelled jobs for the
 
 -- _add_job: runs the stages of enqueue that write, for a request that has passed _prepare_request.
 --
--- Locks:  as _take_keys, then as _insert_new_job.
--- Raises: as _take_keys and _insert_new_job.
+-- Locks:  as _take_job_keys, then as _insert_new_job.
+-- Raises: as _take_job_keys and _insert_new_job.
 create or replace function _add_job(
   target queue,
   request job_request,
@@ -14771,7 +14775,7 @@ volatile
 set search_path from current
 as $$
 declare
-  keys constant record := _take_keys(target, request);
+  keys constant record := _take_job_keys(target, request);
 begin
   job_id := keys.job_id;
   outcome := keys.outcome;
@@ -15267,7 +15271,7 @@ $$;
 comment on function _insert_batch is 'Private: inserts a nonempty batch of jobs in one statement and returns their ids. `shared` has the run options of all jobs.';
 
 -- _insert_new_job: inserts a new job, notifies idle consumers, and returns the job's id. taken_id
--- is the id that _take_keys has chosen, or null for a job without keys.
+-- is the id that _take_job_keys has chosen, or null for a job without keys.
 --
 -- Locks:  as _register_producer, then as _link_new_jobs.
 -- Raises: as _link_new_jobs.
@@ -15331,7 +15335,7 @@ begin
 end
 $$;
 
-comment on function _insert_new_job is 'Private: inserts a new job, notifies idle consumers, and returns the job''s id. taken_id is the id that _take_keys has chosen, or null for a job without keys.';
+comment on function _insert_new_job is 'Private: inserts a new job, notifies idle consumers, and returns the job''s id. taken_id is the id that _take_job_keys has chosen, or null for a job without keys.';
 
 -- _insert_plain_batch: does the same as _insert_batch for jobs that have only a payload.
 --
@@ -15847,7 +15851,7 @@ $$;
 comment on function _set_initial_state is 'Private: applies the options child_results, suspended, attempt and last_error to jobs that the caller has just inserted.';
 
 -- _take_dedup_key: gives the dedup key of a request to a new job id, or returns or replaces the job
--- that holds it. The result is that of _take_keys.
+-- that holds it. The result is that of _take_job_keys.
 --
 -- Locks:  as _resolve_key, then as _replace_job.
 -- Raises: as _resolve_key and _replace_job.
@@ -15872,7 +15876,7 @@ begin
       outcome := 'replaced';
       return;
     end if;
-    -- _take_keys could not try this, because a deferred call may have needed the key first.
+    -- _take_job_keys could not try this, because a deferred call may have needed the key first.
     job_id := case when not has_window then _take_free_key(target.id, r.dedup_key) end;
     if job_id is not null then
       outcome := 'inserted';
@@ -15900,15 +15904,15 @@ begin
 end
 $$;
 
-comment on function _take_dedup_key is 'Private: gives the dedup key of a request to a new job id, or returns or replaces the job that holds it. The result is that of _take_keys.';
+comment on function _take_dedup_key is 'Private: gives the dedup key of a request to a new job id, or returns or replaces the job that holds it. The result is that of _take_job_keys.';
 
--- _take_keys: takes the external id and the dedup key of a request, and returns the job id and the
--- outcome of its enqueue.
+-- _take_job_keys: takes the external id and the dedup key of a request, and returns the job id and
+-- the outcome of its enqueue.
 --
 -- Locks:  as _obtain_external_id, then as _take_dedup_key.
 -- Raises: as _obtain_external_id and _take_dedup_key.
 -- Notes:  If the outcome is `inserted`, the caller must pass the id to _insert_new_job.
-create or replace function _take_keys(
+create or replace function _take_job_keys(
   target queue,
   r job_request,
   out job_id bigint,
@@ -15957,7 +15961,7 @@ begin
 end
 $$;
 
-comment on function _take_keys is 'Private: takes the external id and the dedup key of a request, and returns the job id and the outcome of its enqueue.';
+comment on function _take_job_keys is 'Private: takes the external id and the dedup key of a request, and returns the job id and the outcome of its enqueue.';
 
 -- _tree_nodes: returns the nodes of a JSON job tree, parents first. place is the node's path for
 -- error messages.
@@ -16083,7 +16087,7 @@ $comment$;
 
 -- enqueue: adds one job to a queue in the caller's transaction.
 --
--- Locks:  as _take_keys, then as _insert_new_job.
+-- Locks:  as _take_job_keys, then as _insert_new_job.
 -- Raises: JQ001 no such queue; JQ003, JQ004 as _link_new_jobs; JQ005 unknown option; JQ007 payload
 --         or headers too large; 22023 invalid argument.
 create or replace function enqueue(
@@ -16153,7 +16157,7 @@ begin
 
     -- Take the keys. A job that holds one of them is returned or replaced, so none is added.
     if request.dedup_key is not null or request.options ? 'external_id' then
-      keys := _take_keys(target, request);
+      keys := _take_job_keys(target, request);
       job_id := keys.job_id;
       if keys.outcome <> 'inserted' then
         outcome := keys.outcome;

@@ -73,7 +73,7 @@ volatile
 set search_path from current
 as $$
 declare
-  keys constant record := _take_keys(target, request);
+  keys constant record := _take_job_keys(target, request);
 begin
   job_id := keys.job_id;
   outcome := keys.outcome;
@@ -568,6 +568,7 @@ as $$
 declare
   seconds constant double precision := date_part('epoch', (r.options ->> 'retry_for')::interval);
   longest constant double precision := _longest_retry_delay(seconds);
+  chosen record;
 begin
   -- The search takes longer than the rest of an enqueue. It is needed only to fit other settings,
   -- to warn of a shorter expires_in, and for delays that must be rounded.
@@ -576,11 +577,14 @@ begin
     or date_part('epoch', coalesce(r.expires_in, target.expires_in)) < seconds
     or not _has_retry_formula(seconds)
   then
-    select *
-    into r.max_attempts, r.retry_backoff, r.retry_factor, r.retry_delay, r.retry_max_delay,
-      r.retry_jitter
-    from _retry_settings(r.options, coalesce(r.expires_in, target.expires_in), r.max_attempts,
+    chosen := _retry_settings(r.options, coalesce(r.expires_in, target.expires_in), r.max_attempts,
       r.retry_backoff, r.retry_factor, r.retry_delay, r.retry_max_delay, r.retry_jitter);
+    r.max_attempts := chosen.max_attempts;
+    r.retry_backoff := chosen.retry_backoff;
+    r.retry_factor := chosen.retry_factor;
+    r.retry_delay := chosen.retry_delay;
+    r.retry_max_delay := chosen.retry_max_delay;
+    r.retry_jitter := chosen.retry_jitter;
   else
     r.max_attempts := _retry_formula(seconds, longest);
     r.retry_backoff := 'exponential';
@@ -2924,7 +2928,7 @@ begin
 end
 $$;
 
-comment on function _insert_new_job is 'Private: inserts a new job, notifies idle consumers, and returns the job''s id. taken_id is the id that _take_keys has chosen, or null for a job without keys.';
+comment on function _insert_new_job is 'Private: inserts a new job, notifies idle consumers, and returns the job''s id. taken_id is the id that _take_job_keys has chosen, or null for a job without keys.';
 
 create or replace function _is_ascending(ids bigint[])
 returns boolean
@@ -7771,7 +7775,7 @@ begin
       outcome := 'replaced';
       return;
     end if;
-    -- _take_keys could not try this, because a deferred call may have needed the key first.
+    -- _take_job_keys could not try this, because a deferred call may have needed the key first.
     job_id := case when not has_window then _take_free_key(target.id, r.dedup_key) end;
     if job_id is not null then
       outcome := 'inserted';
@@ -7799,9 +7803,9 @@ begin
 end
 $$;
 
-comment on function _take_dedup_key is 'Private: gives the dedup key of a request to a new job id, or returns or replaces the job that holds it. The result is that of _take_keys.';
+comment on function _take_dedup_key is 'Private: gives the dedup key of a request to a new job id, or returns or replaces the job that holds it. The result is that of _take_job_keys.';
 
-create or replace function _take_keys(
+create or replace function _take_job_keys(
   target queue,
   r job_request,
   out job_id bigint,
@@ -7850,7 +7854,7 @@ begin
 end
 $$;
 
-comment on function _take_keys is 'Private: takes the external id and the dedup key of a request, and returns the job id and the outcome of its enqueue.';
+comment on function _take_job_keys is 'Private: takes the external id and the dedup key of a request, and returns the job id and the outcome of its enqueue.';
 
 create or replace function _trim_to_bytes(ctids tid[], max_bytes bigint)
 returns tid[]
@@ -8684,7 +8688,7 @@ begin
 
     -- Take the keys. A job that holds one of them is returned or replaced, so none is added.
     if request.dedup_key is not null or request.options ? 'external_id' then
-      keys := _take_keys(target, request);
+      keys := _take_job_keys(target, request);
       job_id := keys.job_id;
       if keys.outcome <> 'inserted' then
         outcome := keys.outcome;

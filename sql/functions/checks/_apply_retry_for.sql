@@ -12,6 +12,7 @@ as $$
 declare
   seconds constant double precision := date_part('epoch', (r.options ->> 'retry_for')::interval);
   longest constant double precision := _longest_retry_delay(seconds);
+  chosen record;
 begin
   -- The search takes longer than the rest of an enqueue. It is needed only to fit other settings,
   -- to warn of a shorter expires_in, and for delays that must be rounded.
@@ -20,11 +21,14 @@ begin
     or date_part('epoch', coalesce(r.expires_in, target.expires_in)) < seconds
     or not _has_retry_formula(seconds)
   then
-    select *
-    into r.max_attempts, r.retry_backoff, r.retry_factor, r.retry_delay, r.retry_max_delay,
-      r.retry_jitter
-    from _retry_settings(r.options, coalesce(r.expires_in, target.expires_in), r.max_attempts,
+    chosen := _retry_settings(r.options, coalesce(r.expires_in, target.expires_in), r.max_attempts,
       r.retry_backoff, r.retry_factor, r.retry_delay, r.retry_max_delay, r.retry_jitter);
+    r.max_attempts := chosen.max_attempts;
+    r.retry_backoff := chosen.retry_backoff;
+    r.retry_factor := chosen.retry_factor;
+    r.retry_delay := chosen.retry_delay;
+    r.retry_max_delay := chosen.retry_max_delay;
+    r.retry_jitter := chosen.retry_jitter;
   else
     r.max_attempts := _retry_formula(seconds, longest);
     r.retry_backoff := 'exponential';

@@ -1,7 +1,7 @@
 -- _add_job: runs the stages of enqueue that write, for a request that has passed _prepare_request.
 --
--- Locks:  as _take_keys, then as _insert_new_job.
--- Raises: as _take_keys and _insert_new_job.
+-- Locks:  as _take_job_keys, then as _insert_new_job.
+-- Raises: as _take_job_keys and _insert_new_job.
 create or replace function _add_job(
   target queue,
   request job_request,
@@ -13,7 +13,7 @@ volatile
 set search_path from current
 as $$
 declare
-  keys constant record := _take_keys(target, request);
+  keys constant record := _take_job_keys(target, request);
 begin
   job_id := keys.job_id;
   outcome := keys.outcome;

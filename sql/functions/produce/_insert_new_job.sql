@@ -1,5 +1,5 @@
 -- _insert_new_job: inserts a new job, notifies idle consumers, and returns the job's id. taken_id
--- is the id that _take_keys has chosen, or null for a job without keys.
+-- is the id that _take_job_keys has chosen, or null for a job without keys.
 --
 -- Locks:  as _register_producer, then as _link_new_jobs.
 -- Raises: as _link_new_jobs.

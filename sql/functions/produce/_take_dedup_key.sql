@@ -1,5 +1,5 @@
 -- _take_dedup_key: gives the dedup key of a request to a new job id, or returns or replaces the job
--- that holds it. The result is that of _take_keys.
+-- that holds it. The result is that of _take_job_keys.
 --
 -- Locks:  as _resolve_key, then as _replace_job.
 -- Raises: as _resolve_key and _replace_job.
@@ -24,7 +24,7 @@ begin
       outcome := 'replaced';
       return;
     end if;
-    -- _take_keys could not try this, because a deferred call may have needed the key first.
+    -- _take_job_keys could not try this, because a deferred call may have needed the key first.
     job_id := case when not has_window then _take_free_key(target.id, r.dedup_key) end;
     if job_id is not null then
       outcome := 'inserted';

@@ -1,6 +1,6 @@
 -- enqueue: adds one job to a queue in the caller's transaction.
 --
--- Locks:  as _take_keys, then as _insert_new_job.
+-- Locks:  as _take_job_keys, then as _insert_new_job.
 -- Raises: JQ001 no such queue; JQ003, JQ004 as _link_new_jobs; JQ005 unknown option; JQ007 payload
 --         or headers too large; 22023 invalid argument.
 create or replace function enqueue(
@@ -70,7 +70,7 @@ begin
 
     -- Take the keys. A job that holds one of them is returned or replaced, so none is added.
     if request.dedup_key is not null or request.options ? 'external_id' then
-      keys := _take_keys(target, request);
+      keys := _take_job_keys(target, request);
       job_id := keys.job_id;
       if keys.outcome <> 'inserted' then
         outcome := keys.outcome;

@@ -1,10 +1,10 @@
--- _take_keys: takes the external id and the dedup key of a request, and returns the job id and the
--- outcome of its enqueue.
+-- _take_job_keys: takes the external id and the dedup key of a request, and returns the job id and
+-- the outcome of its enqueue.
 --
 -- Locks:  as _obtain_external_id, then as _take_dedup_key.
 -- Raises: as _obtain_external_id and _take_dedup_key.
 -- Notes:  If the outcome is `inserted`, the caller must pass the id to _insert_new_job.
-create or replace function _take_keys(
+create or replace function _take_job_keys(
   target queue,
   r job_request,
   out job_id bigint,
