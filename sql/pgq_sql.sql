@@ -15295,10 +15295,12 @@ begin
   end if;
 
   -- A setting that is null in the row comes from the version of the queue in `settings`.
+  -- `redrives` is 0 instead of null if the job has options in side tables.
   insert into job (
     id, lane_id, run_at, enqueued_at, settings, keep_done,
     expires_at,
-    turn, redrives,
+    turn,
+    redrives,
     dedup_key, group_key, expires_in, max_attempts, visibility_timeout, retry_backoff,
     retry_factor, retry_delay, retry_max_delay, retry_jitter, headers, payload
   )
@@ -15306,13 +15308,15 @@ begin
   values (
     job_id, lane, run_at, clock, target.version, target.keep_done,
     run_at + coalesce(r.expires_in, target.expires_in),
-    case when r.group_key is not null then _turn_queued() end, _side_rows_flag(r.options),
+    case when r.group_key is not null then _turn_queued()::smallint end,
+    _side_rows_flag(r.options),
     r.dedup_key, r.group_key, r.expires_in, r.max_attempts, r.visibility_timeout, r.retry_backoff,
     r.retry_factor, r.retry_delay, r.retry_max_delay, r.retry_jitter, r.headers, r.payload
   );
 
   -- Store what refers to the new row. Most jobs have none of this.
   if num_nonnulls(r.dedup_for, r.parent_id, r.depends_on, r.on_dead, r.options) > 0 then
+    -- A window begins at enqueued_at, so _take_job_keys could only reserve its key.
     if _dedup_window(r.dedup_mode, r.dedup_for) is not null then
       perform _assign_request_key(target.id, r, job_id, clock);
     end if;
@@ -16144,6 +16148,7 @@ begin
   end if;
 
   -- A plain job has no settings and no keys. A queue's policy gives every job a key.
+  -- parent_id is not listed, because the insert checks the parent when it links the job.
   if target.policy <> 'standard'
     or num_nonnulls(max_attempts, visibility_timeout, expires_in, retry_backoff, retry_factor,
       retry_delay, retry_max_delay, retry_jitter, group_key, dedup_key, dedup_mode, dedup_for,
@@ -17407,7 +17412,8 @@ begin
   end if;
 
   -- Delete the job if its lease is valid. Returning the whole row reads the payload, so only a job
-  -- with history, a dedup key, jobs waiting for its slot, or links does that.
+  -- with history, a dedup key, jobs waiting for its slot, or links does that. Links that this
+  -- transaction has added set `linked` only at commit, so until then any job may have one.
   delete from job j
   where j.id = ack.job_id and j.token = ack.token and j.lease_until > _now()
   returning j.parent_id, case
@@ -34746,8 +34752,9 @@ comment on function _sweep_dropped_queue is 'Private: dead-letters up to n jobs 
 --
 -- Locks:  the job rows (SKIP LOCKED); as _dead_letter_jobs, _requeue_swept_jobs and _advance_tail.
 -- Raises: nothing.
--- Notes:  Claims start at the head, so they reach neither kind of job. `whole` is true for sweep
---         and sweep_queue, which search further than the maintenance in a claim.
+-- Notes:  A lane's jobs are ordered by run time. Claims start at the position `head`, so they reach
+--         neither kind of job. No unfinished job lies before `tail`, where this search starts.
+--         `whole` is true for sweep and sweep_queue, which search further than a claim does.
 create or replace function _sweep_lane(
   lane_id bigint,
   n integer,
@@ -34773,16 +34780,20 @@ declare
   failed bigint[];
   errors text[];
 begin
-  -- The horizon comes first, so that later statements see every job that was committed before it.
+  -- Choose the range. No open producer can add a job before the horizon. It is read first, so that
+  -- later statements see all jobs before it.
   horizon := _producer_horizon(lane_id, bounds.tail);
   if whole then
     -- Jobs lie below the tail if they were enqueued after the clock was set back.
     bounds.tail := '-infinity';
   end if;
 
+  -- Lock the jobs. An expired lease makes a job `retryable`, or `exhausted` in its last attempt.
+  -- A `late` job was committed after the head had passed it.
   locked := _lock_jobs_to_recover(lane_id, bounds, n, n_past_head, clock);
   if locked.exhausted is not null then
-    -- Dead-lettering copies a job and its descendants. Jobs beyond the budget stay as they are.
+    -- Dead-lettering copies a job and its descendants. The budget limits the rows and bytes of a
+    -- call, and the jobs beyond it stay as they are.
     locked.exhausted := _jobs_within_budget('leases', locked.exhausted);
   end if;
 
@@ -34793,15 +34804,18 @@ begin
     perform _record_errors(failed, errors);
   end if;
 
+  -- Dead-letter the exhausted jobs.
   exhausted := case when locked.exhausted is null then 0 else _dead_letter_jobs(
     locked.exhausted, 'max attempts exceeded', _expiry_errors(locked.exhausted)) end;
 
+  -- Give the others a run time after the head, and no lease.
   recovered := coalesce(cardinality(locked.retryable), 0)::bigint;
   late := coalesce(cardinality(locked.late), 0)::bigint;
   if recovered + late > 0 then
     perform _requeue_swept_jobs(lane_id, locked.retryable, locked.late, failed, errors);
   end if;
 
+  -- Move the tail up to the oldest job that remains. If a limit was reached, sweep again soon.
   -- test point: sweep tail
   perform _advance_tail(lane_id, bounds, horizon, clock,
     unfinished => exhausted + recovered + late >= n or (_budget_left('leases')).n = 0);
@@ -35179,6 +35193,7 @@ begin
   swept := _sweep_queues(selected.ids, n);
   -- All queues share the index of expiry times, so each queue adds one batch of the oldest jobs.
   expired := _expire_in_batches(n, max_batches => cardinality(selected.ids));
+  -- This covers the tasks above. Those below report their own remaining work.
   budget_spent := _budget_is_spent();
 
   side_rows_left := _sweep_side_rows(n);
@@ -38992,11 +39007,13 @@ begin
         worker = _claim_jobs.worker,
         lease_until = least(
           clock + coalesce(
-            -- The caller's timeout, if any, is recorded once for the claim or else for each job.
+            -- The start of an attempt is computed from lease_until and the job's timeout. So a
+            -- caller's own timeout is recorded: once, or for each job if it is a day or more.
             (select _note_custom_lease(
               target.custom_timeout, target.id, _claim_jobs.worker, clock)),
             _start_custom_lease(target.custom_timeout, j.id, j.token, clock),
             _job_timeout(j, target.version, target.default_timeout)),
+          -- No lease outlasts max_run_time.
           _attempt_deadline(j, target.max_run_time, clock, popping))
       -- An array of ctids allows only one plan, whatever the statistics. A row that has changed
       -- since the statement's snapshot is left for the next claim.
@@ -39538,6 +39555,7 @@ begin
   -- 3. Maintain the queue, even if it is paused, since there may be no separate sweeper.
   if _maintenance_is_due(id, _now()) then
     if not _maintain_for_claim(id) then
+      -- The watermark is within a long run of expired jobs, all of which this claim would read.
       return;
     end if;
     -- Maintenance may have added jobs, such as the queue's first one with a group.
@@ -39548,6 +39566,7 @@ begin
   if must_read_lanes then
     select bool_or(l.ordered), bool_or(_lane_has_side_rows(l)) into has_groups, has_side_rows
     from lane l where l.id between _first_lane(_prepare_claim.id) and _last_lane(_prepare_claim.id);
+    -- One flag of the lane covers both jobs that wait for others and the queue's max_run_time.
     if has_side_rows then
       perform _evaluate_lane_heads(id, n);
       max_run_time := _queue_run_limit(id);
@@ -39590,7 +39609,7 @@ set enable_bitmapscan = off
 set jit = off
 as $$
 declare
-  any_max_held constant integer := 2147483647;
+  any_max_held constant integer := _max_integer();
   clock constant timestamptz := _now();
   held bigint;
   max_held integer := 0;
@@ -39994,7 +40013,8 @@ begin
   -- 3. Claim. A single named queue has no list to check and no limits to share.
   if queues = array[queues[1]] and not _is_queue_pattern(queues[1])
     and num_nonnulls(limits, by_group) = 0 and options = '{}'
-    -- With max_bytes, a call that only settles must succeed even if the queue is missing.
+    -- If n is 0, only this branch rejects a missing queue. Released versions do not reject it in a
+    -- call with max_bytes.
     and (n > 0 or max_bytes is null)
   then
     return query

@@ -56,11 +56,13 @@ begin
         worker = _claim_jobs.worker,
         lease_until = least(
           clock + coalesce(
-            -- The caller's timeout, if any, is recorded once for the claim or else for each job.
+            -- The start of an attempt is computed from lease_until and the job's timeout. So a
+            -- caller's own timeout is recorded: once, or for each job if it is a day or more.
             (select _note_custom_lease(
               target.custom_timeout, target.id, _claim_jobs.worker, clock)),
             _start_custom_lease(target.custom_timeout, j.id, j.token, clock),
             _job_timeout(j, target.version, target.default_timeout)),
+          -- No lease outlasts max_run_time.
           _attempt_deadline(j, target.max_run_time, clock, popping))
       -- An array of ctids allows only one plan, whatever the statistics. A row that has changed
       -- since the statement's snapshot is left for the next claim.

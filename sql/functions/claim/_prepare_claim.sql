@@ -66,6 +66,7 @@ begin
   -- 3. Maintain the queue, even if it is paused, since there may be no separate sweeper.
   if _maintenance_is_due(id, _now()) then
     if not _maintain_for_claim(id) then
+      -- The watermark is within a long run of expired jobs, all of which this claim would read.
       return;
     end if;
     -- Maintenance may have added jobs, such as the queue's first one with a group.
@@ -76,6 +77,7 @@ begin
   if must_read_lanes then
     select bool_or(l.ordered), bool_or(_lane_has_side_rows(l)) into has_groups, has_side_rows
     from lane l where l.id between _first_lane(_prepare_claim.id) and _last_lane(_prepare_claim.id);
+    -- One flag of the lane covers both jobs that wait for others and the queue's max_run_time.
     if has_side_rows then
       perform _evaluate_lane_heads(id, n);
       max_run_time := _queue_run_limit(id);

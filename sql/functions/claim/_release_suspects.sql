@@ -17,7 +17,7 @@ set enable_bitmapscan = off
 set jit = off
 as $$
 declare
-  any_max_held constant integer := 2147483647;
+  any_max_held constant integer := _max_integer();
   clock constant timestamptz := _now();
   held bigint;
   max_held integer := 0;

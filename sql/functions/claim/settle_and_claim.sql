@@ -74,7 +74,8 @@ begin
   -- 3. Claim. A single named queue has no list to check and no limits to share.
   if queues = array[queues[1]] and not _is_queue_pattern(queues[1])
     and num_nonnulls(limits, by_group) = 0 and options = '{}'
-    -- With max_bytes, a call that only settles must succeed even if the queue is missing.
+    -- If n is 0, only this branch rejects a missing queue. Released versions do not reject it in a
+    -- call with max_bytes.
     and (n > 0 or max_bytes is null)
   then
     return query

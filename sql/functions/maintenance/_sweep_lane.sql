@@ -2,8 +2,9 @@
 --
 -- Locks:  the job rows (SKIP LOCKED); as _dead_letter_jobs, _requeue_swept_jobs and _advance_tail.
 -- Raises: nothing.
--- Notes:  Claims start at the head, so they reach neither kind of job. `whole` is true for sweep
---         and sweep_queue, which search further than the maintenance in a claim.
+-- Notes:  A lane's jobs are ordered by run time. Claims start at the position `head`, so they reach
+--         neither kind of job. No unfinished job lies before `tail`, where this search starts.
+--         `whole` is true for sweep and sweep_queue, which search further than a claim does.
 create or replace function _sweep_lane(
   lane_id bigint,
   n integer,
@@ -29,16 +30,20 @@ declare
   failed bigint[];
   errors text[];
 begin
-  -- The horizon comes first, so that later statements see every job that was committed before it.
+  -- Choose the range. No open producer can add a job before the horizon. It is read first, so that
+  -- later statements see all jobs before it.
   horizon := _producer_horizon(lane_id, bounds.tail);
   if whole then
     -- Jobs lie below the tail if they were enqueued after the clock was set back.
     bounds.tail := '-infinity';
   end if;
 
+  -- Lock the jobs. An expired lease makes a job `retryable`, or `exhausted` in its last attempt.
+  -- A `late` job was committed after the head had passed it.
   locked := _lock_jobs_to_recover(lane_id, bounds, n, n_past_head, clock);
   if locked.exhausted is not null then
-    -- Dead-lettering copies a job and its descendants. Jobs beyond the budget stay as they are.
+    -- Dead-lettering copies a job and its descendants. The budget limits the rows and bytes of a
+    -- call, and the jobs beyond it stay as they are.
     locked.exhausted := _jobs_within_budget('leases', locked.exhausted);
   end if;
 
@@ -49,15 +54,18 @@ begin
     perform _record_errors(failed, errors);
   end if;
 
+  -- Dead-letter the exhausted jobs.
   exhausted := case when locked.exhausted is null then 0 else _dead_letter_jobs(
     locked.exhausted, 'max attempts exceeded', _expiry_errors(locked.exhausted)) end;
 
+  -- Give the others a run time after the head, and no lease.
   recovered := coalesce(cardinality(locked.retryable), 0)::bigint;
   late := coalesce(cardinality(locked.late), 0)::bigint;
   if recovered + late > 0 then
     perform _requeue_swept_jobs(lane_id, locked.retryable, locked.late, failed, errors);
   end if;
 
+  -- Move the tail up to the oldest job that remains. If a limit was reached, sweep again soon.
   -- test point: sweep tail
   perform _advance_tail(lane_id, bounds, horizon, clock,
     unfinished => exhausted + recovered + late >= n or (_budget_left('leases')).n = 0);

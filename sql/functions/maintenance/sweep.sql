@@ -36,6 +36,7 @@ begin
   swept := _sweep_queues(selected.ids, n);
   -- All queues share the index of expiry times, so each queue adds one batch of the oldest jobs.
   expired := _expire_in_batches(n, max_batches => cardinality(selected.ids));
+  -- This covers the tasks above. Those below report their own remaining work.
   budget_spent := _budget_is_spent();
 
   side_rows_left := _sweep_side_rows(n);

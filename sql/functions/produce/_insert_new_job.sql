@@ -23,10 +23,12 @@ begin
   end if;
 
   -- A setting that is null in the row comes from the version of the queue in `settings`.
+  -- `redrives` is 0 instead of null if the job has options in side tables.
   insert into job (
     id, lane_id, run_at, enqueued_at, settings, keep_done,
     expires_at,
-    turn, redrives,
+    turn,
+    redrives,
     dedup_key, group_key, expires_in, max_attempts, visibility_timeout, retry_backoff,
     retry_factor, retry_delay, retry_max_delay, retry_jitter, headers, payload
   )
@@ -34,13 +36,15 @@ begin
   values (
     job_id, lane, run_at, clock, target.version, target.keep_done,
     run_at + coalesce(r.expires_in, target.expires_in),
-    case when r.group_key is not null then _turn_queued() end, _side_rows_flag(r.options),
+    case when r.group_key is not null then _turn_queued()::smallint end,
+    _side_rows_flag(r.options),
     r.dedup_key, r.group_key, r.expires_in, r.max_attempts, r.visibility_timeout, r.retry_backoff,
     r.retry_factor, r.retry_delay, r.retry_max_delay, r.retry_jitter, r.headers, r.payload
   );
 
   -- Store what refers to the new row. Most jobs have none of this.
   if num_nonnulls(r.dedup_for, r.parent_id, r.depends_on, r.on_dead, r.options) > 0 then
+    -- A window begins at enqueued_at, so _take_job_keys could only reserve its key.
     if _dedup_window(r.dedup_mode, r.dedup_for) is not null then
       perform _assign_request_key(target.id, r, job_id, clock);
     end if;

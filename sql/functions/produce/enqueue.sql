@@ -57,6 +57,7 @@ begin
   end if;
 
   -- A plain job has no settings and no keys. A queue's policy gives every job a key.
+  -- parent_id is not listed, because the insert checks the parent when it links the job.
   if target.policy <> 'standard'
     or num_nonnulls(max_attempts, visibility_timeout, expires_in, retry_backoff, retry_factor,
       retry_delay, retry_max_delay, retry_jitter, group_key, dedup_key, dedup_mode, dedup_for,

@@ -28,7 +28,8 @@ begin
   end if;
 
   -- Delete the job if its lease is valid. Returning the whole row reads the payload, so only a job
-  -- with history, a dedup key, jobs waiting for its slot, or links does that.
+  -- with history, a dedup key, jobs waiting for its slot, or links does that. Links that this
+  -- transaction has added set `linked` only at commit, so until then any job may have one.
   delete from job j
   where j.id = ack.job_id and j.token = ack.token and j.lease_until > _now()
   returning j.parent_id, case

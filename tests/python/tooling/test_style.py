@@ -203,6 +203,15 @@ def test_functions_call_only_their_own_folder_and_lower_layers():
     assert sorted(wrong) == []
 
 
+def test_session_settings_are_listed_and_reached_through_named_functions():
+    users = {path: text for path in FUNCTIONS if "_setting_name('" in (text := path.read_text())}
+    names = set(re.findall(r"_setting_name\('(\w+?)_?'", "".join(users.values())))
+    page = (ROOT / "docs/internals/session-settings.md").read_text()
+
+    assert [path.stem for path, text in users.items() if "\nlanguage sql\n" not in text] == []
+    assert sorted(re.findall(r"(?m)^\| `(\w+)`", page)) == sorted(names)
+
+
 GOOD = """\
 -- greet: says good day.
 --
