@@ -14760,7 +14760,7 @@ $$;
 
 comment on function _undo_wait_times is 'Private: returns cancelled jobs for the history. A future run time that a wait has set is replaced with the start of that wait.';
 
--- _add_job: runs the stages of enqueue that write, for a request that has passed _prepare_request.
+-- _add_job: runs the stages of enqueue that write, for a request that has passed _complete_request.
 --
 -- Locks:  as _take_job_keys, then as _insert_new_job.
 -- Raises: as _take_job_keys and _insert_new_job.
@@ -14785,7 +14785,7 @@ begin
 end
 $$;
 
-comment on function _add_job is 'Private: runs the stages of enqueue that write, for a request that has passed _prepare_request.';
+comment on function _add_job is 'Private: runs the stages of enqueue that write, for a request that has passed _complete_request.';
 
 -- _apply_item: validates an element of the option `items`, and returns the request with the values
 -- that the element overrides.
@@ -15051,6 +15051,27 @@ $$;
 
 comment on function _call_enqueue is 'Private: calls enqueue with the fields of a request.';
 
+-- _complete_request: runs the stages of enqueue that check and resolve a request, and returns it.
+-- The caller has applied _apply_job_options.
+--
+-- Locks:  none.
+-- Raises: as _check_job and _resolve_request.
+create or replace function _complete_request(target queue, request job_request)
+returns job_request
+language plpgsql
+stable
+set search_path from current
+as $$
+begin
+  request.priority := coalesce(request.priority, 0);
+  perform _check_job(
+    target, request.payload, request.headers, request.priority, request.delay, request.run_at);
+  return _resolve_request(target, request);
+end
+$$;
+
+comment on function _complete_request is 'Private: runs the stages of enqueue that check and resolve a request, and returns it. The caller has applied _apply_job_options.';
+
 -- _defer_replacement: defers a repeated replacement until the commit and returns the job's id, or
 -- returns null if the caller must replace the job now; see table replacement.
 --
@@ -15182,7 +15203,7 @@ $$;
 
 comment on function _enqueue_each is 'Private: enqueues the jobs of a batch one by one, after it has taken their locks in order. keys are the dedup keys after the queue''s policy.';
 
--- _insert_batch: inserts a nonempty batch of jobs in one statement and returns their ids.
+-- _insert_new_batch: inserts a nonempty batch of jobs in one statement and returns their ids.
 -- `shared` has the run options of all jobs.
 --
 -- Locks:  as _register_producer, for each priority.
@@ -15191,7 +15212,7 @@ comment on function _enqueue_each is 'Private: enqueues the jobs of a batch one 
 --         priorities. The insert skips invalid items; _check_jobs then raises the error for the
 --         first one, which rolls back the rest.
 --         unnest is in the select list because in FROM it would copy each array to a tuple store.
-create or replace function _insert_batch(
+create or replace function _insert_new_batch(
   target queue,
   shared job_request,
   payloads jsonb[],
@@ -15268,7 +15289,7 @@ begin
 end
 $$;
 
-comment on function _insert_batch is 'Private: inserts a nonempty batch of jobs in one statement and returns their ids. `shared` has the run options of all jobs.';
+comment on function _insert_new_batch is 'Private: inserts a nonempty batch of jobs in one statement and returns their ids. `shared` has the run options of all jobs.';
 
 -- _insert_new_job: inserts a new job, notifies idle consumers, and returns the job's id. taken_id
 -- is the id that _take_job_keys has chosen, or null for a job without keys.
@@ -15341,11 +15362,11 @@ $$;
 
 comment on function _insert_new_job is 'Private: inserts a new job, notifies idle consumers, and returns the job''s id. taken_id is the id that _take_job_keys has chosen, or null for a job without keys.';
 
--- _insert_plain_batch: does the same as _insert_batch for jobs that have only a payload.
+-- _insert_plain_batch: does the same as _insert_new_batch for jobs that have only a payload.
 --
 -- Locks:  as _register_producer.
 -- Raises: as _check_jobs.
--- Notes:  _insert_batch initializes its expressions for the optional arguments in every call and
+-- Notes:  _insert_new_batch initializes its expressions for the optional arguments in every call and
 --         evaluates them for every job, even if all the arguments are null.
 create or replace function _insert_plain_batch(target queue, payloads jsonb[])
 returns bigint[]
@@ -15379,7 +15400,7 @@ begin
 end
 $$;
 
-comment on function _insert_plain_batch is 'Private: does the same as _insert_batch for jobs that have only a payload.';
+comment on function _insert_plain_batch is 'Private: does the same as _insert_new_batch for jobs that have only a payload.';
 
 -- _kept_by_replacement: returns the columns of a new job that depend on the job that it replaces:
 -- enqueued_at, run_at, resume_at, expires_at, turn, token and keep_done.
@@ -15624,27 +15645,6 @@ end
 $$;
 
 comment on function _outbox_request is 'Private: returns the request that the arguments of enqueue_outbox describe.';
-
--- _prepare_request: runs the stages of enqueue that check and resolve a request, and returns it.
--- The caller has applied _apply_job_options.
---
--- Locks:  none.
--- Raises: as _check_job and _resolve_request.
-create or replace function _prepare_request(target queue, request job_request)
-returns job_request
-language plpgsql
-stable
-set search_path from current
-as $$
-begin
-  request.priority := coalesce(request.priority, 0);
-  perform _check_job(
-    target, request.payload, request.headers, request.priority, request.delay, request.run_at);
-  return _resolve_request(target, request);
-end
-$$;
-
-comment on function _prepare_request is 'Private: runs the stages of enqueue that check and resolve a request, and returns it. The caller has applied _apply_job_options.';
 
 -- _replace_job: stores a request in place of the job that _resolve_key has deleted, and returns the
 -- job's id, which stays the same.
@@ -16266,7 +16266,7 @@ $comment$;
 
 -- enqueue_many: adds a batch of jobs to a queue atomically, in the caller's transaction.
 --
--- Locks:  all dedup keys in key order, then as _insert_batch; or as _enqueue_each.
+-- Locks:  all dedup keys in key order, then as _insert_new_batch; or as _enqueue_each.
 -- Raises: as enqueue, with the item in DETAIL; as _check_arrays.
 create or replace function enqueue_many(
   queue text,
@@ -16427,7 +16427,7 @@ begin
         shared := _apply_retry_for(target, shared);
       end if;
     end if;
-    ids := _insert_batch(target, shared, payloads, priorities, delays, run_ats, headers, groups);
+    ids := _insert_new_batch(target, shared, payloads, priorities, delays, run_ats, headers, groups);
     if num_nonnulls(parent_id, depends_on, on_dead) > 0 then
       perform _link_request(ids, shared);
     end if;
@@ -16633,7 +16633,7 @@ begin
       if request.options <> '{}' then
         target := _apply_job_options(target, request.options);
       end if;
-      request := _prepare_request(target, request);
+      request := _complete_request(target, request);
     exception when data_exception then
       get stacked diagnostics detail = pg_exception_detail, hint = pg_exception_hint;
       raise exception '%', sqlerrm
@@ -20531,7 +20531,7 @@ comment on function _check_topic is 'Private: rejects an invalid topic.';
 -- _publish_each: enqueues a published job in one queue after the other, and returns their number.
 --
 -- Locks:  as enqueue, in the order of targets.
--- Raises: as _prepare_request.
+-- Raises: as _complete_request.
 -- Notes:  A queue may be dropped while an earlier one blocks, so each is read again. A queue omits
 --         the arguments that its policy does not allow.
 create or replace function _publish_each(targets queue[], published job_request)
@@ -20561,7 +20561,7 @@ begin
     if request.options <> '{}' then
       target := _apply_job_options(target, request.options);
     end if;
-    perform _add_job(target, _prepare_request(target, request));
+    perform _add_job(target, _complete_request(target, request));
     reached := reached + 1;
   end loop;
   return reached;
@@ -40799,6 +40799,82 @@ language sql
 stable
 return current_setting(_setting_name('behind'), true) is not distinct from 'on';
 
+create or replace function _insert_batch(
+  target queue,
+  shared job_request,
+  payloads jsonb[],
+  priorities integer[],
+  delays interval[],
+  run_ats timestamptz[],
+  headers jsonb[],
+  group_keys text[]
+)
+returns bigint[]
+language plpgsql
+volatile
+set search_path from current
+as $$
+#variable_conflict use_variable
+declare
+  visibility_timeout constant interval := _fixed_interval(shared.visibility_timeout);
+  expires_in constant interval := _fixed_interval(shared.expires_in);
+  retry_delay constant interval := _fixed_interval(shared.retry_delay);
+  retry_max_delay constant interval := _fixed_interval(shared.retry_max_delay);
+  used integer[] := array[0];
+  priority integer;
+  lane bigint;
+  clock timestamptz;
+  clocks timestamptz[];
+  ids bigint[];
+  first_due timestamptz;
+begin
+  if priorities is not null then
+    used := array(select distinct coalesce(p, 0) from unnest(priorities) p order by 1);
+  end if;
+  foreach priority in array used loop
+    lane := _lane_id(target.id, priority);
+    clock := _producer_clock(lane);
+    if priority <> 0 or group_keys is not null then
+      perform _add_lane(lane, ordered => group_keys is not null);
+    end if;
+  end loop;
+  if cardinality(group_keys) > 100 then
+    clocks := _spread_clock(clock, cardinality(group_keys));
+  end if;
+
+  with inserted as (
+    insert into job (
+      lane_id, run_at, enqueued_at, settings, turn, expires_at, expires_in, keep_done, group_key,
+      max_attempts, visibility_timeout, retry_backoff, retry_factor, retry_delay, retry_max_delay,
+      retry_jitter, headers, payload
+    )
+    select _lane_id(target.id, coalesce(u.priority, 0)),
+      _run_time(coalesce(u.clock, clock), u.delay, u.run_at), clock,
+      target.version, case when u.group_key is not null then _turn_queued() end,
+      _run_time(coalesce(u.clock, clock), u.delay, u.run_at)
+        + coalesce(expires_in, target.expires_in),
+      expires_in, target.keep_done, u.group_key, shared.max_attempts, visibility_timeout,
+      shared.retry_backoff, shared.retry_factor, retry_delay, retry_max_delay, shared.retry_jitter,
+      u.headers, u.payload
+    from (
+      select unnest(payloads), unnest(headers), unnest(priorities), unnest(group_keys),
+        unnest(delays), unnest(run_ats), unnest(clocks)
+    ) u (payload, headers, priority, group_key, delay, run_at, clock)
+    where _is_valid_job(
+      u.payload, u.headers, u.priority, u.delay, u.run_at, target.max_payload, clock)
+    returning id, run_at
+  )
+  select array_agg(i.id), min(i.run_at) into ids, first_due from inserted i;
+  if cardinality(ids) is distinct from cardinality(payloads) then
+    perform _check_jobs(target, payloads, headers, priorities, delays, run_ats);
+  end if;
+  if first_due < clock + interval '1 minute' and not _no_idle_consumer(target.id) then
+    perform _notify_if_idle(target.id);
+  end if;
+  return ids;
+end
+$$;
+
 create or replace function _insert_job(
   target queue,
   r job_request,
@@ -41079,6 +41155,34 @@ begin
 end
 $$;
 
+create or replace function _prepare_request(target queue, request job_request)
+returns job_request
+language plpgsql
+stable
+set search_path from current
+as $$
+declare
+  keys record;
+begin
+  request.priority := coalesce(request.priority, 0);
+  perform _check_job(
+    target, request.payload, request.headers, request.priority, request.delay, request.run_at);
+  request := _checked_request(request);
+  if request.options ->> 'retry_for' is not null then
+    request := _apply_retry_for(target, request);
+  elsif num_nonnulls(request.retry_delay, request.retry_max_delay) > 0 then
+    perform _warn_of_capped_delay(target, request.retry_delay, request.retry_max_delay);
+  end if;
+  if target.policy <> 'standard' then
+    keys := _apply_policy(
+      target, request.dedup_mode, request.dedup_for, request.dedup_key, request.group_key);
+    request.dedup_key := keys.dedup_key;
+    request.group_key := keys.group_key;
+  end if;
+  return request;
+end
+$$;
+
 create or replace function _select_for_round(
   target queue,
   n integer,
@@ -41235,6 +41339,8 @@ comment on function _claim_within_bytes is 'Private: calls claim, or claim_group
 
 comment on function _head_is_behind is 'Private: returns whether this claim''s maintenance left a head within a run of expired jobs.';
 
+comment on function _insert_batch is 'Private: inserts a nonempty batch of jobs in one statement and returns their ids. `shared` has the run options of all jobs.';
+
 comment on function _insert_job is 'Private: inserts, replaces or deduplicates one job. The caller has applied _check_job, _apply_job_options, _checked_request and _apply_policy. The field `options` is ignored.';
 
 comment on function _insert_job_with_options is 'Private: calls _insert_job unless the job''s external id is taken, and stores the options of the request.';
@@ -41246,6 +41352,8 @@ comment on function _plain_jobs_within_bytes is 'Private: returns how many of a 
 comment on function _spend_bytes is 'Private: subtracts a claimed job from _max_bytes, and returns true.';
 
 comment on function _store_keep_dead is 'Private: gives jobs their own keep_dead.';
+
+comment on function _prepare_request is 'Private: validates a request as enqueue does, and returns it with the keys of the queue''s policy. The caller has applied _apply_job_options.';
 
 comment on function _select_for_round is 'Private: selects the jobs that one round of _claim_grouped should try to lease.';
 

@@ -83,7 +83,7 @@ begin
 end
 $$;
 
-comment on function _add_job is 'Private: runs the stages of enqueue that write, for a request that has passed _prepare_request.';
+comment on function _add_job is 'Private: runs the stages of enqueue that write, for a request that has passed _complete_request.';
 
 create or replace function _advance_heads(queue_id bigint)
 returns boolean
@@ -1617,6 +1617,22 @@ return set_config(_setting_name('tended') || '_' || queue_id::text, '', false);
 
 comment on function _clear_unfinished_maintenance is 'Private: makes _maintenance_is_unfinished false. Maintenance stays due.';
 
+create or replace function _complete_request(target queue, request job_request)
+returns job_request
+language plpgsql
+stable
+set search_path from current
+as $$
+begin
+  request.priority := coalesce(request.priority, 0);
+  perform _check_job(
+    target, request.payload, request.headers, request.priority, request.delay, request.run_at);
+  return _resolve_request(target, request);
+end
+$$;
+
+comment on function _complete_request is 'Private: runs the stages of enqueue that check and resolve a request, and returns it. The caller has applied _apply_job_options.';
+
 create or replace function _count_deaths(queue text, deaths bigint, clock timestamptz)
 returns void
 language plpgsql
@@ -2793,7 +2809,7 @@ return indexes[width_bucket(job_id, ids)];
 
 comment on function _input_index is 'Private: returns the index of a job''s arguments in a batch. ids and indexes come from _sort_batch.';
 
-create or replace function _insert_batch(
+create or replace function _insert_new_batch(
   target queue,
   shared job_request,
   payloads jsonb[],
@@ -2870,6 +2886,8 @@ begin
 end
 $$;
 
+comment on function _insert_new_batch is 'Private: inserts a nonempty batch of jobs in one statement and returns their ids. `shared` has the run options of all jobs.';
+
 create or replace function _insert_new_job(target queue, r job_request, taken_id bigint)
 returns bigint
 language plpgsql
@@ -2935,6 +2953,8 @@ end
 $$;
 
 comment on function _insert_new_job is 'Private: inserts a new job, notifies idle consumers, and returns the job''s id. taken_id is the id that _take_job_keys has chosen, or null for a job without keys.';
+
+comment on function _insert_plain_batch is 'Private: does the same as _insert_new_batch for jobs that have only a payload.';
 
 create or replace function _is_ascending(ids bigint[])
 returns boolean
@@ -4694,22 +4714,6 @@ $$;
 
 comment on function _prepare_claim is 'Private: checks the arguments of a claim, maintains its queue, and returns what _claim_jobs needs to lease the jobs.';
 
-create or replace function _prepare_request(target queue, request job_request)
-returns job_request
-language plpgsql
-stable
-set search_path from current
-as $$
-begin
-  request.priority := coalesce(request.priority, 0);
-  perform _check_job(
-    target, request.payload, request.headers, request.priority, request.delay, request.run_at);
-  return _resolve_request(target, request);
-end
-$$;
-
-comment on function _prepare_request is 'Private: runs the stages of enqueue that check and resolve a request, and returns it. The caller has applied _apply_job_options.';
-
 create or replace function _producer_clock(lane_id bigint)
 returns timestamptz
 language sql
@@ -4816,7 +4820,7 @@ begin
     if request.options <> '{}' then
       target := _apply_job_options(target, request.options);
     end if;
-    perform _add_job(target, _prepare_request(target, request));
+    perform _add_job(target, _complete_request(target, request));
     reached := reached + 1;
   end loop;
   return reached;
@@ -8879,7 +8883,7 @@ begin
         shared := _apply_retry_for(target, shared);
       end if;
     end if;
-    ids := _insert_batch(target, shared, payloads, priorities, delays, run_ats, headers, groups);
+    ids := _insert_new_batch(target, shared, payloads, priorities, delays, run_ats, headers, groups);
     if num_nonnulls(parent_id, depends_on, on_dead) > 0 then
       perform _link_request(ids, shared);
     end if;
@@ -8994,7 +8998,7 @@ begin
       if request.options <> '{}' then
         target := _apply_job_options(target, request.options);
       end if;
-      request := _prepare_request(target, request);
+      request := _complete_request(target, request);
     exception when data_exception then
       get stacked diagnostics detail = pg_exception_detail, hint = pg_exception_hint;
       raise exception '%', sqlerrm
@@ -9770,6 +9774,8 @@ comment on function _defer_suspects is null;
 
 comment on function _head_is_behind is null;
 
+comment on function _insert_batch is null;
+
 comment on function _insert_job is null;
 
 comment on function _insert_job_with_options is null;
@@ -9779,6 +9785,8 @@ comment on function _maintain_queue is null;
 comment on function _max_bytes is null;
 
 comment on function _plain_jobs_within_bytes is null;
+
+comment on function _prepare_request is null;
 
 comment on function _run_maintenance is null;
 
@@ -9812,6 +9820,8 @@ drop function _defer_suspects;
 
 drop function _head_is_behind;
 
+drop function _insert_batch;
+
 drop function _insert_job;
 
 drop function _insert_job_with_options;
@@ -9821,6 +9831,8 @@ drop function _maintain_queue;
 drop function _max_bytes;
 
 drop function _plain_jobs_within_bytes;
+
+drop function _prepare_request;
 
 drop function _run_maintenance;
 

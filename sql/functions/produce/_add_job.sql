@@ -1,4 +1,4 @@
--- _add_job: runs the stages of enqueue that write, for a request that has passed _prepare_request.
+-- _add_job: runs the stages of enqueue that write, for a request that has passed _complete_request.
 --
 -- Locks:  as _take_job_keys, then as _insert_new_job.
 -- Raises: as _take_job_keys and _insert_new_job.

@@ -1,8 +1,8 @@
--- _insert_plain_batch: does the same as _insert_batch for jobs that have only a payload.
+-- _insert_plain_batch: does the same as _insert_new_batch for jobs that have only a payload.
 --
 -- Locks:  as _register_producer.
 -- Raises: as _check_jobs.
--- Notes:  _insert_batch initializes its expressions for the optional arguments in every call and
+-- Notes:  _insert_new_batch initializes its expressions for the optional arguments in every call and
 --         evaluates them for every job, even if all the arguments are null.
 create or replace function _insert_plain_batch(target queue, payloads jsonb[])
 returns bigint[]

@@ -1,6 +1,6 @@
 -- enqueue_many: adds a batch of jobs to a queue atomically, in the caller's transaction.
 --
--- Locks:  all dedup keys in key order, then as _insert_batch; or as _enqueue_each.
+-- Locks:  all dedup keys in key order, then as _insert_new_batch; or as _enqueue_each.
 -- Raises: as enqueue, with the item in DETAIL; as _check_arrays.
 create or replace function enqueue_many(
   queue text,
@@ -161,7 +161,7 @@ begin
         shared := _apply_retry_for(target, shared);
       end if;
     end if;
-    ids := _insert_batch(target, shared, payloads, priorities, delays, run_ats, headers, groups);
+    ids := _insert_new_batch(target, shared, payloads, priorities, delays, run_ats, headers, groups);
     if num_nonnulls(parent_id, depends_on, on_dead) > 0 then
       perform _link_request(ids, shared);
     end if;

@@ -49,7 +49,7 @@ begin
       if request.options <> '{}' then
         target := _apply_job_options(target, request.options);
       end if;
-      request := _prepare_request(target, request);
+      request := _complete_request(target, request);
     exception when data_exception then
       get stacked diagnostics detail = pg_exception_detail, hint = pg_exception_hint;
       raise exception '%', sqlerrm

@@ -1,7 +1,7 @@
 -- _publish_each: enqueues a published job in one queue after the other, and returns their number.
 --
 -- Locks:  as enqueue, in the order of targets.
--- Raises: as _prepare_request.
+-- Raises: as _complete_request.
 -- Notes:  A queue may be dropped while an earlier one blocks, so each is read again. A queue omits
 --         the arguments that its policy does not allow.
 create or replace function _publish_each(targets queue[], published job_request)
@@ -31,7 +31,7 @@ begin
     if request.options <> '{}' then
       target := _apply_job_options(target, request.options);
     end if;
-    perform _add_job(target, _prepare_request(target, request));
+    perform _add_job(target, _complete_request(target, request));
     reached := reached + 1;
   end loop;
   return reached;

@@ -1,4 +1,4 @@
--- _insert_batch: inserts a nonempty batch of jobs in one statement and returns their ids.
+-- _insert_new_batch: inserts a nonempty batch of jobs in one statement and returns their ids.
 -- `shared` has the run options of all jobs.
 --
 -- Locks:  as _register_producer, for each priority.
@@ -7,7 +7,7 @@
 --         priorities. The insert skips invalid items; _check_jobs then raises the error for the
 --         first one, which rolls back the rest.
 --         unnest is in the select list because in FROM it would copy each array to a tuple store.
-create or replace function _insert_batch(
+create or replace function _insert_new_batch(
   target queue,
   shared job_request,
   payloads jsonb[],
