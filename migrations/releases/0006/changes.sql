@@ -4672,12 +4672,9 @@ begin
         detail = coalesce('worker has ' || octet_length(worker) || ' bytes', 'worker is null'),
         hint = 'Use the host name and process id, for example.';
   end if;
-  if (n > 0) is not true then
-    return;
-  end if;
 
   -- 3. Maintain the queue, even if it is paused, since there may be no separate sweeper.
-  if _maintenance_is_due(id, _now()) then
+  if n > 0 and _maintenance_is_due(id, _now()) then
     if not _maintain_for_claim(id) then
       -- The watermark is within a long run of expired jobs, all of which this claim would read.
       return;
@@ -4692,13 +4689,16 @@ begin
     from lane l where l.id between _first_lane(_prepare_claim.id) and _last_lane(_prepare_claim.id);
     -- One flag of the lane covers both jobs that wait for others and the queue's max_run_time.
     if has_side_rows then
-      perform _evaluate_lane_heads(id, n);
+      -- Even a call that claims nothing applies on_dead to the first jobs.
+      perform _evaluate_lane_heads(id, greatest(n, 0));
       max_run_time := _queue_run_limit(id);
     end if;
   end if;
 
   -- 5. Decide how many jobs to lease. This comes last, because stages 3 and 4 make jobs ready.
-  if has_pause then
+  if (n > 0) is not true then
+    return;
+  elsif has_pause then
     -- A timed pause may have reached its end.
     if _pause_end(id) > _now() then
       return;

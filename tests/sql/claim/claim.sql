@@ -2,7 +2,7 @@
 begin;
 set local search_path = pgq_sql, tap, public;
 \ir ../support/clock.sql
-select plan(27);
+select plan(28);
 select create_queue('q');
 
 select is_empty($$ select * from claim('q', 'w') $$, 'an empty queue returns no row');
@@ -79,6 +79,10 @@ select create_queue('linked');
 select enqueue('linked', depends_on => array[(enqueue('linked')).job_id]);
 select is_empty($$ select * from claim('linked', 'w', -11) $$,
   'n < 0 claims nothing from a queue with dependencies');
+select dead_letter(job_id, token) from claim('linked', 'w');
+select claim('linked', 'w', 0);
+select is((select state from all_jobs where queue = 'linked' and state <> 'dead'), 'cancelled',
+  'n = 0 cancels the dependent of a dead job');
 
 select throws_ok($$ select claim('nowhere', 'w') $$, 'JQ001', null, 'an unknown queue is rejected');
 select throws_ok($$ select claim('q', '') $$, '22023', null, 'an empty worker name is rejected');
