@@ -15366,7 +15366,7 @@ comment on function _insert_new_job is 'Private: inserts a new job, notifies idl
 --
 -- Locks:  as _register_producer.
 -- Raises: as _check_jobs.
--- Notes:  _insert_new_batch initializes its expressions for the optional arguments in every call and
+-- Notes:  _insert_new_batch initializes its expressions for optional arguments in every call and
 --         evaluates them for every job, even if all the arguments are null.
 create or replace function _insert_plain_batch(target queue, payloads jsonb[])
 returns bigint[]
@@ -16427,7 +16427,8 @@ begin
         shared := _apply_retry_for(target, shared);
       end if;
     end if;
-    ids := _insert_new_batch(target, shared, payloads, priorities, delays, run_ats, headers, groups);
+    ids := _insert_new_batch(
+      target, shared, payloads, priorities, delays, run_ats, headers, groups);
     if num_nonnulls(parent_id, depends_on, on_dead) > 0 then
       perform _link_request(ids, shared);
     end if;

@@ -8883,7 +8883,8 @@ begin
         shared := _apply_retry_for(target, shared);
       end if;
     end if;
-    ids := _insert_new_batch(target, shared, payloads, priorities, delays, run_ats, headers, groups);
+    ids := _insert_new_batch(
+      target, shared, payloads, priorities, delays, run_ats, headers, groups);
     if num_nonnulls(parent_id, depends_on, on_dead) > 0 then
       perform _link_request(ids, shared);
     end if;

@@ -2,7 +2,7 @@
 --
 -- Locks:  as _register_producer.
 -- Raises: as _check_jobs.
--- Notes:  _insert_new_batch initializes its expressions for the optional arguments in every call and
+-- Notes:  _insert_new_batch initializes its expressions for optional arguments in every call and
 --         evaluates them for every job, even if all the arguments are null.
 create or replace function _insert_plain_batch(target queue, payloads jsonb[])
 returns bigint[]
