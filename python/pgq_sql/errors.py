@@ -210,7 +210,10 @@ def translated() -> Iterator[None]:
         converted = from_database(error)
         if converted is None:
             raise
-        raise converted from error
+        try:
+            raise converted from error
+        finally:
+            del converted  # its traceback refers to this frame
 
 
 def from_database(error: BaseException) -> PgqError | None:

@@ -4,8 +4,9 @@ from __future__ import annotations
 
 import asyncio
 import os
+import threading
 from collections.abc import Awaitable, Callable
-from concurrent.futures import Future, wait
+from concurrent.futures import Future
 from contextlib import closing
 from contextvars import Context, copy_context
 from datetime import timedelta
@@ -21,6 +22,28 @@ LOST_CHECK_INTERVAL = 0.05
 
 _loops: dict[int, asyncio.AbstractEventLoop] = {}
 """The loop of each process id. Tasks share it, because pools and sessions bind to one loop."""
+
+
+class _Outcome:
+    """Passes a task's result or exception from another thread to the handler.
+
+    A `Future` would keep the exception, whose traceback refers to the frames that hold the future.
+    The task's local variables would then stay in memory until a garbage collection.
+    """
+
+    def __init__(self) -> None:
+        self.result: object = None
+        self.error: BaseException | None = None
+
+    def take(self, context: Context) -> object:
+        """Return the result, or raise the exception and forget it. The task ran in `context`."""
+        if self.error is None:
+            return self.result
+        adopt(context)  # for the log record of the failure
+        try:
+            raise self.error
+        finally:
+            self.error = None
 
 
 def shared_loop() -> asyncio.AbstractEventLoop:
@@ -48,15 +71,16 @@ def run_in_loop(
     """
     if _django.in_test.get():
         return _run_in_django_test(awaitable, shared_loop() if needs_shared_loop() else None)
-    outcome: Future[object] = Future()
+    outcome, ended = _Outcome(), threading.Event()
     started: Future[asyncio.Task[None]] = Future()
 
     async def run() -> None:
         try:
-            outcome.set_result(await _django.call_async(lambda: awaitable))
+            outcome.result = await _django.call_async(lambda: awaitable)
         except BaseException as error:  # SystemExit would stop the loop
             ours = lost and isinstance(error, asyncio.CancelledError)
-            outcome.set_exception(Snooze(timedelta(0)) if ours else error)
+            outcome.error = Snooze(timedelta(0)) if ours else error
+        ended.set()
 
     def cancel() -> None:
         started.result().cancel()
@@ -71,16 +95,16 @@ def run_in_loop(
     context = copy_context()
     loop.call_soon_threadsafe(lambda: started.set_result(loop.create_task(run(), context=context)))
     cancelled = False
-    while not wait([outcome], LOST_CHECK_INTERVAL).done:
+    while not ended.wait(LOST_CHECK_INTERVAL):
         if loop.is_closed():
             raise InvalidState("the tasks' event loop has ended")
-        if started.done() and started.result().done() and not outcome.done():
+        if started.done() and started.result().done() and not ended.is_set():
             # The task was cancelled before its first step.
             raise Snooze(timedelta(0)) if lost else asyncio.CancelledError
         if lost and not cancelled:
             cancelled = True
             loop.call_soon_threadsafe(cancel)
-    return _result(outcome, context)
+    return outcome.take(context)
 
 
 def _run_in_django_test(
@@ -110,13 +134,13 @@ async def run_in_thread(function: Callable[[], object]) -> object:
         from asgiref.sync import sync_to_async
 
         return await sync_to_async(function)()
-    outcome: Future[object] = Future()
+    outcome = _Outcome()
 
     def run() -> None:
         try:
-            outcome.set_result(function())
+            outcome.result = function()
         except BaseException as error:  # an asyncio future rejects StopIteration
-            outcome.set_exception(error)
+            outcome.error = error
         finally:
             _django.close_connections()
 
@@ -127,13 +151,6 @@ async def run_in_thread(function: Callable[[], object]) -> object:
     except asyncio.CancelledError:
         # The thread cannot be interrupted, so it keeps its slot until the worker abandons it.
         await finished
+        outcome.error = None  # the cancellation takes its place
         raise
-    return _result(outcome, context)
-
-
-def _result(outcome: Future[object], context: Context) -> object:
-    # Future.result() ignores an exception whose truth value is false.
-    if (error := outcome.exception()) is not None:
-        adopt(context)  # for the log record of the failure
-        raise error
-    return outcome.result()
+    return outcome.take(context)

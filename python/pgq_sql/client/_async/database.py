@@ -316,7 +316,10 @@ class Database:
         except Exception as error:
             if (converted := from_database(error)) is None:
                 raise
-            raise converted from error
+            try:
+                raise converted from error
+            finally:
+                del converted  # its traceback refers to this frame
 
     async def _joined_rows(self, conn: AsyncJoinable, text: bytes, values: Values) -> list[Row]:
         target = async_joined(conn)
@@ -377,7 +380,10 @@ class Database:
         except Error as error:
             if (converted := from_database(error)) is None:
                 raise
-            raise converted from error
+            try:
+                raise converted from error
+            finally:
+                del converted  # its traceback refers to this frame
 
     async def _send(
         self, conn: AsyncConnection[Any], text: bytes, values: Values

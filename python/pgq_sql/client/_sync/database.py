@@ -310,7 +310,10 @@ class Database:
         except Exception as error:
             if (converted := from_database(error)) is None:
                 raise
-            raise converted from error
+            try:
+                raise converted from error
+            finally:
+                del converted  # its traceback refers to this frame
 
     def _joined_rows(self, conn: Joinable, text: bytes, values: Values) -> list[Row]:
         target = joined(conn)
@@ -367,7 +370,10 @@ class Database:
         except Error as error:
             if (converted := from_database(error)) is None:
                 raise
-            raise converted from error
+            try:
+                raise converted from error
+            finally:
+                del converted  # its traceback refers to this frame
 
     def _send(self, conn: Connection[Any], text: bytes, values: Values) -> Cursor[Row]:
         with nullcontext() if isinstance(conn, OwnConnection) else logging_warnings(conn):

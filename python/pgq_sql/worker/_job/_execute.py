@@ -52,8 +52,10 @@ def execute(
             settlements += from_result(consumer, jobs, result)
         except BaseException as error:
             settlements += from_exception(consumer, jobs, error)
-    log_failures(settlements)
-    return settlements
+    try:
+        return _end_attempts(settlements)
+    finally:
+        del settlements  # the traceback of a failure that is logged later refers to this frame
 
 
 async def async_execute(
@@ -74,7 +76,18 @@ async def async_execute(
                 settlements += released(jobs)
             else:
                 settlements += from_exception(consumer, jobs, error)
+    try:
+        return _end_attempts(settlements)
+    finally:
+        del settlements  # the traceback of a failure that is logged later refers to this frame
+
+
+def _end_attempts(settlements: list[Settlement]) -> list[Settlement]:
+    """Log the failures and drop the exceptions of steps. Return the settlements."""
     log_failures(settlements)
+    for one in settlements:
+        if (steps := one.job._state.steps) is not None:
+            steps.forget_errors()
     return settlements
 
 

@@ -111,6 +111,9 @@ class RunSteps(Protocol):
         `options` are those of the job's consumer, whose `dead_letter_on` decides about `error`.
         """
 
+    def forget_errors(self) -> None:
+        """Drop the run's exceptions, whose tracebacks keep the handler's local variables alive."""
+
 
 @dataclass(slots=True, eq=False)
 class HandlerState:

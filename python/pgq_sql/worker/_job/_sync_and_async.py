@@ -27,7 +27,10 @@ def run_blocking(coroutine: Coroutine[Any, Any, T]) -> T:
         (error,) = stopped.args
     else:
         error = AssertionError("a synchronous job's coroutine was suspended")
-    raise error
+    try:
+        raise error
+    finally:
+        del error  # its traceback refers to this frame
 
 
 async def resolved(value: Any) -> Any:

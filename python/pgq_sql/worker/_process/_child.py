@@ -247,6 +247,7 @@ class Executor:
         consumer = self._consumers[jobs[0].queue]
         settlements = context.run(execute, consumer, jobs, returned, self._invoke)
         parent.finish([settlement_row(one) for one in settlements])
+        del settlements  # the traceback of a lost job's failure refers to this frame
 
 
 def _run_in_loop(loop: asyncio.Runner, function: Callable[..., Any], *arguments: object) -> object:

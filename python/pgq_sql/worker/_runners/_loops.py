@@ -56,7 +56,10 @@ def run_until_done(loop: asyncio.AbstractEventLoop, future: asyncio.Future[T]) -
     finally:
         _thread.resumes_loop = False
         future.remove_done_callback(stop)
-    return future.result()
+    try:
+        return future.result()
+    finally:
+        del future  # the traceback of its exception refers to this frame
 
 
 def run_resuming(

@@ -127,11 +127,15 @@ class StepCalls:
                 error = failure.error
                 give_up_at = min(give_up_at, time.monotonic() + GIVE_UP_AFTER)
                 if time.monotonic() >= give_up_at:
-                    raise error from None
+                    break
             await self.pause(jittered(backoff))
             backoff = min(2 * backoff, TIMINGS.max_backoff)
             if self._job.lost:
                 raise lease_lost(self._job, "The database was unavailable.") from error
+        try:
+            raise error from None
+        finally:
+            del error  # its traceback refers to this frame
 
     @asynccontextmanager
     async def transaction(self) -> AsyncIterator[tuple[Any, Any]]:

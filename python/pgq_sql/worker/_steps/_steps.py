@@ -59,6 +59,10 @@ class _RunSteps(StepState):
         self.is_dying = error is not None and consists_of(error, *fatal)
         await Steps(job).finish(error)
 
+    def forget_errors(self) -> None:
+        # A branch that is an asyncio task holds the exception that has ended it.
+        self.failures, self.permanent, self.branches = [], [], []
+
 
 class Steps:
     """Runs one step. The state that outlasts it is the job's `StepState`."""
@@ -75,7 +79,7 @@ class Steps:
         self._restart_attempts, self._max_attempts = restart_attempts, max_attempts
         self._has_returned = False
         """Whether the function has had an effect that a failure of the save does not undo."""
-        self._branch, self._began = _step_failures.current_branch(), 0
+        self._began = 0
         self._caught: list[RaisedError] = []
         """The failures of other steps after which the handler has gone on to this one."""
 
@@ -206,11 +210,17 @@ class Steps:
             error = _step_failures.decode(record.text)
             state.failures.append(self._failure(name, error, is_needed=False, is_stored=True))
             state.replayed.append(name)
-            raise Stopped(error) if type(error) is StopIteration and self._calls.blocking else error
+            if type(error) is StopIteration and self._calls.blocking:
+                error = Stopped(error)
+            try:
+                raise error
+            finally:
+                del error  # its traceback refers to this frame
 
     def _failure(self, name: str, error: Exception, **flags: bool) -> RaisedError:
         number, failed = _step_failures.next_number(self._state, name), len(self._state.branches)
-        return RaisedError(name, number, error, self._branch, self._began, failed, **flags)
+        branch = _step_failures.current_branch()
+        return RaisedError(name, number, error, branch, self._began, failed, **flags)
 
     def _counts(self, error: Exception) -> bool:
         """Return whether an exception uses one of the step's own attempts."""
@@ -297,6 +307,7 @@ class Steps:
             error = _error_of(raised)
             if not isinstance(error, LeaseLost) and not self._counts(error):
                 state.failures.append(self._failure(name, error))
+            del error  # its traceback refers to this frame
             raise
         for failure in state.failures:
             failure.is_needed &= failure.step != name
@@ -395,22 +406,27 @@ class Steps:
         if self._calls.blocking:
             return await save()
         task, cancelled = asyncio.create_task(save()), None
-        while not task.done() or task.cancelled():
-            if task.cancelled():
-                task = asyncio.create_task(save())  # `asyncio.run` cancels every task at its end
-            try:
-                await asyncio.wait([task])
-            except asyncio.CancelledError as error:
-                if self._job.lost:
-                    task.cancel()
-                    raise
-                cancelled = error
-        stored = task.result()
-        if cancelled is not None:
-            # The handler may repeat the step in this run, for example after `asyncio.timeout`.
-            assert self._state.stored is not None
-            self._state.stored[name] = Stored("step", "saved", stored, "")
-            raise cancelled
+        try:
+            while not task.done() or task.cancelled():
+                if task.cancelled():
+                    task = asyncio.create_task(
+                        save()
+                    )  # `asyncio.run` cancels every task at its end
+                try:
+                    await asyncio.wait([task])
+                except asyncio.CancelledError as error:
+                    if self._job.lost:
+                        task.cancel()
+                        raise
+                    cancelled = error
+            stored = task.result()
+            if cancelled is not None:
+                # The handler may repeat the step in this run, for example after `asyncio.timeout`.
+                assert self._state.stored is not None
+                self._state.stored[name] = Stored("step", "saved", stored, "")
+                raise cancelled
+        finally:
+            del task, cancelled  # the tracebacks of their exceptions refer to this frame
         return stored
 
     async def _save(self, conn: object, name: str, text: str) -> tuple[str, bool]:
@@ -499,7 +515,7 @@ class Steps:
                     hint="Give each step and wait its own name. In a loop, include the index.",
                 )
             self._state.used[name] = None
-            self._state.branches.append(self._branch)
+            self._state.branches.append(_step_failures.current_branch())
             self._began = len(self._state.branches)
             for failure in self._state.failures:
                 failure.is_handled |= failure.error is sys.exception()
