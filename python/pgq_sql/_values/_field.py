@@ -75,21 +75,24 @@ class Field:
         if valid is not value and _loses_digits(value, valid):
             raise InvalidArgument(f"{self.label}: a float cannot hold all digits of the integer")
         first: Exception | None = None
-        for omit in _unset.Omit:
-            try:
-                encoded = self._recorded(value, omit)
-                self._require_same(valid, self.decode(as_stored(encoded)))
-            except Exception as error:  # the application's validators may raise anything
-                first = first or error
-            else:
-                return encoded
-        assert first is not None
-        # Validation turns a dict into a model, whose generated defaults then differ each time.
-        found = Comparison(None).difference(value, valid) or ""
-        path, is_dict, model = found.partition(": dict would arrive as ")
-        if is_dict:
-            raise InvalidArgument(f"{self.label}{path}: expected {model}, got dict")
-        raise self._rejection(first) from first.__cause__
+        try:
+            for omit in _unset.Omit:
+                try:
+                    encoded = self._recorded(value, omit)
+                    self._require_same(valid, self.decode(as_stored(encoded)))
+                except Exception as error:  # the application's validators may raise anything
+                    first = first or error
+                else:
+                    return encoded
+            assert first is not None
+            # Validation turns a dict into a model, whose generated defaults then differ each time.
+            found = Comparison(None).difference(value, valid) or ""
+            path, is_dict, model = found.partition(": dict would arrive as ")
+            if is_dict:
+                raise InvalidArgument(f"{self.label}{path}: expected {model}, got dict")
+            raise self._rejection(first) from first.__cause__
+        finally:
+            del first  # its traceback refers to this frame
 
     def encode_changed(self, value: object, error: InvalidArgument) -> object:
         """Return the JSON value for a value that `encode` has rejected with `error`.
@@ -101,7 +104,10 @@ class Field:
             if self._arrives_alike(valid, complete := self._dump(value)):
                 recorded = (self._recorded(value, omit) for omit in _unset.Omit)
                 return next((one for one in recorded if self._arrives_alike(valid, one)), complete)
-        raise error
+        try:
+            raise error
+        finally:
+            del error  # its traceback refers to this frame
 
     def summary(self, error: InvalidArgument) -> str:
         """Return the message of an error without its path, whose keys are part of the value."""

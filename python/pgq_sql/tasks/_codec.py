@@ -202,12 +202,14 @@ def _encode_changed(
     location: Location | None = None,
 ) -> object:
     """Return the JSON value and warn of the change that `error` describes, or else raise it."""
-    encoded = field.encode_changed(value, error)
-    if not clients.can_store({"value": encoded}):
-        raise error
     try:
+        encoded = field.encode_changed(value, error)
+        if not clients.can_store({"value": encoded}):
+            raise error
         warn(ValueChangedWarning(field.summary(error)), location)
     except ValueChangedWarning:
         # A filter has turned the warning into an error, which can show the path of the change.
         raise ValueChangedWarning(str(error), hint=error.hint) from error.__cause__
+    finally:
+        del error  # its traceback refers to this frame
     return encoded

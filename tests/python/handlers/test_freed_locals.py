@@ -13,7 +13,7 @@ import pytest
 from pgq_sql import Client, DeadLetter, Snooze
 from support.postgres.servers import wait_until
 from support.worker.handlers import HOUR, WAIT_TIMEOUT, every_drain
-from support.worker.modes import MODES
+from support.worker.modes import MODES, task
 
 WORKERS = [mode for mode in MODES if not mode.is_drain]
 
@@ -100,6 +100,7 @@ SHARED_ENDINGS = {
     "error": fail,
     "dead letter": lambda _: fail(kind=DeadLetter),
     "queue error": fail_in_client,
+    "invalid argument": lambda _: task.prepare("name", object()),
     "snooze": snooze,
     "step": lambda job: job.step("upload", fail),
     "step's StopIteration": lambda job: job.step("upload", lambda: fail(kind=StopIteration)),
