@@ -10,7 +10,8 @@ MAX_SHOWN = 200
 
 def task_name(headers: object) -> str:
     """Return the header `task` if it is a string, and otherwise an empty string."""
-    name = headers.get("task") if isinstance(headers, Mapping) else None
+    # A worker calls this several times per job, and the test for dict is much the faster one.
+    name = headers.get("task") if isinstance(headers, (dict, Mapping)) else None
     return name if isinstance(name, str) else ""
 
 

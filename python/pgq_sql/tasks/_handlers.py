@@ -78,7 +78,7 @@ def handle(tasks: Mapping[str, AnyTask], job: RunningJob) -> object:
     _lifespan.worker_loop.set(None)
     with _calling(tasks, job) as (task, call):
         result = call()
-        if inspect.isawaitable(result):
+        if result is not None and inspect.isawaitable(result):
             result = run_in_loop(result, job.lost, partial(_lifespan.is_async, task._registry))
         return _encode(task, result)
 
