@@ -31,7 +31,7 @@ from bench.scenarios.task_cpu import ADDRESS, ITEMS, NO_DISK_WAIT, send_receipt
 from pgq_sql import Client
 from pgq_sql.tasks import Failure, Tasks
 
-SLICES = 20
+SLICES = 40
 CALLS = 100
 """The calls in a slice."""
 DAY = timedelta(days=1)
