@@ -15,6 +15,7 @@ from psycopg.conninfo import conninfo_to_dict
 from pgq_sql._schema import _install
 from support.fixtures import dbname_of
 from support.install.install_methods import NEWEST, ODD_SCHEMA, pgq, run
+from support.install.upgrade import OLDER
 from support.postgres.servers import Server
 
 
@@ -77,7 +78,7 @@ def test_a_downgrade_requires_the_flag(database: str) -> None:
     [
         (
             ("migrate", "--to", "0999"),
-            f"no release 0999. Choose one of base, 0001, 0002, 0003, 0004, {NEWEST}, head.",
+            f"no release 0999. Choose one of base, {', '.join(OLDER)}, {NEWEST}, head.",
         ),
         (("migrate", "--check", "--to", "0999"), "no release 0999"),
         (("sql", "--from", "0999"), "no release 0999"),

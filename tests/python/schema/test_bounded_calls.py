@@ -89,8 +89,7 @@ def test_a_sweep_ends_one_large_tree_and_ends_it_whole(db):
 
 def test_descendants_count_toward_the_limit_of_a_whole_sweep(db):
     db.execute("select create_queue('children'), create_queue('r'), create_queue('s')")
-    definition = scalar(db, "select pg_get_functiondef('sweep'::regproc)")
-    db.execute(definition.replace("100000::bigint", "2000::bigint"))
+    inject(db, redefine("_renewable_rows", "return 1000;"))
     for _ in range(3):
         add_tree(db, 999)
     set_clock(db, 10)
