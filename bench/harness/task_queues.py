@@ -40,6 +40,8 @@ class TaskLibrary:
     on_redis: bool = False
     synced_redis: bool = False
     """True if Redis syncs each write to disk, as PostgreSQL does for each commit."""
+    root: Path = ROOT
+    """The source tree from which pgq_sql takes its package and schema."""
 
 
 OURS = TaskLibrary("pgq_sql", "pgq_sql", "pgq_app", 25_000)
@@ -98,7 +100,9 @@ class TaskQueue:
             redis = redis_server.temporary_redis(synced=library.synced_redis)
             url, self._server_pid = stack.enter_context(redis)
         else:
-            schema = our_schema() if library.distribution == OURS.distribution else ""
+            schema = (
+                our_schema(root=library.root) if library.distribution == OURS.distribution else ""
+            )
             self._database = stack.enter_context(server.database(schema))
             url = self._database.dsn
             with self._database.connect() as conn:
@@ -107,7 +111,7 @@ class TaskQueue:
         self.starts = create_starts(path, jobs)
         self._environment = {
             **{k: v for k, v in os.environ.items() if not k.upper().startswith(OVERRIDES)},
-            "PYTHONPATH": os.pathsep.join([str(ROOT / "python"), str(ROOT)]),
+            "PYTHONPATH": os.pathsep.join([str(library.root / "python"), str(ROOT)]),
             "BENCH_URL": url,
             "BENCH_STARTS": str(path),
             "BENCH_SLEEP": str(sleep),

@@ -30,6 +30,7 @@ SECONDS = {5: 10, 50: 3, 200: 2}
 """The duration of each rate, in jobs per second."""
 SLEEP = 0.005
 WARM_UP = 100
+FIRST_MEASURED = 1 + WARM_UP
 WARM_UP_SECONDS = 6
 """This includes a worker's first sweep. The next follows a minute later, after the measurement."""
 PEERS = ("procrastinate", "synced Dramatiq")
@@ -38,7 +39,7 @@ PEERS = ("procrastinate", "synced Dramatiq")
 def measure(workers: int, server: Server, scale: float) -> Round:
     """Return each contender's CPU time per job and median latency at each rate."""
     offsets = {
-        rate: _random_times(max(2, round(rate * seconds * scale)), seconds * scale)
+        rate: random_times(max(2, round(rate * seconds * scale)), seconds * scale)
         for rate, seconds in SECONDS.items()
     }
     libraries = [OURS, OURS_ASYNC, LOOP, *(one for one in available() if one.name in PEERS)]
@@ -51,7 +52,8 @@ def measure(workers: int, server: Server, scale: float) -> Round:
     }
 
 
-def _random_times(jobs: int, seconds: float) -> list[float]:
+def random_times(jobs: int, seconds: float) -> list[float]:
+    """Return the times at which jobs arrive independently within a period."""
     return sorted(random.uniform(0, seconds) for _ in range(jobs))
 
 
@@ -65,21 +67,35 @@ def figures(
     """Offer jobs at these times after the start of each rate, and return the figures."""
     found = {}
     with ExitStack() as stack:
-        jobs = 1 + WARM_UP + sum(map(len, offsets.values()))
-        queue = TaskQueue(stack, server, library, jobs, SLEEP, workers)
-        process = queue.start()
-        queue.ask("install")
-        send(process, "work")
-        _offer(queue, 0, [0])
-        _offer(queue, 1, _random_times(WARM_UP, warm_up))
-        first = 1 + WARM_UP
+        queue = start(stack, server, library, workers, sum(map(len, offsets.values())), warm_up)
+        first = FIRST_MEASURED
         for rate, times in offsets.items():
-            cpu = queue.cpu_seconds()
-            delays = _offer(queue, first, times)
-            found[f"CPU at {rate}"] = 1000 * (queue.cpu_seconds() - cpu) / len(times)
-            found[f"p50 at {rate}"] = 1000 * median(delays)
+            found |= figures_at(rate, queue, first, times)
             first += len(times)
     return found
+
+
+def start(
+    stack: ExitStack, server: Server, library: TaskLibrary, workers: int, jobs: int, warm_up: float
+) -> TaskQueue:
+    """Start a library's workers and warm them up. `jobs` is the number of jobs to be measured."""
+    queue = TaskQueue(stack, server, library, FIRST_MEASURED + jobs, SLEEP, workers)
+    process = queue.start()
+    queue.ask("install")
+    send(process, "work")
+    _offer(queue, 0, [0])
+    _offer(queue, 1, random_times(WARM_UP, warm_up))
+    return queue
+
+
+def figures_at(rate: int, queue: TaskQueue, first: int, offsets: list[float]) -> Round:
+    """Run jobs with numbers from `first`, and return their CPU time and median latency."""
+    cpu = queue.cpu_seconds()
+    delays = _offer(queue, first, offsets)
+    return {
+        f"CPU at {rate}": 1000 * (queue.cpu_seconds() - cpu) / len(offsets),
+        f"p50 at {rate}": 1000 * median(delays),
+    }
 
 
 def _offer(queue: TaskQueue, first: int, offsets: list[float]) -> list[float]:
