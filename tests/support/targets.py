@@ -66,6 +66,7 @@ QUICK = (
     "worker/test_claim.py",
     "worker/test_consumers.py",
     "worker/test_listener.py",
+    "worker/test_poll_policy.py",
     "worker/test_steps.py",
     "worker/test_worker.py",
     "worker/test_worker_contract.py",

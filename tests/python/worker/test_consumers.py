@@ -37,7 +37,7 @@ class TestAllocate:
         monkeypatch.setattr(_polling, "random", random.Random(1))
 
     def pollers(self, **consumers):
-        return [QueuePoller(name, 5.0, one) for name, one in consumers.items()]
+        return [QueuePoller(name, None, one) for name, one in consumers.items()]
 
     def totals(self, pollers, free, rounds=2000):
         got = Counter()

@@ -46,7 +46,7 @@ def test_short_renew_interval_detects_a_lost_lease_early(client):
 def test_lease_is_renewed_before_it_ends(client, interval, seconds):
     client.enqueue("q", visibility_timeout=HOUR)
     gate = Gate()
-    worker = Worker(client, {"q": gate}, renew_interval=interval)
+    worker = Worker(client, {"q": gate}, renew_interval=interval, listen=False)
     with running(worker):
         gate.wait(1)
         leases = worker._dispatcher._leases

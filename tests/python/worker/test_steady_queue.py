@@ -2,16 +2,16 @@
 
 import logging
 import math
+import threading
 import time
+from contextlib import closing
 from datetime import timedelta
-from types import SimpleNamespace
 
 import pytest
 
-from pgq_sql import Consumer, UnknownOption, Worker
-from pgq_sql.worker._core import _polling
-from pgq_sql.worker._core._messages import Poll
-from pgq_sql.worker._core._polling import QueuePoller, Queues
+from pgq_sql import UnknownOption, Worker
+from pgq_sql.worker._core._notification_load import NotificationLoad
+from pgq_sql.worker._core._poll_policy import DEFERRING
 from pgq_sql.worker._core._session import OwnSession
 from support.install.upgrade import migrate
 from support.postgres.servers import wait_until
@@ -29,124 +29,74 @@ from support.worker.workers import (
 FOREVER = timedelta(seconds=NEVER)
 
 
-class Simulation:
-    """The polling of the queue "q" on a clock that the test advances."""
-
-    def __init__(self, client, monkeypatch):
-        self.now = 1000.0
-        monkeypatch.setattr(_polling, "time", SimpleNamespace(monotonic=lambda: self.now))
-        monkeypatch.setattr(_polling, "jittered", float)
-        self.queues = Queues({"q": Consumer(print)}, Worker(client, {"q": print})._options)
-        self.poller = self.queues["q"]
-        self.poller.listening_since = 0
-
-    def poll(self, jobs=0, *, outcome="idle", due_in=None, commit=0.001):
-        """Return the pause after a claim with this result."""
-        poll = Poll(self.poller.begin_poll(8, with_due_time=False), [[None] * jobs])
-        poll.set_next_claim(outcome, due_in)
-        self.queues.record(poll, commit)
-        return round(self.poller.poll_at() - self.now, 3)
-
-    def notified(self, after, jobs=1, **result):
-        self.now += after
-        self.poller.wake()
-        return self.poll(jobs, **result)
-
-    def timed(self, jobs=0):
-        self.now = self.poller.poll_at()
-        return self.poll(jobs)
-
-
 @pytest.fixture
-def simulation(client, monkeypatch):
-    return Simulation(client, monkeypatch)
+def low_load(monkeypatch):
+    """The machine's speed does not make a queue count as busy."""
+    monkeypatch.setattr(NotificationLoad, "is_high", lambda *_: False)
 
 
-def test_pauses_after_an_announced_job(simulation):
-    assert simulation.notified(1) == 0.5
-    assert [simulation.timed() for _ in range(6)] == [0.5, 1, 2, 4, 5, 5]
+def wait_until_watching(worker):
+    """Return the policy of the queue, once only a notification will cause the next claim."""
+    wait_until(lambda: worker._dispatcher, WAIT_TIMEOUT)
+    policy = worker._dispatcher._pollers["q"].policy
+    wait_until(lambda: policy.expects_notification and policy.pause, WAIT_TIMEOUT)
+    return policy
 
 
-def test_pauses_are_short_while_producers_may_have_missed_the_listener(simulation):
-    simulation.poller.listening_since = simulation.now
-    assert simulation.poll() == 0.01
-    assert [simulation.timed() for _ in range(4)] == [0.01, 0.02, 0.04, 0.08]
+@pytest.mark.usefixtures("no_polling", "low_load")
+@pytest.mark.parametrize("handler_runs", [True, False])
+def test_a_stopping_worker_hands_over_at_once(client, conn, handler_runs):
+    conn.execute(f'listen "{client.wait_begin("q", conn=conn)}"')
+    gate = Gate()
+    worker = Worker(client, {"q": gate}, poll_interval=FOREVER, drain_timeout=FOREVER)
+    with running(worker):
+        wait_until_watching(worker)
+        client.enqueue("q")
+        gate.wait(1)
+        if not handler_runs:
+            gate.open.set()
+            wait_until(lambda: worker.report.acked, WAIT_TIMEOUT)
+        worker.stop()
+        with closing(conn.notifies(timeout=WAIT_TIMEOUT / 2)) as received:
+            was_handed_over = any(one.payload == "full" for one in received)
+        gate.open.set()
+    assert was_handed_over
 
 
-def test_pauses_are_short_after_a_job_without_a_notification(simulation):
-    simulation.notified(1)
-    assert simulation.timed(jobs=1) == 0.01
+def test_a_cancel_is_noticed_when_the_listener_connects_again(client, conn):
+    client.alter_queue("q", visibility_timeout=FOREVER)
+    jobs, may_connect = [], threading.Event()
+
+    def handle(job):
+        jobs.append(job)
+        job.lost.wait(WAIT_TIMEOUT)
+
+    worker = Worker(client, {"q": handle})
+    connect = worker._connect_listener
+    worker._connect_listener = lambda: may_connect.wait(WAIT_TIMEOUT) and connect()
+    may_connect.set()
+    with running(worker):
+        policy = wait_until_watching(worker)
+        job_id = client.enqueue("q").job_id
+        wait_until(lambda: jobs, WAIT_TIMEOUT)
+        may_connect.clear()
+        kill(conn)
+        wait_until(lambda: not policy.is_listening, WAIT_TIMEOUT)
+        conn.execute("select pgq_sql.cancel(%s)", [job_id])
+        may_connect.set()
+        assert jobs[0].lost.wait(WAIT_TIMEOUT / 2)
 
 
-def test_a_job_that_was_known_to_be_due_needs_no_notification(simulation):
-    assert simulation.notified(1, due_in=0.2) == 0.2
-    assert simulation.timed(jobs=1) == 0.5
-
-
-@pytest.mark.parametrize("outcome", ["poll", "blocked"])
-def test_pauses_are_short_if_no_notification_is_promised(simulation, outcome):
-    assert simulation.notified(1, outcome=outcome) == 0.01
-
-
-def test_pauses_are_short_without_a_listener(simulation):
-    simulation.poller.listening_since = math.inf
-    assert simulation.notified(1) == 0.01
-
-
-@pytest.mark.parametrize(
-    ("rate", "commit", "watched"),
-    [(5, 0.001, True), (200, 0.001, True), (1000, 0.001, False), (200, 0.005, False)],
-)
-def test_producers_stop_notifying_before_their_commits_queue_up(simulation, rate, commit, watched):
-    for _ in range(rate):
-        simulation.notified(1 / rate, commit=commit)
-    assert simulation.poller.watched is watched
-
-
-@pytest.mark.parametrize(("rate", "watched"), [(300, True), (500, False)])
-def test_a_high_rate_is_polled_even_if_commits_are_quick(simulation, rate, watched):
-    for _ in range(rate):
-        simulation.notified(1 / rate, commit=0.0001)
-    assert simulation.poller.watched is watched
-
-
-@pytest.mark.parametrize(
-    ("verb", "fields", "claims"),
-    [
-        ("ack", {}, 0),
-        ("retry", {}, 1),
-        ("ack", {"group_key": "g"}, 1),
-        ("ack", {"parent_id": 7}, 1),
-    ],
-)
-def test_only_some_settlements_claim_from_a_light_queue(simulation, verb, fields, claims):
-    simulation.notified(1)
-    job = SimpleNamespace(**{"group_key": None, "parent_id": None} | fields)
-    settlements = [SimpleNamespace(job=job, verb=verb)]
-    assert len(simulation.queues.plan(8, settlements, may_finish=False, can_poll=True)) == claims
-
-
-def test_a_worker_that_keeps_coming_second_claims_once_a_second(simulation):
-    for _ in range(10):
-        simulation.notified(1, jobs=0)
-    simulation.poller.wake()
-    assert simulation.poller.poll_at() == simulation.now + 1
-    simulation.poller.unmute()
-    assert simulation.poller.poll_at() <= simulation.now
-
-
-@pytest.mark.usefixtures("no_polling")
-def test_a_full_worker_ends_the_deferral_of_the_others(client, conn, monkeypatch):
-    monkeypatch.setattr(_polling, "BUSY_LOAD", math.inf)
+@pytest.mark.usefixtures("no_polling", "low_load")
+def test_a_full_worker_ends_the_deferral_of_the_others(client):
     gate, record = Gate(), Record()
     first = Worker(client, {"q": gate}, concurrency=1, poll_interval=FOREVER)
     second = Worker(client, {"q": record}, poll_interval=FOREVER)
     with running(first), running(second):
-        wait_until(lambda: len(listening(conn)) == 2, WAIT_TIMEOUT)
-        pollers = [one._dispatcher._pollers["q"] for one in (first, second)]
-        wait_until(lambda: all(one.is_light for one in pollers), WAIT_TIMEOUT)
+        wait_until_watching(first)
+        policy = wait_until_watching(second)
         with second._dispatcher._lock:
-            pollers[1]._muted_until = pollers[1].next_poll = math.inf
+            policy.state, policy.deferral = DEFERRING, math.inf
         client.enqueue("q")
         gate.wait(1)
         client.enqueue("q")
@@ -164,16 +114,6 @@ def test_a_burst_fills_every_slot_of_an_idle_worker(client, conn):
         gate.open.set()
 
 
-def test_the_load_includes_every_queue(simulation):
-    simulation.queues["other"] = other = QueuePoller("other", 5.0, Consumer(print))
-    other.listening_since = 0
-    own = simulation.poller
-    for poller in [own, other] * 100:
-        simulation.poller = poller
-        simulation.notified(1 / 200, commit=0.005)
-    assert simulation.queues.watched() == set()
-
-
 def test_a_downgrade_does_not_interrupt_the_claims(client, conn, caplog):
     record = Record()
     with running(Worker(client, {"q": record}, poll_interval=FOREVER, report_interval=None)):
@@ -184,9 +124,8 @@ def test_a_downgrade_does_not_interrupt_the_claims(client, conn, caplog):
     assert messages(caplog.records, logging.ERROR) == []
 
 
-@pytest.mark.usefixtures("no_polling")
+@pytest.mark.usefixtures("no_polling", "low_load")
 def test_two_statements_for_each_job(client, conn, monkeypatch):
-    monkeypatch.setattr(_polling, "BUSY_LOAD", math.inf)  # the machine's speed must not matter
     statements, run = [], OwnSession._run
 
     def recording(self, text, values):

@@ -183,7 +183,8 @@ class TestFind:
         with running(worker):
             started.wait(WAIT_TIMEOUT)
             # Wait for an empty poll while the listener is not yet connected.
-            wait_until(lambda: worker._dispatcher and worker._dispatcher._pollers["q"].empty)
+            wait_until(lambda: worker._dispatcher)
+            wait_until(lambda: worker._dispatcher._pollers["q"].policy.is_drained)
             client.enqueue("q")
             go.set()
             record.wait(1)
@@ -207,7 +208,7 @@ class TestFind:
         assert job.observed_at >= job.run_at
 
     def test_busy_workers_are_not_notified(self, client, conn):
-        # The worker releases the idle lock after three successful polls in a row.
+        # The worker releases the idle lock when jobs keep waiting for its slot.
         done = threading.Event()
 
         def handle(_):

@@ -66,7 +66,7 @@ def combined_call(
         arguments["resent"] = [one.resent for one in settlements]
         arguments["error_details"] = _unless_all_none([one.error_details for one in settlements])
     # While a backlog lasts, the next claim is due at once.
-    asks = has_next_claim and not all(poll.request.was_full for poll in polls)
+    asks = has_next_claim and not all(poll.request.has_backlog for poll in polls)
     rows = session.call(
         "settle_and_claim",
         lock_timeout,
@@ -84,8 +84,9 @@ def combined_call(
     for _ in polls if asks else ():
         row = rows.pop()
         run_at, observed_at = row[_RUN_AT], row[_OBSERVED_AT]
-        seconds = None if run_at is None else (run_at - observed_at).total_seconds()
-        entries[row[1] - 1].set_next_claim(row[0], seconds)
+        poll = entries[row[1] - 1]
+        poll.outcome = row[0]
+        poll.due_in = None if run_at is None else (run_at - observed_at).total_seconds()
     reply.responses.update(zip(settlements, [row[0] for row in rows], strict=False))
     claimed = rows[len(settlements) :]
     batches: list[list[Row]] = [[] for _ in entries]

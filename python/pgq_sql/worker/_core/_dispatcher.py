@@ -32,6 +32,7 @@ from ._handler_calls import HandlerCalls
 from ._leases import Leases
 from ._listener import Listener
 from ._messages import Cause, ClaimRequest, ExchangeFailure, Poll, Reply
+from ._poll_policy import OUTDATED, Answer
 from ._polling import Queues
 from ._progress_writer import ProgressWriter
 from ._resender import Resender
@@ -42,6 +43,8 @@ CLOSE_TIMEOUT = 5.0
 """Seconds to wait for each component's threads during a graceful shutdown."""
 UNSIZED_PREFETCH = 100
 """The number of calls to claim ahead if the server cannot limit the bytes of a claim."""
+WARN_AFTER_LOCKED = 10
+"""The number of consecutive claims that find a lock before the worker logs it."""
 
 
 class Dispatcher:
@@ -118,11 +121,8 @@ class Dispatcher:
         if reply.failure:
             self._recover(reply.failure)
 
-        if self._listener:
-            self._listener.watch(self._pollers.watched())
-            has_slots = self._calls.active < self._calls.runner.slots and not self._draining
-            self._listener.hand_over(self._pollers.take_handovers(has_slots))
-        if not all(poller.idle for poller in self._pollers.values()):
+        self._update_listener()
+        if not all(poller.policy.is_drained for poller in self._pollers.values()):
             return True
         # Resume prefetching: no job on its last attempt is waiting.
         self._calls.prefetch.shorten_pause(1)
@@ -171,7 +171,7 @@ class Dispatcher:
             free = min(free, self._options.slots + UNSIZED_PREFETCH)
         with self._lock:
             return self._pollers.plan(
-                free, settlements, may_finish=may_finish, can_poll=is_combined
+                time.monotonic(), free, settlements, may_finish=may_finish, can_poll=is_combined
             )
 
     def _send(self, settlements: list[Settlement], requests: Sequence[ClaimRequest]) -> Reply:
@@ -192,8 +192,9 @@ class Dispatcher:
         poller, consumer, jobs = self._pollers[poll.request.queue], poll.request.consumer, poll.jobs
         if poller.failure_logged:
             log.info("queue %s: claiming resumed", poller.name)
+        poller.failure_logged, poller.locked_claims = False, 0
         with self._lock:
-            self._pollers.record(poll, time.monotonic() - sent_at)
+            self._pollers.record(time.monotonic(), poll, sent_at)
             if not jobs:
                 return
             self._counts["claimed"] += len(jobs)
@@ -237,8 +238,7 @@ class Dispatcher:
         if self._aborting or failure.cause is Cause.UNAVAILABLE:
             self._back_off(failure.error)
             self._calls.add_settlements(settlements)
-            for request in requests:
-                self._pollers[request.queue].poll_now()
+            self._poll_now([request.queue for request in requests])
             return
         if settlements:
             self._resender.add(settlements)
@@ -255,10 +255,19 @@ class Dispatcher:
             if reply.failure:
                 self._recover(reply.failure)
 
+    def _update_listener(self) -> None:
+        """Choose the queues to watch, and hand over those in which no further job can start."""
+        if self._listener:
+            self._listener.watch(self._pollers.watched())
+            has_slots = self._calls.active < self._calls.runner.slots and not self._draining
+            self._listener.hand_over(self._pollers.take_handovers(has_slots))
+
     def _claim_locked(self, request: ClaimRequest) -> None:
+        poller = self._pollers[request.queue]
         with self._lock:
-            has_lasted = self._pollers[request.queue].locked()
-        if has_lasted:
+            poller.policy.end_poll(time.monotonic(), Answer("locked"), request.reasons)
+        poller.locked_claims += 1
+        if poller.locked_claims == WARN_AFTER_LOCKED:
             log.warning(
                 "queue %s: cannot claim while another transaction has a lock", request.queue
             )
@@ -267,7 +276,7 @@ class Dispatcher:
         """Postpone the queue's next poll, and log its first failure."""
         poller = self._pollers[request.queue]
         with self._lock:
-            poller.failed()
+            poller.policy.end_poll(time.monotonic(), Answer("rejected"), request.reasons)
             if isinstance(error, QueueNotFound) and self._pollers.remove_dropped(poller):
                 return
         if not poller.failure_logged:
@@ -284,9 +293,12 @@ class Dispatcher:
 
     def _poll_all(self) -> None:
         """Make every poll due: a sweep or a finished handler may have added jobs to any queue."""
+        self._poll_now(self._pollers)
+
+    def _poll_now(self, queues: Collection[str]) -> None:
         with self._lock:
-            for poller in self._pollers.values():
-                poller.poll_now()
+            for policy in self._pollers.policies(queues):
+                policy.request_poll(OUTDATED)
 
     def _unsent(self) -> list[Settlement]:
         """Return the settlements that have not been concluded."""
@@ -312,7 +324,7 @@ class Dispatcher:
         if self._awaits_sweep:
             times.append(self._sweeper.awaited_until)
         if not self._draining and self._calls.needs_refill:
-            times += (poller.poll_at() for poller in self._pollers.values() if poller.capacity > 0)
+            times += (one.policy.poll_at() for one in self._pollers.values() if one.capacity > 0)
         return min(times)
 
     # Start-up and shutdown
@@ -341,6 +353,7 @@ class Dispatcher:
     def _drain(self) -> None:
         """Release unstarted jobs, and settle running ones until the drain timeout."""
         self._draining, self._awaits_sweep = True, False
+        self._update_listener()
         self._calls.release_waiting()
         seconds = self._options.drain_timeout.total_seconds()
         deadline = time.monotonic() + seconds
@@ -416,25 +429,25 @@ class Dispatcher:
 
     # ListenerEvents
 
+    def connected(self) -> None:
+        self._leases.renew_all_soon()
+
     def watching(self, queues: Collection[str], is_watching: bool) -> None:
         with self._lock:
-            for name in queues:
-                if poller := self._pollers.get(name):
-                    poller.listening_since = time.monotonic() if is_watching else math.inf
+            for policy in self._pollers.policies(queues):
+                policy.set_listening(is_watching)
+        self._bell.ring()
+
+    def wake(self, queues: Collection[str]) -> None:
+        with self._lock:
+            self._pollers.notify(time.monotonic(), queues)
+        self._bell.ring()
 
     def handed_over(self, queues: Collection[str]) -> None:
         with self._lock:
-            for name in queues:
-                if poller := self._pollers.get(name):
-                    poller.unmute()
+            for policy in self._pollers.policies(queues):
+                policy.receive_handover()
         self._bell.ring()
 
     def ended(self, job_ids: Collection[str]) -> None:
         self._leases.renew_soon(job_ids)
-
-    def wake(self, queues: Collection[str]) -> None:
-        with self._lock:
-            for name in queues:
-                if poller := self._pollers.get(name):
-                    poller.wake()
-        self._bell.ring()

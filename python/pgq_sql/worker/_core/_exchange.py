@@ -23,15 +23,11 @@ from ._access import DatabaseAccess
 from ._claims import Claimer, combined_call, separate_calls
 from ._features import Feature
 from ._messages import Cause, ClaimRequest, ExchangeFailure, Poll, Reply
+from ._next_claim import ask_next_claim
 from ._session import OpenSession, Session
 
 # A new session may accept a refused call, and a standby may be promoted.
 UNAVAILABLE = (*UNREACHABLE, *REFUSALS)
-
-_DUE_IN = """\
-select extract(epoch from {schema}.next_run_at(queue) - clock_timestamp())::float8, {delay}
-from pg_catalog.string_to_table(%(queues)s::text, ' ') queue"""
-_DELAY = "{schema}.claim_delay_ms(queue, 2147483647)::float8 / 1000"
 
 
 class Exchange:
@@ -106,9 +102,11 @@ class Exchange:
                 else:
                     separate_calls(*call)
             # Only the session that claimed knows whether the claim stopped early.
-            asking = [poll for poll in claims if poll.request.with_due_time and not poll.next_claim]
-            if empty := [poll for poll in asking if not any(poll.batches)]:
-                self._read_due_times(session, empty)
+            unanswered = [
+                one for one in claims if one.outcome == "unknown" and not any(one.batches)
+            ]
+            if asking := [one for one in unanswered if one.request.with_due_time]:
+                ask_next_claim(session, asking, has_delay=Feature.CLAIM_DELAY in self._features)
             if checks := [poll for poll in reply.polls if not poll.request.n]:
                 _poll_queues(session, checks)
 
@@ -157,13 +155,6 @@ class Exchange:
                 word = "for" if is_duration else "until"
                 log_job(logging.INFO, job, "group %r paused %s %s", job.group_key, word, pause)
             one.pause = None
-
-    def _read_due_times(self, session: Session, polls: Sequence[Poll]) -> None:
-        delay = _DELAY if Feature.CLAIM_DELAY in self._features else "null::float8"
-        queues = " ".join(poll.request.queue for poll in polls)
-        rows = session.select(_DUE_IN.replace("{delay}", delay), queues=queues)
-        for poll, row in zip(polls, rows, strict=True):
-            poll.due_in, poll.delay = row
 
 
 def _poll_queues(session: Session, polls: Sequence[Poll]) -> None:

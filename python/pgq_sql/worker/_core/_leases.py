@@ -49,6 +49,8 @@ class Leases:
         self._jobs: dict[int, HeldJob] = {}  # by id(job)
         self._notified: dict[str, float] = {}
         """The time at which the end of each job id was notified, for recent notifications."""
+        self._unheard_until = -math.inf
+        """The time until which the end of any job may have gone without a notification."""
         self._changed = threading.Condition()
         self._wakes_at = self._check_at = self._stall_tolerance = math.inf
         self._closed = False
@@ -65,7 +67,7 @@ class Leases:
         with self._changed:
             self._jobs.update(zip(map(id, jobs), jobs, strict=True))
             # A notification can overtake the response to the claim.
-            if self._notified:
+            if self._notified or sent_at < self._unheard_until:
                 renew_at = min(map(self._renew_at, jobs))
             if renew_at < self._wakes_at:
                 self._wakes_at = renew_at
@@ -80,6 +82,12 @@ class Leases:
         with self._changed:
             recent = {key: at for key, at in self._notified.items() if at > oldest}
             self._notified = recent | dict.fromkeys(job_ids, now)
+            self._changed.notify()
+
+    def renew_all_soon(self) -> None:
+        """Do the same for every job that is claimed so far, because notifications were missed."""
+        with self._changed:
+            self._unheard_until = time.monotonic()
             self._changed.notify()
 
     def drop(self, jobs: Iterable[HeldJob]) -> None:
@@ -150,7 +158,7 @@ class Leases:
 
     def _notified_at(self, job: HeldJob) -> float | None:
         """Return the time of a notification of the job's end, if it follows the last renewal."""
-        at = self._notified.get(str(job.job_id), -math.inf)
+        at = max(self._notified.get(str(job.job_id), -math.inf), self._unheard_until)
         return at if at > job._claim.starts_at and job._claim.needs_settlement else None
 
     def _renew_at(self, job: HeldJob) -> float:

@@ -36,8 +36,11 @@ HANDOVER = "full"
 class ListenerEvents(Protocol):
     """The callbacks of `Listener`, which run in its thread."""
 
+    def connected(self) -> None:
+        """Called when `ended` begins to report jobs. Any job may have ended before that."""
+
     def wake(self, queues: Collection[str]) -> None:
-        """Called for queues that may have new jobs."""
+        """Called for queues that may have new jobs, with one element for each notification."""
 
     def watching(self, queues: Collection[str], is_watching: bool) -> None:
         """Called when the notifications of these queues begin or end."""
@@ -50,10 +53,7 @@ class ListenerEvents(Protocol):
 
 
 class Listener:
-    """Holds the idle locks of the watched queues, and calls `wake` with those that are notified.
-
-    Each queue is also woken when watching starts, because a job may have arrived before LISTEN.
-    """
+    """Holds the idle locks of the watched queues, and passes notifications to `ListenerEvents`."""
 
     def __init__(
         self,
@@ -143,11 +143,13 @@ class _Listening:
         self._access = listener._access
         self._conn = conn
         self._call_timeout = partial(self._access.call_timeout.guard, conn)
-        self._received: set[tuple[str, str]] = set()
+        self._received: list[tuple[str, str]] = []
         self._held: set[str] = set()
         self._queues: dict[str, str] = {}
         # Notifications can arrive with the response to any statement.
-        conn.add_notify_handler(lambda notify: self._received.add((notify.channel, notify.payload)))
+        conn.add_notify_handler(
+            lambda notify: self._received.append((notify.channel, notify.payload))
+        )
 
     def serve(self) -> None:
         """Deliver notifications until the listener is closed or the session is stale."""
@@ -160,6 +162,7 @@ class _Listening:
             self._probe(selector)
             if not listener._closed:  # otherwise the probe may not have succeeded
                 self._listen(ENDED_CHANNEL)
+                listener._events.connected()
             try:
                 while not listener._closed and not sessions.is_stale(self._conn):
                     self._update_idle_locks(listener._wanted)
@@ -169,9 +172,9 @@ class _Listening:
                         self._ping()
                     if any(key.fileobj is listener._wakeup_reader for key, _ in ready):
                         listener._clear_wakeups()
+                self._send_handovers()  # a worker without running jobs stops at once
             finally:
                 listener._events.watching(self._held, False)
-                listener._events.wake(self._held)
 
     def _listen(self, channel: str) -> None:
         with self._call_timeout():
@@ -229,7 +232,6 @@ class _Listening:
                     self._conn.execute(sql.SQL("listen {}").format(sql.Identifier(channel)))
                     self._queues[channel] = name
                 self._listener._events.watching([name], True)
-                self._listener._events.wake([name])
 
     def _send_handovers(self) -> None:
         while self._listener._handovers:
@@ -241,11 +243,11 @@ class _Listening:
     def _deliver_notifications(self) -> None:
         """Pass on the notifications that have arrived."""
         self._read_notifications()
-        woken: set[str] = set()
-        handed_over: set[str] = set()
+        woken: list[str] = []
+        handed_over: list[str] = []
         for channel, payload in self._received:
             if channel in self._queues:
-                (handed_over if payload == HANDOVER else woken).add(self._queues[channel])
+                (handed_over if payload == HANDOVER else woken).append(self._queues[channel])
         if ended := [payload for channel, payload in self._received if channel == ENDED_CHANNEL]:
             self._listener._events.ended(ended)
         self._received.clear()
@@ -258,6 +260,6 @@ class _Listening:
         pgconn = self._conn.pgconn
         pgconn.consume_input()
         while notify := pgconn.notifies():
-            self._received.add((notify.relname.decode(), notify.extra.decode()))
+            self._received.append((notify.relname.decode(), notify.extra.decode()))
         if pgconn.status != ConnStatus.OK:
             raise psycopg.OperationalError("the connection was closed")

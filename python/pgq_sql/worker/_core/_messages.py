@@ -8,15 +8,12 @@ from enum import Enum, auto
 from .._job._consumers import AnyConsumer
 from .._job._held_job import HeldJob
 from .._job._settlements import Settlement
+from ._poll_policy import Outcome, Reason
 
 PREFETCH_BYTES = 4_000_000
 """Bytes of payloads and headers to claim ahead of the handlers."""
 SMALL_CLAIM = 8
 """The number of jobs up to which a claim is not limited by size."""
-CLAIM_AGAIN = 0.001
-"""The `delay` after a claim that stopped at a limit on its work."""
-UNKNOWN_DELAY = 0.05
-"""The `delay` if a job is due but could not be claimed, for example because it is locked."""
 
 
 @dataclass(slots=True, eq=False)
@@ -29,8 +26,9 @@ class ClaimRequest:
     with_due_time: bool
     was_empty: bool = False
     """Whether the queue's previous poll returned no jobs."""
-    was_full: bool = False
-    """Whether it returned all the jobs that were requested."""
+    has_backlog: bool = False
+    """Whether this claim will probably be full, so that the next one is due at once."""
+    reasons: set[Reason] = field(default_factory=set)
 
     @property
     def batches(self) -> int:
@@ -54,12 +52,10 @@ class Poll:
     """The jobs returned by each call of `claim` or `claim_group`."""
     size: int = 0
     """The bytes of their payloads and headers."""
+    outcome: Outcome = "unknown"
+    """The queue's outcome for the option `next_claim`, if the server was asked."""
     due_in: float | None = None
-    """Seconds until the next job is due, if the server was asked and there is such a job."""
-    delay: float | None = None
-    """The result of `claim_delay_ms` in seconds, if the server was asked."""
-    next_claim: str | None = None
-    """The outcome that the option `next_claim` has returned for the queue."""
+    """Seconds until a claim can succeed, if the server was asked and knows them."""
     found: list[str] = field(default_factory=list)
     """The queues that `poll_queues` found for the name or pattern."""
 
@@ -67,19 +63,6 @@ class Poll:
     def jobs(self) -> list[HeldJob]:
         """All claimed jobs."""
         return [job for batch in self.batches for job in batch]
-
-    def set_next_claim(self, outcome: str, seconds: float | None) -> None:
-        """Store that option's row. `seconds` is the time until its `run_at`."""
-        self.next_claim = outcome
-        if outcome in ("idle", "poll"):
-            self.due_in = seconds
-        else:
-            self.due_in, self.delay = 0, CLAIM_AGAIN if outcome == "again" else seconds
-
-    @property
-    def stopped_early(self) -> bool:
-        """Whether the claim was not filled, but the next one may find a job."""
-        return self.delay is not None and self.delay <= CLAIM_AGAIN
 
     @property
     def more(self) -> bool:

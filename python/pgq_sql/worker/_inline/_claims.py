@@ -71,7 +71,7 @@ class InlineClaims:
                 job._claim.is_final = self._joined
                 self._leases.add([job], reply.sent_at)
                 return job
-            if not poll.stopped_early:
+            if poll.outcome != "again":
                 return None
 
     def settle(self, settlement: Settlement) -> str:

@@ -1,0 +1,38 @@
+"""Produces the answer of the option `next_claim` on schemas that do not have it."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+from ._messages import Poll
+from ._poll_policy import Outcome
+from ._session import Session
+
+_QUERY = """\
+select extract(epoch from {schema}.next_run_at(queue) - clock_timestamp())::float8, {delay}
+from pg_catalog.string_to_table(%(queues)s::text, ' ') queue"""
+_DELAY = "{schema}.claim_delay_ms(queue, 2147483647)::float8"
+
+STOPPED_EARLY_MS = 1
+"""The result of `claim_delay_ms` after a claim that stopped at a limit on its work."""
+UNKNOWN_DELAY_MS = 50
+"""Its result if a job is due but could not be claimed, for example because it is locked."""
+
+
+def ask_next_claim(session: Session, polls: Sequence[Poll], *, has_delay: bool) -> None:
+    """Complete the polls that this session has just made. Schema 0001 has no `claim_delay_ms`."""
+    query = _QUERY.replace("{delay}", _DELAY if has_delay else "null::float8")
+    rows = session.select(query, queues=" ".join(poll.request.queue for poll in polls))
+    for poll, row in zip(polls, rows, strict=True):
+        poll.outcome, poll.due_in = next_claim(*row)
+
+
+def next_claim(due_in: float | None, delay_ms: float | None) -> tuple[Outcome, float | None]:
+    """Return the outcome, and the seconds until a claim can succeed."""
+    if delay_ms == STOPPED_EARLY_MS:
+        return "again", None
+    if due_in is None or due_in > 0:
+        return "poll", due_in  # these functions do not say whether the queue notifies
+    if delay_ms is None or delay_ms == UNKNOWN_DELAY_MS:
+        return "blocked", None
+    return "blocked", delay_ms / 1000

@@ -1,0 +1,278 @@
+"""Decides when a worker next polls one queue, and whether it listens for that queue's jobs.
+
+Nothing here performs I/O or reads a clock. docs/internals/worker.md has the diagram.
+"""
+
+from __future__ import annotations
+
+import math
+from dataclasses import dataclass, field
+from enum import StrEnum, auto
+from typing import Literal, NamedTuple
+
+from .._runtime._outage import jittered
+from .._runtime._timings import Timings
+
+MIN_PAUSE = 0.001
+"""The shortest wait for a job that is almost due."""
+DUE_SOON = 60.0
+"""A producer also notifies for a delayed job that is due within this time; see `_is_due_soon`."""
+
+
+class State(StrEnum):
+    """What the recent polls of a queue have found."""
+
+    IDLE = auto()
+    """No job can be claimed."""
+    DEFERRING = auto()
+    """Notifications have not led to jobs, so the worker does not react to the next one at once."""
+    LIGHT = auto()
+    """The worker has taken every ready job, and a notification will announce the next one."""
+    ACTIVE = auto()
+    """The worker has taken jobs, and others may be ready without a notification."""
+    BUSY = auto()
+    """Jobs keep coming. The worker does not listen, so that producers need not notify."""
+    SLOWING = auto()
+    """One poll of a busy queue was empty, perhaps because it came just before the next job."""
+
+
+class Event(StrEnum):
+    """What can change the state. All but the last are results of a poll."""
+
+    TOOK_ALL = auto()
+    """It got jobs, and the next job will be announced."""
+    TOOK_SOME = auto()
+    """It got jobs, and the worker cannot rely on a notification for the next one."""
+    TOOK_UNDER_LOAD = auto()
+    """It got jobs while notifications arrive almost as fast as their senders can commit."""
+    EMPTY = auto()
+    """It got no job."""
+    FALSE_WAKEUP = auto()
+    """It got no job although it followed a notification. Usually another worker was quicker."""
+    FAILED = auto()
+    """It met a lock or an error."""
+    HANDOVER = auto()
+    """The worker that took the queue's jobs cannot take the next one."""
+
+
+IDLE, DEFERRING, LIGHT, ACTIVE, BUSY, SLOWING = State
+TOOK_ALL, TOOK_SOME, TOOK_UNDER_LOAD, EMPTY, FALSE_WAKEUP, FAILED, HANDOVER = Event
+
+_ALWAYS = {TOOK_ALL: LIGHT, TOOK_UNDER_LOAD: BUSY, FAILED: DEFERRING}
+
+TRANSITIONS: dict[State, dict[Event, State]] = {
+    IDLE: {**_ALWAYS, TOOK_SOME: ACTIVE, FALSE_WAKEUP: DEFERRING},
+    DEFERRING: {**_ALWAYS, TOOK_SOME: ACTIVE, EMPTY: IDLE, HANDOVER: IDLE},
+    # In the next states, the previous claim has probably taken the job of a false wakeup.
+    LIGHT: {**_ALWAYS, TOOK_SOME: ACTIVE, EMPTY: IDLE, FALSE_WAKEUP: IDLE},
+    ACTIVE: {**_ALWAYS, TOOK_SOME: BUSY, EMPTY: IDLE, FALSE_WAKEUP: IDLE},
+    BUSY: {**_ALWAYS, EMPTY: SLOWING, FALSE_WAKEUP: SLOWING},
+    SLOWING: {**_ALWAYS, TOOK_SOME: BUSY, EMPTY: IDLE, FALSE_WAKEUP: IDLE},
+}
+"""The next state for each event. An event that is not listed leaves the state unchanged."""
+
+
+class Reason(StrEnum):
+    """Why a poll is needed before its planned time."""
+
+    NOTIFIED = auto()
+    """A notification has arrived."""
+    OUTDATED = auto()
+    """A job may have become ready since the last answer, without a notification."""
+    WORK_FOUND = auto()
+    """`poll_queues` has found a job or maintenance, which needs a claim."""
+    SETTLING = auto()
+    """The claim is sent with settlements, which have freed its slots."""
+
+
+NOTIFIED, OUTDATED, WORK_FOUND, SETTLING = Reason
+
+Outcome = Literal["idle", "poll", "blocked", "again", "locked", "rejected", "unknown"]
+"""The first four are those of the option `next_claim`. The next two are failed claims."""
+
+
+class Answer(NamedTuple):
+    """The result of a poll."""
+
+    outcome: Outcome
+    due_in: float | None = None
+    """The seconds until a claim can succeed, if the server knows them."""
+    has_jobs: bool = False
+    is_full: bool = False
+    """True if the claim got all that it asked for."""
+
+
+@dataclass(slots=True, eq=False)
+class PollPolicy:
+    """The polling of one queue. The first two fields are settings. All times are in seconds."""
+
+    poll_interval: float
+    timings: Timings
+
+    state: State = IDLE
+    answer: Answer = Answer("unknown", has_jobs=True)  # noqa: RUF009
+    """The result of the last poll. A new worker expects jobs."""
+    answered_at: float = -math.inf
+    planned_at: float = -math.inf
+    """The time of the next poll, unless there is a reason for an earlier one."""
+    reasons: set[Reason] = field(default_factory=set)
+    pause: float = 0.0
+    """The time between two planned polls, before `_limited_pause` applies its limits."""
+    deferral: float = 0.0
+    """The time after a poll for which the state DEFERRING holds back notifications."""
+    is_listening: bool = False
+    owes_handover: bool = False
+    """True if this worker has taken an announced job, so that other workers may be deferring."""
+
+    # Decisions
+
+    def poll_at(self) -> float:
+        """Return the time of the next poll."""
+        if not self.reasons:
+            return self.planned_at
+        if self.state is DEFERRING and self.reasons == {NOTIFIED}:
+            return min(self.planned_at, self.answered_at + self.deferral)
+        return -math.inf
+
+    @property
+    def should_listen(self) -> bool:
+        """Whether the listener should hold the queue's idle lock, which makes producers notify."""
+        return self.state is not BUSY and self.state is not SLOWING
+
+    @property
+    def expects_notification(self) -> bool:
+        """Whether the last poll left no ready job, and the next one will be announced."""
+        return self.is_listening and self.answer.outcome == "idle"
+
+    @property
+    def needs_claim(self) -> bool:
+        """Whether the next poll must be a claim. Otherwise `poll_queues` can make it."""
+        return (
+            self.answer.has_jobs
+            or self.answer.outcome in ("again", "locked", "rejected")
+            or not self.reasons <= {OUTDATED}
+        )
+
+    def may_poll_early(self, now: float) -> bool:
+        """Return whether the queue should join another queue's call of `poll_queues`."""
+        return now >= self.answered_at + self._limited_pause() / 3
+
+    @property
+    def is_drained(self) -> bool:
+        """Whether `run(until_idle=True)` may end, as far as this queue is concerned."""
+        # `poll_queues` also counts the running jobs of other workers as work.
+        if self.answer.has_jobs or not self.reasons <= {WORK_FOUND}:
+            return False
+        return self.answer.outcome in ("idle", "poll", "rejected")
+
+    # Inputs
+
+    def request_poll(self, reason: Reason) -> None:
+        """Record a reason to poll before the planned time."""
+        self.reasons.add(reason)
+
+    def set_listening(self, is_listening: bool) -> None:
+        """Record that notifications have begun or ended."""
+        self.is_listening = is_listening
+        if self.should_listen:
+            # The worker may have missed a job or a handover. Producers whose transactions are open
+            # have already decided not to notify, so the next pauses are short too.
+            self.request_poll(OUTDATED)
+            self.pause = self.deferral = 0.0
+
+    def receive_handover(self) -> None:
+        """Stop deferring notifications."""
+        self.deferral = 0.0
+        self._apply(HANDOVER)
+
+    def take_handover(self) -> bool:
+        """Return whether a worker that cannot start another job must now tell the others."""
+        owed, self.owes_handover = self.owes_handover, False
+        return owed
+
+    def begin_poll(self) -> set[Reason]:
+        """Return the reasons of the poll that is sent now. Later ones apply to the next poll."""
+        reasons, self.reasons = self.reasons, set()
+        return reasons
+
+    def found_work(self, reasons: set[Reason]) -> None:
+        """End a poll in which `poll_queues` has found work. The claim that follows answers it."""
+        self.reasons |= reasons | {WORK_FOUND}
+
+    def end_poll(
+        self, now: float, answer: Answer, reasons: set[Reason], under_load: bool = False
+    ) -> None:
+        """Choose the state and the time of the next poll from the answer to this one."""
+        event = self._event(now, answer, reasons, under_load)
+        self._apply(event)
+        self.deferral = self._next_deferral(event, answer)
+        self.pause = self._next_pause(event, answer)
+        self.answer, self.answered_at = answer, now
+        self.planned_at = now + self._time_to_next_poll()
+        self.owes_handover |= answer.has_jobs and self.expects_notification
+
+    # The stages of `end_poll`
+
+    def _event(self, now: float, answer: Answer, reasons: set[Reason], under_load: bool) -> Event:
+        if answer.outcome in ("locked", "rejected"):
+            return FAILED
+        if not answer.has_jobs:
+            return FALSE_WAKEUP if NOTIFIED in reasons and answer.outcome != "again" else EMPTY
+        if under_load:
+            return TOOK_UNDER_LOAD
+        if not self.is_listening or answer.outcome != "idle":
+            return TOOK_SOME
+        if SETTLING in reasons:
+            # Jobs that have waited for every freed slot show that the queue is busy.
+            return TOOK_SOME if answer.is_full else TOOK_ALL
+        # A planned poll that finds an unexpected job shows that notifications get lost.
+        was_announced = NOTIFIED in reasons or not self.expects_notification
+        was_due = self.answer.due_in is not None and now >= self.answered_at + self.answer.due_in
+        return TOOK_ALL if was_announced or was_due else TOOK_SOME
+
+    def _apply(self, event: Event) -> None:
+        self.state = TRANSITIONS[self.state].get(event, self.state)
+
+    def _next_deferral(self, event: Event, answer: Answer) -> float:
+        if event is FALSE_WAKEUP or event is FAILED:
+            # The notification may have announced a delayed job, and not one that another worker
+            # took. Then no other worker may be there to take the next ready job either.
+            is_due_soon = answer.outcome != "blocked" and (answer.due_in or math.inf) < DUE_SOON
+            limit = self.timings.short_deferral if is_due_soon else self.timings.max_deferral
+            return min(self._doubled(self.deferral), limit)
+        # The deferral outlasts short gaps between notifications.
+        if event is EMPTY and self.pause < self.timings.max_short_poll_pause:
+            return self.deferral
+        return 0.0
+
+    def _next_pause(self, event: Event, answer: Answer) -> float:
+        if event is TOOK_SOME or event is TOOK_UNDER_LOAD or answer.outcome == "again":
+            return 0.0
+        if event is EMPTY:
+            return self._doubled(self.pause)
+        if self.is_listening and answer.outcome == "idle":
+            # These polls let a sweep find a job that has committed behind the watermark.
+            pause = min(self._doubled(self.pause), self.timings.first_listening_pause)
+            return max(pause, self.deferral)
+        # A job may be waiting, and no further notification will say when it can be claimed.
+        return self.deferral
+
+    def _time_to_next_poll(self) -> float:
+        outcome, due_in, _, is_full = self.answer
+        if outcome == "again" or (is_full and self.state is not LIGHT):
+            return 0.0
+        if outcome == "locked":
+            return jittered(self.deferral)
+        if outcome == "rejected":
+            return jittered(self.poll_interval)
+        pause = jittered(self._limited_pause())
+        return pause if due_in is None else min(pause, max(due_in, MIN_PAUSE))
+
+    def _doubled(self, seconds: float) -> float:
+        return max(2 * seconds, self.timings.first_poll_pause)
+
+    def _limited_pause(self) -> float:
+        pause = max(self.pause, self.timings.first_poll_pause)
+        # A long poll_interval is meant to let the server sleep, so the pause soon jumps to it.
+        is_short = pause <= min(self.timings.max_short_poll_pause, self.poll_interval)
+        return pause if is_short else self.poll_interval

@@ -1,0 +1,119 @@
+"""The bounds on waits and statements in docs/internals/worker.md, on a simulated clock."""
+
+import random
+
+import pytest
+
+from support.worker.simulation import Simulation
+
+ROUND_TRIPS = 0.01
+"""The time that a few statements add to a bound."""
+
+
+@pytest.fixture(autouse=True, params=range(5))
+def seed(request):
+    state = random.getstate()
+    random.seed(request.param)
+    yield
+    random.setstate(state)
+
+
+def offer(simulation, rate, seconds, queues=("q",), **job):
+    for _ in range(int(rate * seconds)):
+        at = random.uniform(0, seconds)
+        simulation.after(at, lambda: simulation.enqueue(random.choice(queues), **job))
+    return simulation.run(seconds)
+
+
+@pytest.mark.parametrize(("loss", "bound"), [(0, 1), (0.1, 6.25), (0.6, 6.25), (1, 6.25)])
+def test_a_ready_job_and_a_free_slot_meet(loss, bound):
+    for _ in range(4):
+        queues = "abc"[: random.randint(1, 3)]
+        workers, slots = random.choice([1, 2, 5]), random.choice([1, 3, 16])
+        simulation = Simulation(workers=workers, slots=slots, queues=queues, loss=loss)
+        for _ in range(10):
+            gap = random.choice([0, 0.001, 0.03, 0.5, 6])
+            for _ in range(15):
+                delay, duration = random.choice([0, 0, 0, 0.3, 20]), random.choice([0, 0.01, 2])
+                simulation.enqueue(random.choice(queues), delay, duration)
+                simulation.run(random.uniform(0, 2 * gap))
+        simulation.run(330)
+
+        assert simulation.counts["jobs"] == 150
+        assert simulation.longest_wait <= bound + ROUND_TRIPS
+
+
+def test_delayed_jobs_hardly_hold_up_a_ready_one():
+    simulation = Simulation()
+    for _ in range(5):
+        offer(simulation, 20, 2, delay=30)
+        simulation.enqueue()
+
+    simulation.run(1)
+    assert simulation.counts["jobs"] == 5
+    assert simulation.longest_wait <= 0.05 + ROUND_TRIPS
+
+
+def test_a_full_worker_hands_over_to_deferring_ones():
+    simulation = Simulation(workers=3, slots=3)
+    offer(simulation, 5, 10, duration=0)
+    simulation.run(0.1)
+    simulation.longest_wait = 0
+
+    for _ in range(9):
+        simulation.enqueue(duration=60)
+        assert simulation.run(0.1)["jobs"] == 1
+    assert simulation.longest_wait <= ROUND_TRIPS
+
+
+@pytest.mark.parametrize("is_blocked", [False, True])
+def test_an_idle_or_blocked_queue_is_polled_once_per_interval(is_blocked):
+    simulation = Simulation()
+    simulation.is_blocked = is_blocked
+    offer(simulation, random.choice([1, 50, 1000]), 1, duration=0)
+    simulation.run(0.01)
+
+    assert simulation.run(10)["statements"] <= 15
+    assert 600 / 6.25 <= simulation.run(600)["statements"] <= 600 / 3.75
+
+
+def test_empty_queues_share_their_statements():
+    simulation = Simulation(queues=[f"q{n}" for n in range(30)])
+    simulation.run(30)
+
+    assert simulation.run(60)["statements"] <= 3 * 60 / 3.75
+
+
+def test_notifications_of_a_blocked_queue_cause_about_one_claim_per_second():
+    simulation = Simulation()
+    simulation.is_blocked = True
+    offer(simulation, 100, 2)
+
+    assert offer(simulation, 100, 20)["statements"] <= 20 / 0.75
+
+
+@pytest.mark.parametrize("workers", [1, 8])
+def test_a_job_of_a_light_queue_costs_about_one_claim(workers):
+    simulation = Simulation(workers=workers, slots=16)
+    offer(simulation, 50, 3)
+
+    counts = offer(simulation, 50, 10)
+    assert counts["claims"] <= 1.5 * counts["jobs"]
+
+
+@pytest.mark.parametrize(
+    ("rate", "commit", "queues", "notifies"),
+    [
+        (200, 0.001, "a", True),
+        (1000, 0.0001, "a", False),
+        (1000, 0.001, "a", False),
+        (300, 0.005, "a", False),
+        (280, 0.005, "ab", False),
+    ],
+)
+def test_producers_stop_notifying_before_their_commits_queue_up(rate, commit, queues, notifies):
+    simulation = Simulation(slots=16, queues=queues, round_trip=commit)
+    offer(simulation, rate, 0.5, queues)
+
+    notifications = offer(simulation, rate, 2, queues)["notifications"] / 2
+    assert notifications > 0.95 * rate if notifies else notifications <= min(0.8 / commit, 400)

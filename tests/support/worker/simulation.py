@@ -1,0 +1,131 @@
+"""Runs the polling of workers against a model of the server, on a simulated clock."""
+
+import heapq
+import math
+import random
+from collections import Counter, defaultdict
+from datetime import timedelta
+from itertools import count
+from types import SimpleNamespace
+
+from pgq_sql import Consumer
+from pgq_sql.worker._core._messages import Poll
+from pgq_sql.worker._core._poll_policy import DUE_SOON
+from pgq_sql.worker._core._polling import Queues
+from pgq_sql.worker._runtime._timings import Timings
+
+ACK = SimpleNamespace(verb="ack", job=SimpleNamespace(group_key=None, parent_id=None))
+
+
+class Simulation:
+    """The clock and the server. A statement takes `round_trip`, and acts at its start."""
+
+    def __init__(self, *, workers=1, slots=4, queues=("q",), loss=0.0, round_trip=0.001):
+        self.now = 0.0
+        self.loss, self.round_trip = loss, round_trip
+        self.is_blocked = False
+        self.counts = Counter()
+        self.longest_wait = 0.0
+        """The longest time for which a job was ready while one worker had a free slot."""
+        self._jobs = defaultdict(list)
+        self._actions, self._order = [], count()
+        self.workers = [SimulatedWorker(self, queues, slots) for _ in range(workers)]
+
+    def after(self, seconds, action, *arguments):
+        heapq.heappush(self._actions, (self.now + seconds, next(self._order), action, arguments))
+
+    def run(self, seconds):
+        """Advance the clock, and return the counts of that period."""
+        end, before = self.now + seconds, self.counts.copy()
+        while True:
+            worker = min(self.workers, key=SimulatedWorker.next_turn)
+            action_at = self._actions[0][0] if self._actions else math.inf
+            self.now = max(self.now, min(worker.next_turn(), action_at, end))
+            if self.now == end:
+                return self.counts - before
+            if action_at <= self.now:
+                _, _, action, arguments = heapq.heappop(self._actions)
+                action(*arguments)
+            else:
+                worker.turn()
+
+    def enqueue(self, queue="q", delay=0.0, duration=0.005):
+        heapq.heappush(self._jobs[queue], (self.now + delay, duration))
+        if delay < DUE_SOON and any(one.policy(queue).is_listening for one in self.workers):
+            self.counts["notifications"] += 1
+            for worker in self.receivers():
+                worker.queues.notify(self.now, [queue])
+
+    def receivers(self):
+        return [one for one in self.workers if random.random() >= self.loss]
+
+    def answer(self, request):
+        jobs, taken = self._jobs[request.queue], []
+        free_since = min(one.free_since for one in self.workers)
+        while len(taken) < request.n and jobs and jobs[0][0] <= self.now and not self.is_blocked:
+            due, duration = heapq.heappop(jobs)
+            self.longest_wait = max(self.longest_wait, self.now - max(due, free_since))
+            taken.append(duration)
+        self.counts["jobs"] += len(taken)
+        due_in = max(jobs[0][0] - self.now, 0) if jobs else None
+        if not request.n:
+            return Poll(request, due_in=due_in, found=[request.queue])
+        if request.has_backlog:
+            return Poll(request, [taken])
+        if due_in == 0:
+            return Poll(request, [taken], outcome="blocked")
+        return Poll(request, [taken], outcome="idle", due_in=due_in)
+
+
+class SimulatedWorker:
+    """The parts of the dispatcher and the listener that call `Queues`."""
+
+    def __init__(self, server, queues, slots):
+        options = SimpleNamespace(poll_interval=timedelta(seconds=5), timings=Timings())
+        self.queues = Queues(dict.fromkeys(queues, Consumer(print)), options)
+        self.free_since = 0.0
+        self._server, self._free = server, slots
+        self._settlements = []
+        self._awaits_reply = False
+
+    def policy(self, queue):
+        return self.queues[queue].policy
+
+    def next_turn(self):
+        if self._awaits_reply or not self._free:
+            return math.inf
+        if self._settlements:
+            return -math.inf
+        return min(self.policy(name).poll_at() for name in self.queues)
+
+    def turn(self):
+        server = self._server
+        requests = self.queues.plan(
+            server.now, self._free, self._settlements, may_finish=False, can_poll=True
+        )
+        self._settlements, self._awaits_reply = [], True
+        server.counts.update(statements=1, claims=sum(one.n > 0 for one in requests))
+        polls = [server.answer(one) for one in requests]
+        server.after(server.round_trip, self._receive, polls, server.now)
+
+    def _receive(self, polls, sent_at):
+        server, self._awaits_reply = self._server, False
+        for poll in polls:
+            self.queues.record(server.now, poll, sent_at)
+            for duration in poll.jobs:
+                self._free -= 1
+                server.after(duration, self._finish)
+        if not self._free:
+            self.free_since = math.inf
+        watched = self.queues.watched()
+        for name in self.queues:
+            if self.policy(name).is_listening != (name in watched):
+                self.policy(name).set_listening(name in watched)
+        for name in self.queues.take_handovers(has_slots=self._free > 0):
+            for other in server.receivers():
+                other.policy(name).receive_handover()
+
+    def _finish(self):
+        self._free += 1
+        self.free_since = min(self.free_since, self._server.now)
+        self._settlements.append(ACK)
