@@ -95,6 +95,20 @@ def test_a_worker_that_keeps_coming_second_claims_once_a_second(queue):
     assert queue.policy.poll_at() <= queue.now
 
 
+def test_notifications_that_bring_no_jobs_do_not_prevent_the_end(queue):
+    policy = queue.policy
+    policy.request_poll(NOTIFIED)
+    assert not policy.is_drained
+
+    reasons = policy.begin_poll()
+    policy.request_poll(NOTIFIED)  # the next one arrives before the answer
+    policy.end_poll(queue.now, Answer("idle"), reasons)
+    assert policy.is_drained
+
+    policy.request_poll(OUTDATED)
+    assert not policy.is_drained
+
+
 def test_work_that_a_handler_may_have_added_needs_a_claim_before_the_end(queue):
     queue.policy.request_poll(OUTDATED)
     queue.policy.found_work(queue.policy.begin_poll())

@@ -161,7 +161,11 @@ class PollPolicy:
     def is_drained(self) -> bool:
         """Whether `run(until_idle=True)` may end, as far as this queue is concerned."""
         # `poll_queues` also counts the running jobs of other workers as work.
-        if self.answer.has_jobs or not self.reasons <= {WORK_FOUND}:
+        ignored = {WORK_FOUND}
+        if self.state is DEFERRING:
+            # The producers of delayed jobs or of a paused queue may notify during every poll.
+            ignored.add(NOTIFIED)
+        if self.answer.has_jobs or not self.reasons <= ignored:
             return False
         return self.answer.outcome in ("idle", "poll", "rejected")
 
