@@ -109,6 +109,16 @@ def test_notifications_that_bring_no_jobs_do_not_prevent_the_end(queue):
     assert not policy.is_drained
 
 
+def test_an_older_schema_is_asked_for_the_due_time_while_a_deferral_lasts(queue):
+    for _ in range(10):
+        queue.notified("poll", has_jobs=False)
+    queue.timed("poll")
+    queue.policy.request_poll(NOTIFIED)
+
+    poller = QueuePoller("q", queue.policy, Consumer(print))
+    assert poller.claim_request(1, may_finish=False, is_settling=False).with_due_time
+
+
 def test_work_that_a_handler_may_have_added_needs_a_claim_before_the_end(queue):
     queue.policy.request_poll(OUTDATED)
     queue.policy.found_work(queue.policy.begin_poll())

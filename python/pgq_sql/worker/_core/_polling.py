@@ -13,7 +13,7 @@ from .._job._settlements import Settlement
 from .._options import Options
 from ._messages import SMALL_CLAIM, ClaimRequest, Poll
 from ._notification_load import NotificationLoad
-from ._poll_policy import BUSY, DEFERRING, LIGHT, NOTIFIED, SETTLING, Answer, PollPolicy
+from ._poll_policy import BUSY, LIGHT, NOTIFIED, SETTLING, Answer, PollPolicy
 
 MAX_CLAIM_SIZE = 1000
 """The most jobs that one poll claims, which limits its transaction to tens of milliseconds."""
@@ -63,7 +63,8 @@ class QueuePoller:
         if policy.expects_notification and self.consumer.size == 1:
             n = min(n, SMALL_CLAIM)  # the server then need not measure the jobs first
         # An older schema needs a second statement for its answer, which pays only without jobs.
-        is_announced = NOTIFIED in reasons and policy.state is not DEFERRING
+        # Without that answer, a job with a short delay would wait for the whole deferral.
+        is_announced = NOTIFIED in reasons and not policy.deferral
         expects_jobs = previous.has_jobs or (is_announced and previous.outcome != "again")
         return ClaimRequest(
             self.name,
