@@ -92,6 +92,13 @@ def test_notifications_of_a_blocked_queue_cause_about_one_claim_per_second():
     assert offer(simulation, 100, 20)["statements"] <= 20 / 0.75
 
 
+def test_notifications_of_delayed_jobs_cause_twenty_claims_per_second_at_most():
+    simulation = Simulation()
+    offer(simulation, 200, 2, delay=30)
+
+    assert offer(simulation, 200, 10, delay=30)["statements"] <= 10 * 20
+
+
 @pytest.mark.parametrize("workers", [1, 8])
 def test_a_job_of_a_light_queue_costs_about_one_claim(workers):
     simulation = Simulation(workers=workers, slots=16)
