@@ -160,7 +160,8 @@ class TestConnections:
                 proxy.refuse()
                 proxy.cut()
                 with Client(database) as other:
-                    other.enqueue("q")
+                    # A claim on a cut connection can still take the job until its lease expires.
+                    other.enqueue("q", visibility_timeout=timedelta(seconds=3))
                 record.wait(2)
 
     def test_dsn_from_the_environment(self, database, monkeypatch):
