@@ -65,7 +65,7 @@ def figures(
     warm_up: float,
 ) -> Round:
     """Offer jobs at these times after the start of each rate, and return the figures."""
-    found = {}
+    found: Round = {}
     with ExitStack() as stack:
         queue = start(stack, server, library, workers, sum(map(len, offsets.values())), warm_up)
         first = FIRST_MEASURED
