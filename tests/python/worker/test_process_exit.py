@@ -9,7 +9,7 @@ from contextlib import contextmanager
 import pytest
 
 from support.postgres.servers import wait_until
-from support.worker.workers import WAIT_TIMEOUT, states
+from support.worker.workers import PROGRAM_TIMEOUT, WAIT_TIMEOUT, states
 
 QUEUE_OPTIONS = {"max_attempts": 1}
 
@@ -107,7 +107,7 @@ def start(client, database, tmp_path):
 
 def ending(process):
     """Wait until the process and everything that has inherited its output have ended."""
-    text, _ = process.communicate(timeout=WAIT_TIMEOUT)
+    text, _ = process.communicate(timeout=PROGRAM_TIMEOUT)
     return process.returncode, text
 
 
