@@ -23791,11 +23791,8 @@ other dead members of its tree. It also gets the signals that were sent to the d
 to the end of its group. A job whose parent has ended continues without one. The other members of a
 tree stay if they are claimed or suspended, or if their queue cannot accept them.
 
-The job keeps its id. It can get a new one only if its dead letter was imported or enqueued by hand,
-or is from before release 0005 and the job had never failed.
-
-A dead letter from before release 0004 has only the job's payload, headers, group and `options`. Its
-job gets the current settings of the queue.
+The job keeps its id. It can get a new one only if its dead letter was imported or enqueued by hand.
+For dead letters that an earlier release stored, see "Schema releases and migrations" in the manual.
 
 The call is atomic. If a dead letter causes an error, the error's DETAIL names it. To select dead
 letters by a filter, use the action `replay` of `change_jobs`.
@@ -25183,8 +25180,7 @@ or cancelled job ended. Returns null if the job is waiting for an attempt, ended
 waiting, or is no longer stored.
 
 Also returns null if the time is unknown, as it is for a popped job and for an imported or moved
-dead job. It may be unknown in a queue where claims pass their own `visibility_timeout`, and for a
-job that was due before the upgrade to release 0003 or up to a minute after it.
+dead job. It may be unknown in a queue where claims pass their own `visibility_timeout`.
 
 Arguments:
   job_id: The job to look up.
@@ -40092,7 +40088,7 @@ Arguments:
   options: A JSON object.
 
 Options:
-  next_claim: If true, also returns when to claim again. Requires schema release 0005.
+  next_claim: If true, also returns when to claim again.
 
 Errors: JQ001, JQ005, 22023; 25001 as in `claim`.
 

@@ -19,13 +19,12 @@ class JobFilter(TypedDict, total=False):
 
     `error_pattern` and `reason` select the dead jobs and dead letters that `count_dead_by_error`
     counts under these values; the pattern "" stands for None. `ids` has at most 1,000 elements.
-    These three keys and `parent_id` require schema release 0003.
 
-    With release 0004, `state` also accepts the substates of `count_substates`. If it includes
+    `state` also accepts the substates of `count_substates`. If it includes
     "retrying", `error_pattern` also selects the jobs that `count_retrying_by_error` counts.
 
-    `dedup_key` requires release 0005. It selects the live job that holds the key, and the dead,
-    done and cancelled jobs that had it.
+    `dedup_key` selects the live job that holds the key, and the dead, done and cancelled jobs
+    that had it.
     """
 
     queue: str

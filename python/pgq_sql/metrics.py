@@ -42,8 +42,7 @@ class QueueMetrics(Collector):
     bounded like that of `queue_stats`. If the query fails, `pgq_up` is 0 and the other metrics are
     omitted. On a router, `pgq_shard_up` is 0 for a shard whose queues are omitted.
 
-    The role needs the `worker` or the `observer` capability. Before schema release 0004, it needs
-    `observer`, and the metrics of substates and deaths are omitted. Stalls need release 0005.
+    The role needs the `worker` or the `observer` capability.
     """
 
     def __init__(self, client: Client) -> None:

@@ -9092,6 +9092,25 @@ begin
 end
 $$;
 
+comment on function get_started_at is $comment$
+Returns when the current or last attempt of a job started.
+
+This is the time of the claim that started the current attempt, or the attempt in which a dead, done
+or cancelled job ended. Returns null if the job is waiting for an attempt, ended while it was
+waiting, or is no longer stored.
+
+Also returns null if the time is unknown, as it is for a popped job and for an imported or moved
+dead job. It may be unknown in a queue where claims pass their own `visibility_timeout`.
+
+Arguments:
+  job_id: The job to look up.
+
+Errors: 22023.
+
+Example:
+  select clock_timestamp() - pgq_sql.get_started_at(job_id => 1) as running_for;
+$comment$;
+
 create or replace function heartbeat_many(
   job_ids bigint[],
   tokens bigint[],
@@ -9278,6 +9297,37 @@ begin
   end if;
 end
 $$;
+
+comment on function redrive_queue is $comment$
+Replays the ready dead letters of a dead-letter queue.
+
+Each job returns as after `redrive`, with its settings, steps and signals, and together with the
+other dead members of its tree. It also gets the signals that were sent to the dead letter, and goes
+to the end of its group. A job whose parent has ended continues without one. The other members of a
+tree stay if they are claimed or suspended, or if their queue cannot accept them.
+
+The job keeps its id. It can get a new one only if its dead letter was imported or enqueued by hand.
+For dead letters that an earlier release stored, see "Schema releases and migrations" in the manual.
+
+The call is atomic. If a dead letter causes an error, the error's DETAIL names it. To select dead
+letters by a filter, use the action `replay` of `change_jobs`.
+
+Returns one row per dead letter: `ordinal` (from 1), `letter_id`, `queue` and `job_id`.
+
+Arguments:
+  dead_letter_queue: The queue that holds the dead letters.
+  n: How many to select, in run order. At least 0. Null means all.
+  dry_run: Whether to return the rows without changing anything. `job_id` is then null.
+
+Errors: JQ001, JQ007, 22023.
+
+Example:
+  select pgq_sql.create_queue('failures');
+  select pgq_sql.alter_queue('emails', dead_letter_queue => 'failures');
+  select pgq_sql.dead_letter_job(job_id => 2);
+  select ordinal, queue from pgq_sql.redrive_queue('failures');
+  -- 1 | emails
+$comment$;
 
 create or replace function release_many(
   job_ids bigint[],
@@ -9653,6 +9703,64 @@ begin
   end if;
 end
 $$;
+
+comment on function settle_and_claim is $comment$
+Settles jobs and then claims up to `n` jobs from a list of queues, in one call.
+
+The result begins with one row per settled job, which has `outcome`, `job_id` and the job's
+`ordinal` in `job_ids`. The outcome is that of the action, or `acked without result` if the result
+was too large to store. The claimed jobs follow. They have the outcome `claimed`, the `ordinal` of
+their element of `queues`, and the columns of `claim`.
+
+The arrays from `tokens` to `resent`, `error_details` and `keep_dones` have one element per job.
+`limits` and `by_group` have one per element of `queues`. All queues share one limit on locks and
+maintenance, so after an empty result, sleep only for the time that `claim_delay_ms` returns.
+
+With the option `next_claim`, the result instead ends with a row for each queue that `queues` names.
+It has the queue's first `ordinal`, `queue`, `observed_at`, and one of these outcomes:
+
+* `idle`: no job is due before `run_at`, which is null if none is pending. A new job notifies an
+  idle consumer; see `wait_begin`. Keep polling for delayed jobs, expired leases and late commits.
+* `poll`: the same, but the next job may not notify, for example because `notify` is off.
+* `blocked`: a job is due. If a limit of the queue delays it, `run_at` is when it may start.
+  Otherwise claim again at once if you got all the jobs that you asked for, or else in 50 ms.
+* `again`: the claim stopped at a limit on its work. Claim again at once.
+
+Arguments:
+  queues: Queue names, which are tried in order. A name with `*`, which stands for any characters,
+    is a pattern, whose queues are tried in random order. A missing queue raises JQ001, which also
+    rolls back the settlements. A pattern never does.
+  worker: A label of 1 to 200 bytes, as in `claim`.
+  n: The maximum number of jobs to claim in all. Null or a value below 1 claims none.
+  job_ids: The jobs to settle. Null settles none.
+  tokens: The token of each job's lease.
+  actions: `ack`, `retry`, `release` or `dead_letter`. Null means `ack`.
+  results: The result of each ack.
+  errors: The error of each `retry` or `dead_letter`. If a `release` has the error `unknown task`,
+    `doctor` reports the job until its next claim.
+  delays: The delay of each `retry` or `release`.
+  resent: True for a job whose settlement is repeated because the response was lost. If the first
+    call appears to have settled the job, the outcome is the action's normal one.
+  limits: The maximum number of jobs from each element of `queues`. Null means no limit.
+  by_group: True for an element of `queues` whose jobs are taken as in `claim_group`.
+  max_bytes: The call ends with the job at which the payloads and headers exceed about this size.
+    With `limits`, it applies to each element of `queues`. Null means no limit.
+  visibility_timeout: The length of the new leases, as in `claim`.
+  error_details: A JSON value of up to 8 kB for each failure, which appears in `job_errors`.
+    A larger value becomes `{"omitted_bytes": N}`.
+  keep_dones: How long each acked job is kept, as in `ack_and_keep`.
+  options: A JSON object.
+
+Options:
+  next_claim: If true, also returns when to claim again.
+
+Errors: JQ001, JQ005, 22023; 25001 as in `claim`.
+
+Example:
+  select array_agg(outcome), array_agg(job_id) from pgq_sql.settle_and_claim(
+    queues => '{emails}', worker => 'worker-1', n => 10, job_ids => '{1}', tokens => '{1}');
+  -- {acked,claimed} | {1,2}
+$comment$;
 
 create or replace function stall_metrics()
 returns table (queue text, kind text, duration interval)

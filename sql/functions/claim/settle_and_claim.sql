@@ -152,7 +152,7 @@ Arguments:
   options: A JSON object.
 
 Options:
-  next_claim: If true, also returns when to claim again. Requires schema release 0005.
+  next_claim: If true, also returns when to claim again.
 
 Errors: JQ001, JQ005, 22023; 25001 as in `claim`.
 

@@ -71,11 +71,8 @@ other dead members of its tree. It also gets the signals that were sent to the d
 to the end of its group. A job whose parent has ended continues without one. The other members of a
 tree stay if they are claimed or suspended, or if their queue cannot accept them.
 
-The job keeps its id. It can get a new one only if its dead letter was imported or enqueued by hand,
-or is from before release 0005 and the job had never failed.
-
-A dead letter from before release 0004 has only the job's payload, headers, group and `options`. Its
-job gets the current settings of the queue.
+The job keeps its id. It can get a new one only if its dead letter was imported or enqueued by hand.
+For dead letters that an earlier release stored, see "Schema releases and migrations" in the manual.
 
 The call is atomic. If a dead letter causes an error, the error's DETAIL names it. To select dead
 letters by a filter, use the action `replay` of `change_jobs`.

@@ -36,8 +36,7 @@ or cancelled job ended. Returns null if the job is waiting for an attempt, ended
 waiting, or is no longer stored.
 
 Also returns null if the time is unknown, as it is for a popped job and for an imported or moved
-dead job. It may be unknown in a queue where claims pass their own `visibility_timeout`, and for a
-job that was due before the upgrade to release 0003 or up to a minute after it.
+dead job. It may be unknown in a queue where claims pass their own `visibility_timeout`.
 
 Arguments:
   job_id: The job to look up.

@@ -13,10 +13,7 @@ class InspectingFailures(BaseClient):
     async def get_job_errors(
         self, job_id: int, *, conn: AsyncJoinable | None = None
     ) -> list[FailedAttempt]:
-        """Return the first and the latest 19 failed attempts of a job or of its dead letter.
-
-        Requires schema release 0002.
-        """
+        """Return the first and the latest 19 failed attempts of a job or of its dead letter."""
         rows = await self._rows(conn, "get_job_errors", job_id=job_id)
         return [FailedAttempt(*row) for row in rows]
 
@@ -25,7 +22,7 @@ class InspectingFailures(BaseClient):
     ) -> list[ErrorCount]:
         """Count each queue's latest `bound` dead jobs and dead letters by their last error.
 
-        Messages that differ only in ids and numbers count as one. Requires schema release 0002.
+        Messages that differ only in ids and numbers count as one.
         """
         rows = await self._rows(conn, "count_dead_by_error", queue=queue, bound=bound)
         return [ErrorCount(*row) for row in rows]
@@ -33,9 +30,6 @@ class InspectingFailures(BaseClient):
     async def count_dead_letters(
         self, queue: str | None = None, bound: int = 1000, *, conn: AsyncJoinable | None = None
     ) -> list[LetterCount]:
-        """Count each queue's dead letters among the latest `bound` jobs of its dead-letter queue.
-
-        Requires schema release 0002.
-        """
+        """Count each queue's dead letters among the latest `bound` jobs of its dead-letter queue."""
         rows = await self._rows(conn, "count_dead_letters", queue=queue, bound=bound)
         return [LetterCount(*row) for row in rows]

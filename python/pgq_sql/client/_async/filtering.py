@@ -17,7 +17,7 @@ from .inspect import _job_state
 
 
 class Filtering(BaseClient):
-    """Lists, counts and changes jobs by filter. Requires schema release 0002."""
+    """Lists, counts and changes jobs by filter."""
 
     async def find_jobs(
         self, filter: JobFilter, *, after: int = 0, n: int = 100, conn: AsyncJoinable | None = None
@@ -36,7 +36,7 @@ class Filtering(BaseClient):
     async def count_matching_by_error(
         self, filter: JobFilter, bound: int = 1000, *, conn: AsyncJoinable | None = None
     ) -> list[ErrorCount]:
-        """Like `count_dead_by_error`, for the jobs that match. Requires schema release 0003."""
+        """Like `count_dead_by_error`, for the jobs that match."""
         rows = await self._rows(conn, "count_matching_by_error", filter=filter, bound=bound)
         return [ErrorCount(*row) for row in rows]
 
@@ -45,7 +45,7 @@ class Filtering(BaseClient):
     ) -> list[SubstateCount]:
         """Count the jobs that are retrying, sleeping or awaiting a signal.
 
-        Without `queue`, omit the queues that are known to have none. Requires schema release 0004.
+        Without `queue`, omit the queues that are known to have none.
         """
         rows = await self._rows(conn, "count_substates", queue=queue, bound=bound)
         return [SubstateCount(*row) for row in rows]
@@ -57,14 +57,14 @@ class Filtering(BaseClient):
         *,
         conn: AsyncJoinable | None = None,
     ) -> list[RetryingCount]:
-        """Count the retrying jobs that match, by their last error. Requires schema release 0004."""
+        """Count the retrying jobs that match, by their last error."""
         rows = await self._rows(conn, "count_retrying_by_error", filter=filter or {}, bound=bound)
         return [RetryingCount(*row) for row in rows]
 
     async def estimate_jobs(
         self, *, history: bool = False, conn: AsyncJoinable | None = None
     ) -> list[JobEstimate]:
-        """Estimate the numbers of jobs from a sample. Requires schema release 0005."""
+        """Estimate the numbers of jobs from a sample."""
         rows = await self._rows(conn, "estimate_jobs", history=history)
         return [JobEstimate(*row) for row in rows]
 
@@ -88,11 +88,10 @@ class Filtering(BaseClient):
         the reason.
 
         With `cascade`, cancel includes descendants that do not match. Redrive and replay then
-        restore the jobs that `on_dead` has cancelled as a result, which requires release 0005.
+        restore the jobs that `on_dead` has cancelled as a result.
 
-        The action reschedule requires either `run_at` or `delay`, and schema release 0003. The
-        action replay selects dead letters, and requires release 0004. The action reconfigure gives
-        jobs their queue's current settings, and requires release 0005.
+        The action reschedule requires either `run_at` or `delay`. The action replay selects dead
+        letters. The action reconfigure gives jobs their queue's current settings.
         """
         rows = await self._rows(
             conn,

@@ -21,11 +21,11 @@ class Monitoring(BaseClient):
         return [WorkerState(*row) for row in await self._rows(conn, "list_workers", queue=queue)]
 
     async def queue_metrics(self, *, conn: AsyncJoinable | None = None) -> list[QueueFigures]:
-        """Return the figures of all queues for a metrics exporter. Requires schema release 0004."""
+        """Return the figures of all queues for a metrics exporter."""
         return [QueueFigures(*row) for row in await self._rows(conn, "queue_metrics")]
 
     async def stall_metrics(self, *, conn: AsyncJoinable | None = None) -> list[Stall]:
-        """Return how long each kind of stall has lasted. Requires schema release 0005."""
+        """Return how long each kind of stall has lasted."""
         return [Stall(*row) for row in await self._rows(conn, "stall_metrics")]
 
     async def queue_series(

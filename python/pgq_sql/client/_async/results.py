@@ -20,10 +20,7 @@ class ReadingResults(BaseClient):
     async def get_result(
         self, job_id: int, *, conn: AsyncJoinable | None = None
     ) -> JobResult | None:
-        """Return whether and how a job has ended, or None if it is not stored.
-
-        Requires schema release 0002.
-        """
+        """Return whether and how a job has ended, or None if it is not stored."""
         rows = await self._rows(conn, "get_result", job_id=job_id)
         found = JobResult(*rows[0]) if rows else None
         if found is None or found.state != "live":
@@ -31,10 +28,7 @@ class ReadingResults(BaseClient):
         return found
 
     async def job_moved_to(self, job_id: int, *, conn: AsyncJoinable | None = None) -> int | None:
-        """Return the shard to which a job has moved with its queue, or None if it has not.
-
-        Requires schema release 0003.
-        """
+        """Return the shard to which a job has moved with its queue, or None if it has not."""
         shard: int | None = await self._value(conn, "job_moved_to", job_id=job_id)
         return shard
 
@@ -44,7 +38,7 @@ class ReadingResults(BaseClient):
         Raises `JobFailed` if the job is dead or cancelled, `WaitTimeout` after `timeout` seconds,
         and `ResultNotKept` at once if the job has no `keep_done` or is not stored. Its subclass
         `JobMoved` means that the job's queue has moved to another shard. Commit the enqueue first.
-        Holds no connection between polls. Requires schema release 0002.
+        Holds no connection between polls.
         """
         pauses, hook = Pauses(job_id, timeout), current_hook()
         reader = self if hook and hook.runs_jobs else await self._result_reader(job_id)

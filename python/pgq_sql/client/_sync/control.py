@@ -62,14 +62,14 @@ class Controlling(BaseClient):
         """Create a queue. Return False, and change nothing, if it already exists.
 
         `retry_for` keeps retrying a failing job for at least that long, by choosing the attempts
-        and delays that are not given. It requires schema release 0005.
+        and delays that are not given.
 
         Set `keep_done` or `keep_dead` to `timedelta.max` to keep jobs indefinitely. For
         `keep_done`, this requires PostgreSQL 17 or later.
 
         With `options={"group_order": "round_robin"}`, claims visit the groups in turn.
         `group_rate_limit` is the number of attempts that each group may start in any
-        `group_rate_interval` (default 1 second). It requires schema release 0003.
+        `group_rate_interval` (default 1 second).
         """
         changed: bool = self._value(conn, "create_queue", **sql_arguments("create_queue", locals()))
         return changed
@@ -123,8 +123,7 @@ class Controlling(BaseClient):
         """Pause a queue until a time, for a duration, or without either until `resume_queue`.
 
         Claims then return no jobs. A pause is never shortened. Returns False if the queue was
-        already paused for at least as long, or `until` has passed. `until` and `duration` require
-        schema release 0005.
+        already paused for at least as long, or `until` has passed.
         """
         function = "pause_queue" if until is None and duration is None else "pause_queue_until"
         changed: bool = self._value(conn, function, queue=queue, until=until, duration=duration)
@@ -163,7 +162,7 @@ class Controlling(BaseClient):
     ) -> None:
         """Replace the stored patterns of another shard, for which `publish` raises `InvalidState`.
 
-        A router does this itself. Requires schema release 0003.
+        A router does this itself.
         """
         self._value(conn, "set_remote_subscriptions", shard=shard, patterns=patterns)
 
@@ -180,7 +179,7 @@ class Controlling(BaseClient):
         return count
 
     def restore_job(self, job_id: int, *, conn: Joinable | None = None) -> Restored:
-        """Return a cancelled job from history to its queue. Requires schema release 0002.
+        """Return a cancelled job from history to its queue.
 
         A job that had children or unmet dependencies is restored as 'suspended'.
         """
@@ -190,19 +189,19 @@ class Controlling(BaseClient):
     def dead_letter_job(
         self, job_id: int, error: str = "failed", *, conn: Joinable | None = None
     ) -> DeadLettered:
-        """Dead-letter a job that is not running. Requires schema release 0002."""
+        """Dead-letter a job that is not running."""
         outcome: DeadLettered = self._value(conn, "dead_letter_job", job_id=job_id, error=error)
         return outcome
 
     def discard_done(self, job_id: int, *, conn: Joinable | None = None) -> Discarded:
-        """Delete a done or cancelled job from history. Requires schema release 0002."""
+        """Delete a done or cancelled job from history."""
         outcome: Discarded = self._value(conn, "discard_done", job_id=job_id)
         return outcome
 
     def release_dedup_key(
         self, queue: str, dedup_key: str, *, conn: Joinable | None = None
     ) -> bool:
-        """Free a dedup key. Return False if it was not held. Requires schema release 0002."""
+        """Free a dedup key. Return False if it was not held."""
         held: bool = self._value(conn, "release_dedup_key", queue=queue, dedup_key=dedup_key)
         return held
 
@@ -231,7 +230,7 @@ class Controlling(BaseClient):
     ) -> Rescheduled:
         """Move a job that is not running to `run_at`, or to `delay` from now.
 
-        Pass exactly one of them. Requires schema release 0003.
+        Pass exactly one of them.
         """
         outcome: Rescheduled = self._value(
             conn, "reschedule", job_id=job_id, run_at=run_at, delay=delay
@@ -298,7 +297,7 @@ class Controlling(BaseClient):
         """Make the installation shard `number` (0 to 127), whose job ids begin at `number << 46`.
 
         Only the owner of the schema can call it, and only shard 0 without jobs can change its
-        number. Requires schema release 0002.
+        number.
         """
         self._value(conn, "set_shard", number=number)
 
@@ -306,14 +305,14 @@ class Controlling(BaseClient):
         """Make all jobs of the installation `logged` or `unlogged`.
 
         A server crash or a failover deletes unlogged jobs. Only the owner of the schema can call
-        it, and only an installation without jobs can become unlogged. Requires schema release 0002.
+        it, and only an installation without jobs can become unlogged.
         """
         self._value(conn, "set_storage", storage=storage)
 
     def repair(self, *, conn: Joinable | None = None) -> None:
         """Restore the privileges and the installation record after a restore or `TRUNCATE`.
 
-        Only the owner of the schema can call it. Requires schema release 0004.
+        Only the owner of the schema can call it.
         """
         self._value(conn, "repair")
 
@@ -321,7 +320,7 @@ class Controlling(BaseClient):
         """Raise the epoch in the high bits of lease tokens, and return the new epoch.
 
         Call this after a restore, so that no token is issued twice. The new epoch is not less than
-        `at_least`. Requires schema release 0002.
+        `at_least`.
         """
         epoch: int = self._value(conn, "raise_epoch", at_least=at_least)
         return epoch

@@ -30,8 +30,7 @@ class ControllingGroups(BaseClient):
         """Pause a group until a time, for a duration, or without either until `resume_group`.
 
         A pause is never shortened. Returns False if the group was already paused for at least as
-        long, or `until` has passed. A handler raises `PauseGroup` instead. Requires schema release
-        0003.
+        long, or `until` has passed. A handler raises `PauseGroup` instead.
         """
         changed: bool = self._value(
             conn, "pause_group", queue=queue, group_key=group_key, until=until, duration=duration
@@ -39,7 +38,7 @@ class ControllingGroups(BaseClient):
         return changed
 
     def resume_group(self, queue: str, group_key: str, *, conn: Joinable | None = None) -> bool:
-        """Resume a group. Return False if it was not paused. Requires schema release 0003."""
+        """Resume a group. Return False if it was not paused."""
         changed: bool = self._value(conn, "resume_group", queue=queue, group_key=group_key)
         return changed
 
@@ -57,7 +56,7 @@ class ControllingGroups(BaseClient):
 
         An argument that is None uses the queue's `group_limit`, `group_rate_limit` or
         `group_rate_interval`, so a call without limits removes those of the group. `UNLIMITED`
-        exempts the group from `group_limit` or `rate_limit`. Requires schema release 0003.
+        exempts the group from `group_limit` or `rate_limit`.
         """
         changed: bool = self._value(
             conn,
@@ -73,10 +72,7 @@ class ControllingGroups(BaseClient):
     def group_settings(
         self, queue: str | None = None, *, conn: Joinable | None = None
     ) -> list[GroupSettings]:
-        """Return the groups that are paused or have limits of their own, by queue and key.
-
-        Requires schema release 0003.
-        """
+        """Return the groups that are paused or have limits of their own, by queue and key."""
         values = {"queue": None if queue is None else ADAPTERS["text"]("queue", queue)}
         rows = self._database.select(conn, _SETTINGS, values)
         return [GroupSettings(*row) for row in sorted(rows, key=lambda row: row[:2])]
@@ -86,13 +82,13 @@ class ControllingGroups(BaseClient):
     ) -> list[GroupBacklog]:
         """Return the `n` groups with most live jobs, and what holds each back.
 
-        The count of a group stops at `bound`. Requires schema release 0004.
+        The count of a group stops at `bound`.
         """
         rows = self._rows(conn, "largest_groups", queue=queue, n=n, bound=bound)
         return [GroupBacklog(*row) for row in rows]
 
     def unlimited(self, *, conn: Joinable | None = None) -> int:
-        """Return the value of the constant `UNLIMITED`. Requires schema release 0003."""
+        """Return the value of the constant `UNLIMITED`."""
         value: int = self._value(conn, "unlimited")
         return value
 

@@ -66,20 +66,19 @@ class Inspecting(BaseClient):
     def get_job_by_external_id(
         self, queue: str, external_id: str | UUID, *, conn: Joinable | None = None
     ) -> JobState | None:
-        """Return the job that an external id names, or None. Requires schema release 0002."""
+        """Return the job that an external id names, or None."""
         rows = self._rows(conn, "get_job_by_external_id", queue=queue, external_id=external_id)
         return _job_state(rows[0]) if rows else None
 
     def get_external_ids(self, job_id: int, *, conn: Joinable | None = None) -> list[str]:
-        """Return the external ids of a job, sorted. Requires schema release 0002."""
+        """Return the external ids of a job, sorted."""
         ids: list[str] = self._value(conn, "get_external_ids", job_id=job_id)
         return ids
 
     def get_started_at(self, job_id: int, *, conn: Joinable | None = None) -> datetime | None:
         """Return when a job's current attempt started, or the attempt in which the job ended.
 
-        Return None if there is no such attempt, or if the time is unknown. Requires schema
-        release 0003.
+        Return None if there is no such attempt, or if the time is unknown.
         """
         started_at: datetime | None = self._value(conn, "get_started_at", job_id=job_id)
         return started_at
@@ -87,7 +86,7 @@ class Inspecting(BaseClient):
     def get_keep_dead(self, job_id: int, *, conn: Joinable | None = None) -> timedelta | None:
         """Return the `keep_dead` of a live, dead or cancelled job. `timedelta.max` means forever.
 
-        Return None if the queue's setting applies. Requires schema release 0003.
+        Return None if the queue's setting applies.
         """
         kept: timedelta | None = self._value(conn, "get_keep_dead", job_id=job_id)
         return timedelta.max if kept == timedelta(milliseconds=LONGEST_MS) else kept
@@ -95,17 +94,14 @@ class Inspecting(BaseClient):
     def explain_job(self, job_id: int, *, conn: Joinable | None = None) -> list[WaitReason]:
         """Return the reasons why a job is not running, most important first.
 
-        A running, ended or unknown job has none. Requires schema release 0002.
+        A running, ended or unknown job has none.
         """
         return [WaitReason(*row) for row in self._rows(conn, "explain_job", job_id=job_id)]
 
     def job_links(
         self, job_id: int, n: int = 100, *, conn: Joinable | None = None
     ) -> list[JobLink]:
-        """Return up to `n` links of the tree and the dependencies around a job, nearest first.
-
-        Requires schema release 0002.
-        """
+        """Return up to `n` links of the tree and the dependencies around a job, nearest first."""
         return [JobLink(*row) for row in self._rows(conn, "job_links", job_id=job_id, n=n)]
 
     def child_results(self, job_id: int, *, conn: Joinable | None = None) -> list[Child]:
@@ -170,10 +166,7 @@ class Inspecting(BaseClient):
         return QueueState(*self._row(conn, "queue_stats", queue=queue, bound=bound))
 
     def retry_window(self, queue: str, *, conn: Joinable | None = None) -> RetryWindow:
-        """Return how long a queue keeps retrying a job that always fails.
-
-        Requires schema release 0003.
-        """
+        """Return how long a queue keeps retrying a job that always fails."""
         return RetryWindow(*self._row(conn, "retry_window", queue=queue))
 
     def test_routing(self, topic: str, *, conn: Joinable | None = None) -> list[Route]:
@@ -191,7 +184,7 @@ class Inspecting(BaseClient):
     def sweep_queue(
         self, queue: str, n: int | None = None, *, conn: Joinable | None = None
     ) -> list[Swept]:
-        """Sweep one queue, without removing history. Requires schema release 0002."""
+        """Sweep one queue, without removing history."""
         return [Swept(*row) for row in self._rows(conn, "sweep_queue", queue=queue, n=n)]
 
     def reserve_sweep(
@@ -199,7 +192,7 @@ class Inspecting(BaseClient):
     ) -> timedelta:
         """Return zero if it is the caller's turn to call `sweep`, or else the time to wait.
 
-        Workers call this themselves. Requires schema release 0003.
+        Workers call this themselves.
         """
         due_in: timedelta = self._value(conn, "reserve_sweep", every=every)
         return due_in
@@ -210,25 +203,19 @@ class Inspecting(BaseClient):
         return release
 
     def shard_number(self, *, conn: Joinable | None = None) -> int | None:
-        """Return the shard number of the installation, or None on a router.
-
-        Requires schema release 0002.
-        """
+        """Return the shard number of the installation, or None on a router."""
         number: int | None = self._value(conn, "shard_number")
         return number
 
     def min_client_version(self, *, conn: Joinable | None = None) -> str:
-        """Return the oldest package version that the schema supports, such as '0.1.0'.
-
-        Requires schema release 0002.
-        """
+        """Return the oldest package version that the schema supports, such as '0.1.0'."""
         version: str = self._value(conn, "min_client_version")
         return version
 
     def check(self, *, conn: Joinable | None = None) -> str:
         """Return the schema's release, or raise VersionMismatch if this package cannot use it.
 
-        Accepts every release from 0001 to the package's own. Accepts a later release if its
+        Accepts every release up to the package's own. Accepts a later release if its
         `min_client_version` is not greater than the package's version.
         """
         installed, newest = self.schema_version(conn=conn), _releases.path()[-1]

@@ -21,11 +21,11 @@ class Monitoring(BaseClient):
         return [WorkerState(*row) for row in self._rows(conn, "list_workers", queue=queue)]
 
     def queue_metrics(self, *, conn: Joinable | None = None) -> list[QueueFigures]:
-        """Return the figures of all queues for a metrics exporter. Requires schema release 0004."""
+        """Return the figures of all queues for a metrics exporter."""
         return [QueueFigures(*row) for row in self._rows(conn, "queue_metrics")]
 
     def stall_metrics(self, *, conn: Joinable | None = None) -> list[Stall]:
-        """Return how long each kind of stall has lasted. Requires schema release 0005."""
+        """Return how long each kind of stall has lasted."""
         return [Stall(*row) for row in self._rows(conn, "stall_metrics")]
 
     def queue_series(

@@ -73,7 +73,7 @@ class Producing(BaseClient):
         duplicate has arrived for `dedup_for`, but no later than `dedup_max_wait` after the first.
 
         `retry_for` keeps retrying the job for at least that long, by choosing the attempts and
-        delays that are not given. It requires schema release 0005.
+        delays that are not given.
 
         `max_run_time` limits each attempt, regardless of heartbeats.
 
@@ -82,13 +82,13 @@ class Producing(BaseClient):
 
         `suspended`, `attempt`, `last_error` and `child_results` set the initial state.
         `dedup_aligned` reserves the key until the next multiple of `dedup_for`, counted from the
-        Unix epoch plus `dedup_offset`. These and `external_id` require schema release 0002.
+        Unix epoch plus `dedup_offset`.
 
         `keep_done` overrides how long the queue keeps the finished job and its result, which `wait`
-        returns. It requires schema release 0002.
+        returns.
 
         `keep_dead` overrides how long the queue keeps the job if it dies. `timedelta.max` means
-        forever. It requires schema release 0003.
+        forever.
         """
         rows = self._rows(conn, "enqueue", **sql_arguments("enqueue", locals()))
         return Enqueued(*rows[0])
@@ -134,7 +134,7 @@ class Producing(BaseClient):
     ) -> list[Outcome]:
         """Add several jobs atomically and return their outcomes in the order of `payloads`.
 
-        `items` has further options for each job, and requires schema release 0002.
+        `items` has further options for each job.
         """
         rows = self._rows(conn, "enqueue_many", **sql_arguments("enqueue_many", locals()))
         return [Outcome(*row) for row in rows]

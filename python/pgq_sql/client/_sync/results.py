@@ -18,10 +18,7 @@ class ReadingResults(BaseClient):
     """Reads results and waits for them."""
 
     def get_result(self, job_id: int, *, conn: Joinable | None = None) -> JobResult | None:
-        """Return whether and how a job has ended, or None if it is not stored.
-
-        Requires schema release 0002.
-        """
+        """Return whether and how a job has ended, or None if it is not stored."""
         rows = self._rows(conn, "get_result", job_id=job_id)
         found = JobResult(*rows[0]) if rows else None
         if found is None or found.state != "live":
@@ -29,10 +26,7 @@ class ReadingResults(BaseClient):
         return found
 
     def job_moved_to(self, job_id: int, *, conn: Joinable | None = None) -> int | None:
-        """Return the shard to which a job has moved with its queue, or None if it has not.
-
-        Requires schema release 0003.
-        """
+        """Return the shard to which a job has moved with its queue, or None if it has not."""
         shard: int | None = self._value(conn, "job_moved_to", job_id=job_id)
         return shard
 
@@ -42,7 +36,7 @@ class ReadingResults(BaseClient):
         Raises `JobFailed` if the job is dead or cancelled, `WaitTimeout` after `timeout` seconds,
         and `ResultNotKept` at once if the job has no `keep_done` or is not stored. Its subclass
         `JobMoved` means that the job's queue has moved to another shard. Commit the enqueue first.
-        Holds no connection between polls. Requires schema release 0002.
+        Holds no connection between polls.
         """
         pauses, hook = Pauses(job_id, timeout), current_hook()
         reader = self if hook and hook.runs_jobs else self._result_reader(job_id)

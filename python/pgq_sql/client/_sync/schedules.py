@@ -114,7 +114,7 @@ class Scheduling(BaseClient):
     def run_schedule(self, name: str, *, conn: Joinable | None = None) -> ScheduleRun:
         """Enqueue a schedule's job now, even if the schedule is paused. Keep its next tick.
 
-        The outcome is "inserted", "existing" or "overlap". Requires schema release 0003.
+        The outcome is "inserted", "existing" or "overlap".
         """
         (row,) = self._rows(conn, "run_schedule", name=name)
         return ScheduleRun(*row)

@@ -25,7 +25,7 @@ from .base import BaseClient
 
 
 class Stepping(BaseClient):
-    """Saves steps, waits for signals and sends them. Requires schema release 0003."""
+    """Saves steps, waits for signals and sends them."""
 
     def save_step(
         self,
@@ -36,10 +36,7 @@ class Stepping(BaseClient):
         *,
         conn: Joinable | None = None,
     ) -> SavedStep:
-        """Store the JSON result of a claimed job's step. The first write under a name wins.
-
-        Requires schema release 0003.
-        """
+        """Store the JSON result of a claimed job's step. The first write under a name wins."""
         row = self._row(conn, "save_step", job_id=job_id, token=token, name=name, value=value)
         return SavedStep(*row)
 
@@ -56,7 +53,7 @@ class Stepping(BaseClient):
         error: str | None = None,
         conn: Joinable | None = None,
     ) -> FailedStep:
-        """Record a failed attempt of a claimed job's step. Requires schema release 0005."""
+        """Record a failed attempt of a claimed job's step."""
         return FailedStep(
             *self._row(
                 conn,
@@ -73,29 +70,26 @@ class Stepping(BaseClient):
         )
 
     def begin_step(self, job_id: int, token: int, *, conn: Joinable | None = None) -> Begun:
-        """Record that a job goes on after a step's final failure. Requires schema release 0005."""
+        """Record that a job goes on after a step's final failure."""
         outcome: Begun = self._value(conn, "begin_step", job_id=job_id, token=token)
         return outcome
 
     def reopen_step(self, job_id: int, name: str, *, conn: Joinable | None = None) -> Reopened:
-        """Give a failed step of a live or dead job new attempts. Requires schema release 0005."""
+        """Give a failed step of a live or dead job new attempts."""
         outcome: Reopened = self._value(conn, "reopen_step", job_id=job_id, name=name)
         return outcome
 
     def get_step_failures(self, job_id: int, *, conn: Joinable | None = None) -> list[StepFailure]:
-        """Return the steps that have used their own attempts. Requires schema release 0005."""
+        """Return the steps that have used their own attempts."""
         rows = self._rows(conn, "get_step_failures", job_id=job_id)
         return [StepFailure(*row) for row in rows]
 
     def get_steps(self, job_id: int, *, conn: Joinable | None = None) -> list[Step]:
-        """Return the steps, waits and signals of a job, oldest first.
-
-        Requires schema release 0003.
-        """
+        """Return the steps, waits and signals of a job, oldest first."""
         return [Step(*row) for row in self._rows(conn, "get_steps", job_id=job_id)]
 
     def get_waits(self, job_id: int, *, conn: Joinable | None = None) -> list[WaitState]:
-        """Return the waits and sleeps of a job, oldest first. Requires schema release 0004."""
+        """Return the waits and sleeps of a job, oldest first."""
         return [WaitState(*row) for row in self._rows(conn, "get_waits", job_id=job_id)]
 
     def wait_for(
@@ -110,7 +104,7 @@ class Stepping(BaseClient):
     ) -> Wait:
         """Return how a claimed job's wait has ended, or release the job until the wait can end.
 
-        The call does not block. `signal` defaults to `name`. Requires schema release 0003.
+        The call does not block. `signal` defaults to `name`.
         """
         row = self._row(
             conn, "wait_for", job_id=job_id, token=token, name=name, timeout=timeout, signal=signal
@@ -129,7 +123,7 @@ class Stepping(BaseClient):
         options: Mapping[str, object] | None = None,
         conn: Joinable | None = None,
     ) -> AnyWait:
-        """Like `wait_for`, for the first of several signals. Requires schema release 0004."""
+        """Like `wait_for`, for the first of several signals."""
         row = self._row(
             conn,
             "wait_for_any",
@@ -153,7 +147,7 @@ class Stepping(BaseClient):
     ) -> ChildrenWait:
         """Return the number of a claimed job's children, or release it until all have ended.
 
-        The call does not block. Requires schema release 0005.
+        The call does not block.
         """
         row = self._row(conn, "wait_for_children", job_id=job_id, token=token, name=name)
         return ChildrenWait(*row)
@@ -167,7 +161,7 @@ class Stepping(BaseClient):
         *,
         conn: Joinable | None = None,
     ) -> Rerun:
-        """Ack a job that has new children, so that it runs again. Requires schema release 0005."""
+        """Ack a job that has new children, so that it runs again."""
         outcome: Rerun = self._value(
             conn, "rerun_for_children", job_id=job_id, token=token, known=known, seen=seen
         )
@@ -176,7 +170,7 @@ class Stepping(BaseClient):
     def restart_attempts(
         self, job_id: int, token: int, *, conn: Joinable | None = None
     ) -> Restarted:
-        """Count a claimed job's attempt as its first. Requires schema release 0004."""
+        """Count a claimed job's attempt as its first."""
         outcome: Restarted = self._value(conn, "restart_attempts", job_id=job_id, token=token)
         return outcome
 
@@ -186,7 +180,7 @@ class Stepping(BaseClient):
         """Send a named JSON value to a live or dead job, and wake the job if it waits for it.
 
         A job keeps its first signal of each name, so the call is safe to repeat after a lost
-        connection. Requires schema release 0003.
+        connection.
         """
         outcome: Signalled = self._value(conn, "signal", job_id=job_id, name=name, value=value)
         return outcome
@@ -200,7 +194,7 @@ class Stepping(BaseClient):
         *,
         conn: Joinable | None = None,
     ) -> SentSignal:
-        """Send a signal to the job that has this external id. Requires schema release 0003."""
+        """Send a signal to the job that has this external id."""
         row = self._row(
             conn,
             "signal_by_external_id",
@@ -214,8 +208,5 @@ class Stepping(BaseClient):
     def explain_signal(
         self, job_id: int, name: str, *, conn: Joinable | None = None
     ) -> SignalStatus:
-        """Return whether a stored signal came too late, and what the job is waiting for.
-
-        Requires schema release 0004.
-        """
+        """Return whether a stored signal came too late, and what the job is waiting for."""
         return SignalStatus(*self._row(conn, "explain_signal", job_id=job_id, name=name))

@@ -64,11 +64,7 @@ class RunningJob(HeldJob):
         return send_progress(self, value)
 
     def get_progress(self) -> Any:
-        """Return the job's latest progress, from this attempt or an earlier one, or None.
-
-        Before schema release 0003, reading that of an earlier attempt requires the observer
-        capability.
-        """
+        """Return the job's latest progress, from this attempt or an earlier one, or None."""
         return run_blocking(read_progress(self, open_connection(self)))
 
     def child_results(self) -> list[Child]:
@@ -86,7 +82,7 @@ class RunningJob(HeldJob):
         Until then, this releases the job like `wait_for`. Add the children in a step, so that a
         replay does not add them again. A replay returns the same children, with their current
         outcomes. Calls without a `name` are matched by their order, so name each call that a
-        replay might skip or add. Requires schema release 0005.
+        replay might skip or add.
         """
         count = run_blocking(waits_of(self).wait_for_children(name))
         return self.child_results()[:count]
@@ -105,7 +101,7 @@ class RunningJob(HeldJob):
 
         Each run may use a name once, but may repeat a step that raised. The result must be a JSON
         value, or match `type`, which is any annotation that a task accepts. `fn` runs again if the
-        worker fails before the result is stored. Requires schema release 0003.
+        worker fails before the result is stored.
 
         With `conn`, the result is stored in that connection's open transaction, which may belong
         to SQLAlchemy or Django, so the writes of `fn` on it happen exactly once. Commit it before
@@ -113,11 +109,10 @@ class RunningJob(HeldJob):
 
         With `max_attempts`, an exception of `fn` does not reach the handler. The job runs again
         after its backoff, without using one of its own attempts. After the step's last attempt,
-        this raises StepFailed, as it does in every replay. That requires schema release 0005.
+        this raises StepFailed, as it does in every replay.
         Without `max_attempts`, let the exception end the handler, so that the job is retried.
 
-        With `restart_attempts`, saving the step makes this attempt count as the job's first. That
-        requires schema release 0004.
+        With `restart_attempts`, saving the step makes this attempt count as the job's first.
         """
         steps = _steps(self, restart_attempts, max_attempts)
         result: T = run_blocking(steps.step(name, fn, type, conn))
@@ -186,7 +181,7 @@ class RunningJob(HeldJob):
     ) -> tuple[str, Any]:
         """Like `wait_for`, but return the name and the value of the first of several signals.
 
-        The other signals stay available to later waits. Requires schema release 0004.
+        The other signals stay available to later waits.
         """
         return run_blocking(waits_of(self).wait_for_any(name, signals, timeout, type))
 

@@ -47,7 +47,7 @@ class PauseGroup(Snooze):
 
     The job keeps its attempt and its place in the group. The worker also releases the group's jobs
     that it has claimed but not started. A longer pause is not shortened. A job without a group is
-    snoozed for that time. Requires schema release 0003.
+    snoozed for that time.
     """
 
     __module__ = "pgq_sql"
