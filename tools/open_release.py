@@ -133,6 +133,8 @@ def _add_migrations(edits: Edits, frozen: Release, opened: Release) -> None:
 def _raise_versions(edits: Edits, frozen: Release, opened: Release) -> None:
     for path in WITH_SCHEMA_NUMBERS:
         edits.files[path] = _renumbered(edits.read(path), frozen)
+    # The README's measured ratios can look like versions, so only its revision changes.
+    edits.replace("README.md", f'to="{frozen.schema}"', f'to="{opened.schema}"')
     for path, form in WITH_PACKAGE_VERSION.items():
         edits.replace(path, form.format(frozen.package), form.format(opened.package))
     heading = f"## Package {opened.package}, schema {opened.schema}"

@@ -4,7 +4,7 @@ import re
 
 from support.postgres.servers import ROOT
 
-STATEMENT = re.compile(r"(.*?);\n(?:-- ([^\n]*)\n)?", re.DOTALL)
+STATEMENT = re.compile(r"(.*?);(?:  -- [^\n]*)?\n(?:-- ([^\n]*)\n)?", re.DOTALL)
 """A statement and, in an optional comment on the next line, the row that it returns."""
 
 

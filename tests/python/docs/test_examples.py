@@ -26,6 +26,15 @@ def test_readme(conn, database, monkeypatch, pause, written_for):
     assert queue_is_empty(conn)
 
 
+def test_readme_worker_prints_the_payload(conn, database, monkeypatch, capsys):
+    monkeypatch.setenv("PGQ_DSN", database)
+    run_sql(conn, "README.md", pause=0)
+
+    exec(code("README.md#Python", "python") + "client.close()", {"__name__": "__main__"})
+
+    assert capsys.readouterr().out == "{'order': 7}\n"
+
+
 def test_enqueue_options(conn):
     run_sql(conn, "docs/howto/enqueue.md", pause=0)
 

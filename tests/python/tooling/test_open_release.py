@@ -37,7 +37,7 @@ def released(tmp_path_factory):
     root = tmp_path_factory.mktemp("released")
     for folder in FOLDERS:
         shutil.copytree(ROOT / folder, root / folder, ignore=shutil.ignore_patterns("__pycache__"))
-    for file in ("pyproject.toml", "CHANGELOG.md"):
+    for file in ("pyproject.toml", "CHANGELOG.md", "README.md"):
         shutil.copy(ROOT / file, root)
     git(root, "init", "--quiet")
     git(root, "commit", "--no-gpg-sign", "--allow-empty", "--message=Begin")
