@@ -21,10 +21,18 @@ from alembic.util import CommandError
 from sqlalchemy import Connection, NullPool, create_engine
 from sqlalchemy.exc import DBAPIError
 
-from pgq_sql._schema import _install
-from pgq_sql._schema._releases import BASE, combine_locks
-from pgq_sql.alembic import execute
-from pgq_sql.errors import PgqError
+# In a clone, this file can be newer than the installed package, which supplies the SQL.
+REINSTALL = "Reinstall the package from this clone: pip install '.[alembic]'"
+
+try:
+    from pgq_sql._schema import _install
+    from pgq_sql._schema._releases import BASE, combine_locks, path
+    from pgq_sql.alembic import execute
+    from pgq_sql.errors import PgqError
+except ImportError as error:
+    if not (error.name or "").startswith("pgq_sql"):
+        raise
+    raise CommandError(f"the package pgq_sql is missing or too old. {REINSTALL}") from error
 
 config = context.config
 options = {"schema": _install.SCHEMA, **context.get_x_argument(as_dictionary=True)}
@@ -73,7 +81,9 @@ def run(**target: Any) -> None:
         prelude(migration)
         reached.append(migration.get_current_heads())
         if migration.as_sql or not is_past_head(migration, reached[-1]):
-            for statement in combine_locks(*span(migration, reached[-1])):
+            start, end = span(migration, reached[-1])
+            require_in_package(start, end)
+            for statement in combine_locks(start, end):
                 execute(migration, statement)
             context.run_migrations()
         for statement in (*(() if reached[-1] else _install.remove()), *_install.postlude()):
@@ -87,6 +97,16 @@ def span(migration: MigrationContext, heads: Collection[str]) -> tuple[str, str]
     if not steps:
         return BASE, BASE
     return min(heads, default=BASE), min(steps[-1].to_revisions, default=BASE)
+
+
+def require_in_package(*releases: str) -> None:
+    """Reject a revision whose SQL the installed package lacks."""
+    for release in releases:
+        if release not in path():
+            raise CommandError(
+                f"revision {release} is newer than the installed package pgq_sql, whose last "
+                f"release is {path()[-1]}. {REINSTALL}"
+            )
 
 
 def is_past_head(migration: MigrationContext, heads: Collection[str]) -> bool:

@@ -66,7 +66,9 @@ elsif replace(installed, 'base', '0000') {short_of} '{end}' then
 {postlude}
 end $pgq_sql$;"""
 
-_UPGRADE_HINT = """case installed when 'base' then 'Run install.sql.'
+_UPGRADE_HINT = """case installed
+      when 'base' then 'Run install.sql. If the queue is in another schema, edit schema_name at '
+        'the top of this file.'
       else format('Run upgrade_from_%s.sql.', installed) end"""
 _DOWNGRADE_HINT = "format('Generate a script with: pgq sql --from %s.', installed)"
 
