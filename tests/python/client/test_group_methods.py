@@ -10,6 +10,7 @@ from pgq_sql.tasks import Tasks
 
 MINUTE = timedelta(minutes=1)
 RATE = {"group_rate_limit": 5, "group_rate_interval": MINUTE}
+ORDER_AND_BACKLOG = {"group_order": "round_robin", "max_backlog": 0}
 
 
 def check_settings(client, queue):
@@ -46,6 +47,21 @@ def test_rate_interval_is_a_timedelta(client, settings):
     assert not client.alter_queue("declared", **RATE)
     assert client.alter_queue("declared", reset=list(RATE))
     assert client.alter_queue("declared", **settings)
+
+
+@pytest.mark.parametrize("settings", [ORDER_AND_BACKLOG, {"options": ORDER_AND_BACKLOG}])
+def test_order_and_backlog_are_declared_reset_and_altered(client, conn, settings):
+    def stored():
+        return dict(conn.execute("select name, value from pgq_sql.queue_options").fetchall())
+
+    tasks = Tasks(client)
+    tasks.queue("declared", **settings)
+    tasks.create_queues()
+    assert stored() == ORDER_AND_BACKLOG
+    assert client.alter_queue("declared", reset=list(ORDER_AND_BACKLOG))
+    assert stored() == {}
+    assert client.alter_queue("declared", **settings)
+    assert stored() == ORDER_AND_BACKLOG
 
 
 def check_release_0002(client, queue):

@@ -10,6 +10,7 @@ from function_comment import parse
 from pgq_sql import AsyncClient, InvalidArgument, Schedule
 from pgq_sql._sql_interface._catalog import FUNCTIONS, OPTIONS
 from pgq_sql._sql_interface._options import ItemOptions
+from pgq_sql.cli._commands.settings import SETTINGS
 from pgq_sql.cli._input import job_options
 
 ROOT = Path(__file__).parents[3]
@@ -30,8 +31,8 @@ OMITTED = {
     "enqueue_many": {"external_id"},
     "publish": EARLIER_RUNS,
     "schedule": EARLIER_RUNS | {"suspended", "external_id", "dedup_aligned", "dedup_offset"},
-    "create_queue": {"group_order", "max_backlog"},
-    "alter_queue": {"group_order", "max_backlog"},
+    "create_queue": set(),
+    "alter_queue": set(),
 }
 
 
@@ -80,6 +81,11 @@ def test_schedule_has_a_field_for_each_option():
 def test_command_line_has_a_flag_for_each_option():
     expected = {*FUNCTIONS["enqueue"].arguments, *JOB_KEYWORDS} - {"queue", "payload", "options"}
     assert_declares("JOB_OPTIONS in cli/_input/job_options.py", job_options.JOB_OPTIONS, expected)
+
+
+def test_command_line_has_a_flag_for_each_queue_setting():
+    expected = annotations(AsyncClient.create_queue).keys() - {"queue", "options"}
+    assert_declares("SETTINGS in cli/_commands/settings.py", SETTINGS, expected)
 
 
 def test_comment_of_enqueue_describes_each_option():

@@ -133,11 +133,10 @@ def _with_retry_window(ctx: Invocation, queue: str, value: dict[str, Any], statu
 
 def _arguments(**settings: object) -> dict[str, Any]:
     """Return the settings as arguments of `create_queue` or `alter_queue`."""
-    names = ("group_order", "group_rate_limit", "group_rate_interval", "max_backlog")
-    options = {name: settings.pop(name) for name in names if name in settings}
-    if isinstance(interval := options.get("group_rate_interval"), timedelta):
-        options["group_rate_interval"] = f"{interval.total_seconds():f} seconds"
-    return {**settings, "options": options or None}
+    if isinstance(interval := settings.pop("group_rate_interval", None), timedelta):
+        # The view queue_options shows this text, which the client's keyword spells differently.
+        settings["options"] = {"group_rate_interval": f"{interval.total_seconds():f} seconds"}
+    return settings
 
 
 @command("observer")

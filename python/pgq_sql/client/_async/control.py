@@ -15,6 +15,7 @@ from ...words import (
     DeadGroup,
     DeadLettered,
     Discarded,
+    GroupOrder,
     Policy,
     Promoted,
     Reprioritized,
@@ -53,9 +54,11 @@ class Controlling(BaseClient):
         group_limit: int | None = None,
         group_rate_limit: int | None = None,
         group_rate_interval: timedelta | None = None,
+        group_order: GroupOrder | None = None,
         dead_group: DeadGroup | None = None,
         notify: bool | None = None,
         max_payload: int | None = None,
+        max_backlog: int | None = None,
         options: Mapping[str, object] | None = None,
         conn: AsyncJoinable | None = None,
     ) -> bool:
@@ -67,7 +70,9 @@ class Controlling(BaseClient):
         Set `keep_done` or `keep_dead` to `timedelta.max` to keep jobs indefinitely. For
         `keep_done`, this requires PostgreSQL 17 or later.
 
-        With `options={"group_order": "round_robin"}`, claims visit the groups in turn.
+        `doctor` warns if the queue has more ready jobs than `max_backlog`.
+
+        With `group_order="round_robin"`, claims visit the groups in turn.
         `group_rate_limit` is the number of attempts that each group may start in any
         `group_rate_interval` (default 1 second).
         """
@@ -100,9 +105,11 @@ class Controlling(BaseClient):
         group_limit: int | None = None,
         group_rate_limit: int | None = None,
         group_rate_interval: timedelta | None = None,
+        group_order: GroupOrder | None = None,
         dead_group: DeadGroup | None = None,
         notify: bool | None = None,
         max_payload: int | None = None,
+        max_backlog: int | None = None,
         reset: Sequence[str] | None = None,
         options: Mapping[str, object] | None = None,
         conn: AsyncJoinable | None = None,
