@@ -28,6 +28,7 @@ HEAD = """\
 # Python reference
 
 Names that are not on these pages are private and can change in any release.
+`pgq_sql.__version__` is the version of the package, as a string.
 """
 CLIENT = """\
 # Client

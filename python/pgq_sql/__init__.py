@@ -5,6 +5,7 @@ from typing import TYPE_CHECKING
 
 from . import _old_pickles
 from ._db._caller_transaction import AsyncJoinable, Joinable
+from ._schema import _versions
 from ._sql_interface._options import UNLIMITED
 from .batches import BatchItem
 from .client import AsyncClient, Client
@@ -86,6 +87,8 @@ from .models import (
     WorkerState,
 )
 from .trees import Tree
+
+__version__: str = _versions.PACKAGE
 
 # The worker is imported on first use, so that producers and most commands start faster.
 if TYPE_CHECKING:

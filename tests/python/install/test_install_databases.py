@@ -6,6 +6,7 @@ from concurrent.futures import ThreadPoolExecutor
 import psycopg
 import pytest
 
+import pgq_sql
 from pgq_sql import VersionMismatch
 from pgq_sql._schema import _install, _versions
 from support.fixtures import dbname_of
@@ -79,4 +80,4 @@ def test_a_package_that_is_too_old_is_rejected(database, conn):
 
 def test_the_package_version_matches_the_project():
     project = tomllib.loads((ROOT / "pyproject.toml").read_text())["project"]
-    assert project["version"] == _versions.PACKAGE
+    assert project["version"] == pgq_sql.__version__

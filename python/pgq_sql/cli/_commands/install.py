@@ -1,6 +1,5 @@
 """Commands that install the schema, report versions, and grant and revoke capabilities."""
 
-from importlib import metadata
 from typing import Annotated
 
 import typer
@@ -8,6 +7,7 @@ import typer
 from ..._schema import _indexes, _install, _plain
 from ..._schema._releases import BASE, path
 from ..._schema._storage import Storage
+from ..._schema._versions import PACKAGE
 from ...client import Client
 from ...client._internal import database_of
 from ...errors import VersionMismatch
@@ -162,7 +162,7 @@ def version(_: Invocation) -> Result:
 
     The schema version is the latest release that the package includes.
     """
-    package, release = metadata.version("pgq_sql"), _install.resolve(_install.HEAD)
+    package, release = PACKAGE, _install.resolve(_install.HEAD)
     text = f"pgq_sql {package}, schema release {release}"
     return Result({"package": package, "schema_release": release}, text)
 
