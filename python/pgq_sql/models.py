@@ -8,9 +8,12 @@ from typing import Any
 
 from ._sql_interface._action_outcomes import CHANGED
 from .words import (
+    Backoff,
     Ended,
     Extended,
     Made,
+    Misfire,
+    Overlap,
     Saved,
     Severity,
     Signalled,
@@ -405,6 +408,41 @@ class JobLink:
     job_id: int
     waits_for: int
     kind: str
+
+
+@dataclass(frozen=True, slots=True)
+class ScheduleState:
+    """A row of the view `schedules`. If a job option is None, the queue's setting applies."""
+
+    name: str
+    queue: str
+    cron: str | None
+    every: timedelta | None
+    timezone: str | None
+    payload: Any
+    headers: dict[str, Any] | None
+    priority: int
+    misfire: Misfire
+    misfire_window: timedelta | None
+    overlap: Overlap
+    max_attempts: int | None
+    visibility_timeout: timedelta | None
+    expires_in: timedelta | None
+    retry_backoff: Backoff | None
+    retry_factor: float | None
+    retry_delay: timedelta | None
+    retry_max_delay: timedelta | None
+    retry_jitter: tuple[float, float] | None
+    group_key: str | None
+    dedup_key: str | None
+    paused: bool
+    next_run_at: datetime | None
+    """None while the schedule is paused."""
+    last_run_at: datetime | None
+    last_job_id: int | None
+    last_skip_at: datetime | None
+    last_error: str | None
+    changed_at: datetime
 
 
 @dataclass(frozen=True, slots=True)

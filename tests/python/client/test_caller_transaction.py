@@ -139,6 +139,9 @@ def call_every_method(call, role, forever):
     )
     record("next_runs", "0 0 29 2 *", after=datetime(2020, 1, 1, tzinfo=UTC), n=3)
     record("next_runs", "0 0 30 2 *")
+    record("schedule", "jitter", "q", cron="0 0 29 2 *", retry_jitter=(0.5, 1.5))
+    record("list_schedules")
+    record("unschedule", "jitter")
     record("pause_schedule", "s")
     record("resume_schedule", "s")
     record("cancel", record("run_schedule", "s").job_id)  # its headers have the current time

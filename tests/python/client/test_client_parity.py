@@ -11,7 +11,7 @@ from pgq_sql.tasks import JobOptions
 
 # Methods without a SQL function.
 CLIENT_ONLY = {"check", "close", "wait", "is_router", "list_shards", "queue_shard", "shard_client"}
-CLIENT_ONLY |= {"group_settings"}
+CLIENT_ONLY |= {"group_settings", "list_schedules"}
 
 
 def hints_of(name):

@@ -9,8 +9,8 @@ import typer
 from ..._text._durations import format_duration
 from ..._text._task_names import shown_task
 from ...client import Client
-from ...client._internal import database_of
 from ...errors import InvalidArgument
+from ...models import ScheduleState
 from ...words import Misfire, Overlap
 from .._command import Invocation, Result, command
 from .._input.job_options import ScheduleOptions
@@ -19,15 +19,6 @@ from .._input.parsers import json_value
 from .._operations.changes import call_for_each, changes
 from .._output.tables import Table
 from .._output.values import escape, truncate
-
-COLUMNS = (
-    *("name", "queue", "cron", "every", "timezone", "payload", "headers", "priority"),
-    *("misfire", "misfire_window", "overlap", "max_attempts", "visibility_timeout", "expires_in"),
-    *("retry_backoff", "retry_factor", "retry_delay", "retry_max_delay", "retry_jitter"),
-    *("group_key", "dedup_key"),
-    *("paused", "next_run_at", "last_run_at", "last_job_id", "last_skip_at", "last_error"),
-    "changed_at",
-)
 
 NO_SCHEDULES = "no schedules yet; create one with: pgq schedules add NAME QUEUE --cron '0 8 * * *'"
 
@@ -69,8 +60,8 @@ def list_(ctx: Invocation) -> Result:
 
 
 def _list(client: Client) -> Result:
-    found = _read_schedules(client)
-    tasks = [shown_task(row["headers"]) for row in found]
+    found = client.list_schedules()
+    tasks = [shown_task(row.headers) for row in found]
     has_tasks = any(tasks)
     names = (
         *("name", "queue", *["task"] * has_tasks, "when", "time zone"),
@@ -78,9 +69,9 @@ def _list(client: Client) -> Result:
     )
     rows = (
         (
-            *(row["name"], row["queue"], *[task] * has_tasks),
-            row["cron"] or f"every {format_duration(row['every'])}",
-            *(row["timezone"], row["next_run_at"], row["last_run_at"], row["last_job_id"]),
+            *(row.name, row.queue, *[task] * has_tasks),
+            f"every {format_duration(row.every)}" if row.every else row.cron,
+            *(row.timezone, row.next_run_at, row.last_run_at, row.last_job_id),
             _note(row),
         )
         for row, task in zip(found, tasks, strict=True)
@@ -89,22 +80,12 @@ def _list(client: Client) -> Result:
     return Result(found, Table(names, rows, if_empty=NO_SCHEDULES, optional=optional))
 
 
-def _note(row: dict[str, Any]) -> str:
-    if row["paused"]:
+def _note(row: ScheduleState) -> str:
+    if row.paused:
         return "paused"
-    ran, skipped = row["last_run_at"], row["last_skip_at"]
+    ran, skipped = row.last_run_at, row.last_skip_at
     is_skipping = skipped and (ran is None or skipped > ran)
-    return truncate(row["last_error"] or ("skipping ticks" if is_skipping else ""))
-
-
-def _read_schedules(client: Client) -> list[dict[str, Any]]:
-    query = f"select {', '.join(COLUMNS)} from {{schema}}.schedules order by 1"  # noqa: S608
-    rows = database_of(client).query(query)
-    found = [dict(zip(COLUMNS, row, strict=True)) for row in rows]
-    for row in found:
-        if jitter := row["retry_jitter"]:
-            row["retry_jitter"] = [float(jitter.lower), float(jitter.upper)]
-    return found
+    return truncate(row.last_error or ("skipping ticks" if is_skipping else ""))
 
 
 @group.command()
@@ -204,10 +185,10 @@ def next_(
             raise typer.BadParameter(
                 "cannot be combined with --cron, --every or --timezone", param_hint="NAME"
             )
-        row = next((row for row in _read_schedules(ctx.client) if row["name"] == name), None)
+        row = next((row for row in ctx.client.list_schedules() if row.name == name), None)
         if row is None:
             raise InvalidArgument(f'schedule "{name}" does not exist', hint="See: pgq schedules")
-        cron, every, timezone = row["cron"], row["every"], row["timezone"]
+        cron, every, timezone = row.cron, row.every, row.timezone
     runs = ctx.client.next_runs(cron, every=every, timezone=timezone, n=n, after=after)
     zone = _canonical_zone(timezone) if timezone else "UTC"
     rows = ((run, _local_time(run, zone)) for run in runs)

@@ -3,17 +3,28 @@
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
+from dataclasses import fields
 from datetime import datetime, timedelta
 
 from ..._db._caller_transaction import Joinable
 from ..._db._job_options import plain_schedule, sql_arguments
 from ...errors import InvalidArgument
-from ...models import DeclaredSchedule, ScheduleRun
+from ...models import DeclaredSchedule, ScheduleRun, ScheduleState
 from ...words import Backoff, Misfire, Overlap
 from .._calls import Call
 from .base import BaseClient
+from .database import Row
 
 _EMPTY: Mapping[str, object] = {}
+_COLUMNS = [field.name for field in fields(ScheduleState)]
+_SCHEDULES = f"select {', '.join(_COLUMNS)} from {{schema}}.schedules"  # noqa: S608
+
+
+def _schedule_state(row: Row) -> ScheduleState:
+    values = dict(zip(_COLUMNS, row, strict=True))
+    if (jitter := values["retry_jitter"]) is not None:
+        values["retry_jitter"] = (float(jitter.lower), float(jitter.upper))
+    return ScheduleState(**values)
 
 
 class Scheduling(BaseClient):
@@ -95,6 +106,14 @@ class Scheduling(BaseClient):
             force=force,
         )
         return [DeclaredSchedule(*row) for row in rows]
+
+    def list_schedules(self, *, conn: Joinable | None = None) -> list[ScheduleState]:
+        """Return all schedules with their next and latest ticks, ordered by name.
+
+        This reads the view `schedules`, which the observer capability allows.
+        """
+        rows = self._database.select(conn, _SCHEDULES, {})
+        return sorted(map(_schedule_state, rows), key=lambda schedule: schedule.name)
 
     def unschedule(self, name: str, *, conn: Joinable | None = None) -> bool:
         """Delete a schedule but keep its jobs. Return False if it did not exist."""
