@@ -37,12 +37,10 @@ def test_first_release(client, database):
 
 
 def test_router_lists_all_shards(cluster):
+    cluster.place("first", 1)
+    cluster.place("second", 2)
     with Client(cluster.dsn) as client:
-        queues = {client.queue_shard(f"q{n}"): f"q{n}" for n in range(20)}
-        first, second, *_ = queues.values()
-        client.create_queue(first)
-        client.create_queue(second)
-        check_listing(client, first, second)
+        check_listing(client, "first", "second")
 
 
 def test_sees_the_callers_transaction(client, conn):

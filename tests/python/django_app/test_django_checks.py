@@ -22,6 +22,7 @@ WRONG = [
     ({"QUEUES": {"q": {"attempts": 1}}}, "E001", "has no key 'attempts'"),
     ({"QUEUES": {"q": {"retry_delay": 5}}}, "E001", "retry_delay must be"),
     ({"QUEUES": {"q": {"max_run_time": 5}}}, "E001", "max_run_time must be"),
+    ({"QUEUES": {"q": {"group_order": 5}}}, "E001", "group_order must be"),
     ({"QUEUES": {"q": {"options": 5}}}, "E001", "options must be"),
     ({"QUEUES": {"q": {"dead_letter_queue": ["d"]}}}, "E001", "dead_letter_queue must be"),
     ({"QUEUES": {"q": {"dead_letter_queue": "q"}}}, "E001", "form a cycle"),

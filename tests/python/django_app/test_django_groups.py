@@ -4,7 +4,7 @@ SETTINGS = """
 from datetime import timedelta
 
 RATE = {"group_rate_limit": 5, "group_rate_interval": timedelta(minutes=1)}
-PGQ = {"QUEUES": {"default": RATE}}
+PGQ = {"QUEUES": {"default": {**RATE, "group_order": "round_robin", "max_backlog": 9}}}
 API = "django.tasks" if django.VERSION >= (6,) else "django_tasks"
 TASKS = {"default": {"BACKEND": "pgq_sql.django.backend.PgqBackend"}}
 """
@@ -43,3 +43,5 @@ def test_task_pauses_its_group(project, conn):
     assert done.stdout.splitlines()[-1] == "1 READY"
     paused = conn.execute("select group_key from pgq_sql.group_settings where paused")
     assert paused.fetchall() == [("a",)]
+    options = dict(conn.execute("select name, value from pgq_sql.queue_options").fetchall())
+    assert (options["group_order"], options["max_backlog"]) == ("round_robin", 9)
