@@ -56,7 +56,7 @@ def render(notes: str) -> str:
     for directive, shared in (("@common", common), ("@filters", filters)):
         block = re.search(rf"^{directive}\n(?:@option .*\n)*", general, re.MULTILINE)
         assert block is not None
-        general = general.replace(block[0], _table(shared, block[0]) + "\n")
+        general = general.replace(block[0], _tables(shared, block[0], {}) + "\n")
 
     blocks = [general.strip()]
     for name, command in commands.items():
@@ -73,7 +73,9 @@ def render(notes: str) -> str:
             flags = ", ".join(f"`{flag}`" for flag in own if flag not in others)
             blocks.append(f"These options work as for [{like[1]}](#{like[1]}): {flags}.")
             own = others
-        blocks += [_table(own, text), re.sub(r"^@.*\n", "", text, flags=re.MULTILINE).strip()]
+        panels = {one.opts[0]: one.rich_help_panel for one in command.params}
+        blocks.append(_tables(own, text, panels))
+        blocks.append(re.sub(r"^@.*\n", "", text, flags=re.MULTILINE).strip())
     return HEAD + "\n\n".join(filter(None, blocks)) + "\n"
 
 
@@ -142,15 +144,18 @@ def _without(options: Options, shared: Options) -> Options:
     return {flag: one for flag, one in options.items() if shared.get(flag) != one}
 
 
-def _table(options: Options, notes: str) -> str:
+def _tables(options: Options, notes: str, panels: dict[str, str | None]) -> str:
+    """Return a table for each panel of the help. `panels` has the title for each flag."""
     added = dict(re.findall(r"^@option (\S+) (.*)$", notes, re.MULTILINE))
     if unknown := added.keys() - options.keys():
         raise ValueError(f"there are notes for unknown options: {', '.join(sorted(unknown))}")
-    rows = [
-        f"| {spelling} | {f'{description} {added[flag]}' if flag in added else description} |"
-        for flag, (spelling, description) in options.items()
-    ]
-    return "\n".join(["| Option | Description |", "|---|---|", *rows]) if rows else ""
+    tables: dict[str, list[str]] = {}
+    for flag, (spelling, description) in options.items():
+        title = panels.get(flag) or "Option"
+        text = f"{description} {added[flag]}" if flag in added else description
+        rows = tables.setdefault(title, [f"| {title} | Description |", "|---|---|"])
+        rows.append(f"| {spelling} | {text} |")
+    return "\n\n".join("\n".join(rows) for rows in tables.values())
 
 
 def main(arguments: list[str]) -> int:

@@ -6,6 +6,8 @@ from typing import Any
 import typer
 from typer.core import TyperCommand, TyperGroup
 
+from ._help_panels import in_panels
+
 QUEUE_ARGUMENTS = ("queue", "queues")
 """The names of the arguments for which a command also gets the option `--queue`."""
 QUEUE_OPTION = "queue_option"
@@ -30,6 +32,10 @@ class Group(TyperGroup):
 
 class Command(TyperCommand):
     """A command that accepts its queue both as an argument and as `--queue`."""
+
+    def __init__(self, *arguments: Any, **settings: Any) -> None:
+        super().__init__(*arguments, **settings)
+        self.params = in_panels(self.params)
 
     def get_params(self, ctx: Any) -> list[Any]:
         """Return the parameters, including `--help`."""

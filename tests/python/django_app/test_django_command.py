@@ -59,6 +59,8 @@ def test_call_command(tmp_path, empty_database):
         assert "--schema cannot be used" in failure(2, "schedules", "list", "--schema=other")
         text = pgq("stats", "--help")
         assert "manage.py pgq stats" in text and "--dsn" not in text
+        text = pgq("enqueue", "--help")
+        assert "Retry delays" in text and "Connection" not in text
 
         connection.settings_dict |= {"NAME": "missing", "PASSWORD": "hunter2"}
         message = failure(3, "stats")
