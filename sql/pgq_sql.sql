@@ -31098,7 +31098,7 @@ $$;
 comment on function _empty_legacy_tables is 'Private: returns the history tables of release 0001 that can be dropped.';
 
 -- _finish_release: applies the recorded capabilities to the functions of a release, and records
--- their hashes for doctor.
+-- their hashes for doctor. It also completes the schema's comment.
 --
 -- Locks:  as _sync_access_grants.
 -- Raises: 25001 above READ COMMITTED, if a function's privileges changed since the snapshot: the
@@ -31117,6 +31117,12 @@ begin
   if _is_unlogged() then
     perform _apply_storage(true);
   end if;
+  -- Only the comment of prelude.sql is extended. One that the owner has written stays.
+  if obj_description(quote_ident(current_schema())::regnamespace, 'pg_namespace')
+    = split_part(_schema_comment(), E'\n', 1)
+  then
+    execute format('comment on schema %I is %L', current_schema(), _schema_comment());
+  end if;
   perform _sync_access_grants();
   perform _apply_grants();
   if not _is_subscriber() then
@@ -31126,7 +31132,7 @@ begin
 end
 $$;
 
-comment on function _finish_release is 'Private: applies the recorded capabilities to the functions of a release, and records their hashes for doctor.';
+comment on function _finish_release is 'Private: applies the recorded capabilities to the functions of a release, and records their hashes for doctor. It also completes the schema''s comment.';
 
 -- _function_hashes: returns the signature of each function and a hash of its definition.
 --
@@ -31310,6 +31316,34 @@ end
 $$;
 
 comment on function _repair is 'Private: restores the privileges and records that a restore or TRUNCATE removed.';
+
+-- _schema_comment: returns the comment of the schema, which names the everyday functions.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  The first line is the comment that prelude.sql gives a new schema. The SQL and Python
+--         references begin with the indented lines, which tools/function_order.py reads here.
+create or replace function _schema_comment()
+returns text
+language plpgsql
+stable
+set search_path from current
+as $$
+begin
+  return concat_ws(E'\n',
+    'The job queue pgq_sql: its functions and views are the interface, its tables are private.',
+    'Everyday functions:',
+    '  Produce: create_queue, enqueue, schedule',
+    '  Consume: claim, heartbeat, ack, retry',
+    '  Inspect: get_job, queue_stats',
+    '  Operate: cancel, redrive, sweep',
+    format(E'List the public functions in psql: \\df %I.[a-z]*', current_schema()),
+    format(E'Describe one: \\df+ %I.enqueue', current_schema()),
+    format(E'List the views: \\dv+ %I.*', current_schema()));
+end
+$$;
+
+comment on function _schema_comment is 'Private: returns the comment of the schema, which names the everyday functions.';
 
 -- _storage_classes: returns each table and sequence, and whether it is unlogged in an installation
 -- with the given storage.

@@ -2434,6 +2434,37 @@ begin
 end
 $$;
 
+create or replace function _finish_release()
+returns void
+language plpgsql
+volatile
+set search_path from current
+as $$
+begin
+  if exists (select from _function_hashes() r group by r.signature having count(*) > 1) then
+    perform _require_read_committed('a migration that overlaps a change of privileges');
+  end if;
+  -- A release creates its new tables as logged.
+  if _is_unlogged() then
+    perform _apply_storage(true);
+  end if;
+  -- Only the comment of prelude.sql is extended. One that the owner has written stays.
+  if obj_description(quote_ident(current_schema())::regnamespace, 'pg_namespace')
+    = split_part(_schema_comment(), E'\n', 1)
+  then
+    execute format('comment on schema %I is %L', current_schema(), _schema_comment());
+  end if;
+  perform _sync_access_grants();
+  perform _apply_grants();
+  if not _is_subscriber() then
+    delete from routine r where true;
+    insert into routine (signature, hash) select r.signature, r.hash from _function_hashes() r;
+  end if;
+end
+$$;
+
+comment on function _finish_release is 'Private: applies the recorded capabilities to the functions of a release, and records their hashes for doctor. It also completes the schema''s comment.';
+
 create or replace function _first_job_is_locked(
   queue_id bigint,
   key text,
@@ -6849,6 +6880,28 @@ end
 $$;
 
 comment on function _schedules_to_declare is 'Private: returns the schedules of a list, and with a null definition those that its application no longer lists.';
+
+create or replace function _schema_comment()
+returns text
+language plpgsql
+stable
+set search_path from current
+as $$
+begin
+  return concat_ws(E'\n',
+    'The job queue pgq_sql: its functions and views are the interface, its tables are private.',
+    'Everyday functions:',
+    '  Produce: create_queue, enqueue, schedule',
+    '  Consume: claim, heartbeat, ack, retry',
+    '  Inspect: get_job, queue_stats',
+    '  Operate: cancel, redrive, sweep',
+    format(E'List the public functions in psql: \\df %I.[a-z]*', current_schema()),
+    format(E'Describe one: \\df+ %I.enqueue', current_schema()),
+    format(E'List the views: \\dv+ %I.*', current_schema()));
+end
+$$;
+
+comment on function _schema_comment is 'Private: returns the comment of the schema, which names the everyday functions.';
 
 create or replace function _select_queues_to_sweep(
   n integer,

@@ -6,4 +6,15 @@ begin
     {access_grant, share row exclusive}}');
 end $$;
 
+-- Release 0005 has only the first line of the schema's comment. The owner's own comment stays.
+do $$
+begin
+  if obj_description(quote_ident(current_schema())::regnamespace, 'pg_namespace')
+    = _schema_comment()
+  then
+    execute format('comment on schema %I is %L',
+      current_schema(), split_part(_schema_comment(), E'\n', 1));
+  end if;
+end $$;
+
 -- At the next downgrade.

@@ -1,5 +1,5 @@
 -- _finish_release: applies the recorded capabilities to the functions of a release, and records
--- their hashes for doctor.
+-- their hashes for doctor. It also completes the schema's comment.
 --
 -- Locks:  as _sync_access_grants.
 -- Raises: 25001 above READ COMMITTED, if a function's privileges changed since the snapshot: the
@@ -17,6 +17,12 @@ begin
   -- A release creates its new tables as logged.
   if _is_unlogged() then
     perform _apply_storage(true);
+  end if;
+  -- Only the comment of prelude.sql is extended. One that the owner has written stays.
+  if obj_description(quote_ident(current_schema())::regnamespace, 'pg_namespace')
+    = split_part(_schema_comment(), E'\n', 1)
+  then
+    execute format('comment on schema %I is %L', current_schema(), _schema_comment());
   end if;
   perform _sync_access_grants();
   perform _apply_grants();

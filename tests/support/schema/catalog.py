@@ -18,7 +18,8 @@ Catalog = dict[str, Any]
 SECTIONS: dict[str, LiteralString] = {
     "schema": """
         select 'schema', jsonb_build_object('owner', pg_get_userbyid(nspowner),
-          'acl', nspacl::text[], 'comment', obj_description(oid, 'pg_namespace'))
+          'acl', nspacl::text[], 'comment', replace(
+            obj_description(oid, 'pg_namespace'), ' ' || quote_ident(nspname) || '.', ' <schema>.'))
         from pg_namespace where oid = %(schema)s""",
     "relations": """
         select relname, jsonb_build_object('kind', relkind, 'persistence', relpersistence,
