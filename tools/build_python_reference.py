@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 import sys
-from collections.abc import Iterable, Iterator
+from collections.abc import Container, Iterable, Iterator
 from itertools import groupby
 from pathlib import Path
 from typing import Any
@@ -12,6 +12,7 @@ from typing import Any
 import griffe
 from griffe import Attribute, Class, Function, Module, ParameterKind
 
+from function_order import FOR_TOOLS, TOOLS_NOTE, everyday_rows
 from public_names import MODULES
 
 ROOT = Path(__file__).resolve().parents[1]
@@ -34,6 +35,7 @@ CLIENT = """\
 # Client
 
 The [SQL reference](../sql.md) describes each call in full, under the same name.
+[Similar functions](../similar-functions.md) compares those that count jobs or run them again.
 """
 RESULTS = "\n## Results\n\nImmutable. The fields are the columns of the SQL function.\n"
 
@@ -79,7 +81,7 @@ def render() -> dict[Path, str]:
     workers = [one for one in classes if one not in clients + results + errors]
     arguments = [one for one in _exports(package) if not one.is_class]
     pages = {
-        "client": [CLIENT, *_clients(clients)],
+        "client": [CLIENT, _everyday(), *_clients(clients)],
         "workers": ["# Workers\n", *_sections(workers, known)],
         "types": [
             "# Types\n\n## Arguments\n",
@@ -103,19 +105,26 @@ def render() -> dict[Path, str]:
     titles = {name: parts[0].partition("\n")[0].removeprefix("# ") for name, parts in pages.items()}
     rows = [(f"[{titles[name]}](python/{name}.md)", text) for name, text in contents.items()]
     return {
-        INDEX: NOTICE + HEAD + _table(("Page", "Contents"), rows),
+        INDEX: NOTICE + HEAD + _everyday("python/client.md") + _table(("Page", "Contents"), rows),
         **{FOLDER / f"{name}.md": NOTICE + "".join(pages[name]) for name in contents},
     }
 
 
+def _everyday(page: str = "") -> str:
+    return _table(("Task", "Everyday methods of `Client`"), everyday_rows(page))
+
+
 def _clients(clients: list[Class]) -> Iterator[str]:
-    """Yield the constructors, and then the methods by topic."""
+    """Yield the constructors, the methods by topic, and then those for workers and tools."""
     yield f"\n{_code(clients[0])}\n{_doc(clients[0])}\n"
     yield f"\n## {clients[1].name}\n\n{_code(clients[1])}\n{_doc(clients[1])}\n"
     bases = {base.module.name: base for base in clients[0].mro()}
     for name, title in PARTS.items():
         yield f"\n## {title}\n"
-        yield from _methods([bases[name]], prefix="")
+        yield from _methods([bases[name]], prefix="", omit=FOR_TOOLS)
+    yield f"\n## Methods for workers and tools\n\n{TOOLS_NOTE}"
+    members: dict[str, Any] = clients[0].all_members
+    yield from (_method(members[name].final_target, prefix="") for name in FOR_TOOLS)
 
 
 def _nested(text: str) -> str:
@@ -183,13 +192,19 @@ def _is_field(one: Any) -> bool:
     return "instance-attribute" in one.labels and bool(one.annotation) and one.name[0] != "_"
 
 
-def _methods(classes: list[Class], prefix: str) -> Iterator[str]:
+def _method(one: Function, prefix: str) -> str:
+    return f"\n### {prefix}{one.name}\n\n{_code(one)}\n{_doc(one)}\n"
+
+
+def _methods(classes: list[Class], prefix: str, omit: Container[str] = ()) -> Iterator[str]:
     """Yield the documented methods and properties. A later class overrides an earlier one."""
     members = {name: one for base in classes for name, one in base.members.items() if one.docstring}
     for name, one in members.items():
-        if name[0] != "_" and isinstance(one, Function):
-            yield f"\n### {prefix}{name}\n\n{_code(one)}\n{_doc(one)}\n"
-        elif name[0] != "_" and isinstance(one, Attribute) and "property" in one.labels:
+        if name[0] == "_" or name in omit:
+            continue
+        if isinstance(one, Function):
+            yield _method(one, prefix)
+        elif isinstance(one, Attribute) and "property" in one.labels:
             yield f"\n### {prefix}{name}\n\n`{_text(one.annotation)}`: {_doc(one)}\n"
 
 

@@ -17,6 +17,7 @@ import psycopg
 from psycopg import Connection
 
 from function_comment import Comment, CommentError, parse
+from function_order import EVERYDAY, FOR_TOOLS, TOOL_TASKS, TOOLS_NOTE, everyday_rows
 from pgq_sql._db._launcher import Cluster
 from pgq_sql._schema._install import migrate
 
@@ -31,12 +32,18 @@ HEAD = """\
 # SQL reference
 
 This page describes the [functions](#functions), [row types](#row-types) and [views](#views) of the
-schema. In psql, `\\df+ pgq_sql.ack` shows the same text for one function.
+schema. In psql, `\\df pgq_sql.[a-z]*` lists the public functions, and
+`\\df+ pgq_sql.ack` shows the same text for one function.
 
 Call functions by their qualified names, with named arguments. Null for an optional argument means
 its default, unless the entry says otherwise. Errors have the SQLSTATEs of
 [the error table](errors.md). A role may call a function if it has one of the listed
 [capabilities](../howto/access.md).
+
+## Everyday functions
+
+{everyday}
+[Similar functions](similar-functions.md) compares those that count jobs or run them again.
 
 ## Functions by task
 
@@ -59,6 +66,8 @@ database, because a rollback does not undo every call. A comment after a stateme
 that it returns.
 
 ## Functions
+
+The everyday functions come first, and the others follow in alphabetical order.
 """
 
 SAMPLE = """\
@@ -74,17 +83,16 @@ select pgq_sql.ack(job_id => 4, token => 1, result => '{"sent": true}');
 """
 
 TASKS = {
-    "Enqueue jobs": "enqueue enqueue_many enqueue_tree enqueue_outbox deliver_outbox",
-    "Claim jobs": "claim claim_group pop settle_and_claim",
+    "Enqueue jobs": "enqueue enqueue_many enqueue_tree enqueue_outbox",
+    "Claim jobs": "claim claim_group pop next_run_at",
     "Hold a lease": "heartbeat heartbeat_many require_lease",
     "Settle jobs": """ack ack_many ack_and_keep retry retry_many release release_many dead_letter
         dead_letter_many""",
-    "Wait for jobs": "claim_delay_ms next_run_at poll_queues wait_begin wait_end",
-    "Save steps and send signals": """save_step fail_step begin_step reopen_step restart_attempts
-        wait_for wait_for_any wait_for_children rerun_for_children signal signal_by_external_id
+    "Save steps and send signals": """save_step reopen_step
+        wait_for wait_for_any wait_for_children signal signal_by_external_id
         explain_signal get_steps get_step_failures get_waits""",
     "Publish to topics": "publish subscribe unsubscribe test_routing",
-    "Schedule recurring jobs": """schedule declare_schedules unschedule pause_schedule
+    "Schedule recurring jobs": """schedule unschedule pause_schedule
         resume_schedule run_schedule next_runs""",
     "Manage queues": """create_queue alter_queue pause_queue pause_queue_until resume_queue
         purge_queue drop_queue
@@ -102,13 +110,13 @@ TASKS = {
     "Change jobs": """cancel reschedule promote reprioritize suspend resume dead_letter_job
         release_dedup_key change_jobs""",
     "Handle dead and done jobs": "redrive redrive_queue discard_dead restore_job discard_done",
-    "Monitor": """doctor queue_stats task_stats queue_metrics stall_metrics queue_series
-        list_workers report_worker""",
-    "Run maintenance": "sweep sweep_queue reserve_sweep raise_epoch",
+    "Monitor": """doctor queue_stats task_stats queue_series
+        list_workers""",
+    "Run maintenance": "sweep sweep_queue raise_epoch",
     "Export and import": "export_jobs import_jobs",
-    "Manage the installation": """grant_access revoke_access set_storage repair schema_version
-        min_client_version""",
-    "Manage shards": "set_shard shard_number job_moved_to set_remote_subscriptions",
+    "Manage the installation": """grant_access revoke_access set_storage repair schema_version""",
+    "Manage shards": "set_shard shard_number job_moved_to",
+    **TOOL_TASKS,
 }
 
 FUNCTIONS = """
@@ -172,8 +180,13 @@ def render(conn: Connection[tuple[object, ...]]) -> str:
     index, common = _index({each.name for each in public}), _common(public)
     rows = [(name, kind, text) for name, kind, _, text in common]
     table = _table(("Argument", "Type", "Description"), rows)
-    parts = [HEAD.format(index=index, common=table, sample=SAMPLE)]
-    parts += (_entry(each, common) for each in public)
+    everyday = _table(("Task", "Functions"), everyday_rows())
+    parts = [HEAD.format(everyday=everyday, index=index, common=table, sample=SAMPLE)]
+    entries = {each.name: _entry(each, common) for each in public}
+    first = [entries.pop(name) for names in EVERYDAY.values() for name in names]
+    last = [entries.pop(name) for name in FOR_TOOLS]
+    parts += [*first, *entries.values()]
+    parts += [f"\n## Functions for workers and tools\n\n{TOOLS_NOTE}", *last]
     described: dict[tuple[str, ...], str] = {}
     parts += ["\n## Row types\n", *_relations(conn, "c", described)]
     parts += ["\n## Views\n", *_relations(conn, "v", described)]

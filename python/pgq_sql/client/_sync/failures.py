@@ -28,6 +28,6 @@ class InspectingFailures(BaseClient):
     def count_dead_letters(
         self, queue: str | None = None, bound: int = 1000, *, conn: Joinable | None = None
     ) -> list[LetterCount]:
-        """Count each queue's dead letters among the latest `bound` jobs of its dead-letter queue."""
+        """Count each queue's dead letters in the latest `bound` jobs of its dead-letter queue."""
         rows = self._rows(conn, "count_dead_letters", queue=queue, bound=bound)
         return [LetterCount(*row) for row in rows]
