@@ -35,6 +35,7 @@ DYNAMIC_SQL = frozenset(
         "_delete_history",
         "_drop_legacy_tables",
         "_apply_storage",
+        "_finish_release",
         "set_shard",
     }
 )
