@@ -19,7 +19,7 @@ declare
     "error_pattern": ["string"],
     "reason": ["string"],
     "ids": ["array"],
-    "parent_id": ["number"],
+    "parent_id": ["number", "string"],
     "external_id": ["string"],
     "dedup_key": ["string"],
     "task": ["string"],
@@ -52,8 +52,8 @@ begin
         using errcode = '22023', detail = format('%s elements', jsonb_array_length(value));
     elsif key in ('ids', 'parent_id') then
       if exists (
-        select from jsonb_array_elements('[]' || value) e
-        where case when e::text ~ '^-?[0-9]+$' then abs(e::numeric) > 9223372036854775807
+        select from jsonb_array_elements('[]' || value) e, _id_as_number(e) id
+        where case when id::text ~ '^-?[0-9]+$' then abs(id::numeric) > 9223372036854775807
           else true end)
       then
         raise exception 'filter key % accepts only job ids', key

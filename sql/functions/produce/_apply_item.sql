@@ -25,7 +25,8 @@ begin
   if item -> 'max_attempts' <> 'null'
       and not _is_number_between(item -> 'max_attempts', 1, _max_integer(), whole => true)
     or item -> 'parent_id' <> 'null'
-      and not _is_number_between(item -> 'parent_id', 1, 9223372036854775807, whole => true)
+      and not _is_number_between(
+        _id_as_number(item -> 'parent_id'), 1, 9223372036854775807, whole => true)
   then
     raise exception 'max_attempts and parent_id must be positive integers' using errcode = '22023';
   end if;

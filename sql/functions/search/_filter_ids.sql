@@ -2,6 +2,7 @@
 --
 -- Locks:  none.
 -- Raises: nothing.
+-- Notes:  An array literal may quote its elements, so the ids may be JSON numbers or strings.
 create or replace function _filter_ids(filter jsonb)
 returns bigint[]
 language sql

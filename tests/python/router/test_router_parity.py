@@ -7,7 +7,7 @@ from datetime import datetime
 import psycopg
 import pytest
 
-from pgq_sql import VersionMismatch, router
+from pgq_sql import Client, VersionMismatch, router
 from pgq_sql.router import _catalog
 from pgq_sql.router._generate import generate
 from pgq_sql.router._routes import FUNCTIONS, VIEWS, Rejected
@@ -232,6 +232,19 @@ def test_calls_match_one_server(cluster, conn, connect):
     for call in CALLS:
         assert run(routed, call, routed_ids) == run(conn, call, single_ids), call
     assert [job_id >> 46 for job_id in routed_ids[:10]] == [0, 1, 1, 1, 1, 1, 1, 1, 2, 2]
+
+
+def test_ids_as_strings_reach_their_shards(cluster):
+    cluster.place("a", 1)
+    cluster.place("b", 2)
+    with Client(cluster.dsn) as client:
+        ids = [client.enqueue(queue).job_id for queue in "ab"]
+        mixed = {"ids": [ids[0], str(ids[1])]}
+        assert [job.job_id for job in client.find_jobs(mixed)] == ids
+        (first,) = client.change_jobs("cancel", mixed)
+        assert first.next_cursor is not None
+        (second,) = client.change_jobs("cancel", mixed, cursor=first.next_cursor)
+        assert [first.job_id, second.job_id] == ids
 
 
 def test_every_route_is_compared():

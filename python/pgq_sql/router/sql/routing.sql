@@ -29,7 +29,7 @@ language sql
 immutable
 return array(
   select (v #>> '{}')::bigint from jsonb_path_query(document, path, silent => true) v
-  where v #>> '{}' ~ '^[0-9]{1,18}$');
+  where v #>> '{}' ~ '^0*[0-9]{1,18}$');
 
 -- _placed_on: returns the shard of a queue.
 create or replace function _placed_on(queue text)

@@ -12,8 +12,7 @@ begin
   from unnest(targets) t
   where (bounds is null or t between (bounds[1] + 1) >> 46 and bounds[2] >> 46)
     and (filter -> 'ids' is null or t in (
-      select div(e::numeric, 1::bigint << 46)
-      from jsonb_path_query(filter, '$.ids[*] ? (@.type() == "number")') e));
+      select id >> 46 from unnest(_json_ids(filter, '$.ids[*]')) id));
   if not is_range then
     start := array_position(targets, split_part(cursor, '/', 1)::integer);
     if start is null then
