@@ -2,7 +2,8 @@
 --
 -- Locks:  rows of dead_job in id order; for a whole queue, skips locked rows.
 -- Raises: 22023 unless exactly one of dead_ids and queue is given, for nulls in dead_ids, for n < 0
---         and for n without a queue; JQ001 no such queue; JQ003 if one of dead_ids is not dead.
+--         and for n without a queue; JQ001 no such queue; JQ003 if one of dead_ids is not dead; the
+--         warning 01JQ1 if the queue has dead letters instead of dead jobs.
 -- Notes:  A dropped queue can be named until its name is reused, so that its dead jobs can be
 --         discarded. Ties in dead_at are not broken by id, which would read all tied rows.
 create or replace function _lock_dead_jobs(dead_ids bigint[], queue text, n integer)
@@ -47,6 +48,15 @@ begin
       limit n
       for update skip locked
     ) x;
+    -- Dead letters are live jobs, so a caller that means them gets nothing.
+    if ids = '{}' and n is distinct from 0 then
+      perform _warn_of_dead_letters(target);
+      if exists (select from _scan_dead_letters(target, 1) l where l.origin is not null) then
+        raise warning 'queue "%" holds dead letters, which are not dead jobs', queue
+          using errcode = '01JQ1',
+            hint = 'Call redrive_queue to replay them, or change_jobs to cancel them.';
+      end if;
+    end if;
     return ids;
   end if;
   select coalesce(array_agg(x.id), '{}') into ids

@@ -1,7 +1,8 @@
 -- redrive_queue: replays the dead letters of a dead-letter queue into their original queues.
 --
 -- Locks:  the dead letters, skipping locked rows; as _lock_dead_trees and _redrive_jobs.
--- Raises: JQ001 no such queue; 22023 for nulls and n < 0; as _redrive_jobs, also in a dry run.
+-- Raises: JQ001 no such queue; 22023 for nulls and n < 0; as _redrive_jobs, also in a dry run; the
+--         warning 01JQ1.
 -- Notes:  Takes ready dead letters in run order and ignores other jobs.
 create or replace function redrive_queue(
   dead_letter_queue text,
@@ -52,6 +53,17 @@ begin
       for update skip locked
     ) x
     limit n);
+  -- The function's name suggests passing the queue in which the jobs died.
+  if selected = '{}' and n is distinct from 0 then
+    perform _warn_of_dead_letters(target.id);
+    perform from dead_job d where d.queue_id = target.id order by d.dead_at limit 1;
+    if found then
+      raise warning 'the dead jobs of queue "%" stay dead', target.name
+        using errcode = '01JQ1',
+          detail = 'redrive_queue replays only dead letters',
+          hint = format('Call redrive(queue => %L).', target.name);
+    end if;
+  end if;
   members := _without_obstacles(_lock_dead_trees(selected), selected);
   return query
   select row_number() over (order by s.place, r.letter_id), r.letter_id, r.queue,
@@ -75,7 +87,8 @@ The job keeps its id. It can get a new one only if its dead letter was imported 
 For dead letters that an earlier release stored, see "Schema releases and migrations" in the manual.
 
 The call is atomic. If a dead letter causes an error, the error's DETAIL names it. To select dead
-letters by a filter, use the action `replay` of `change_jobs`.
+letters by a filter, use the action `replay` of `change_jobs`. For the dead jobs of an ordinary
+queue, use `redrive`.
 
 Returns one row per dead letter: `ordinal` (from 1), `letter_id`, `queue` and `job_id`.
 

@@ -60,7 +60,8 @@ every hour, or throughout that hour, runs both times.
 
 Arguments:
   cron: A cron expression, or `@hourly`, `@daily`, `@weekly`, `@monthly` or `@yearly`.
-  every: An interval of at least 1 s, counted from 1970-01-01 UTC.
+  every: An interval of at least 1 s, counted from 1970-01-01 UTC. Months (30 days) and years
+    (365.25 days) cause a warning.
   timezone: The time zone of `cron`: a name from `pg_timezone_names`, in any letter case. Null means
     UTC. Not allowed with `every`.
   n: The number of times to return, 0 to 1000.

@@ -161,7 +161,8 @@ Arguments:
   name: The name of the schedule, 1 to 200 bytes.
   queue: The queue that receives the jobs.
   cron: A cron expression, as in `next_runs`.
-  every: An interval of at least 1 s, counted from 1970-01-01 UTC.
+  every: An interval of at least 1 s, counted from 1970-01-01 UTC. Months (30 days) and years
+    (365.25 days) cause a warning.
   payload: The payload of each job, any JSON value.
   timezone: The time zone of `cron`, as in `next_runs`. Null means UTC.
   misfire: Which missed ticks run: the latest (`one`), each (`all`) or none (`skip`). Null means

@@ -89,3 +89,71 @@ def test_schedule_that_was_paused_when_it_was_pruned(client, conn, logged):
     client.schedule("s", "q", every=timedelta(hours=1))
     (warning,) = logged()
     assert 'schedule "s" is paused, as it was when it was pruned' in warning
+
+
+@pytest.mark.parametrize(
+    "call",
+    [
+        "schedule('s', 'q', every => %s)",
+        "next_runs(every => %s)",
+        "declare_schedules('app', array[jsonb_build_object("
+        "'name', 's', 'queue', 'q', 'every', %s::text)])",
+        """enqueue('q', dedup_key => 'k', dedup_for => %s, options => '{"dedup_aligned": true}')""",
+    ],
+)
+def test_a_period_with_months(client, conn, call):
+    conn.add_notice_handler(_server_warnings.log_warning)
+    for period, days in {"1 month": "30", "1 year": "365.25", "3 months 1 day": "91"}.items():
+        with _server_warnings.collected_warnings() as warnings:
+            conn.execute(f"select pgq_sql.{call}", [period])
+        (warning,) = warnings
+        assert f"is always {days} days" in warning
+    with _server_warnings.collected_warnings() as warnings:
+        conn.execute(f"select pgq_sql.{call}", ["400 days"])
+    assert warnings == []
+
+
+@pytest.fixture
+def failures(client):
+    """`q` has a dead job, and `hooks` has a dead letter in `letters`. `idle` has neither."""
+    client.create_queue("letters")
+    for queue in ("hooks", "idle"):
+        client.create_queue(queue, dead_letter_queue="letters")
+    for queue in ("q", "hooks"):
+        client.dead_letter_job(client.enqueue(queue).job_id)
+
+
+def test_a_call_that_confuses_dead_jobs_and_dead_letters(client, failures):
+    for call, arguments, advice in [
+        (client.redrive_queue, {"dead_letter_queue": "q"}, "redrive(queue => 'q')"),
+        (client.redrive_queue, {"dead_letter_queue": "hooks"}, "redrive_queue('letters')"),
+        (client.redrive, {"queue": "hooks"}, "redrive_queue('letters')"),
+        (client.redrive, {"queue": "letters"}, "holds dead letters"),
+        (client.discard_dead, {"queue": "hooks"}, "in its dead-letter queue"),
+        (client.discard_dead, {"queue": "letters"}, "holds dead letters"),
+    ]:
+        with _server_warnings.collected_warnings() as warnings:
+            assert not call(**arguments)
+            assert not call(**arguments, n=0)
+        (warning,) = warnings
+        assert advice in warning
+
+
+def test_the_right_redrive_does_not_warn(client, failures, logged):
+    assert client.redrive(queue="idle") == client.redrive_queue("idle") == []
+    for count in (1, 0):
+        assert len(client.redrive(queue="q")) == len(client.redrive_queue("letters")) == count
+    assert logged() == []
+
+
+def test_the_cli_names_the_right_command_once(database, failures):
+    for command, advice in {
+        "redrive --letters q": "pgq redrive --queue q",
+        "redrive --letters q --dry-run": "pgq redrive --queue q",
+        "redrive --letters hooks --dry-run": "--letters letters",
+        "redrive --queue hooks": "--letters letters",
+        "discard --queue hooks --yes": "pgq jobs letters",
+    }.items():
+        printed = pgq(database, *command.split()).err
+        assert advice in printed
+        assert "warning" not in printed

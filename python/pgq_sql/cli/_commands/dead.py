@@ -7,6 +7,7 @@ from typing import Annotated, TypeVar
 
 import typer
 
+from ..._db._server_warnings import collected_warnings, show_warning
 from ...client import Client
 from ...client._internal import database_of
 from ...filters import JobFilter
@@ -16,7 +17,7 @@ from .._input.filters import A_FILTER, FilterWithoutState, check_selection
 from .._input.options import DryRun, Queue, Yes, confirm, id_argument, integer_option
 from .._operations import compatibility, skipped
 from .._operations.changes import change_matching
-from .._output.messages import note_dead_letters, progress
+from .._output.messages import note_dead_letters, print_note, progress
 from .._output.tables import Table
 from .._output.values import escape, pluralize
 
@@ -94,7 +95,7 @@ def _redrive_queue(
 ) -> tuple[list[Outcome], dict[int, str]]:
     """Redrive the oldest dead jobs of a queue. Also return why each of the others was skipped."""
     client = ctx.client
-    step = partial(client.redrive, queue=queue)
+    step = partial(_quiet_if_empty, client.redrive, queue=queue)
     selected = skipped.oldest_dead(client, queue, n)
     if dry_run or not selected:
         results = step(n=n, dry_run=dry_run)
@@ -115,7 +116,7 @@ def _letter_filter(letters: str, job_filter: JobFilter) -> JobFilter:
 
 
 def _replay(ctx: Invocation, letters: str, n: int | None, dry_run: bool) -> Result:
-    step = partial(ctx.client.redrive_queue, letters)
+    step = partial(_quiet_if_empty, ctx.client.redrive_queue, letters)
     if dry_run:
         results = step(n, dry_run=True)
     else:
@@ -131,6 +132,8 @@ def _replay(ctx: Invocation, letters: str, n: int | None, dry_run: bool) -> Resu
         counts = compatibility.dead_letters(ctx.client)
         elsewhere = (one for one in counts if one.dead_letter_queue != letters)
         note_dead_letters(elsewhere, letters, REPLAY_HINT)
+        if skipped.oldest_dead(ctx.client, letters, 1):
+            print_note(f"the dead jobs of {letters} stay dead. Run: pgq redrive --queue {letters}")
     if_empty = "no dead letter replayed" if left else "no dead letters"
     table = Table(names, rows, if_empty=if_empty)
     return Result(results, table, failed=skipped.repeat_may_help(left))
@@ -163,7 +166,7 @@ def discard(
     if in_batches:
         return change_matching(ctx, "discard", job_filter, dry_run=dry_run, n=n, confirmed=yes)
     selected = [] if queue is None else skipped.oldest_dead(ctx.client, queue, n)
-    count = ctx.client.discard_dead(dead_ids or None, queue=queue, n=n)
+    count = _quiet_if_empty(ctx.client.discard_dead, dead_ids or None, queue=queue, n=n)
     left = {}
     if queue is not None and count < len(selected):
         left = skipped.left_dead(ctx.client, "discard", queue, selected, len(selected) - count)
@@ -177,6 +180,19 @@ def _count_ready(client: Client, queue: str, n: int | None) -> int:
     results = client.count_jobs(queue=queue, state="ready")
     count = sum(item.count for item in results)
     return count if n is None else min(count, n)
+
+
+def _quiet_if_empty(call: Callable[..., Item], *args: object, **kwargs: object) -> Item:
+    """Make a call, and show its warnings only if it finds jobs.
+
+    Otherwise they name the SQL function to call instead, and our own note names the command.
+    """
+    with collected_warnings() as warnings:
+        result = call(*args, **kwargs)
+    if result and (show := show_warning.get()):
+        for warning in warnings:
+            show(warning)
+    return result
 
 
 def _in_batches(
