@@ -243,12 +243,10 @@ def from_database(error: BaseException) -> PgqError | None:
         kind = InvalidArgument
     if kind is None:
         return None
-    return kind(
-        message or str(error),
-        sqlstate=sqlstate,
-        detail=detail,
-        hint=_version_hint(sqlstate, message or "", detail) or hint,
-    )
+    # A schema that says where a setting belongs (_setting_hint) is not too old for it.
+    if not (hint or "").startswith("It is "):
+        hint = _version_hint(sqlstate, message or "", detail) or hint
+    return kind(message or str(error), sqlstate=sqlstate, detail=detail, hint=hint)
 
 
 def _version_hint(sqlstate: str, message: str, detail: str | None) -> str | None:
@@ -259,7 +257,7 @@ def _version_hint(sqlstate: str, message: str, detail: str | None) -> str | None
         if release := release_of_filter_key(message, detail or ""):
             return f"It requires schema release {release} or later. {UPGRADE_HINT}"
         for name, option in OPTIONS.items():
-            # A current schema raises the same error for an option of another function.
+            # An older schema raises the same error for an option of another function.
             # In a batch or a tree, the detail begins with the job's position.
             if detail and detail.endswith(f'option "{name}"'):
                 return (

@@ -5,7 +5,7 @@
 create or replace function _check_node(node jsonb, depth integer, max_depth integer)
 returns void
 language plpgsql
-immutable
+stable
 set search_path from current
 as $$
 declare
@@ -34,8 +34,8 @@ begin
     raise exception 'unknown option'
       using errcode = 'JQ005',
         detail = format('option "%s"', left(key, 200)),
-        hint =
-          'A node accepts children and the arguments of enqueue. Only the root accepts parent_id.';
+        hint = concat_ws(' ', _setting_hint(key),
+          'A node accepts children and the arguments of enqueue. Only the root accepts parent_id.');
   end if;
 end
 $$;

@@ -7,7 +7,7 @@
 create or replace function _check_options(options jsonb)
 returns void
 language plpgsql
-immutable
+stable
 set search_path from current
 as $$
 declare
@@ -24,7 +24,7 @@ begin
     raise exception 'unknown option'
       using errcode = 'JQ005',
         detail = format('option "%s"', left(key, 200)),
-        hint = 'Check its spelling and the version of the schema.';
+        hint = coalesce(_setting_hint(key), 'Check its spelling and the version of the schema.');
   end if;
 end
 $$;

@@ -39,7 +39,11 @@ begin
     select jsonb_object_keys(r.options - _follow_up_option_names())
   ) u (key);
   if unknown is not null then
-    raise exception 'on_failure does not accept "%"', left(unknown, 200) using errcode = 'JQ005';
+    raise exception 'on_failure does not accept "%"', left(unknown, 200)
+      using errcode = 'JQ005',
+        hint = concat_ws(' ', _setting_hint(unknown), format(
+          'The options of a follow-up job are: %s.',
+          array_to_string(_follow_up_option_names(), ', ')));
   end if;
   r.priority := coalesce(r.priority, 0);
   r.options := coalesce(r.options, '{}');

@@ -41,7 +41,7 @@ begin
     raise exception 'no such setting'
       using errcode = '22023',
         detail = format('reset names "%s"', left(unknown, 200)),
-        hint = 'Use the names of alter_queue''s arguments.';
+        hint = concat_ws(' ', _setting_hint(unknown), 'Use the names of alter_queue''s arguments.');
   end if;
   if 'dead_letter_queue' = any (reset) then
     settings := jsonb_populate_record(settings, '{"dead_letter_queue_id": null}');

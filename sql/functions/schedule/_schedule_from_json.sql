@@ -22,7 +22,9 @@ begin
   select min(k) into unknown from jsonb_object_keys(definition) k where not to_jsonb(given) ? k;
   if unknown is not null then
     raise exception 'unknown argument of a schedule'
-      using errcode = 'JQ005', detail = format('key "%s"', left(unknown, 200));
+      using errcode = 'JQ005',
+        detail = format('key "%s"', left(unknown, 200)),
+        hint = concat_ws(' ', _setting_hint(unknown), 'Use the arguments of schedule.');
   end if;
   return schedule(
     given.name, given.queue, given.cron, given.every, coalesce(definition -> 'payload', '{}'),

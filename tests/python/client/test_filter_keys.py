@@ -80,7 +80,7 @@ def test_ids_and_parent_id(client, conn):
     client.ack(job.job_id, job.token)
     assert ids_of(client, {"parent_id": parent}, n=1000) == children
 
-    for ids in (["1"], [1.5], [None], [[1]], [True], [2**63], [1] * 1001, 1):
+    for ids in (["x"], [1.5], [None], [[1]], [True], [2**63], [1] * 1001, 1):
         with pytest.raises((PgqError, psycopg.Error)) as raised:
             client.count_matching({"ids": ids})
         assert raised.value.sqlstate == "22023"

@@ -22,6 +22,7 @@ from .._output.tables import Table
 from .._output.values import escape, pluralize
 
 Item = TypeVar("Item", Outcome, Letter)
+Found = TypeVar("Found")
 
 BATCH = 10_000
 """The number of jobs to redrive per statement, so that progress can be shown.
@@ -182,7 +183,7 @@ def _count_ready(client: Client, queue: str, n: int | None) -> int:
     return count if n is None else min(count, n)
 
 
-def _quiet_if_empty(call: Callable[..., Item], *args: object, **kwargs: object) -> Item:
+def _quiet_if_empty(call: Callable[..., Found], *args: object, **kwargs: object) -> Found:
     """Make a call, and show its warnings only if it finds jobs.
 
     Otherwise they name the SQL function to call instead, and our own note names the command.
