@@ -2228,6 +2228,21 @@ return make_interval(secs => date_part('epoch', duration));
 
 comment on function _fixed_interval is 'Private: converts a duration to hours, minutes and seconds.';
 
+-- _id_as_number: converts a job id that is a JSON string of digits to a JSON number, and returns
+-- any other JSON value unchanged.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  The drivers of JavaScript return a bigint as a string. The caller checks the range.
+create or replace function _id_as_number(value jsonb)
+returns jsonb
+language sql
+immutable
+return case when value #>> '{}' ~ '^0*[0-9]{1,19}$' then (value #>> '{}')::numeric::text::jsonb
+  else value end;
+
+comment on function _id_as_number is 'Private: converts a job id that is a JSON string of digits to a JSON number, and returns any other JSON value unchanged.';
+
 -- _is_small_json: returns true only if a stored JSON value can become part of another without
 -- exceeding the size of jsonb or the stack. It returns null for null.
 --
@@ -3079,6 +3094,49 @@ as $$
 $$;
 
 comment on function _role_capabilities is 'Private: returns the rows of access_grant whose role still exists.';
+
+-- _setting_hint: returns a hint that says where a rejected setting belongs, or null if no public
+-- function has an argument or option of that name.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  The Python package recognizes the hint by its first words, "It is".
+create or replace function _setting_hint(setting text)
+returns text
+language plpgsql
+stable
+set search_path from current
+set jit = off
+as $$
+declare
+  max_names constant integer := 8;
+  argument_of text[];
+  option_of text[];
+begin
+  -- Functions with options come first, because the rejected call is probably one of them. The
+  -- options of a single function are declared only in the section "Options" of its comment.
+  select
+    array_agg(i.name order by 'options' <> all (p.proargnames), p.proname)
+      filter (where setting = any (p.proargnames[1:p.pronargs])),
+    array_agg(i.name order by p.proname)
+      filter (where strpos(section, E'\n  ' || setting || ': ') > 0)
+  into argument_of, option_of
+  from _interface() i
+  join pg_proc p on p.proname = i.name::name
+  cross join split_part(obj_description(p.oid, 'pg_proc'), E'\nOptions:', 2) section
+  where p.pronamespace = (select c.relnamespace from pg_class c where c.oid = 'queue'::regclass);
+  return nullif(concat_ws(' ',
+    'It is a key in the options of '
+      || coalesce((
+        select array_to_string(o.applies_to, ' and ') || ', as in '
+        from _option_keys() o where o.name = setting), '')
+      || array_to_string(option_of, ' and ') || '.',
+    'It is an argument of ' || array_to_string(argument_of[:max_names], ', ')
+      || case when cardinality(argument_of) > max_names then ' and others.' else '.' end), '');
+end
+$$;
+
+comment on function _setting_hint is 'Private: returns a hint that says where a rejected setting belongs, or null if no public function has an argument or option of that name.';
 
 -- min_client_version: returns the oldest version of the Python package whose calls this schema
 -- supports.
@@ -5663,7 +5721,7 @@ comment on function _apply_retry_for is 'Private: returns a request with the ret
 -- _check_alignment: rejects the options dedup_aligned and dedup_offset where they cannot apply.
 --
 -- Locks:  none.
--- Raises: 22023.
+-- Raises: 22023; as _warn_of_months.
 create or replace function _check_alignment(options jsonb, dedup_mode text, dedup_for interval)
 returns void
 language plpgsql
@@ -5679,6 +5737,7 @@ begin
       raise exception 'dedup_aligned requires a dedup window that is longer than dedup_offset'
         using errcode = '22023', hint = 'Set dedup_for, with dedup_mode "ignore" or "replace".';
     end if;
+    perform _warn_of_months('dedup_for', dedup_for, 'Put the month or year into dedup_key.');
   elsif shift is not null then
     raise exception 'dedup_offset requires dedup_aligned' using errcode = '22023';
   end if;
@@ -6037,7 +6096,7 @@ declare
     "error_pattern": ["string"],
     "reason": ["string"],
     "ids": ["array"],
-    "parent_id": ["number"],
+    "parent_id": ["number", "string"],
     "external_id": ["string"],
     "dedup_key": ["string"],
     "task": ["string"],
@@ -6070,8 +6129,8 @@ begin
         using errcode = '22023', detail = format('%s elements', jsonb_array_length(value));
     elsif key in ('ids', 'parent_id') then
       if exists (
-        select from jsonb_array_elements('[]' || value) e
-        where case when e::text ~ '^-?[0-9]+$' then abs(e::numeric) > 9223372036854775807
+        select from jsonb_array_elements('[]' || value) e, _id_as_number(e) id
+        where case when id::text ~ '^-?[0-9]+$' then abs(id::numeric) > 9223372036854775807
           else true end)
       then
         raise exception 'filter key % accepts only job ids', key
@@ -6239,7 +6298,7 @@ comment on function _check_links is 'Private: validates depends_on and on_dead. 
 create or replace function _check_node(node jsonb, depth integer, max_depth integer)
 returns void
 language plpgsql
-immutable
+stable
 set search_path from current
 as $$
 declare
@@ -6268,8 +6327,8 @@ begin
     raise exception 'unknown option'
       using errcode = 'JQ005',
         detail = format('option "%s"', left(key, 200)),
-        hint =
-          'A node accepts children and the arguments of enqueue. Only the root accepts parent_id.';
+        hint = concat_ws(' ', _setting_hint(key),
+          'A node accepts children and the arguments of enqueue. Only the root accepts parent_id.');
   end if;
 end
 $$;
@@ -6304,7 +6363,7 @@ comment on function _check_not_null is 'Private: rejects a null argument.';
 create or replace function _check_options(options jsonb)
 returns void
 language plpgsql
-immutable
+stable
 set search_path from current
 as $$
 declare
@@ -6321,7 +6380,7 @@ begin
     raise exception 'unknown option'
       using errcode = 'JQ005',
         detail = format('option "%s"', left(key, 200)),
-        hint = 'Check its spelling and the version of the schema.';
+        hint = coalesce(_setting_hint(key), 'Check its spelling and the version of the schema.');
   end if;
 end
 $$;
@@ -6637,7 +6696,11 @@ begin
     select jsonb_object_keys(r.options - _follow_up_option_names())
   ) u (key);
   if unknown is not null then
-    raise exception 'on_failure does not accept "%"', left(unknown, 200) using errcode = 'JQ005';
+    raise exception 'on_failure does not accept "%"', left(unknown, 200)
+      using errcode = 'JQ005',
+        hint = concat_ws(' ', _setting_hint(unknown), format(
+          'The options of a follow-up job are: %s.',
+          array_to_string(_follow_up_option_names(), ', ')));
   end if;
   r.priority := coalesce(r.priority, 0);
   r.options := coalesce(r.options, '{}');
@@ -6962,6 +7025,30 @@ end
 $$;
 
 comment on function _warn_of_capped_delay is 'Private: warns if a call''s retry_delay and retry_max_delay, or one of them and the queue''s other setting, conflict.';
+
+-- _warn_of_months: warns if a period that repeats from 1970 has months or years, because it then
+-- drifts through the calendar.
+--
+-- Locks:  none.
+-- Raises: the warning 01JQ1.
+create or replace function _warn_of_months(what text, period interval, remedy text)
+returns void
+language plpgsql
+stable
+set search_path from current
+as $$
+begin
+  if date_trunc('month', period) <> interval '0' then
+    raise warning '% does not follow the calendar', what
+      using errcode = '01JQ1',
+        detail = format('%s is always %s days, counted from 1970-01-01 UTC',
+          period, trim_scale(round(extract(epoch from period) / 86400, 2))),
+        hint = remedy;
+  end if;
+end
+$$;
+
+comment on function _warn_of_months is 'Private: warns if a period that repeats from 1970 has months or years, because it then drifts through the calendar.';
 
 -- _is_valid_headers: returns whether headers are a JSON object of at most max_bytes bytes.
 --
@@ -14672,6 +14759,47 @@ $$;
 
 comment on function _retry_unparks is 'Private: retries up to n unparks recorded in passed_over. It returns the number of dependency records processed plus the number of group jobs unparked.';
 
+-- _scan_dead_letters: reads up to `bound` live jobs of a dead-letter queue, latest first.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  origin is the queue in which the job died, or null if the job is not a dead letter. exact
+--         is false in every row if the scan reached the bound.
+create or replace function _scan_dead_letters(queue_id bigint, bound integer)
+returns table (id bigint, origin text, reason text, error text, dead_at timestamptz, exact boolean)
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+begin
+  return query
+  select x.id, case when p.schema = 'pgq_sql.dead-letter.v1' then p.queue end, p.reason, p.error,
+    x.enqueued_at, count(*) over () < bound
+  from (
+    select j.*
+    from _queue_lanes(queue_id, clock) l
+    cross join lateral (
+      select r.id, r.enqueued_at, r.payload
+      from job r
+      where r.lane_id = l.id and r.lane_id > 0 and r.run_at >= l.tail
+      order by r.run_at desc, r.id desc
+      limit bound
+    ) j
+    limit bound
+  ) x
+  cross join jsonb_to_record(case when jsonb_typeof(x.payload) = 'object' then x.payload end)
+    p (schema text, queue text, reason text, error text);
+end
+$$;
+
+comment on function _scan_dead_letters is 'Private: reads up to `bound` live jobs of a dead-letter queue, latest first.';
+
 -- _sweep_side_rows: checks up to n entries of each side table, deletes those whose job is no longer
 -- stored, and returns whether more may be due.
 --
@@ -14814,7 +14942,8 @@ begin
   if item -> 'max_attempts' <> 'null'
       and not _is_number_between(item -> 'max_attempts', 1, _max_integer(), whole => true)
     or item -> 'parent_id' <> 'null'
-      and not _is_number_between(item -> 'parent_id', 1, 9223372036854775807, whole => true)
+      and not _is_number_between(
+        _id_as_number(item -> 'parent_id'), 1, 9223372036854775807, whole => true)
   then
     raise exception 'max_attempts and parent_id must be positive integers' using errcode = '22023';
   end if;
@@ -19042,7 +19171,7 @@ comment on function _check_schedule is 'Private: validates the name and the misf
 -- _check_times: validates the cron expression, interval and time zone of a schedule.
 --
 -- Locks:  none.
--- Raises: 22023.
+-- Raises: 22023; as _warn_of_months.
 create or replace function _check_times(cron text, every interval, timezone text)
 returns void
 language plpgsql
@@ -19062,6 +19191,7 @@ begin
       using errcode = '22023', detail = format('every = %s', every);
   end if;
   perform _check_duration('every', every);
+  perform _warn_of_months('every', every, 'Use a cron expression, such as @monthly or @yearly.');
   if timezone is null then
     return;
   end if;
@@ -19805,7 +19935,9 @@ begin
   select min(k) into unknown from jsonb_object_keys(definition) k where not to_jsonb(given) ? k;
   if unknown is not null then
     raise exception 'unknown argument of a schedule'
-      using errcode = 'JQ005', detail = format('key "%s"', left(unknown, 200));
+      using errcode = 'JQ005',
+        detail = format('key "%s"', left(unknown, 200)),
+        hint = concat_ws(' ', _setting_hint(unknown), 'Use the arguments of schedule.');
   end if;
   return schedule(
     given.name, given.queue, given.cron, given.every, coalesce(definition -> 'payload', '{}'),
@@ -20080,7 +20212,8 @@ every hour, or throughout that hour, runs both times.
 
 Arguments:
   cron: A cron expression, or `@hourly`, `@daily`, `@weekly`, `@monthly` or `@yearly`.
-  every: An interval of at least 1 s, counted from 1970-01-01 UTC.
+  every: An interval of at least 1 s, counted from 1970-01-01 UTC. Months (30 days) and years
+    (365.25 days) cause a warning.
   timezone: The time zone of `cron`: a name from `pg_timezone_names`, in any letter case. Null means
     UTC. Not allowed with `every`.
   n: The number of times to return, 0 to 1000.
@@ -20395,7 +20528,8 @@ Arguments:
   name: The name of the schedule, 1 to 200 bytes.
   queue: The queue that receives the jobs.
   cron: A cron expression, as in `next_runs`.
-  every: An interval of at least 1 s, counted from 1970-01-01 UTC.
+  every: An interval of at least 1 s, counted from 1970-01-01 UTC. Months (30 days) and years
+    (365.25 days) cause a warning.
   payload: The payload of each job, any JSON value.
   timezone: The time zone of `cron`, as in `next_runs`. Null means UTC.
   misfire: Which missed ticks run: the latest (`one`), each (`all`) or none (`skip`). Null means
@@ -22709,7 +22843,8 @@ comment on function _job_of_letter is 'Private: returns the id of the job that a
 --
 -- Locks:  rows of dead_job in id order; for a whole queue, skips locked rows.
 -- Raises: 22023 unless exactly one of dead_ids and queue is given, for nulls in dead_ids, for n < 0
---         and for n without a queue; JQ001 no such queue; JQ003 if one of dead_ids is not dead.
+--         and for n without a queue; JQ001 no such queue; JQ003 if one of dead_ids is not dead; the
+--         warning 01JQ1 if the queue has dead letters instead of dead jobs.
 -- Notes:  A dropped queue can be named until its name is reused, so that its dead jobs can be
 --         discarded. Ties in dead_at are not broken by id, which would read all tied rows.
 create or replace function _lock_dead_jobs(dead_ids bigint[], queue text, n integer)
@@ -22754,6 +22889,15 @@ begin
       limit n
       for update skip locked
     ) x;
+    -- Dead letters are live jobs, so a caller that means them gets nothing.
+    if ids = '{}' and n is distinct from 0 then
+      perform _warn_of_dead_letters(target);
+      if exists (select from _scan_dead_letters(target, 1) l where l.origin is not null) then
+        raise warning 'queue "%" holds dead letters, which are not dead jobs', queue
+          using errcode = '01JQ1',
+            hint = 'Call redrive_queue to replay them, or change_jobs to cancel them.';
+      end if;
+    end if;
     return ids;
   end if;
   select coalesce(array_agg(x.id), '{}') into ids
@@ -23513,6 +23657,44 @@ $$;
 
 comment on function _unwrap_dead_letter is 'Private: replaces a locked dead letter with a row of dead_job, and returns its id. `members` has the ids of the jobs that are redriven together with it.';
 
+-- _warn_of_dead_letters: warns if jobs of a queue are in its dead-letter queue, for a call that
+-- named the queue and found nothing.
+--
+-- Locks:  none.
+-- Raises: the warning 01JQ1.
+-- Notes:  It reads only the latest dead letters, so it can miss those in a shared queue.
+create or replace function _warn_of_dead_letters(queue_id bigint)
+returns void
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  bound constant integer := 100;
+  origin queue;
+  letters queue;
+begin
+  select * into origin
+  from (select * from queue v where v.id = queue_id offset 0) q
+  where q.current;
+  select * into letters
+  from (select * from queue v where v.id = origin.dead_letter_queue_id offset 0) q
+  where q.current;
+  if found and origin.name in (select l.origin from _scan_dead_letters(letters.id, bound) l) then
+    raise warning 'the failed jobs of queue "%" are in its dead-letter queue', origin.name
+      using errcode = '01JQ1',
+        hint = format('Call redrive_queue(%L) to replay that queue, or change_jobs to replay or '
+          'cancel some of its jobs.', letters.name);
+  end if;
+end
+$$;
+
+comment on function _warn_of_dead_letters is 'Private: warns if jobs of a queue are in its dead-letter queue, for a call that named the queue and found nothing.';
+
 -- _without_obstacles: removes the members that cannot return from the trees of a redrive, unless
 -- the caller has selected them.
 --
@@ -23721,7 +23903,8 @@ $comment$;
 -- redrive_queue: replays the dead letters of a dead-letter queue into their original queues.
 --
 -- Locks:  the dead letters, skipping locked rows; as _lock_dead_trees and _redrive_jobs.
--- Raises: JQ001 no such queue; 22023 for nulls and n < 0; as _redrive_jobs, also in a dry run.
+-- Raises: JQ001 no such queue; 22023 for nulls and n < 0; as _redrive_jobs, also in a dry run; the
+--         warning 01JQ1.
 -- Notes:  Takes ready dead letters in run order and ignores other jobs.
 create or replace function redrive_queue(
   dead_letter_queue text,
@@ -23772,6 +23955,17 @@ begin
       for update skip locked
     ) x
     limit n);
+  -- The function's name suggests passing the queue in which the jobs died.
+  if selected = '{}' and n is distinct from 0 then
+    perform _warn_of_dead_letters(target.id);
+    perform from dead_job d where d.queue_id = target.id order by d.dead_at limit 1;
+    if found then
+      raise warning 'the dead jobs of queue "%" stay dead', target.name
+        using errcode = '01JQ1',
+          detail = 'redrive_queue replays only dead letters',
+          hint = format('Call redrive(queue => %L).', target.name);
+    end if;
+  end if;
   members := _without_obstacles(_lock_dead_trees(selected), selected);
   return query
   select row_number() over (order by s.place, r.letter_id), r.letter_id, r.queue,
@@ -23795,7 +23989,8 @@ The job keeps its id. It can get a new one only if its dead letter was imported 
 For dead letters that an earlier release stored, see "Schema releases and migrations" in the manual.
 
 The call is atomic. If a dead letter causes an error, the error's DETAIL names it. To select dead
-letters by a filter, use the action `replay` of `change_jobs`.
+letters by a filter, use the action `replay` of `change_jobs`. For the dead jobs of an ordinary
+queue, use `redrive`.
 
 Returns one row per dead letter: `ordinal` (from 1), `letter_id`, `queue` and `job_id`.
 
@@ -24163,7 +24358,7 @@ begin
     raise exception 'no such setting'
       using errcode = '22023',
         detail = format('reset names "%s"', left(unknown, 200)),
-        hint = 'Use the names of alter_queue''s arguments.';
+        hint = concat_ws(' ', _setting_hint(unknown), 'Use the names of alter_queue''s arguments.');
   end if;
   if 'dead_letter_queue' = any (reset) then
     settings := jsonb_populate_record(settings, '{"dead_letter_queue_id": null}');
@@ -25452,6 +25647,7 @@ comment on function _filter_direction is 'Private: returns -1 if a filter of fin
 --
 -- Locks:  none.
 -- Raises: nothing.
+-- Notes:  An array literal may quote its elements, so the ids may be JSON numbers or strings.
 create or replace function _filter_ids(filter jsonb)
 returns bigint[]
 language sql
@@ -25720,47 +25916,6 @@ as $$
 $$;
 
 comment on function _running_jobs is 'Private: returns the running jobs among the first n jobs of each lane of a queue that were due at due_by, and for how long they have run. That time is null if their start is unknown.';
-
--- _scan_dead_letters: reads up to `bound` live jobs of a dead-letter queue, latest first.
---
--- Locks:  none.
--- Raises: nothing.
--- Notes:  origin is the queue in which the job died, or null if the job is not a dead letter. exact
---         is false in every row if the scan reached the bound.
-create or replace function _scan_dead_letters(queue_id bigint, bound integer)
-returns table (id bigint, origin text, reason text, error text, dead_at timestamptz, exact boolean)
-language plpgsql
-stable
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-declare
-  clock constant timestamptz := _now();
-begin
-  return query
-  select x.id, case when p.schema = 'pgq_sql.dead-letter.v1' then p.queue end, p.reason, p.error,
-    x.enqueued_at, count(*) over () < bound
-  from (
-    select j.*
-    from _queue_lanes(queue_id, clock) l
-    cross join lateral (
-      select r.id, r.enqueued_at, r.payload
-      from job r
-      where r.lane_id = l.id and r.lane_id > 0 and r.run_at >= l.tail
-      order by r.run_at desc, r.id desc
-      limit bound
-    ) j
-    limit bound
-  ) x
-  cross join jsonb_to_record(case when jsonb_typeof(x.payload) = 'object' then x.payload end)
-    p (schema text, queue text, reason text, error text);
-end
-$$;
-
-comment on function _scan_dead_letters is 'Private: reads up to `bound` live jobs of a dead-letter queue, latest first.';
 
 -- _scan_jobs: reads up to n live, dead and done jobs, and tests each against a filter.
 --

@@ -448,7 +448,8 @@ begin
   if item -> 'max_attempts' <> 'null'
       and not _is_number_between(item -> 'max_attempts', 1, _max_integer(), whole => true)
     or item -> 'parent_id' <> 'null'
-      and not _is_number_between(item -> 'parent_id', 1, 9223372036854775807, whole => true)
+      and not _is_number_between(
+        _id_as_number(item -> 'parent_id'), 1, 9223372036854775807, whole => true)
   then
     raise exception 'max_attempts and parent_id must be positive integers' using errcode = '22023';
   end if;
@@ -869,6 +870,165 @@ begin
 end
 $$;
 
+create or replace function _check_alignment(options jsonb, dedup_mode text, dedup_for interval)
+returns void
+language plpgsql
+stable
+set search_path from current
+as $$
+declare
+  shift constant interval := _duration_option(options, 'dedup_offset');
+begin
+  if options -> 'dedup_aligned' = 'true' then
+    if dedup_mode = 'debounce' or (_fixed_interval(dedup_for) > coalesce(shift, '0')) is not true
+    then
+      raise exception 'dedup_aligned requires a dedup window that is longer than dedup_offset'
+        using errcode = '22023', hint = 'Set dedup_for, with dedup_mode "ignore" or "replace".';
+    end if;
+    perform _warn_of_months('dedup_for', dedup_for, 'Put the month or year into dedup_key.');
+  elsif shift is not null then
+    raise exception 'dedup_offset requires dedup_aligned' using errcode = '22023';
+  end if;
+end
+$$;
+
+create or replace function _check_job_filter(filter jsonb)
+returns void
+language plpgsql
+stable
+set search_path from current
+as $$
+declare
+  types constant jsonb := '{
+    "queue": ["string"],
+    "state": ["string", "array"],
+    "payload_has": ["object", "array", "string", "number", "boolean"],
+    "headers_has": ["object"],
+    "error_has": ["string"],
+    "error_pattern": ["string"],
+    "reason": ["string"],
+    "ids": ["array"],
+    "parent_id": ["number", "string"],
+    "external_id": ["string"],
+    "dedup_key": ["string"],
+    "task": ["string"],
+    "group_key": ["string"],
+    "worker": ["string"],
+    "older_than": ["string"],
+    "newer_than": ["string"]
+  }'::jsonb;
+  key text;
+  value jsonb;
+  age interval;
+begin
+  if jsonb_typeof(filter) is distinct from 'object' then
+    raise exception 'filter must be a JSON object' using errcode = '22023';
+  end if;
+  for key, value in select * from jsonb_each(filter) loop
+    if not types ? key then
+      raise exception 'unknown filter key'
+        using errcode = 'JQ005',
+          detail = format('key "%s"', left(key, 200)),
+          hint = format('Valid keys are: %s.',
+            (select string_agg(k, ', ' order by k) from jsonb_object_keys(types) k));
+    elsif not types -> key ? jsonb_typeof(value) then
+      raise exception 'filter key % must not be a JSON %', key, jsonb_typeof(value)
+        using errcode = '22023', hint = format('Valid types are: %s.', types -> key);
+    elsif key in ('dedup_key', 'error_has', 'state', 'task') and value in ('""', '[]') then
+      raise exception 'filter key % must not be empty', key using errcode = '22023';
+    elsif key = 'ids' and jsonb_array_length(value) > 1000 then
+      raise exception 'filter key ids must not have more than 1000 elements'
+        using errcode = '22023', detail = format('%s elements', jsonb_array_length(value));
+    elsif key in ('ids', 'parent_id') then
+      if exists (
+        select from jsonb_array_elements('[]' || value) e, _id_as_number(e) id
+        where case when id::text ~ '^-?[0-9]+$' then abs(id::numeric) > 9223372036854775807
+          else true end)
+      then
+        raise exception 'filter key % accepts only job ids', key
+          using errcode = '22023', detail = format('%s = %s', key, left(value::text, 200));
+      end if;
+    elsif key = 'queue' then
+      perform _check_filter(filter ->> key, null);
+    elsif key = 'state' then
+      perform _check_choice('state', coalesce(s, 'null'), _state_names() || _substate_names())
+      from jsonb_array_elements_text('[]' || value) s;
+    elsif key in ('older_than', 'newer_than') then
+      begin
+        age := (filter ->> key)::interval;
+      exception when data_exception then
+        raise exception 'filter key % must be an interval', key
+          using errcode = '22023', detail = format('%s = %s', key, left(value::text, 200));
+      end;
+      perform _check_duration(key, age);
+    end if;
+  end loop;
+end
+$$;
+
+create or replace function _check_node(node jsonb, depth integer, max_depth integer)
+returns void
+language plpgsql
+stable
+set search_path from current
+as $$
+declare
+  key text;
+begin
+  if jsonb_typeof(node) is distinct from 'object' then
+    raise exception 'a job must be a JSON object' using errcode = '22023';
+  end if;
+  if jsonb_typeof(node -> 'children') <> 'array' then
+    raise exception 'children must be a JSON array' using errcode = '22023';
+  end if;
+  if depth > max_depth then
+    raise exception 'the tree is too deep'
+      using errcode = '22023',
+        hint = format('max_depth allows %s levels below the root.', max_depth);
+  end if;
+  select k into key
+  from jsonb_object_keys(node) k
+  where k <> all ('{
+    queue,payload,priority,delay,run_at,max_attempts,visibility_timeout,expires_in,retry_backoff,
+    retry_factor,retry_delay,retry_max_delay,retry_jitter,group_key,dedup_key,dedup_mode,dedup_for,
+    dedup_max_wait,depends_on,on_dead,headers,options,children}')
+    and (k <> 'parent_id' or depth > 0)
+  limit 1;
+  if found then
+    raise exception 'unknown option'
+      using errcode = 'JQ005',
+        detail = format('option "%s"', left(key, 200)),
+        hint = concat_ws(' ', _setting_hint(key),
+          'A node accepts children and the arguments of enqueue. Only the root accepts parent_id.');
+  end if;
+end
+$$;
+
+create or replace function _check_options(options jsonb)
+returns void
+language plpgsql
+stable
+set search_path from current
+as $$
+declare
+  key text;
+begin
+  if options is null or options = '{}' then
+    return;
+  end if;
+  if jsonb_typeof(options) <> 'object' then
+    raise exception 'options must be a JSON object' using errcode = '22023';
+  end if;
+  select k into key from jsonb_object_keys(options) k limit 1;
+  if found then
+    raise exception 'unknown option'
+      using errcode = 'JQ005',
+        detail = format('option "%s"', left(key, 200)),
+        hint = coalesce(_setting_hint(key), 'Check its spelling and the version of the schema.');
+  end if;
+end
+$$;
+
 create or replace function _check_other_job_options(options jsonb)
 returns void
 language plpgsql
@@ -892,6 +1052,45 @@ end
 $$;
 
 comment on function _check_other_job_options is 'Private: rejects unknown job options, and validates those that _apply_job_options does not check itself.';
+
+create or replace function _check_times(cron text, every interval, timezone text)
+returns void
+language plpgsql
+stable
+set search_path from current
+as $$
+begin
+  if num_nonnulls(cron, every) <> 1 then
+    raise exception 'either cron or every must be given'
+      using errcode = '22023',
+        hint = 'Pass exactly one, such as cron => ''0 8 * * mon-fri'' or every => ''90 min''.';
+  end if;
+  if cron is not null then
+    perform _parse_cron(cron);
+  elsif not coalesce(every >= interval '1 second' and date_part('epoch', every) >= 1, false) then
+    raise exception 'every must be at least one second'
+      using errcode = '22023', detail = format('every = %s', every);
+  end if;
+  perform _check_duration('every', every);
+  perform _warn_of_months('every', every, 'Use a cron expression, such as @monthly or @yearly.');
+  if timezone is null then
+    return;
+  end if;
+  if every is not null then
+    raise exception 'timezone is not allowed with every'
+      using errcode = '22023',
+        hint = 'Intervals count from 1970-01-01 UTC. Use cron for a local time of day.';
+  end if;
+  begin
+    perform timestamptz 'epoch' at time zone _named_zone(timezone);
+  exception when invalid_parameter_value then
+    raise exception 'no such time zone'
+      using errcode = '22023',
+        detail = format('timezone "%s"', left(timezone, 200)),
+        hint = 'Use a name from pg_timezone_names, such as UTC or Europe/Berlin.';
+  end;
+end
+$$;
 
 create or replace function _choose_for_round(
   target queue,
@@ -2584,7 +2783,11 @@ begin
     select jsonb_object_keys(r.options - _follow_up_option_names())
   ) u (key);
   if unknown is not null then
-    raise exception 'on_failure does not accept "%"', left(unknown, 200) using errcode = 'JQ005';
+    raise exception 'on_failure does not accept "%"', left(unknown, 200)
+      using errcode = 'JQ005',
+        hint = concat_ws(' ', _setting_hint(unknown), format(
+          'The options of a follow-up job are: %s.',
+          array_to_string(_follow_up_option_names(), ', ')));
   end if;
   r.priority := coalesce(r.priority, 0);
   r.options := coalesce(r.options, '{}');
@@ -2823,6 +3026,15 @@ immutable
 return 250;
 
 comment on function _holder_lookahead is 'Private: returns how many of a group''s due slot holders a search for its next jobs reads, besides those that it may return.';
+
+create or replace function _id_as_number(value jsonb)
+returns jsonb
+language sql
+immutable
+return case when value #>> '{}' ~ '^0*[0-9]{1,19}$' then (value #>> '{}')::numeric::text::jsonb
+  else value end;
+
+comment on function _id_as_number is 'Private: converts a job id that is a JSON string of digits to a JSON number, and returns any other JSON value unchanged.';
 
 create or replace function _import_lines_read()
 returns bigint
@@ -3510,6 +3722,76 @@ begin
     and j.lease_until > _now()
   order by j.id
   for update;
+end
+$$;
+
+create or replace function _lock_dead_jobs(dead_ids bigint[], queue text, n integer)
+returns bigint[]
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  ids bigint[];
+  target bigint;
+  missing bigint;
+begin
+  if num_nonnulls(dead_ids, queue) <> 1 then
+    raise exception 'exactly one of dead_ids and queue is required' using errcode = '22023';
+  end if;
+  if exists (select from unnest(dead_ids) u (id) where u.id is null) then
+    raise exception 'dead_ids must not contain nulls' using errcode = '22023';
+  end if;
+  if n < 0 then
+    raise exception 'n must not be negative'
+      using errcode = '22023', detail = format('n = %s', n);
+  end if;
+  if n is not null and queue is null then
+    raise exception 'n is not allowed with dead_ids' using errcode = '22023';
+  end if;
+  if queue is not null then
+    target := (_queue_ids(queue))[1];
+    if target is null then
+      perform _find_queue(queue);
+    end if;
+    select coalesce(array_agg(x.id order by x.id), '{}') into ids
+    from (
+      select d.id
+      from dead_job d
+      where d.queue_id = target
+      order by d.dead_at
+      limit n
+      for update skip locked
+    ) x;
+    -- Dead letters are live jobs, so a caller that means them gets nothing.
+    if ids = '{}' and n is distinct from 0 then
+      perform _warn_of_dead_letters(target);
+      if exists (select from _scan_dead_letters(target, 1) l where l.origin is not null) then
+        raise warning 'queue "%" holds dead letters, which are not dead jobs', queue
+          using errcode = '01JQ1',
+            hint = 'Call redrive_queue to replay them, or change_jobs to cancel them.';
+      end if;
+    end if;
+    return ids;
+  end if;
+  select coalesce(array_agg(x.id), '{}') into ids
+  from (
+    select d.id from dead_job d where d.id = any (dead_ids) order by d.id for update
+  ) x;
+  select * into missing from (select unnest(dead_ids) except select unnest(ids)) u limit 1;
+  if found then
+    raise exception 'no such dead job'
+      using errcode = 'JQ003',
+        detail = format('job %s', missing),
+        hint = coalesce(
+          'The job is in a dead-letter queue. Replay its dead letter, job ' || _letter_of(missing),
+          'The job may have been redriven, discarded or purged') || '. No job was changed.';
+  end if;
+  return ids;
 end
 $$;
 
@@ -5957,6 +6239,56 @@ begin
 end
 $$;
 
+create or replace function _reset_queue_settings(settings queue, reset text[])
+returns queue
+language plpgsql
+stable
+set search_path from current
+as $$
+declare
+  defaults constant jsonb := '{
+    "max_attempts": 5,
+    "visibility_timeout": "30 s",
+    "retry_backoff": "exponential",
+    "retry_factor": 2,
+    "retry_delay": "500 ms",
+    "retry_max_delay": "5 min",
+    "retry_jitter": "[0.8,1.2]",
+    "expires_in": null,
+    "keep_done": null,
+    "keep_dead": "336 hours",
+    "dead_letter_queue": null,
+    "policy": "standard",
+    "max_running": null,
+    "rate_limit": null,
+    "rate_interval": "1 s",
+    "group_limit": 1,
+    "dead_group": "skip",
+    "notify": true,
+    "max_payload": 1048576
+  }'::jsonb;
+  unknown text;
+begin
+  select r into unknown
+  from unnest(reset) r
+  where r is null or not (defaults ? r or r = 'retry_for' or r = any (_queue_option_names()))
+  limit 1;
+  if found then
+    raise exception 'no such setting'
+      using errcode = '22023',
+        detail = format('reset names "%s"', left(unknown, 200)),
+        hint = concat_ws(' ', _setting_hint(unknown), 'Use the names of alter_queue''s arguments.');
+  end if;
+  if 'dead_letter_queue' = any (reset) then
+    settings := jsonb_populate_record(settings, '{"dead_letter_queue_id": null}');
+  end if;
+  return jsonb_populate_record(settings, (
+    select jsonb_object_agg(d.key, d.value)
+    from jsonb_each(defaults) d
+    where settings.id is null or d.key = any (reset)));
+end
+$$;
+
 create or replace function _resolve_request(target queue, r job_request)
 returns job_request
 language plpgsql
@@ -6777,6 +7109,39 @@ begin
 end
 $$;
 
+create or replace function _schedule_from_json(definition jsonb)
+returns boolean
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  given record;
+  unknown text;
+begin
+  select * into given
+  from jsonb_to_record(definition) r (
+    name text, queue text, cron text, every interval, payload jsonb, timezone text, misfire text,
+    misfire_window interval, overlap text, priority integer, max_attempts integer,
+    visibility_timeout interval, expires_in interval, retry_backoff text,
+    retry_factor double precision, retry_delay interval, retry_max_delay interval,
+    retry_jitter numrange, group_key text, dedup_key text, headers jsonb, options jsonb);
+  select min(k) into unknown from jsonb_object_keys(definition) k where not to_jsonb(given) ? k;
+  if unknown is not null then
+    raise exception 'unknown argument of a schedule'
+      using errcode = 'JQ005',
+        detail = format('key "%s"', left(unknown, 200)),
+        hint = concat_ws(' ', _setting_hint(unknown), 'Use the arguments of schedule.');
+  end if;
+  return schedule(
+    given.name, given.queue, given.cron, given.every, coalesce(definition -> 'payload', '{}'),
+    given.timezone, given.misfire, given.misfire_window, given.overlap, given.priority,
+    given.max_attempts, given.visibility_timeout, given.expires_in, given.retry_backoff,
+    given.retry_factor, given.retry_delay, given.retry_max_delay, given.retry_jitter,
+    given.group_key, given.dedup_key, given.headers, coalesce(given.options, '{}'));
+end
+$$;
+
 create or replace function _schedule_retries(
   ids bigint[],
   indexes integer[],
@@ -7037,6 +7402,43 @@ volatile
 return set_config(_setting_name('node'), coalesce(place, ''), true);
 
 comment on function _set_tree_node is 'Private: sets the result of _tree_node. Null means that the tree is complete.';
+
+create or replace function _setting_hint(setting text)
+returns text
+language plpgsql
+stable
+set search_path from current
+set jit = off
+as $$
+declare
+  max_names constant integer := 8;
+  argument_of text[];
+  option_of text[];
+begin
+  -- Functions with options come first, because the rejected call is probably one of them. The
+  -- options of a single function are declared only in the section "Options" of its comment.
+  select
+    array_agg(i.name order by 'options' <> all (p.proargnames), p.proname)
+      filter (where setting = any (p.proargnames[1:p.pronargs])),
+    array_agg(i.name order by p.proname)
+      filter (where strpos(section, E'\n  ' || setting || ': ') > 0)
+  into argument_of, option_of
+  from _interface() i
+  join pg_proc p on p.proname = i.name::name
+  cross join split_part(obj_description(p.oid, 'pg_proc'), E'\nOptions:', 2) section
+  where p.pronamespace = (select c.relnamespace from pg_class c where c.oid = 'queue'::regclass);
+  return nullif(concat_ws(' ',
+    'It is a key in the options of '
+      || coalesce((
+        select array_to_string(o.applies_to, ' and ') || ', as in '
+        from _option_keys() o where o.name = setting), '')
+      || array_to_string(option_of, ' and ') || '.',
+    'It is an argument of ' || array_to_string(argument_of[:max_names], ', ')
+      || case when cardinality(argument_of) > max_names then ' and others.' else '.' end), '');
+end
+$$;
+
+comment on function _setting_hint is 'Private: returns a hint that says where a rejected setting belongs, or null if no public function has an argument or option of that name.';
 
 create or replace function _settle_before_claim(
   job_ids bigint[],
@@ -8135,6 +8537,57 @@ begin
   return dead.id;
 end
 $$;
+
+create or replace function _warn_of_dead_letters(queue_id bigint)
+returns void
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  bound constant integer := 100;
+  origin queue;
+  letters queue;
+begin
+  select * into origin
+  from (select * from queue v where v.id = queue_id offset 0) q
+  where q.current;
+  select * into letters
+  from (select * from queue v where v.id = origin.dead_letter_queue_id offset 0) q
+  where q.current;
+  if found and origin.name in (select l.origin from _scan_dead_letters(letters.id, bound) l) then
+    raise warning 'the failed jobs of queue "%" are in its dead-letter queue', origin.name
+      using errcode = '01JQ1',
+        hint = format('Call redrive_queue(%L) to replay that queue, or change_jobs to replay or '
+          'cancel some of its jobs.', letters.name);
+  end if;
+end
+$$;
+
+comment on function _warn_of_dead_letters is 'Private: warns if jobs of a queue are in its dead-letter queue, for a call that named the queue and found nothing.';
+
+create or replace function _warn_of_months(what text, period interval, remedy text)
+returns void
+language plpgsql
+stable
+set search_path from current
+as $$
+begin
+  if date_trunc('month', period) <> interval '0' then
+    raise warning '% does not follow the calendar', what
+      using errcode = '01JQ1',
+        detail = format('%s is always %s days, counted from 1970-01-01 UTC',
+          period, trim_scale(round(extract(epoch from period) / 86400, 2))),
+        hint = remedy;
+  end if;
+end
+$$;
+
+comment on function _warn_of_months is 'Private: warns if a period that repeats from 1970 has months or years, because it then drifts through the calendar.';
 
 create or replace function _warn_of_repeated_work(ids bigint[])
 returns void
@@ -9327,6 +9780,41 @@ begin
 end
 $$;
 
+comment on function next_runs is $comment$
+Returns the next times at which a schedule would run, or no rows if it never would.
+
+Pass either `cron` or `every`.
+
+A cron expression has five fields: minute, hour, day of month, month and day of week. They accept
+lists, ranges, steps and names. If both day fields are restricted, either may match.
+
+The day of month also accepts `L` (the last day) and `LW` (the last from Monday to Friday). The day
+of week also accepts `fri#2` (the second Friday) and `friL` (the last). Both accept `?` for `*`.
+
+If either day field starts with `*`, both must match. Sunday is 0 or 7. A time zone that is also an
+abbreviation means the zone, so `CET` has summer time.
+
+At a daylight saving change, the ticks of a skipped hour run once after it, unless the schedule runs
+every hour. In a repeated hour, a fixed time such as `30 2 * * *` runs once. A schedule that runs
+every hour, or throughout that hour, runs both times.
+
+Arguments:
+  cron: A cron expression, or `@hourly`, `@daily`, `@weekly`, `@monthly` or `@yearly`.
+  every: An interval of at least 1 s, counted from 1970-01-01 UTC. Months (30 days) and years
+    (365.25 days) cause a warning.
+  timezone: The time zone of `cron`: a name from `pg_timezone_names`, in any letter case. Null means
+    UTC. Not allowed with `every`.
+  n: The number of times to return, 0 to 1000.
+  after: The time after which to start, in the years 1970 to 9999. Null means now.
+
+Errors: 22023.
+
+Example:
+  select run_at at time zone 'UTC'
+  from pgq_sql.next_runs('0 8 * * mon', timezone => 'Europe/Berlin', n => 1, after => '2030-01-01');
+  -- 2030-01-07 07:00:00
+$comment$;
+
 create or replace function pop(queue text, n integer default 1)
 returns setof claimed_job
 language plpgsql
@@ -9351,6 +9839,77 @@ begin
 end
 $$;
 
+create or replace function redrive_queue(
+  dead_letter_queue text,
+  n integer default null,
+  dry_run boolean default false
+)
+returns table (ordinal bigint, letter_id bigint, queue text, job_id bigint)
+language plpgsql
+volatile
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_column
+declare
+  target constant queue := _find_queue(dead_letter_queue);
+  clock constant timestamptz := _now();
+  selected bigint[];
+  members bigint[];
+begin
+  perform _check_caller('redrive_queue');
+  perform _check_not_null('dry_run', dry_run);
+  if n < 0 then
+    raise exception 'n must not be negative'
+      using errcode = '22023', detail = format('n = %s', n);
+  end if;
+  selected := array(
+    select x.id
+    from (
+      select distinct l.id
+      from lane l
+      where l.id between _first_lane(target.id) and _last_lane(target.id)
+      order by l.id desc
+    ) lane
+    cross join lateral (
+      select j.id
+      from job j
+      where j.lane_id = lane.id
+        and j.lane_id > 0
+        and j.run_at <= clock
+        and j.lease_until is null
+        and _can_replay(j.payload)
+      order by j.run_at, j.id
+      limit n
+      for update skip locked
+    ) x
+    limit n);
+  -- The function's name suggests passing the queue in which the jobs died.
+  if selected = '{}' and n is distinct from 0 then
+    perform _warn_of_dead_letters(target.id);
+    perform from dead_job d where d.queue_id = target.id order by d.dead_at limit 1;
+    if found then
+      raise warning 'the dead jobs of queue "%" stay dead', target.name
+        using errcode = '01JQ1',
+          detail = 'redrive_queue replays only dead letters',
+          hint = format('Call redrive(queue => %L).', target.name);
+    end if;
+  end if;
+  members := _without_obstacles(_lock_dead_trees(selected), selected);
+  return query
+  select row_number() over (order by s.place, r.letter_id), r.letter_id, r.queue,
+    case when not dry_run then r.job_id end
+  from _redrive_jobs(members, dry_run) r
+  left join unnest(selected) with ordinality s (id, place) on s.id = r.letter_id
+  where r.letter_id is not null
+  order by 1;
+end
+$$;
+
 comment on function redrive_queue is $comment$
 Replays the ready dead letters of a dead-letter queue.
 
@@ -9363,7 +9922,8 @@ The job keeps its id. It can get a new one only if its dead letter was imported 
 For dead letters that an earlier release stored, see "Schema releases and migrations" in the manual.
 
 The call is atomic. If a dead letter causes an error, the error's DETAIL names it. To select dead
-letters by a filter, use the action `replay` of `change_jobs`.
+letters by a filter, use the action `replay` of `change_jobs`. For the dead jobs of an ordinary
+queue, use `redrive`.
 
 Returns one row per dead letter: `ordinal` (from 1), `letter_id`, `queue` and `job_id`.
 
@@ -9635,6 +10195,56 @@ begin
   from unnest(job_ids) with ordinality u(job_id, ordinal);
 end
 $$;
+
+comment on function schedule is $comment$
+Creates or replaces a named schedule that enqueues a job at each tick.
+
+Pass either `cron` or `every`. Returns whether anything changed. When a schedule is replaced,
+omitted arguments return to their defaults, and a pause is kept.
+
+The arguments from `priority` on apply to each job, as in `enqueue`. From `max_attempts` to
+`retry_jitter`, null means the queue's setting.
+
+Claims on the queue and `sweep` fire the schedule. Ticks during a pause are not missed ticks. A tick
+whose enqueue fails is retried every minute, and the view `schedules` shows `last_error`.
+
+Arguments:
+  name: The name of the schedule, 1 to 200 bytes.
+  queue: The queue that receives the jobs.
+  cron: A cron expression, as in `next_runs`.
+  every: An interval of at least 1 s, counted from 1970-01-01 UTC. Months (30 days) and years
+    (365.25 days) cause a warning.
+  payload: The payload of each job, any JSON value.
+  timezone: The time zone of `cron`, as in `next_runs`. Null means UTC.
+  misfire: Which missed ticks run: the latest (`one`), each (`all`) or none (`skip`). Null means
+    `one`.
+  misfire_window: A tick that is overdue by more than this is dropped. At least 1 s. Null means 2
+    min with `skip`, and otherwise no limit.
+  overlap: `allow`, or `skip` to omit a tick while the previous job is unfinished. Null means
+    `allow`.
+  priority: -32768 to 32767. Higher runs first. Null means 0.
+  max_attempts: The maximum number of attempts, including the first.
+  visibility_timeout: The duration of a lease.
+  expires_in: How long after its run time an unfinished job expires.
+  retry_backoff: How retry delays grow: `fixed`, `linear` or `exponential`.
+  retry_factor: The growth factor of exponential backoff.
+  retry_delay: The delay before the first retry.
+  retry_max_delay: The longest retry delay, before jitter.
+  retry_jitter: The range of a random factor on each retry delay.
+  group_key: The group of each job, 1 to 1000 bytes. Null means none.
+  dedup_key: The dedup key of each job, 1 to 1000 bytes. Null means none.
+  headers: A JSON object, or null. Each job also gets the headers `schedule` (the name) and `tick`
+    (the time).
+  options: The options of `enqueue`, except `external_id`, `dedup_aligned` and `dedup_offset`.
+
+Errors: JQ001, JQ005, JQ007, 22023; 40001 above READ COMMITTED if the schedule changed concurrently.
+
+Example:
+  select pgq_sql.schedule(
+    'digest', 'emails', cron => '0 8 * * mon-fri', timezone => 'Europe/Berlin',
+    payload => '{"template": "digest"}', overlap => 'skip');
+  -- t
+$comment$;
 
 create or replace function schema_version()
 returns text

@@ -23,9 +23,11 @@ MAX_PAGES = 600
 MAX_ROWS = 500
 """The limit per scan. It allows for sweeps, which read the jobs that the tests leave running."""
 
+# A call that finds no dead job reads the queue's latest job, which may be a dead letter.
+LATEST_JOB = {"job_claim": ("(lane_id = ", "(run_at >= ")}
 # Wider index ranges that a call may read, such as one queue's jobs or a page of ids.
 EXTRA_BOUNDS = {
-    "discard_dead of a queue": {"dead_job_dead_at": ("(queue_id = ",)},
+    "discard_dead of a queue": {"dead_job_dead_at": ("(queue_id = ",), **LATEST_JOB},
     # This index holds only dead jobs that block a group. Claims check whether one exists.
     "blocked_groups": {"dead_job_blocks": ("(queue_id = ",)},
     "claim from groups": {"dead_job_blocks": ("(queue_id = ",)},
@@ -67,7 +69,11 @@ EXTRA_BOUNDS = {
         "dead_job_dead_at": ("(queue_id = ",),
     },
     "redrive": {"lane_id": ("(id = ",)},
-    "redrive of a queue": {"dead_job_dead_at": ("(queue_id = ",), "lane_id": ("(id = ",)},
+    "redrive of a queue": {
+        "dead_job_dead_at": ("(queue_id = ",),
+        **LATEST_JOB,
+        "lane_id": ("(id = ",),
+    },
     "redrive with cascade": {"lane_id": ("(id = ",)},
     "reprioritize": {"lane_id": ("(id = ",)},
     "redrive_queue": {"job_claim": ("(lane_id = ", "(run_at <= "), "lane_id": ("(id = ",)},
