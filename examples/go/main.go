@@ -128,6 +128,18 @@ func claim(session *sql.Conn, label string, n int64) (jobs []job) {
 	return jobs
 }
 
+// sweep takes turns with the other consumers until ctx ends. Only a sweep removes expired history.
+func sweep(ctx context.Context, db *sql.DB) {
+	for ctx.Err() == nil {
+		pause := value[float64](db, "select date_part('epoch', pgq_sql.reserve_sweep())")
+		if pause == 0 {
+			value[int64](db, "select count(*) from pgq_sql.sweep()")
+		} else {
+			time.Sleep(time.Duration(pause * float64(time.Second)))
+		}
+	}
+}
+
 func main() {
 	concurrency := setting("CONCURRENCY", 4)
 	pollMs, drainMs := setting("POLL_MS", 1000), setting("DRAIN_MS", 20000)
@@ -135,7 +147,7 @@ func main() {
 	check(err)
 	label := fmt.Sprintf("%s:%d", host, os.Getpid())
 
-	db, err := sql.Open("postgres", os.Getenv("PGQ_DSN")) // heartbeats and settle calls
+	db, err := sql.Open("postgres", os.Getenv("PGQ_DSN")) // heartbeats, settle calls and sweeps
 	check(err)
 	db.SetMaxOpenConns(10)
 	db.SetMaxIdleConns(10)
@@ -155,6 +167,7 @@ func main() {
 	}()
 
 	stopping, restoreSignals := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	go sweep(stopping, db)
 	work, abort := context.WithCancel(context.Background())
 	finished := make(chan struct{}, concurrency)
 	free, idle := concurrency, true

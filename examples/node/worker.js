@@ -24,7 +24,7 @@ async function sendReceipt({ order_id, seconds = 0 }, signal) {
 }
 
 const config = { connectionString: process.env.PGQ_DSN, query_timeout: 15000 };
-const pool = new pg.Pool(config); // heartbeats and settle calls
+const pool = new pg.Pool(config); // heartbeats, settle calls and sweeps
 const session = new pg.Client(config); // claims; wait_begin and wait_end need one session
 const listener = new pg.Client(config);
 const running = new Map(); // the promise of each job, by its AbortController
@@ -92,6 +92,15 @@ async function claim(n) {
   return rows.length;
 }
 
+// Consumers take turns to sweep, about once a minute in all. Only a sweep removes expired history.
+async function sweep(signal) {
+  while (!signal.aborted) {
+    const pause = await value(pool, "select date_part('epoch', pgq_sql.reserve_sweep())");
+    if (pause === 0) await pool.query("select pgq_sql.sweep()");
+    else await sleep(pause * 1000, undefined, { signal }).catch(() => {});
+  }
+}
+
 await Promise.all([session.connect(), listener.connect()]);
 const channel = await value(session, "select pgq_sql.wait_begin($1)", QUEUE);
 listener.on("notification", () => wake());
@@ -102,6 +111,9 @@ for (const name of ["SIGINT", "SIGTERM"]) {
     wake();
   });
 }
+
+const sweeper = new AbortController();
+const sweeping = sweep(sweeper.signal);
 
 let idle = true;
 while (!stopping) {
@@ -123,6 +135,7 @@ while (!stopping) {
   }
 }
 
+sweeper.abort();
 setTimeout(() => running.forEach((_, controller) => controller.abort()), DRAIN_MS).unref();
-await Promise.all([session.end(), listener.end(), ...running.values()]);
+await Promise.all([session.end(), listener.end(), sweeping, ...running.values()]);
 await pool.end();

@@ -25,6 +25,7 @@ DRAIN_MS = int(os.environ.get("DRAIN_MS", "20000"))
 client = Client(DSN)
 events: SimpleQueue[str] = SimpleQueue()  # a signal handler may call its `put`
 running: dict[threading.Event, threading.Thread] = {}
+stopping = threading.Event()
 
 
 def send_receipt(payload: Any, cancelled: threading.Event) -> object:
@@ -59,6 +60,15 @@ def listen(conn: psycopg.Connection[Any]) -> None:
     """Wake the main loop at each notification."""
     for _ in conn.notifies():
         events.put("notified")
+
+
+def sweep() -> None:
+    """Take turns with the other consumers to sweep. Only a sweep removes expired history."""
+    while not stopping.is_set():
+        if pause := client.reserve_sweep():
+            stopping.wait(pause.total_seconds())
+        else:
+            client.sweep()
 
 
 def thread(function: Callable[..., None], *arguments: object) -> threading.Thread:
@@ -108,7 +118,10 @@ if __name__ == "__main__":
     for number in (signal.SIGINT, signal.SIGTERM):
         signal.signal(number, lambda *_: events.put("stop"))
     with client, psycopg.connect(DSN, autocommit=True) as session:
+        sweeper = thread(sweep)
+        sweeper.start()
         consume(session)
+        stopping.set()
         deadline = time.monotonic() + DRAIN_MS / 1000
         signal.signal(signal.SIGINT, signal.SIG_DFL)  # a second Ctrl-C ends the process
         unfinished = running.copy()
@@ -118,3 +131,4 @@ if __name__ == "__main__":
             cancelled.set()
         for job_thread in unfinished.values():
             job_thread.join()
+        sweeper.join()

@@ -21,7 +21,7 @@ from psycopg.types.json import Jsonb
 from support.install.programs import require
 from support.install.releases import MAIN, tree, versions
 from support.postgres.servers import ROOT, wait_until
-from support.schema.injection import inject, redefine
+from support.schema.injection import inject, redefine, wrap
 
 CONSUMERS = {"fastapi": "examples/fastapi/worker.py", "node": "examples/node", "go": "examples/go"}
 NODE_MODULES = ROOT / "examples/node/node_modules"
@@ -170,6 +170,28 @@ def test_idle_wake_up_and_failure(receipts, admin):
         receipts.value("update queue set max_payload = 4 returning id")
     receipts.wait_done(oversized)
     assert receipts.value("select result from done_jobs where job_id = %s", oversized) is None
+
+
+@pytest.mark.parametrize(
+    "command", [(name, MAIN) for name in ("node", "go", "python")], indirect=True, ids="-".join
+)
+def test_sweep_in_turns(receipts, conn):
+    receipts.enqueue(1)
+    conn.execute("""
+        select ack(job_id, token) from claim('receipts', 'w');
+        update done_job set keep_until = now() - interval '3 days';
+        create sequence sweeps; create sequence turns""")
+    inject(
+        conn,
+        wrap("_sweep_history", before="perform nextval('sweeps');"),
+        wrap("reserve_sweep", after="perform nextval('turns');"),
+    )
+    receipts.start()
+    receipts.start()
+    # Each consumer asks for a turn, and the one that sweeps asks again.
+    receipts.wait("select last_value >= 3 from turns")
+    assert receipts.value("select count(*) from done_job") == 0
+    assert receipts.value("select last_value from sweeps") == 1
 
 
 def test_shutdown(receipts):
