@@ -1,6 +1,6 @@
 -- doctor: reports current and impending problems, each with a remedy.
 --
--- Locks:  as _worker_findings.
+-- Locks:  as _worker_findings and _history_findings.
 -- Raises: nothing.
 -- Notes:  The jobs read per lane are bounded by a constant, or by max_backlog if that is set. A new
 --         finding needs a row in the manual and a test; see test_findings_listed.py.
@@ -26,6 +26,7 @@ begin
   return query select * from _stall_findings();
   return query select * from _worker_findings();
   return query select * from _schedule_findings();
+  return query select * from _history_findings();
 
   return query
   select 'warning', 'dead rows pile up', t.relname::text,

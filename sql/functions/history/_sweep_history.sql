@@ -15,13 +15,7 @@ set lock_timeout = '20 ms'
 as $$
 declare
   today constant date := (_now() at time zone 'UTC')::date;
-  expired regclass[] := array(
-    select c.oid::regclass
-    from pg_inherits i
-    join pg_class c on c.oid = i.inhrelid
-    where i.inhparent = 'done_job_legacy'::regclass
-      and c.relname ~ '^done_job_[0-9]{8}$'
-      and c.relname < 'done_job_' || to_char(today, 'YYYYMMDD'));
+  expired regclass[] := _expired_legacy_tables(today);
   part regclass;
   days daterange;
   removed bigint := 0::bigint;

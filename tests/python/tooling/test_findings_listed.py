@@ -40,6 +40,7 @@ PROVOKED_BY = {
         *("backlog behind group", "long-running job", "schedule skips ticks"),
     ),
     "python/schema/test_failed_pipelines.py": ("child behind its parent",),
+    "python/schema/test_unswept_history.py": ("unswept history",),
     "python/schema/test_retry_for.py": ("short retry window",),
     "python/schema/test_excess_privileges.py": ("excess privileges",),
     "python/worker/test_declarations.py": (

@@ -1,0 +1,35 @@
+-- _history_findings: returns doctor's finding about expired history that nobody sweeps.
+--
+-- Locks:  reads the history tables, but only if no sweep has started for an hour.
+-- Raises: nothing.
+-- Notes:  Reads the two ends of one index per partition.
+create or replace function _history_findings()
+returns table (severity text, finding text, subject text, detail text, hint text)
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  swept_at constant timestamptz := (
+    select to_timestamp(nullif(abs(s.last_value), 0) / 1000) from last_sweep s);
+  clock constant timestamptz := _now();
+  -- sweep removes what expired before today. One more day allows for a sweep that runs daily.
+  yesterday constant date := (clock at time zone 'UTC')::date - 1;
+begin
+  -- While sweeps run, a read of the history could wait for a truncation or prevent one.
+  if swept_at between clock - interval '1 hour' and clock then
+    return;
+  end if;
+  if lower(_expiry_days('done_job_expiring')) < yesterday or exists (
+    select from unnest(_expired_legacy_tables(yesterday)) t (part)
+    where pg_relation_size(t.part) > 0)
+  then
+    return query
+    select 'warning', 'unswept history', 'done_jobs',
+      format('jobs whose keep_done ended before %s are still stored; last sweep: %s',
+        yesterday, coalesce(swept_at::text, 'never')),
+      format('Claims do not remove history. Start a worker with sweeps on, or every minute run: '
+        'select %I.sweep();', current_schema());
+  end if;
+end
+$$;
