@@ -1377,6 +1377,30 @@ create table schedule (
 
 create index schedule_due on schedule (queue, due_at);
 
+create function _schedule_edited()
+returns trigger
+language plpgsql
+volatile
+security definer
+set search_path from current
+as $$
+begin
+  return _apply_schedule_edit(old, new);
+end
+$$;
+
+-- Completes an UPDATE of the view schedules, which cannot set tick_at. An INSTEAD OF trigger on the
+-- view would not evaluate the statement again after waiting for a row, and so would lose concurrent
+-- changes. A logical subscriber receives complete rows, so the trigger is not enabled there.
+create trigger schedule_edited
+before update of name, cron, every, timezone, misfire, misfire_window, priority, max_attempts,
+  visibility_timeout, expires_in, retry_backoff, retry_factor, retry_delay, retry_max_delay,
+  retry_jitter, group_key, dedup_key, headers, payload, paused
+on schedule
+for each row when (new.tick_at = old.tick_at)
+execute function _schedule_edited();
+
+comment on function _schedule_edited is 'Completes an UPDATE of the view schedules. Private.';
 comment on table schedule is
   'Schedules. Written by schedule, unschedule, pause_schedule, resume_schedule and '
   '_fire_due_schedules.';
@@ -8182,6 +8206,30 @@ $$;
 
 comment on function _delete_steps is 'Private: deletes the steps, waits and signals of jobs that are no longer stored. It returns true if it has stopped after n rows; null means no limit.';
 
+-- _expired_legacy_tables: returns the daily history tables of release 0001 whose rows expired
+-- before a day (UTC).
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _expired_legacy_tables(before_day date)
+returns regclass[]
+language plpgsql
+stable
+set search_path from current
+as $$
+begin
+  return array(
+    select c.oid::regclass
+    from pg_inherits i
+    join pg_class c on c.oid = i.inhrelid
+    where i.inhparent = 'done_job_legacy'::regclass
+      and c.relname ~ '^done_job_[0-9]{8}$'
+      and c.relname < 'done_job_' || to_char(before_day, 'YYYYMMDD'));
+end
+$$;
+
+comment on function _expired_legacy_tables is 'Private: returns the daily history tables of release 0001 whose rows expired before a day (UTC).';
+
 -- _expiry_days: returns the range of days (UTC) on which the rows of a history partition expire, or
 -- null if it is empty.
 --
@@ -8641,13 +8689,7 @@ set lock_timeout = '20 ms'
 as $$
 declare
   today constant date := (_now() at time zone 'UTC')::date;
-  expired regclass[] := array(
-    select c.oid::regclass
-    from pg_inherits i
-    join pg_class c on c.oid = i.inhrelid
-    where i.inhparent = 'done_job_legacy'::regclass
-      and c.relname ~ '^done_job_[0-9]{8}$'
-      and c.relname < 'done_job_' || to_char(today, 'YYYYMMDD'));
+  expired regclass[] := _expired_legacy_tables(today);
   part regclass;
   days daterange;
   removed bigint := 0::bigint;
@@ -19136,6 +19178,105 @@ comment on column job_errors.error is 'Error text, at most 8192 characters; null
 comment on column job_errors.details is 'JSON passed to settle_and_claim; null if none.';
 comment on column job_errors.queue is 'Queue name.';
 
+-- _apply_schedule_edit: completes an UPDATE of the view schedules, and returns the row to store.
+--
+-- Locks:  the schedule's row, which the UPDATE already holds.
+-- Raises: 22023 for invalid timing; as _check_edited_job.
+-- Notes:  changed_at stays, so a declared schedule still belongs to its application.
+create or replace function _apply_schedule_edit(before schedule, edited schedule)
+returns schedule
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  clock constant timestamptz := _now();
+  timing_changed constant boolean := (edited.cron, edited.every, edited.timezone)
+    is distinct from (before.cron, before.every, before.timezone);
+begin
+  perform _check_edited_job(before, edited);
+
+  if timing_changed then
+    -- A change from cron to every need not clear the time zone.
+    edited.timezone := case when edited.cron is null then nullif(edited.timezone, before.timezone)
+      else coalesce(edited.timezone, 'UTC') end;
+    -- Unlike the function schedule, the view accepts any positive interval and misfire_window.
+    perform _check_times(edited.cron,
+      case when edited.every > interval '0' then greatest(edited.every, interval '1 second')
+        else edited.every end,
+      edited.timezone);
+    edited.times := _parse_cron(edited.cron);
+    edited.every := _fixed_interval(edited.every);
+    perform _check_schedule_runs(edited, clock);
+  end if;
+
+  if nullif(edited.misfire_window, before.misfire_window) <= interval '0' then
+    raise exception 'misfire_window must be positive'
+      using errcode = '22023', detail = format('misfire_window = %s', edited.misfire_window);
+  end if;
+  edited.misfire_window := _misfire_window(edited.misfire, edited.misfire_window);
+
+  if edited.paused then
+    edited.tick_at := 'infinity';
+  elsif timing_changed or before.tick_at = 'infinity' then
+    edited.tick_at := _tick_after_change(before, edited, clock);
+  end if;
+  if edited.tick_at <> before.tick_at then
+    edited.due_at := edited.tick_at;
+    edited.last_error := null;
+    perform _notify_if_idle(q.id) from queue q
+    where q.name = edited.queue and q.current and edited.tick_at < clock + interval '1 minute';
+  end if;
+
+  if edited.name <> before.name then
+    -- A DELETE on the view may have left options under the new name.
+    delete from schedule_option o where o.schedule = edited.name;
+    update schedule_option o set schedule = edited.name where o.schedule = before.name;
+  end if;
+  return edited;
+end
+$$;
+
+comment on function _apply_schedule_edit is 'Private: completes an UPDATE of the view schedules, and returns the row to store.';
+
+-- _check_edited_job: rejects an edit of a schedule that would make its ticks fail.
+--
+-- Locks:  none.
+-- Raises: 22023; JQ007 payload or headers too large.
+-- Notes:  Only changes are checked, so that a schedule that already fails can be paused.
+create or replace function _check_edited_job(before schedule, edited schedule)
+returns void
+language plpgsql
+volatile
+set search_path from current
+as $$
+begin
+  if (edited.max_attempts, edited.visibility_timeout, edited.expires_in, edited.retry_backoff,
+      edited.retry_factor, edited.retry_delay, edited.retry_max_delay, edited.retry_jitter)
+    is distinct from
+    (before.max_attempts, before.visibility_timeout, before.expires_in, before.retry_backoff,
+      before.retry_factor, before.retry_delay, before.retry_max_delay, before.retry_jitter)
+  then
+    perform _check_run_options(
+      edited.max_attempts, edited.visibility_timeout, edited.expires_in, edited.retry_backoff,
+      edited.retry_factor, edited.retry_delay, edited.retry_max_delay, edited.retry_jitter);
+  end if;
+  if (edited.payload, edited.headers, edited.priority)
+    is distinct from (before.payload, before.headers, before.priority)
+  then
+    -- The queue may be created later. Until then, doctor reports the schedule.
+    perform _check_job(q, edited.payload, _tick_headers(edited.headers, edited.name, _now()),
+      edited.priority, null, null)
+    from queue q where q.name = edited.queue and q.current;
+  end if;
+  perform _check_group(nullif(edited.group_key, before.group_key));
+  perform _check_dedup(
+    nullif(edited.dedup_key, before.dedup_key), null, null, null, timed => false);
+end
+$$;
+
+comment on function _check_edited_job is 'Private: rejects an edit of a schedule that would make its ticks fail.';
+
 -- _check_schedule: validates the name and the misfire and overlap options of a schedule.
 --
 -- Locks:  none.
@@ -19167,6 +19308,28 @@ end
 $$;
 
 comment on function _check_schedule is 'Private: validates the name and the misfire and overlap options of a schedule.';
+
+-- _check_schedule_runs: rejects a schedule that has no further tick.
+--
+-- Locks:  none.
+-- Raises: 22023.
+create or replace function _check_schedule_runs(checked schedule, clock timestamptz)
+returns void
+language plpgsql
+stable
+set search_path from current
+as $$
+begin
+  if _next_tick(checked.times, checked.every, checked.timezone, clock) = 'infinity' then
+    raise exception 'the schedule would never run'
+      using errcode = '22023',
+        detail = format('cron "%s"', left(checked.cron, 200)),
+        hint = 'The selected days do not occur in the selected months.';
+  end if;
+end
+$$;
+
+comment on function _check_schedule_runs is 'Private: rejects a schedule that has no further tick.';
 
 -- _check_times: validates the cron expression, interval and time zone of a schedule.
 --
@@ -19664,6 +19827,18 @@ $$;
 
 comment on function _latest_tick is 'Private: returns the last tick at or before `until`. `tick` is any tick at or before it.';
 
+-- _misfire_window: returns the given misfire_window of a schedule, or else its default.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _misfire_window(misfire text, given interval)
+returns interval
+language sql
+immutable
+return coalesce(given, case when misfire = 'skip' then interval '2 minutes' end);
+
+comment on function _misfire_window is 'Private: returns the given misfire_window of a schedule, or else its default.';
+
 -- _new_declaration: validates a list of schedules and returns its row for schedule_declaration.
 --
 -- Locks:  none.
@@ -19992,6 +20167,27 @@ $$;
 
 comment on function _schedules_to_declare is 'Private: returns the schedules of a list, and with a null definition those that its application no longer lists.';
 
+-- _tick_after_change: returns the first tick of a schedule whose timing has changed.
+--
+-- Locks:  none.
+-- Raises: nothing; the caller has validated the timing.
+-- Notes:  The new timing starts from now or from the overdue tick, but never before a tick that was
+--         already processed.
+create or replace function _tick_after_change(before schedule, updated schedule, clock timestamptz)
+returns timestamptz
+language plpgsql
+stable
+set search_path from current
+as $$
+begin
+  return _next_tick(updated.times, updated.every, updated.timezone, greatest(
+    before.last_run_at, before.last_skip_at,
+    least(clock, before.tick_at - interval '1 microsecond')));
+end
+$$;
+
+comment on function _tick_after_change is 'Private: returns the first tick of a schedule whose timing has changed.';
+
 -- _tick_headers: adds the schedule name and the tick to a job's headers.
 --
 -- Locks:  none.
@@ -20245,7 +20441,8 @@ begin
   perform _check_caller('pause_schedule');
   update schedule s
   set paused = true, tick_at = 'infinity', due_at = 'infinity', last_error = null
-  where s.name = target.name and not s.paused;
+  -- Before release 0006, an UPDATE of the view schedules changed paused without tick_at.
+  where s.name = target.name and not (s.paused and s.tick_at = 'infinity');
   return found;
 end
 $$;
@@ -20283,7 +20480,8 @@ declare
   tick timestamptz;
 begin
   perform _check_caller('resume_schedule');
-  if not target.paused then
+  -- Before release 0006, an UPDATE of the view schedules changed paused without tick_at.
+  if not target.paused and target.tick_at < 'infinity' then
     return false;
   end if;
   tick := _next_tick(target.times, target.every, target.timezone,
@@ -20372,8 +20570,7 @@ $comment$;
 --         40001 above READ COMMITTED if the schedule changed after the snapshot.
 -- Notes:  Omitted arguments return to their defaults; only a pause is kept. An identical call locks
 --         and writes nothing, so every deployment can repeat it.
---         If the timing is unchanged, the next tick is kept, even if overdue. New timing starts
---         from now or from the overdue tick, but never before a tick that was already processed.
+--         If the timing is unchanged, the next tick is kept, even if overdue.
 create or replace function schedule(
   name text,
   queue text,
@@ -20447,8 +20644,7 @@ begin
   updated.every := _fixed_interval(every);
   updated.timezone := case when cron is not null then coalesce(timezone, 'UTC') end;
   updated.misfire := coalesce(misfire, 'one');
-  updated.misfire_window := coalesce(
-    _fixed_interval(misfire_window), case when misfire = 'skip' then interval '2 minutes' end);
+  updated.misfire_window := _misfire_window(misfire, _fixed_interval(misfire_window));
   updated.overlap := coalesce(overlap, 'allow');
   updated.priority := coalesce(priority, 0);
   updated.max_attempts := max_attempts;
@@ -20468,12 +20664,7 @@ begin
   then
     return false;
   end if;
-  if _next_tick(updated.times, updated.every, updated.timezone, clock) = 'infinity' then
-    raise exception 'the schedule would never run'
-      using errcode = '22023',
-        detail = format('cron "%s"', left(cron, 200)),
-        hint = 'The selected days do not occur in the selected months.';
-  end if;
+  perform _check_schedule_runs(updated, clock);
 
   loop
     delete from schedule s where s.name = schedule.name collate "C" returning s.* into before;
@@ -20490,12 +20681,10 @@ begin
     updated.last_skip_at := before.last_skip_at;
     updated.tick_at := case
       when updated.paused
-        or (before.cron, before.every, before.timezone)
-          is not distinct from (updated.cron, updated.every, updated.timezone)
+        or (before.cron, before.times, before.every, before.timezone)
+          is not distinct from (updated.cron, updated.times, updated.every, updated.timezone)
         then before.tick_at
-      else _next_tick(updated.times, updated.every, updated.timezone, greatest(
-        before.last_run_at, before.last_skip_at,
-        least(clock, before.tick_at - interval '1 microsecond')))
+      else _tick_after_change(before, updated, clock)
     end;
     updated.due_at := updated.tick_at;
     updated.last_error := null;
@@ -33114,6 +33303,8 @@ begin
         hint = 'Remove one of the two with unschedule on its shard.';
   end if;
   insert into schedule select * from unnest(moved);
+  -- A DELETE on the view schedules leaves the options behind.
+  delete from schedule_option o where o.schedule = any (names);
   insert into schedule_option
   select (r::schedule_option).* from jsonb_array_elements_text(exported -> 'schedule_option') r;
   -- This shard may remember a pruned schedule of the same name.
@@ -35597,7 +35788,7 @@ as $$
       then format('Keep your own functions in another schema. To drop this one, run: '
         'drop routine %s;',
         (pg_identify_object('pg_proc'::regclass, to_regprocedure(i.signature), 0)).identity)
-      when r.signature ~ '_committed[(][)]$'
+      when r.signature ~ '_(committed|edited)[(][)]$'
       then format('Find out why this trigger function changed. As the owner of the schema, set '
         'search_path to %I, pg_temp. Then repeat its definition from sql/tables of release %s with '
         'CREATE OR REPLACE, and call repair.', current_schema(), schema_version())
@@ -35836,6 +36027,44 @@ as $$
 $$;
 
 comment on function _has_recent_claims is 'Private: returns one row, which is true if a consumer has claimed from the queue since the given time, even one that does not call report_worker.';
+
+-- _history_findings: returns doctor's finding about expired history that nobody sweeps.
+--
+-- Locks:  reads the history tables, but only if no sweep has started for an hour.
+-- Raises: nothing.
+-- Notes:  Reads the two ends of one index per partition.
+create or replace function _history_findings()
+returns table (severity text, finding text, subject text, detail text, hint text)
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  swept_at constant timestamptz := (
+    select to_timestamp(nullif(abs(s.last_value), 0) / 1000) from last_sweep s);
+  clock constant timestamptz := _now();
+  -- sweep removes what expired before today. One more day allows for a sweep that runs daily.
+  yesterday constant date := (clock at time zone 'UTC')::date - 1;
+begin
+  -- While sweeps run, a read of the history could wait for a truncation or prevent one.
+  if swept_at between clock - interval '1 hour' and clock then
+    return;
+  end if;
+  if lower(_expiry_days('done_job_expiring')) < yesterday or exists (
+    select from unnest(_expired_legacy_tables(yesterday)) t (part)
+    where pg_relation_size(t.part) > 0)
+  then
+    return query
+    select 'warning', 'unswept history', 'done_jobs',
+      format('jobs whose keep_done ended before %s are still stored; last sweep: %s',
+        yesterday, coalesce(swept_at::text, 'never')),
+      format('Claims do not remove history. Start a worker with sweeps on, or every minute run: '
+        'select %I.sweep();', current_schema());
+  end if;
+end
+$$;
+
+comment on function _history_findings is 'Private: returns doctor''s finding about expired history that nobody sweeps.';
 
 -- _index_findings: returns doctor's findings about missing, invalid and bloated indexes.
 --
@@ -36800,7 +37029,7 @@ comment on function _worker_findings is 'Private: returns doctor''s findings abo
 
 -- doctor: reports current and impending problems, each with a remedy.
 --
--- Locks:  as _worker_findings.
+-- Locks:  as _worker_findings and _history_findings.
 -- Raises: nothing.
 -- Notes:  The jobs read per lane are bounded by a constant, or by max_backlog if that is set. A new
 --         finding needs a row in the manual and a test; see test_findings_listed.py.
@@ -36826,6 +37055,7 @@ begin
   return query select * from _stall_findings();
   return query select * from _worker_findings();
   return query select * from _schedule_findings();
+  return query select * from _history_findings();
 
   return query
   select 'warning', 'dead rows pile up', t.relname::text,

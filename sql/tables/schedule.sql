@@ -40,6 +40,30 @@ create table schedule (
 
 create index schedule_due on schedule (queue, due_at);
 
+create function _schedule_edited()
+returns trigger
+language plpgsql
+volatile
+security definer
+set search_path from current
+as $$
+begin
+  return _apply_schedule_edit(old, new);
+end
+$$;
+
+-- Completes an UPDATE of the view schedules, which cannot set tick_at. An INSTEAD OF trigger on the
+-- view would not evaluate the statement again after waiting for a row, and so would lose concurrent
+-- changes. A logical subscriber receives complete rows, so the trigger is not enabled there.
+create trigger schedule_edited
+before update of name, cron, every, timezone, misfire, misfire_window, priority, max_attempts,
+  visibility_timeout, expires_in, retry_backoff, retry_factor, retry_delay, retry_max_delay,
+  retry_jitter, group_key, dedup_key, headers, payload, paused
+on schedule
+for each row when (new.tick_at = old.tick_at)
+execute function _schedule_edited();
+
+comment on function _schedule_edited is 'Completes an UPDATE of the view schedules. Private.';
 comment on table schedule is
   'Schedules. Written by schedule, unschedule, pause_schedule, resume_schedule and '
   '_fire_due_schedules.';

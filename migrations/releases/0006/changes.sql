@@ -600,6 +600,62 @@ $$;
 
 comment on function _apply_retry_for is 'Private: returns a request with the retry settings that its option retry_for chooses. The option has passed _apply_job_options.';
 
+create or replace function _apply_schedule_edit(before schedule, edited schedule)
+returns schedule
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  clock constant timestamptz := _now();
+  timing_changed constant boolean := (edited.cron, edited.every, edited.timezone)
+    is distinct from (before.cron, before.every, before.timezone);
+begin
+  perform _check_edited_job(before, edited);
+
+  if timing_changed then
+    -- A change from cron to every need not clear the time zone.
+    edited.timezone := case when edited.cron is null then nullif(edited.timezone, before.timezone)
+      else coalesce(edited.timezone, 'UTC') end;
+    -- Unlike the function schedule, the view accepts any positive interval and misfire_window.
+    perform _check_times(edited.cron,
+      case when edited.every > interval '0' then greatest(edited.every, interval '1 second')
+        else edited.every end,
+      edited.timezone);
+    edited.times := _parse_cron(edited.cron);
+    edited.every := _fixed_interval(edited.every);
+    perform _check_schedule_runs(edited, clock);
+  end if;
+
+  if nullif(edited.misfire_window, before.misfire_window) <= interval '0' then
+    raise exception 'misfire_window must be positive'
+      using errcode = '22023', detail = format('misfire_window = %s', edited.misfire_window);
+  end if;
+  edited.misfire_window := _misfire_window(edited.misfire, edited.misfire_window);
+
+  if edited.paused then
+    edited.tick_at := 'infinity';
+  elsif timing_changed or before.tick_at = 'infinity' then
+    edited.tick_at := _tick_after_change(before, edited, clock);
+  end if;
+  if edited.tick_at <> before.tick_at then
+    edited.due_at := edited.tick_at;
+    edited.last_error := null;
+    perform _notify_if_idle(q.id) from queue q
+    where q.name = edited.queue and q.current and edited.tick_at < clock + interval '1 minute';
+  end if;
+
+  if edited.name <> before.name then
+    -- A DELETE on the view may have left options under the new name.
+    delete from schedule_option o where o.schedule = edited.name;
+    update schedule_option o set schedule = edited.name where o.schedule = before.name;
+  end if;
+  return edited;
+end
+$$;
+
+comment on function _apply_schedule_edit is 'Private: completes an UPDATE of the view schedules, and returns the row to store.';
+
 create or replace function _assign_request_key(
   queue_id bigint,
   r job_request,
@@ -892,6 +948,39 @@ begin
 end
 $$;
 
+create or replace function _check_edited_job(before schedule, edited schedule)
+returns void
+language plpgsql
+volatile
+set search_path from current
+as $$
+begin
+  if (edited.max_attempts, edited.visibility_timeout, edited.expires_in, edited.retry_backoff,
+      edited.retry_factor, edited.retry_delay, edited.retry_max_delay, edited.retry_jitter)
+    is distinct from
+    (before.max_attempts, before.visibility_timeout, before.expires_in, before.retry_backoff,
+      before.retry_factor, before.retry_delay, before.retry_max_delay, before.retry_jitter)
+  then
+    perform _check_run_options(
+      edited.max_attempts, edited.visibility_timeout, edited.expires_in, edited.retry_backoff,
+      edited.retry_factor, edited.retry_delay, edited.retry_max_delay, edited.retry_jitter);
+  end if;
+  if (edited.payload, edited.headers, edited.priority)
+    is distinct from (before.payload, before.headers, before.priority)
+  then
+    -- The queue may be created later. Until then, doctor reports the schedule.
+    perform _check_job(q, edited.payload, _tick_headers(edited.headers, edited.name, _now()),
+      edited.priority, null, null)
+    from queue q where q.name = edited.queue and q.current;
+  end if;
+  perform _check_group(nullif(edited.group_key, before.group_key));
+  perform _check_dedup(
+    nullif(edited.dedup_key, before.dedup_key), null, null, null, timed => false);
+end
+$$;
+
+comment on function _check_edited_job is 'Private: rejects an edit of a schedule that would make its ticks fail.';
+
 create or replace function _check_job_filter(filter jsonb)
 returns void
 language plpgsql
@@ -1052,6 +1141,24 @@ end
 $$;
 
 comment on function _check_other_job_options is 'Private: rejects unknown job options, and validates those that _apply_job_options does not check itself.';
+
+create or replace function _check_schedule_runs(checked schedule, clock timestamptz)
+returns void
+language plpgsql
+stable
+set search_path from current
+as $$
+begin
+  if _next_tick(checked.times, checked.every, checked.timezone, clock) = 'infinity' then
+    raise exception 'the schedule would never run'
+      using errcode = '22023',
+        detail = format('cron "%s"', left(checked.cron, 200)),
+        hint = 'The selected days do not occur in the selected months.';
+  end if;
+end
+$$;
+
+comment on function _check_schedule_runs is 'Private: rejects a schedule that has no further tick.';
 
 create or replace function _check_times(cron text, every interval, timezone text)
 returns void
@@ -2530,6 +2637,25 @@ $$;
 
 comment on function _expired_leases_past_head is 'Private: returns the expired leases among the first n jobs from a lane''s head. A null head means the start of the lane. Round robin can add up to 10 * n others.';
 
+create or replace function _expired_legacy_tables(before_day date)
+returns regclass[]
+language plpgsql
+stable
+set search_path from current
+as $$
+begin
+  return array(
+    select c.oid::regclass
+    from pg_inherits i
+    join pg_class c on c.oid = i.inhrelid
+    where i.inhparent = 'done_job_legacy'::regclass
+      and c.relname ~ '^done_job_[0-9]{8}$'
+      and c.relname < 'done_job_' || to_char(before_day, 'YYYYMMDD'));
+end
+$$;
+
+comment on function _expired_legacy_tables is 'Private: returns the daily history tables of release 0001 whose rows expired before a day (UTC).';
+
 create or replace function _expiry_overlap()
 returns interval
 language sql
@@ -2933,6 +3059,38 @@ begin
 end
 $$;
 
+create or replace function _function_findings()
+returns table (severity text, finding text, subject text, detail text, hint text)
+language sql
+stable
+set search_path from current
+set jit = off
+as $$
+  select 'error', 'function changed', coalesce(i.signature, r.signature),
+    case when r.signature is null then 'new since the release was installed'
+      when i.signature is null then 'missing' else 'not as the release installed it' end,
+    case when r.signature is null
+      then format('Keep your own functions in another schema. To drop this one, run: '
+        'drop routine %s;',
+        (pg_identify_object('pg_proc'::regclass, to_regprocedure(i.signature), 0)).identity)
+      when r.signature ~ '_(committed|edited)[(][)]$'
+      then format('Find out why this trigger function changed. As the owner of the schema, set '
+        'search_path to %I, pg_temp. Then repeat its definition from sql/tables of release %s with '
+        'CREATE OR REPLACE, and call repair.', current_schema(), schema_version())
+      else format('Find out why the function changed. To restore it, start psql as the owner of '
+        'the schema in the folder of sql/functions that has %1$s.sql of release %2$s (or of the '
+        'last release that had this file), and run: '
+        'begin; set local search_path = %3$I, pg_temp; %4$si %1$s.sql %4$s%4$s '
+        'select %3$I.repair(); commit;',
+        substring(r.signature from '([a-z0-9_]+)"?[(]'), schema_version(), current_schema(),
+        -- A backslash in a literal would depend on standard_conforming_strings.
+        chr(92))
+    end
+  from _function_hashes() i
+  full join routine r on r.signature = i.signature
+  where i.hash is distinct from r.hash and exists (select from routine)
+$$;
+
 create or replace function _group_limits_swept_until()
 returns timestamptz
 language sql
@@ -3019,6 +3177,39 @@ return options ?| '{keep_dead,max_run_time,on_failure}';
 
 comment on function _has_side_options is 'Private: returns whether job options have a key that _store_side_options stores.';
 
+create or replace function _history_findings()
+returns table (severity text, finding text, subject text, detail text, hint text)
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  swept_at constant timestamptz := (
+    select to_timestamp(nullif(abs(s.last_value), 0) / 1000) from last_sweep s);
+  clock constant timestamptz := _now();
+  -- sweep removes what expired before today. One more day allows for a sweep that runs daily.
+  yesterday constant date := (clock at time zone 'UTC')::date - 1;
+begin
+  -- While sweeps run, a read of the history could wait for a truncation or prevent one.
+  if swept_at between clock - interval '1 hour' and clock then
+    return;
+  end if;
+  if lower(_expiry_days('done_job_expiring')) < yesterday or exists (
+    select from unnest(_expired_legacy_tables(yesterday)) t (part)
+    where pg_relation_size(t.part) > 0)
+  then
+    return query
+    select 'warning', 'unswept history', 'done_jobs',
+      format('jobs whose keep_done ended before %s are still stored; last sweep: %s',
+        yesterday, coalesce(swept_at::text, 'never')),
+      format('Claims do not remove history. Start a worker with sweeps on, or every minute run: '
+        'select %I.sweep();', current_schema());
+  end if;
+end
+$$;
+
+comment on function _history_findings is 'Private: returns doctor''s finding about expired history that nobody sweeps.';
+
 create or replace function _holder_lookahead()
 returns integer
 language sql
@@ -3043,6 +3234,57 @@ stable
 return coalesce(nullif(current_setting(_setting_name('import'), true), '')::bigint, 0);
 
 comment on function _import_lines_read is 'Private: returns how many lines of an unfinished import this transaction has read.';
+
+create or replace function _import_schedules(exported jsonb)
+returns void
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  moved constant schedule[] := array(
+    select r::schedule from jsonb_array_elements_text(exported -> 'schedule') r);
+  names constant text[] := array(select m.name from unnest(moved) m);
+  taken constant text := (select min(s.name) from schedule s where s.name = any (names));
+begin
+  if taken is not null then
+    raise exception 'a schedule with the same name exists on the target shard'
+      using errcode = 'JQ004', detail = format('schedule "%s"', taken),
+        hint = 'Remove one of the two with unschedule on its shard.';
+  end if;
+  insert into schedule select * from unnest(moved);
+  -- A DELETE on the view schedules leaves the options behind.
+  delete from schedule_option o where o.schedule = any (names);
+  insert into schedule_option
+  select (r::schedule_option).* from jsonb_array_elements_text(exported -> 'schedule_option') r;
+  -- This shard may remember a pruned schedule of the same name.
+  delete from schedule_owner o where o.schedule = any (names);
+  insert into schedule_owner
+  select o.*
+  from jsonb_array_elements_text(exported -> 'schedule_owner') r,
+    unnest(array[r::schedule_owner]) o
+  where o.schedule = any (names) or not exists (select from schedule s where s.name = o.schedule)
+  on conflict do nothing;
+  delete from pruned_pause p where p.schedule = any (names);
+  insert into pruned_pause
+  select p.*
+  from jsonb_array_elements_text(exported -> 'pruned_pause') r, unnest(array[r::pruned_pause]) p
+  where not exists (select from schedule s where s.name = p.schedule)
+  on conflict do nothing;
+  -- A list that either shard has seen replaced must remain an older list.
+  insert into schedule_declaration as d
+  select (r::schedule_declaration).*
+  from jsonb_array_elements_text(exported -> 'schedule_declaration') r
+  on conflict (application, digest) do update
+  set replaced_at = excluded.replaced_at, refused_at = excluded.refused_at
+  where d.replaced_at is null;
+  -- A schedule that skips overlapping ticks needs the new id of its last job.
+  update schedule s
+  set last_job_id = (
+    select max(j.job_id) from jobs j where j.queue = s.queue and j.headers ->> 'schedule' = s.name)
+  where s.name = any (names);
+end
+$$;
 
 create or replace function _input_index(job_id bigint, ids bigint[], indexes integer[])
 returns integer
@@ -4265,6 +4507,14 @@ immutable
 return 2147483647;
 
 comment on function _max_integer is 'Private: returns the largest value of the type integer.';
+
+create or replace function _misfire_window(misfire text, given interval)
+returns interval
+language sql
+immutable
+return coalesce(given, case when misfire = 'skip' then interval '2 minutes' end);
+
+comment on function _misfire_window is 'Private: returns the given misfire_window of a schedule, or else its default.';
 
 create or replace function _move_to_dead(
   ids bigint[],
@@ -7109,6 +7359,20 @@ begin
 end
 $$;
 
+create or replace function _schedule_edited()
+returns trigger
+language plpgsql
+volatile
+security definer
+set search_path from current
+as $$
+begin
+  return _apply_schedule_edit(old, new);
+end
+$$;
+
+comment on function _schedule_edited is 'Completes an UPDATE of the view schedules. Private.';
+
 create or replace function _schedule_from_json(definition jsonb)
 returns boolean
 language plpgsql
@@ -7931,6 +8195,58 @@ begin
 end
 $$;
 
+create or replace function _sweep_history()
+returns bigint
+language plpgsql
+volatile
+set search_path from current
+set lock_timeout = '20 ms'
+as $$
+declare
+  today constant date := (_now() at time zone 'UTC')::date;
+  expired regclass[] := _expired_legacy_tables(today);
+  part regclass;
+  days daterange;
+  removed bigint := 0::bigint;
+begin
+  -- The read locks of concurrent sweeps would prevent each other's truncations.
+  if not pg_try_advisory_xact_lock('done_job'::regclass::bigint << 31) then
+    return removed;
+  end if;
+  for part in
+    select i.inhrelid::regclass from pg_inherits i
+    where i.inhparent = 'done_job_expiring'::regclass
+  loop
+    begin
+      days := _expiry_days(part);
+      if upper(days) <= today then
+        expired := expired || part;
+      elsif lower(days) < today then
+        removed := removed + _delete_history(part, today);
+      end if;
+    exception when lock_not_available then
+      null;
+    end;
+  end loop;
+
+  foreach part in array expired loop
+    begin
+      continue when coalesce(pg_relation_size(part), 0) = 0;
+      execute format('lock table %s in access exclusive mode', part);
+      -- An ack may have written to the partition before the lock was granted. Legacy tables get no
+      -- new rows.
+      continue when pg_partition_root(part) is not null
+        and (upper(_expiry_days(part)) <= today) is not true;
+      execute format('truncate %1$s; analyze %1$s', part);
+      removed := removed + 1;
+    exception when lock_not_available or object_in_use then
+      exit;
+    end;
+  end loop;
+  return removed;
+end
+$$;
+
 create or replace function _sweep_lane(
   lane_id bigint,
   n integer,
@@ -8329,6 +8645,21 @@ end
 $$;
 
 comment on function _take_job_keys is 'Private: takes the external id and the dedup key of a request, and returns the job id and the outcome of its enqueue.';
+
+create or replace function _tick_after_change(before schedule, updated schedule, clock timestamptz)
+returns timestamptz
+language plpgsql
+stable
+set search_path from current
+as $$
+begin
+  return _next_tick(updated.times, updated.every, updated.timezone, greatest(
+    before.last_run_at, before.last_skip_at,
+    least(clock, before.tick_at - interval '1 microsecond')));
+end
+$$;
+
+comment on function _tick_after_change is 'Private: returns the first tick of a schedule whose timing has changed.';
 
 create or replace function _trim_to_bytes(ctids tid[], max_bytes bigint)
 returns tid[]
@@ -9147,6 +9478,55 @@ begin
 end
 $$;
 
+create or replace function doctor()
+returns table (severity text, finding text, subject text, detail text, hint text)
+language plpgsql
+volatile
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_column
+begin
+  return query select * from _snapshot_findings();
+  return query select * from _queue_findings();
+  return query select * from _job_findings();
+  return query select * from _retry_window_findings();
+  return query select * from _group_findings();
+  return query select * from _waiting_parent_findings();
+  return query select * from _stall_findings();
+  return query select * from _worker_findings();
+  return query select * from _schedule_findings();
+  return query select * from _history_findings();
+
+  return query
+  select 'warning', 'dead rows pile up', t.relname::text,
+    format('%s dead, %s live, last autovacuum %s', t.n_dead_tup, t.n_live_tup,
+      coalesce(t.last_autovacuum::text, 'never')),
+    'Check that autovacuum is on and that no long transaction or replication slot delays it.'
+  from pg_stat_user_tables t
+  where t.schemaname = current_schema()
+    and t.n_dead_tup > 100000
+    and t.n_dead_tup > t.n_live_tup;
+
+  return query select * from _function_findings();
+  return query select * from _installation_findings();
+  return query select * from _privilege_findings();
+  return query select * from _storage_findings();
+  return query select * from _index_findings();
+
+  return query
+  select 'error', 'autovacuum is off', s.name, format('%s = %s', s.name, s.setting),
+    format('Queue tables grow without autovacuum. Turn the setting on, or as a superuser run: '
+      'alter system set %s = on; select pg_reload_conf();', s.name)
+  from pg_settings s
+  where s.name in ('autovacuum', 'track_counts') and s.setting = 'off';
+end
+$$;
+
 create or replace function enqueue(
   queue text,
   payload jsonb default '{}',
@@ -9815,6 +10195,25 @@ Example:
   -- 2030-01-07 07:00:00
 $comment$;
 
+create or replace function pause_schedule(name text)
+returns boolean
+language plpgsql
+volatile
+security definer
+set search_path from current
+as $$
+declare
+  target constant schedule := _find_schedule(name);
+begin
+  perform _check_caller('pause_schedule');
+  update schedule s
+  set paused = true, tick_at = 'infinity', due_at = 'infinity', last_error = null
+  -- Before release 0006, an UPDATE of the view schedules changed paused without tick_at.
+  where s.name = target.name and not (s.paused and s.tick_at = 'infinity');
+  return found;
+end
+$$;
+
 create or replace function pop(queue text, n integer default 1)
 returns setof claimed_job
 language plpgsql
@@ -10127,6 +10526,29 @@ Example:
   -- restored
 $comment$;
 
+create or replace function resume_schedule(name text)
+returns boolean
+language plpgsql
+volatile
+security definer
+set search_path from current
+as $$
+declare
+  target constant schedule := _find_schedule(name);
+  tick timestamptz;
+begin
+  perform _check_caller('resume_schedule');
+  -- Before release 0006, an UPDATE of the view schedules changed paused without tick_at.
+  if not target.paused and target.tick_at < 'infinity' then
+    return false;
+  end if;
+  tick := _next_tick(target.times, target.every, target.timezone,
+    greatest(_now(), target.last_run_at, target.last_skip_at));
+  update schedule s set paused = false, tick_at = tick, due_at = tick where s.name = target.name;
+  return true;
+end
+$$;
+
 create or replace function retry_many(
   job_ids bigint[],
   tokens bigint[],
@@ -10193,6 +10615,136 @@ begin
       else _lost_or_gone(u.job_id)
     end
   from unnest(job_ids) with ordinality u(job_id, ordinal);
+end
+$$;
+
+create or replace function schedule(
+  name text,
+  queue text,
+  cron text default null,
+  every interval default null,
+  payload jsonb default '{}',
+  timezone text default null,
+  misfire text default null,
+  misfire_window interval default null,
+  overlap text default null,
+  priority integer default null,
+  max_attempts integer default null,
+  visibility_timeout interval default null,
+  expires_in interval default null,
+  retry_backoff text default null,
+  retry_factor double precision default null,
+  retry_delay interval default null,
+  retry_max_delay interval default null,
+  retry_jitter numrange default null,
+  group_key text default null,
+  dedup_key text default null,
+  headers jsonb default null,
+  options jsonb default '{}'
+)
+returns boolean
+language plpgsql
+volatile
+security definer
+set search_path from current
+as $$
+#variable_conflict use_variable
+declare
+  target constant queue := _find_queue(queue);
+  clock constant timestamptz := _now();
+  before schedule;
+  updated schedule;
+begin
+  perform _check_caller('schedule');
+  perform _check_schedule(name, misfire, misfire_window, overlap);
+  perform _check_times(cron, every, timezone);
+  perform _check_run_options(max_attempts, visibility_timeout, expires_in, retry_backoff,
+    retry_factor, retry_delay, retry_max_delay, retry_jitter);
+  if options ->> 'retry_for' is not null then
+    select * into max_attempts, retry_backoff, retry_factor, retry_delay, retry_max_delay,
+      retry_jitter
+    from _retry_settings(options, coalesce(expires_in, target.expires_in),
+      max_attempts, retry_backoff, retry_factor, retry_delay, retry_max_delay, retry_jitter);
+    options := options - 'retry_for';
+  end if;
+  perform _warn_of_capped_delay(target, retry_delay, retry_max_delay);
+  perform _check_job(
+    target, payload, _tick_headers(headers, name, clock), coalesce(priority, 0), null, null);
+  perform _check_group(group_key);
+  perform _check_dedup(dedup_key, null, null, null, timed => false);
+  if target.policy <> 'standard' then
+    perform _apply_policy(target, null, null, dedup_key, group_key);
+  end if;
+  perform _apply_job_options(target, options);
+  if jsonb_strip_nulls(options) ?| '{external_id,dedup_aligned,dedup_offset}' then
+    raise exception 'external_id, dedup_aligned and dedup_offset are not allowed in a schedule'
+      using errcode = '22023';
+  end if;
+  options := nullif(jsonb_strip_nulls(options), '{}');
+
+  select * into before from schedule s where s.name = schedule.name collate "C";
+  updated := before;
+  updated.name := name;
+  updated.queue := queue;
+  updated.cron := cron;
+  updated.times := _parse_cron(cron);
+  updated.every := _fixed_interval(every);
+  updated.timezone := case when cron is not null then coalesce(timezone, 'UTC') end;
+  updated.misfire := coalesce(misfire, 'one');
+  updated.misfire_window := _misfire_window(misfire, _fixed_interval(misfire_window));
+  updated.overlap := coalesce(overlap, 'allow');
+  updated.priority := coalesce(priority, 0);
+  updated.max_attempts := max_attempts;
+  updated.visibility_timeout := _fixed_interval(visibility_timeout);
+  updated.expires_in := _fixed_interval(expires_in);
+  updated.retry_backoff := retry_backoff;
+  updated.retry_factor := retry_factor;
+  updated.retry_delay := _fixed_interval(retry_delay);
+  updated.retry_max_delay := _fixed_interval(retry_max_delay);
+  updated.retry_jitter := retry_jitter;
+  updated.group_key := group_key;
+  updated.dedup_key := dedup_key;
+  updated.headers := headers;
+  updated.payload := payload;
+  if updated is not distinct from before and options is not distinct from (
+    select o.options from schedule_option o where o.schedule = updated.name)
+  then
+    return false;
+  end if;
+  perform _check_schedule_runs(updated, clock);
+
+  loop
+    delete from schedule s where s.name = schedule.name collate "C" returning s.* into before;
+    delete from pruned_pause p where p.schedule = updated.name;
+    if found and before.name is null then
+      raise warning 'schedule "%" is paused, as it was when it was pruned', name
+        using errcode = '01JQ1', hint = 'Call resume_schedule to start it.';
+      before.paused := true;
+      before.tick_at := 'infinity';
+    end if;
+    updated.paused := coalesce(before.paused, false);
+    updated.last_run_at := before.last_run_at;
+    updated.last_job_id := before.last_job_id;
+    updated.last_skip_at := before.last_skip_at;
+    updated.tick_at := case
+      when updated.paused
+        or (before.cron, before.times, before.every, before.timezone)
+          is not distinct from (updated.cron, updated.times, updated.every, updated.timezone)
+        then before.tick_at
+      else _tick_after_change(before, updated, clock)
+    end;
+    updated.due_at := updated.tick_at;
+    updated.last_error := null;
+    updated.changed_at := clock;
+    insert into schedule values (updated.*) on conflict do nothing;
+    exit when found;
+  end loop;
+  delete from schedule_option o where o.schedule = updated.name;
+  insert into schedule_option select name, options where options is not null;
+  if updated.tick_at < clock + interval '1 minute' then
+    perform _notify_if_idle(target.id);
+  end if;
+  return true;
 end
 $$;
 

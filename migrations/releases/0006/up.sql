@@ -3,5 +3,27 @@
 do $$
 begin
   perform _lock_for_migration('{{job, comment}, {replacement, comment}, {throttle, comment},
-    {access_grant, share row exclusive}}');
+    {schedule, share row exclusive}, {access_grant, share row exclusive}}');
 end $$;
+
+create function _schedule_edited()
+returns trigger
+language plpgsql
+volatile
+security definer
+set search_path from current
+as $$
+begin
+  return _apply_schedule_edit(old, new);
+end
+$$;
+
+create trigger schedule_edited
+before update of name, cron, every, timezone, misfire, misfire_window, priority, max_attempts,
+  visibility_timeout, expires_in, retry_backoff, retry_factor, retry_delay, retry_max_delay,
+  retry_jitter, group_key, dedup_key, headers, payload, paused
+on schedule
+for each row when (new.tick_at = old.tick_at)
+execute function _schedule_edited();
+
+comment on function _schedule_edited is 'Completes an UPDATE of the view schedules. Private.';

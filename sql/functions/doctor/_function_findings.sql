@@ -19,7 +19,7 @@ as $$
       then format('Keep your own functions in another schema. To drop this one, run: '
         'drop routine %s;',
         (pg_identify_object('pg_proc'::regclass, to_regprocedure(i.signature), 0)).identity)
-      when r.signature ~ '_committed[(][)]$'
+      when r.signature ~ '_(committed|edited)[(][)]$'
       then format('Find out why this trigger function changed. As the owner of the schema, set '
         'search_path to %I, pg_temp. Then repeat its definition from sql/tables of release %s with '
         'CREATE OR REPLACE, and call repair.', current_schema(), schema_version())

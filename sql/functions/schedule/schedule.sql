@@ -5,8 +5,7 @@
 --         40001 above READ COMMITTED if the schedule changed after the snapshot.
 -- Notes:  Omitted arguments return to their defaults; only a pause is kept. An identical call locks
 --         and writes nothing, so every deployment can repeat it.
---         If the timing is unchanged, the next tick is kept, even if overdue. New timing starts
---         from now or from the overdue tick, but never before a tick that was already processed.
+--         If the timing is unchanged, the next tick is kept, even if overdue.
 create or replace function schedule(
   name text,
   queue text,
@@ -80,8 +79,7 @@ begin
   updated.every := _fixed_interval(every);
   updated.timezone := case when cron is not null then coalesce(timezone, 'UTC') end;
   updated.misfire := coalesce(misfire, 'one');
-  updated.misfire_window := coalesce(
-    _fixed_interval(misfire_window), case when misfire = 'skip' then interval '2 minutes' end);
+  updated.misfire_window := _misfire_window(misfire, _fixed_interval(misfire_window));
   updated.overlap := coalesce(overlap, 'allow');
   updated.priority := coalesce(priority, 0);
   updated.max_attempts := max_attempts;
@@ -101,12 +99,7 @@ begin
   then
     return false;
   end if;
-  if _next_tick(updated.times, updated.every, updated.timezone, clock) = 'infinity' then
-    raise exception 'the schedule would never run'
-      using errcode = '22023',
-        detail = format('cron "%s"', left(cron, 200)),
-        hint = 'The selected days do not occur in the selected months.';
-  end if;
+  perform _check_schedule_runs(updated, clock);
 
   loop
     delete from schedule s where s.name = schedule.name collate "C" returning s.* into before;
@@ -123,12 +116,10 @@ begin
     updated.last_skip_at := before.last_skip_at;
     updated.tick_at := case
       when updated.paused
-        or (before.cron, before.every, before.timezone)
-          is not distinct from (updated.cron, updated.every, updated.timezone)
+        or (before.cron, before.times, before.every, before.timezone)
+          is not distinct from (updated.cron, updated.times, updated.every, updated.timezone)
         then before.tick_at
-      else _next_tick(updated.times, updated.every, updated.timezone, greatest(
-        before.last_run_at, before.last_skip_at,
-        least(clock, before.tick_at - interval '1 microsecond')))
+      else _tick_after_change(before, updated, clock)
     end;
     updated.due_at := updated.tick_at;
     updated.last_error := null;

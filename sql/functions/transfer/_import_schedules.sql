@@ -21,6 +21,8 @@ begin
         hint = 'Remove one of the two with unschedule on its shard.';
   end if;
   insert into schedule select * from unnest(moved);
+  -- A DELETE on the view schedules leaves the options behind.
+  delete from schedule_option o where o.schedule = any (names);
   insert into schedule_option
   select (r::schedule_option).* from jsonb_array_elements_text(exported -> 'schedule_option') r;
   -- This shard may remember a pruned schedule of the same name.

@@ -65,6 +65,8 @@ def test_a_restored_queue_works(
             assert schema(restored) == schema(conn)
             same_rows(restored, conn)
             assert_queues_work(restored, server.dsn(name, user, password), before)
+            pause = "update pgq_sql.schedules set paused = true returning next_run_at"
+            assert set(restored.execute(pause)) == {(None,)}
 
 
 def test_a_dump_has_no_fragile_white_space(database: str, bindir: Path) -> None:

@@ -81,9 +81,21 @@ def test_truncated_import_cannot_commit(client, loader):
         loader.execute("select import_jobs(%s)", [lines[:-1]])
 
 
+def test_schedule_functions_need_no_trigger(loader):
+    loader.execute("select schedule('s', 'q', '@daily'), pause_schedule('s')")
+    assert scalar(loader, "select next_run_at from schedules") is None
+    loader.execute("select resume_schedule('s')")
+    assert scalar(loader, "select next_run_at from schedules") is not None
+
+
 def test_every_trigger_and_deferred_or_foreign_key_has_a_test_above(loader):
     query = """
         select array_agg(t.tgname::text order by t.tgname)
         from pg_trigger t join pg_class c on c.oid = t.tgrelid
         where c.relnamespace = 'pgq_sql'::regnamespace"""
-    assert scalar(loader, query) == ["import_committed", "link_committed", "replacement_committed"]
+    assert scalar(loader, query) == [
+        "import_committed",
+        "link_committed",
+        "replacement_committed",
+        "schedule_edited",
+    ]

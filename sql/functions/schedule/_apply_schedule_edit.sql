@@ -1,0 +1,58 @@
+-- _apply_schedule_edit: completes an UPDATE of the view schedules, and returns the row to store.
+--
+-- Locks:  the schedule's row, which the UPDATE already holds.
+-- Raises: 22023 for invalid timing; as _check_edited_job.
+-- Notes:  changed_at stays, so a declared schedule still belongs to its application.
+create or replace function _apply_schedule_edit(before schedule, edited schedule)
+returns schedule
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  clock constant timestamptz := _now();
+  timing_changed constant boolean := (edited.cron, edited.every, edited.timezone)
+    is distinct from (before.cron, before.every, before.timezone);
+begin
+  perform _check_edited_job(before, edited);
+
+  if timing_changed then
+    -- A change from cron to every need not clear the time zone.
+    edited.timezone := case when edited.cron is null then nullif(edited.timezone, before.timezone)
+      else coalesce(edited.timezone, 'UTC') end;
+    -- Unlike the function schedule, the view accepts any positive interval and misfire_window.
+    perform _check_times(edited.cron,
+      case when edited.every > interval '0' then greatest(edited.every, interval '1 second')
+        else edited.every end,
+      edited.timezone);
+    edited.times := _parse_cron(edited.cron);
+    edited.every := _fixed_interval(edited.every);
+    perform _check_schedule_runs(edited, clock);
+  end if;
+
+  if nullif(edited.misfire_window, before.misfire_window) <= interval '0' then
+    raise exception 'misfire_window must be positive'
+      using errcode = '22023', detail = format('misfire_window = %s', edited.misfire_window);
+  end if;
+  edited.misfire_window := _misfire_window(edited.misfire, edited.misfire_window);
+
+  if edited.paused then
+    edited.tick_at := 'infinity';
+  elsif timing_changed or before.tick_at = 'infinity' then
+    edited.tick_at := _tick_after_change(before, edited, clock);
+  end if;
+  if edited.tick_at <> before.tick_at then
+    edited.due_at := edited.tick_at;
+    edited.last_error := null;
+    perform _notify_if_idle(q.id) from queue q
+    where q.name = edited.queue and q.current and edited.tick_at < clock + interval '1 minute';
+  end if;
+
+  if edited.name <> before.name then
+    -- A DELETE on the view may have left options under the new name.
+    delete from schedule_option o where o.schedule = edited.name;
+    update schedule_option o set schedule = edited.name where o.schedule = before.name;
+  end if;
+  return edited;
+end
+$$;

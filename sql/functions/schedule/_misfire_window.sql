@@ -1,0 +1,9 @@
+-- _misfire_window: returns the given misfire_window of a schedule, or else its default.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _misfire_window(misfire text, given interval)
+returns interval
+language sql
+immutable
+return coalesce(given, case when misfire = 'skip' then interval '2 minutes' end);
