@@ -17,6 +17,9 @@ class JobFilter(TypedDict, total=False):
     test the time since the enqueue. `task` must equal the header `task`, or a dead letter's
     original one.
 
+    `ended_within` tests the time since the job died, was acked or was cancelled. For a live dead
+    letter, it counts from the death of its job.
+
     `error_pattern` and `reason` select the dead jobs and dead letters that `count_dead_by_error`
     counts under these values; the pattern "" stands for None. `ids` has at most 1,000 elements.
 
@@ -43,3 +46,4 @@ class JobFilter(TypedDict, total=False):
     worker: str
     older_than: timedelta
     newer_than: timedelta
+    ended_within: timedelta

@@ -32,6 +32,7 @@ FILTER_VALUES = {
     "headers_has": '{"a": 1}',
     "older_than": "1 hour",
     "newer_than": "1 hour",
+    "ended_within": "1 hour",
 }
 """A valid value for each filter key that does not accept the value q."""
 

@@ -1004,7 +1004,8 @@ declare
     "group_key": ["string"],
     "worker": ["string"],
     "older_than": ["string"],
-    "newer_than": ["string"]
+    "newer_than": ["string"],
+    "ended_within": ["string"]
   }'::jsonb;
   key text;
   value jsonb;
@@ -1042,7 +1043,7 @@ begin
     elsif key = 'state' then
       perform _check_choice('state', coalesce(s, 'null'), _state_names() || _substate_names())
       from jsonb_array_elements_text('[]' || value) s;
-    elsif key in ('older_than', 'newer_than') then
+    elsif key in ('older_than', 'newer_than', 'ended_within') then
       begin
         age := (filter ->> key)::interval;
       exception when data_exception then
@@ -7132,6 +7133,7 @@ declare
   only_worker constant text := filter ->> 'worker';
   older_than constant interval := _fixed_interval((filter ->> 'older_than')::interval);
   newer_than constant interval := _fixed_interval((filter ->> 'newer_than')::interval);
+  ended_within constant interval := _fixed_interval((filter ->> 'ended_within')::interval);
 begin
   return query
   with stored as not materialized (
@@ -7139,18 +7141,18 @@ begin
       _live_state(j, clock) as state,
       j.worker, j.payload, j.headers, j.last_error, j.group_key, j.enqueued_at, j.parent_id,
       null as reason, j.lease_until, _may_have_substate(j, clock) as may_have_substate,
-      j.dedup_key, j.settings, j.attempt
+      j.dedup_key, j.settings, j.attempt, null::timestamptz as ended_at
     from job j
     union all
     select 'dead_job', d.id, d.queue_id, null, true, 'dead',
       d.worker, d.payload, d.headers, d.error, d.group_key, d.enqueued_at, d.parent_id, d.reason,
-      null, false, d.dedup_key, d.settings, null
+      null, false, d.dedup_key, d.settings, null, d.dead_at
     from dead_job d
     union all
     select d.source, d.id, d.queue_id, null, d.keep_until > clock,
       case d.outcome when 'acked' then 'done' else d.outcome end,
       d.worker, d.payload, d.headers, d.last_error, d.group_key, d.enqueued_at, d.parent_id, null,
-      null, false, d.dedup_key, d.settings, null
+      null, false, d.dedup_key, d.settings, null, d.done_at
     from (
       select 'done_job' as source, * from done_job
       union all
@@ -7192,6 +7194,9 @@ begin
       and (only_group is null or s.group_key = only_group collate "C")
       and (older_than is null or clock - s.enqueued_at >= older_than)
       and (newer_than is null or clock - s.enqueued_at < newer_than)
+      -- A dead letter was enqueued when its job died. Other live jobs have not ended.
+      and (ended_within is null or ended_within
+        > clock - coalesce(s.ended_at, case when _is_dead_letter(s.payload) then s.enqueued_at end))
       and (error_has is null or strpos(s.last_error, error_has) > 0
         or s.payload ->> 'schema' = 'pgq_sql.dead-letter.v1'
           and strpos(s.payload ->> 'error', error_has) > 0)
@@ -9977,6 +9982,40 @@ begin
   join queue q on q.id = p.queue_id and q.current;
 end
 $$;
+
+comment on function find_jobs is $comment$
+Returns a page of the rows of `all_jobs` that match a filter, in id order.
+
+A job matches if it meets every key of the filter. Unknown keys and null values are rejected.
+
+- `queue`, `group_key`, `worker`, `parent_id`, `external_id`: The job has this value.
+- `state`: One state or an array of states, including the substates of `count_substates`.
+- `dedup_key`: The live job holds this key, or the dead, done or cancelled job had it.
+- `ids`: An array of at most 1,000 job ids.
+- `task`: The header of that name, or a dead letter's original one.
+- `payload_has`, `headers_has`: JSON that the payload or the headers contain, tested with `@>`.
+- `error_has`: A substring of the last error, or of a dead letter's original error.
+- `error_pattern`, `reason`: Those of a dead job or dead letter, as `count_dead_by_error` returns
+  them. The empty pattern stands for null. If `state` includes `retrying`, `error_pattern` also
+  selects retrying jobs, as `count_retrying_by_error` returns it.
+- `older_than`, `newer_than`: An interval since the job was enqueued.
+- `ended_within`: An interval since the job died, was acked or was cancelled. For a live dead
+  letter, it counts from the death of its job.
+
+Only this function also accepts the key `order`, which is `ascending` (the default) or `descending`.
+
+Arguments:
+  filter: A JSON object with any of the keys above.
+  after: The last id of the previous page, or 0 for the first page. The page has greater ids, or
+    lesser ones in descending order.
+  n: The maximum number of rows, at least 0.
+
+Errors: JQ001, JQ005, 22023.
+
+Example:
+  select job_id, state from pgq_sql.find_jobs('{"queue": "emails", "order": "descending"}', n => 1);
+  -- 4 | done
+$comment$;
 
 comment on function get_started_at is $comment$
 Returns when the current or last attempt of a job started.

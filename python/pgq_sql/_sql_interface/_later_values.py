@@ -28,6 +28,7 @@ _FILTER_KEYS = {
     "parent_id": "0003",
     "reason": "0003",
     "dedup_key": "0005",
+    "ended_within": "0006",
 }
 
 _VALUES = (

@@ -26,7 +26,8 @@ declare
     "group_key": ["string"],
     "worker": ["string"],
     "older_than": ["string"],
-    "newer_than": ["string"]
+    "newer_than": ["string"],
+    "ended_within": ["string"]
   }'::jsonb;
   key text;
   value jsonb;
@@ -64,7 +65,7 @@ begin
     elsif key = 'state' then
       perform _check_choice('state', coalesce(s, 'null'), _state_names() || _substate_names())
       from jsonb_array_elements_text('[]' || value) s;
-    elsif key in ('older_than', 'newer_than') then
+    elsif key in ('older_than', 'newer_than', 'ended_within') then
       begin
         age := (filter ->> key)::interval;
       exception when data_exception then

@@ -39,6 +39,8 @@ A job matches if it meets every key of the filter. Unknown keys and null values 
   them. The empty pattern stands for null. If `state` includes `retrying`, `error_pattern` also
   selects retrying jobs, as `count_retrying_by_error` returns it.
 - `older_than`, `newer_than`: An interval since the job was enqueued.
+- `ended_within`: An interval since the job died, was acked or was cancelled. For a live dead
+  letter, it counts from the death of its job.
 
 Only this function also accepts the key `order`, which is `ascending` (the default) or `descending`.
 

@@ -288,6 +288,11 @@ FEATURES = {
         "form to redrive with cascade": pages(f"/jobs/{DEAD}/redrive", form={"cascade": "1"}),
         "form to pause": pages("/queue/pause-until?name=mails", form={"duration": "1 hour"}),
     },
+    "0006": {
+        "filter by ended_within": lambda c: c.change_jobs("redrive", {"ended_within": HOUR}),
+        "pgq redrive --ended-within": command("redrive --queue mails --ended-within 1h"),
+        "page by ended_within": pages("/jobs?q=ended_within:1h"),
+    },
 }
 
 

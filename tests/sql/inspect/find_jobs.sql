@@ -3,7 +3,7 @@ begin;
 set local search_path = pgq_sql, tap, public;
 \ir ../support/frozen_clock.sql
 \ir ../support/helpers.sql
-select plan(38);
+select plan(42);
 
 create function pg_temp.find(filter jsonb, after bigint default 0, n integer default 100)
 returns text language sql as $$
@@ -33,6 +33,8 @@ from (values
   ('{"group_key": "g"}', 'running'),
   ('{"worker": "second"}', 'running'),
   ('{"queue": "q", "older_than": "1 min"}', 'done dead'),
+  ('{"ended_within": "61 min"}', 'done dead'),
+  ('{"ended_within": "1 hour"}', null),
   ('{"newer_than": "1 min"}', 'running later')
 ) v (filter, expected);
 select is(pg_temp.find('{"queue": "q"}', pg_temp.id('done'), 2), 'dead running', 'a page');
@@ -48,7 +50,8 @@ select is(count_matching('{"payload_has": 0}'), 600::bigint, 'no job is counted 
 
 select throws_ok(format('select find_jobs(%L)', f), '22023', null, f)
 from unnest(array['[]', '{"queue": null}', '{"state": []}', '{"state": ["late"]}',
-  '{"error_has": ""}', '{"older_than": "soon"}', '{"newer_than": "-1 s"}']) f;
+  '{"error_has": ""}', '{"older_than": "soon"}', '{"newer_than": "-1 s"}',
+  '{"ended_within": "today"}', '{"ended_within": "-1 s"}']) f;
 select throws_ok($$ select find_jobs('{"colour": 1}') $$, 'JQ005', 'unknown filter key');
 select throws_ok($$ select find_jobs('{"queue": "none"}') $$, 'JQ001');
 select throws_ok($$ select count_matching('{}', -1) $$, '22023', 'bound must not be negative');

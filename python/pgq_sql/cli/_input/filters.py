@@ -61,6 +61,9 @@ FILTER_OPTIONS: dict[str, object] = {
     "worker": Annotated[str | None, typer.Option(help="Select jobs last claimed by this worker.")],
     "older_than": Annotated[Any, duration_option("Select jobs enqueued at least this long ago.")],
     "newer_than": Annotated[Any, duration_option("Select jobs enqueued less than this long ago.")],
+    "ended_within": Annotated[
+        Any, duration_option("Select jobs that died or finished less than this long ago.")
+    ],
 }
 """The option for each key of `JobFilter`."""
 

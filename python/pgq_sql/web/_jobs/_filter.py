@@ -38,6 +38,7 @@ KEYS = {
     "worker": Key("worker", "name of the worker"),
     "older_than": Key("older_than", "time since the enqueue, such as 2h"),
     "newer_than": Key("newer_than", "time since the enqueue, such as 15min"),
+    "ended_within": Key("ended_within", "time since the job died or finished, such as 3h"),
     "external_id": Key("external_id", "id that the producer gave"),
     "dedup_key": Key("dedup_key", "key of a unique job"),
     "ids": Key("ids", "job ids, such as 12,15"),
