@@ -3,7 +3,7 @@
 do $$
 begin
   perform _lock_for_migration('{{job, comment}, {replacement, comment}, {throttle, comment},
-    {schedule, access exclusive}, {access_grant, share row exclusive}}');
+    {schedule, share row exclusive}, {access_grant, share row exclusive}}');
 end $$;
 
 -- Release 0005 has only the first line of the schema's comment. The owner's own comment stays.
@@ -17,10 +17,12 @@ begin
   end if;
 end $$;
 
-drop trigger schedule_edited on schedule;
-drop function _schedule_edited;
+-- Dropping the trigger would wait for every open transaction that has claimed.
+alter table schedule disable trigger schedule_edited;
 
 -- A DELETE on the view schedules leaves the options behind, which could stop a further downgrade.
 delete from schedule_option o where not exists (select from schedule s where s.name = o.schedule);
 
 -- At the next downgrade.
+drop trigger if exists schedule_edited on schedule;
+drop function if exists _schedule_edited;

@@ -6,7 +6,8 @@ begin
     {schedule, share row exclusive}, {access_grant, share row exclusive}}');
 end $$;
 
-create function _schedule_edited()
+-- A downgrade keeps this function and disables its trigger. Replacing the trigger enables it.
+create or replace function _schedule_edited()
 returns trigger
 language plpgsql
 volatile
@@ -18,7 +19,7 @@ begin
 end
 $$;
 
-create trigger schedule_edited
+create or replace trigger schedule_edited
 before update of name, cron, every, timezone, misfire, misfire_window, priority, max_attempts,
   visibility_timeout, expires_in, retry_backoff, retry_factor, retry_delay, retry_max_delay,
   retry_jitter, group_key, dedup_key, headers, payload, paused
