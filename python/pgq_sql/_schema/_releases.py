@@ -143,6 +143,8 @@ def drop_kept(release: str) -> list[str]:
     if not keeps:
         return []
     added = _private_functions(release) - definitions(before(release)).keys()
+    # The script drops a trigger function itself, after the trigger that depends on it.
+    added = {key for key in added if "returns trigger" not in definitions(release)[key]}
     return [*_drop(release, definitions(release).keys() - added), *split(script)]
 
 
