@@ -504,7 +504,8 @@ create table suspect (
   attempt integer not null,
   max_held integer not null,
   since timestamptz not null,
-  holder text collate "C"
+  holder text collate "C",
+  crashes integer not null default 1
 );
 
 create index suspect_holder on suspect (holder) where holder is not null;
@@ -516,6 +517,8 @@ comment on column suspect.max_held is
   'Maximum number of suspects, including this one, that its worker may hold.';
 comment on column suspect.since is 'When the expired lease was recovered.';
 comment on column suspect.holder is 'Label of the worker that last claimed the attempt, or null.';
+comment on column suspect.crashes is
+  'Number of leases that expired in a row before the attempt. An upgrade sets it to 1.';
 
 -- run_limit: the max_run_time of jobs (token 0), and the deadlines of their attempts.
 --
@@ -2890,6 +2893,7 @@ as $$
       ('sweep_queue', 'function', '{worker,admin}', '0002', 'queue'),
       ('reserve_sweep', 'function', '{worker,admin}', '0003', 'worker'),
       ('raise_epoch', 'function', '{admin}', '0002', 'shard'),
+      ('crashing_jobs', 'function', '{worker,observer,admin}', '0006', 'custom'),
       ('create_queue', 'function', '{admin}', '0001', 'custom'),
       ('alter_queue', 'function', '{admin}', '0001', 'custom'),
       ('pause_queue', 'function', '{control,admin}', '0001', 'queue'),
@@ -3085,6 +3089,7 @@ as $$
       ('keep_done', 'interval', '0002', '{jobs}', true),
       ('last_error', 'text', '0002', '{jobs}', false),
       ('max_backlog', 'integer', '0002', '{queues}', false),
+      ('max_crashes', 'integer', '0006', '{queues}', false),
       ('max_run_time', 'interval', '0002', '{queues,jobs}', true),
       ('on_failure', 'jsonb', '0005', '{jobs}', false),
       ('retry_for', 'interval', '0005', '{queues,jobs}', true),
@@ -3604,8 +3609,8 @@ comment on function _utc_offset_change is 'Private: returns the time at which a 
 --
 -- Locks:  none.
 -- Raises: nothing.
--- Notes:  A job cannot run if it has no lease and expires before it is due, or if the lease of its
---         last attempt has expired. It stays in table job until a sweep or claim ends it.
+-- Notes:  A job cannot run if it has no lease and expires before it is due, or if its lease has
+--         expired at max_attempts or max_crashes. It stays in job until a sweep or claim ends it.
 --         Neither can a job that on_dead will cancel as soon as a claim reaches it.
 create or replace function _can_run(job_id bigint)
 returns boolean
@@ -3633,7 +3638,8 @@ begin
     return false;
   elsif subject.lease_until <= clock then
     return subject.attempt < coalesce(subject.max_attempts,
-      (select q.max_attempts from queue q where q.version = subject.settings));
+      (select q.max_attempts from queue q where q.version = subject.settings))
+      and _max_crashes_error(job_id) is null;
   elsif subject.linked then
     return subject.is_due_too_late is not true and _pending_cancellations(job_id) is null;
   end if;
@@ -3674,6 +3680,21 @@ return case when dedup_key is not null or awaited
   then row(job_id, _queue_of(lane_id), dedup_key, group_key, awaited)::loose_end end;
 
 comment on function _cleanup_item is 'Private: returns the dedup key and group slot to release for a job, or null.';
+
+-- _crashes_until_isolated: returns the number of crashes in a row after which a job runs apart from
+-- all other suspects.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  It follows from the limits in _record_suspects. A healthy job can share that many crashes
+--         with the job that causes them.
+create or replace function _crashes_until_isolated()
+returns integer
+language sql
+immutable
+return 3;
+
+comment on function _crashes_until_isolated is 'Private: returns the number of crashes in a row after which a job runs apart from all other suspects.';
 
 -- _due_before_wait: returns `due`, or the start of the wait that chose it as the job's run time.
 --
@@ -3727,6 +3748,40 @@ immutable
 return 'lease expired';
 
 comment on function _expiry_error is 'Private: returns the error text of an attempt whose lease expired.';
+
+-- _expiry_errors: returns the errors of jobs whose leases have expired, in id order.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  A lease that ended before its deadline was not renewed, which suggests a crash. If its
+--         end is unknown, the current time is used.
+create or replace function _expiry_errors(job_ids bigint[])
+returns text[]
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  return array(
+    select coalesce((
+      select format(
+        'max_run_time of %s s exceeded', trim_scale(extract(epoch from r.max_run_time)))
+      from run_limit r
+      where r.job_id = j.id
+        and r.token = j.token
+        and r.deadline <= coalesce(_lease_end(j), _now())
+    ), _expiry_error())
+    from job j
+    where j.id = any (job_ids)
+    order by j.id);
+end
+$$;
+
+comment on function _expiry_errors is 'Private: returns the errors of jobs whose leases have expired, in id order.';
 
 -- _first_signal: returns the earliest of these signals that a job has and no wait has taken.
 --
@@ -4103,6 +4158,46 @@ $$;
 
 comment on function _make_due is 'Private: returns the run_at and resume_at with which a job is due at a new time.';
 
+-- _max_crashes_error: returns the error of a job whose expired lease reaches the max_crashes of its
+-- queue, and otherwise null.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _max_crashes_error(job_id bigint)
+returns text
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  crashes integer;
+  max_crashes numeric;
+begin
+  -- The row of suspect does not yet count this lease.
+  select s.crashes + 1, (
+    select o.value::numeric from queue_option o
+    where o.queue_id = _queue_of(j.lane_id) and o.name = 'max_crashes')
+  into crashes, max_crashes
+  from suspect s
+  cross join lateral (
+    select x.lane_id from job x where x.id = s.job_id and _is_current_suspect(x, s.attempt) offset 0
+  ) j
+  where s.job_id = _max_crashes_error.job_id;
+
+  -- A lease that ended at max_run_time has another error, and is no crash.
+  if crashes >= max_crashes and _expiry_errors(array[job_id]) = array[_expiry_error()] then
+    return format('max_crashes reached: the lease expired %s times in a row', crashes);
+  end if;
+  return null;
+end
+$$;
+
+comment on function _max_crashes_error is 'Private: returns the error of a job whose expired lease reaches the max_crashes of its queue, and otherwise null.';
+
 -- _needs_evaluation: returns whether a job has links that no claim has evaluated yet.
 --
 -- Locks:  none.
@@ -4262,7 +4357,8 @@ $$;
 
 comment on function _pending_cancellations is 'Private: if on_dead will cancel a live job as soon as claims reach it, returns its id and those of its unfinished prerequisites, which are cancelled first. Otherwise returns null.';
 
--- _record_suspects: records which of these jobs with expired leases must run apart.
+-- _record_suspects: records which of these jobs with expired leases must run apart, and counts
+-- their crashes.
 --
 -- Locks:  their rows of suspect; as _sweep_suspects. The caller has locked the jobs and has not yet
 --         changed last_error.
@@ -4286,7 +4382,8 @@ begin
   perform _sweep_suspects(1000 + cardinality(job_ids));
 
   with expired as (
-    select x.id, x.attempt, x.one_left, x.attempt > 1 and (x.one_left or x.repeated) as suspected
+    select x.id, x.attempt, x.one_left, x.repeated,
+      x.attempt > 1 and (x.one_left or x.repeated) as suspected
     from (
       select j.id, j.attempt,
         _may_be_suspect(j.last_error) and not exists (
@@ -4302,17 +4399,21 @@ begin
     delete from suspect o
     where o.job_id = any (array(select e.id from expired e where not e.suspected))
   )
-  insert into suspect as s (job_id, attempt, max_held, since)
-  select e.id, e.attempt + 1, case when e.one_left then 1 else 4 end, _now()
+  insert into suspect as s (job_id, attempt, max_held, since, crashes)
+  select e.id, e.attempt + 1, case when e.one_left then 1 else 4 end, _now(),
+    case when e.repeated then 2 else 1 end
   from expired e
   where e.suspected
   on conflict (job_id) do update
   set attempt = excluded.attempt, since = excluded.since, holder = null,
-    max_held = case when s.attempt + 1 = excluded.attempt then 1 else excluded.max_held end;
+    max_held = case when s.attempt + 1 = excluded.attempt then 1 else excluded.max_held end,
+    -- A repeated crash continues the count, if the row applies to the attempt that has crashed.
+    crashes = case when excluded.crashes > 1 and s.attempt + 1 = excluded.attempt
+      then s.crashes + 1 else excluded.crashes end;
 end
 $$;
 
-comment on function _record_suspects is 'Private: records which of these jobs with expired leases must run apart.';
+comment on function _record_suspects is 'Private: records which of these jobs with expired leases must run apart, and counts their crashes.';
 
 -- _reenter_job: returns a stored job in the state in which it enters its queue again. `entry` is
 -- redrive, restore or import. The caller inserts the job.
@@ -4706,6 +4807,21 @@ return case when j.run_at > clock and j.run_at < 'infinity' and j.resume_at is n
   then _own_run_at(j) else coalesce(j.resume_at, j.run_at) end;
 
 comment on function _time_to_resume is 'Private: returns the resume_at of a job that is being suspended, held or parked on a prerequisite. The caller sets its run_at to infinity.';
+
+-- _is_current_suspect: returns whether a job's row of suspect, which names `attempt`, applies to
+-- its lease or else to its next claim.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  Any other failure outdates the row, by changing the job's attempt or its last_error.
+create or replace function _is_current_suspect(j job, attempt integer)
+returns boolean
+language sql
+immutable
+return _may_be_suspect(j.last_error)
+  and j.attempt = case when j.lease_until is null then attempt - 1 else attempt end;
+
+comment on function _is_current_suspect is 'Private: returns whether a job''s row of suspect, which names `attempt`, applies to its lease or else to its next claim.';
 
 -- _check_queue_name: rejects an invalid or reserved queue name.
 --
@@ -11467,40 +11583,6 @@ end
 $$;
 
 comment on function _yields_external_ids is 'Private: returns whether a new job with these dependencies may take the external ids of a job that on_dead has cancelled. Returns null for any other job.';
-
--- _expiry_errors: returns the errors of jobs whose leases have expired, in id order.
---
--- Locks:  none. The caller has locked the jobs.
--- Raises: nothing.
--- Notes:  A lease that ended before its deadline was not renewed, which suggests a crash. If its
---         end is unknown, the current time is used.
-create or replace function _expiry_errors(job_ids bigint[])
-returns text[]
-language plpgsql
-volatile
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-begin
-  return array(
-    select coalesce((
-      select format(
-        'max_run_time of %s s exceeded', trim_scale(extract(epoch from r.max_run_time)))
-      from run_limit r
-      where r.job_id = j.id
-        and r.token = j.token
-        and r.deadline <= coalesce(_lease_end(j), _now())
-    ), _expiry_error())
-    from job j
-    where j.id = any (job_ids)
-    order by j.id);
-end
-$$;
-
-comment on function _expiry_errors is 'Private: returns the errors of jobs whose leases have expired, in id order.';
 
 -- _queue_run_limit: returns the max_run_time of a queue, or null.
 --
@@ -24436,6 +24518,15 @@ begin
     raise exception 'max_backlog is % but must be an integer from 0 to 1000000000',
       left(options['max_backlog']::text, 50) using errcode = '22023';
   end if;
+  if options['max_crashes'] <> 'null' and not _is_number_between(
+    options['max_crashes'], _crashes_until_isolated() + 1, 1e6, whole => true)
+  then
+    raise exception 'max_crashes is % but must be an integer from % to 1000000',
+      left(options['max_crashes']::text, 50), _crashes_until_isolated() + 1
+      using errcode = '22023', hint = format(
+        'A healthy job can share %s crashes with the job that causes them.',
+        _crashes_until_isolated());
+  end if;
 end
 $$;
 
@@ -24710,8 +24801,9 @@ Returns whether anything changed. A null argument leaves its setting unchanged. 
 defaults are those of `create_queue`.
 
 Existing jobs keep the settings that they were enqueued with. Changes to `notify`, `keep_dead`,
-`dead_letter_queue`, `group_order`, `max_run_time` and the concurrency and rate limits also apply to
-existing jobs. The action `reconfigure` of `change_jobs` gives them the other current settings.
+`dead_letter_queue`, `group_order`, `max_crashes`, `max_run_time` and the concurrency and rate
+limits also apply to existing jobs. The action `reconfigure` of `change_jobs` gives them the other
+current settings.
 
 Arguments:
   queue: The name of the queue.
@@ -24878,12 +24970,14 @@ Options:
     `group_rate_interval`, 1 to 1000000 or `unlimited()`. The default is no limit.
   group_rate_interval: The window of `group_rate_limit`, at least 1 ms. The default is 1 s.
   max_backlog: The number of ready jobs above which `doctor` reports the queue, 0 to 1000000000.
+  max_crashes: A job is dead when its lease has expired this many times in a row, even if it has
+    attempts left. 4 to 1000000. The default is no limit.
   max_run_time: The longest duration of an attempt, at least 1 ms. The default is no limit.
   retry_for: How long a failing job is retried, 1 s to 10 years. It chooses `max_attempts` and the
     retry settings that the call does not give, and only those are stored. The delays add up to at
     least this time at the lowest jitter. Unless the given settings prevent it, the first retry
     comes within a minute. Settings that contradict it are an error, and a shorter `expires_in`
-    applies with a warning.
+    applies with a warning. An expired lease is retried at once, so also set `max_crashes`.
 
 Errors: JQ001, JQ005, 22023; 25001 if `dead_letter_queue` is given above READ COMMITTED.
 
@@ -26572,7 +26666,8 @@ begin
   if subject.lease_until is not null then
     -- The lease has expired. Without another attempt, the next sweep dead-letters the job.
     return case when subject.attempt < coalesce(subject.max_attempts,
-      (select q.max_attempts from queue q where q.version = subject.settings)) then 'retrying' end;
+      (select q.max_attempts from queue q where q.version = subject.settings))
+      and _max_crashes_error(job_id) is null then 'retrying' end;
   elsif subject.has_steps then
     if subject.attempt > 0 then
       select e.failed_at into failed_at
@@ -34312,8 +34407,8 @@ comment on function _jobs_checked_past_head is 'Private: how many jobs from a la
 --
 -- Locks:  the job rows (SKIP LOCKED).
 -- Raises: nothing.
--- Notes:  A job with an expired lease is `retryable` if it has an attempt left, and otherwise
---         `exhausted`. A `late` job has no lease, and was committed after the head had passed it.
+-- Notes:  A job with an expired lease is `exhausted` at max_attempts or max_crashes, and otherwise
+--         `retryable`. A `late` job has no lease, and was committed after the head had passed it.
 create or replace function _lock_jobs_to_recover(
   lane_id bigint,
   bounds mark,
@@ -34368,11 +34463,14 @@ begin
       -- Under the lock, this excludes a lease that was concurrently renewed.
       and j.lease_until <= clock
     for update of j skip locked
-  ), classified as (
+  ), classified as materialized (
     select l.id, l.lease_until is not null as claimed,
       l.attempt >= coalesce(
         l.max_attempts,
-        (select q.max_attempts from queue q where q.version = l.settings)) as last_attempt
+        (select q.max_attempts from queue q where q.version = l.settings))
+      -- No max_crashes is low enough for an earlier attempt.
+      or (l.attempt > _crashes_until_isolated() and _max_crashes_error(l.id) is not null)
+      as last_attempt
     from (select * from below_head union all select * from past_head) l
   )
   select
@@ -35172,8 +35270,8 @@ begin
     bounds.tail := '-infinity';
   end if;
 
-  -- Lock the jobs. An expired lease makes a job `retryable`, or `exhausted` in its last attempt.
-  -- A `late` job was committed after the head had passed it.
+  -- Lock the jobs. An expired lease makes a job `retryable`, or `exhausted` at max_attempts or
+  -- max_crashes. A `late` job was committed after the head had passed it.
   locked := _lock_jobs_to_recover(lane_id, bounds, n, n_past_head, clock);
   if locked.exhausted is not null then
     -- Dead-lettering copies a job and its descendants. The budget limits the rows and bytes of a
@@ -35188,9 +35286,12 @@ begin
     perform _record_errors(failed, errors);
   end if;
 
-  -- Dead-letter the exhausted jobs.
+  -- Dead-letter the exhausted jobs. Both limits have the same reason, and the error differs.
   exhausted := case when locked.exhausted is null then 0 else _dead_letter_jobs(
-    locked.exhausted, 'max attempts exceeded', _expiry_errors(locked.exhausted)) end;
+    locked.exhausted, 'max attempts exceeded', array(
+      select coalesce(_max_crashes_error(u.id), u.error)
+      from unnest(locked.exhausted, _expiry_errors(locked.exhausted)) u (id, error)
+      order by u.id)) end;
 
   -- Give the others a run time after the head, and no lease.
   recovered := coalesce(cardinality(locked.retryable), 0)::bigint;
@@ -35760,6 +35861,36 @@ as $$
 $$;
 
 comment on function _backlog_hint is 'Private: returns doctor''s advice for a backlog, which differs for a dead-letter queue.';
+
+-- _crash_findings: returns doctor's findings about jobs whose leases keep expiring.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _crash_findings()
+returns table (severity text, finding text, subject text, detail text, hint text)
+language plpgsql
+stable
+set search_path from current
+as $$
+begin
+  return query
+  select 'warning', 'job keeps crashing', format('queue "%s"', c.queue),
+    concat(format('the lease of job %s has expired %s times in a row', c.job_id, c.crashes),
+      '; task "' || c.task || '"'),
+    'If this number keeps rising, the job kills or blocks its workers. Set the queue''s '
+      'max_crashes to dead-letter such jobs. '
+      || _listing_hint(jsonb_build_object('queue', c.queue, 'ids', array[c.job_id]))
+  from (
+    select j.*, row_number() over (partition by j.queue order by j.crashes desc, j.job_id) as place
+    from crashing_jobs() j
+  ) c
+  -- Up to four jobs share a third crash, and any of them can be its cause.
+  where c.place <= 4
+  order by c.queue, c.place;
+end
+$$;
+
+comment on function _crash_findings is 'Private: returns doctor''s findings about jobs whose leases keep expiring.';
 
 -- _failure_threshold: returns the number of attempts from which doctor reports that a job keeps
 -- failing.
@@ -37034,6 +37165,59 @@ $$;
 
 comment on function _worker_findings is 'Private: returns doctor''s findings about missing and stalled workers and max_backlog.';
 
+-- crashing_jobs: returns the live jobs whose leases keep expiring.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  A worker may call it, so it must return no payload, key or error text.
+create or replace function crashing_jobs()
+returns table (queue text, task text, job_id bigint, crashes integer)
+language plpgsql
+stable
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+begin
+  return query
+  select q.name collate "default", nullif(j.task, ''), s.job_id, s.crashes
+  from (select * from suspect i order by i.job_id limit 10000) s
+  cross join lateral (
+    select x.lane_id, _tracked_task(x.headers -> 'task') as task
+    from job x
+    where x.id = s.job_id and _is_current_suspect(x, s.attempt)
+      -- A job keeps its count while it sleeps or is suspended, but then harms no worker.
+      and (x.lease_until is not null or s.since > clock - interval '1 hour')
+    offset 0
+  ) j
+  cross join lateral (
+    select v.name from queue v where v.id = _queue_of(j.lane_id) and v.current offset 0
+  ) q
+  where s.crashes >= _crashes_until_isolated()
+  order by q.name, s.crashes desc, s.job_id;
+end
+$$;
+
+comment on function crashing_jobs is $comment$
+Returns the live jobs whose leases have expired three or more times in a row.
+
+`crashes` is that number, and `task` is the job's header `task` or null. The rows are ordered by
+queue, with the most crashes first. A job with three crashes may only have shared its workers with
+the job that kills them.
+
+A job without a lease is omitted an hour after its last crash. The function examines the 10,000
+oldest suspects.
+
+Example:
+  select count(*) from pgq_sql.crashing_jobs();
+  -- 0
+$comment$;
+
 -- doctor: reports current and impending problems, each with a remedy.
 --
 -- Locks:  as _worker_findings and _history_findings.
@@ -37060,6 +37244,7 @@ begin
   return query select * from _group_findings();
   return query select * from _waiting_parent_findings();
   return query select * from _stall_findings();
+  return query select * from _crash_findings();
   return query select * from _worker_findings();
   return query select * from _schedule_findings();
   return query select * from _history_findings();
@@ -37096,9 +37281,9 @@ Returns one row per problem of the installation, or none.
 `run: `, the rest of it is SQL for psql.
 
 It checks what holds back vacuum, backlogs, blocked and paused groups, failing jobs and outboxes,
-long-running jobs, unknown tasks, workers, sweeps, schedules, indexes, storage, and the functions
-and privileges of the installation. It also reports transactions that the owner of the schema cannot
-see. Later versions may add findings.
+long-running and crashing jobs, unknown tasks, workers, sweeps, schedules, indexes, storage, and the
+functions and privileges of the installation. It also reports transactions that the owner of the
+schema cannot see. Later versions may add findings.
 
 Example:
   select severity, finding, subject, hint from pgq_sql.doctor() where severity <> 'info';

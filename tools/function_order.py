@@ -16,7 +16,7 @@ TOOL_TASKS = {
         reserve_sweep declare_schedules min_client_version""",
     "Run steps in a worker": "fail_step begin_step restart_attempts rerun_for_children",
     "Forward and route jobs": "deliver_outbox set_remote_subscriptions",
-    "Export metrics": "queue_metrics stall_metrics",
+    "Export metrics": "queue_metrics stall_metrics crashing_jobs",
 }
 """The functions that only workers and tools call, by task."""
 

@@ -53,6 +53,15 @@ groups:
           summary: A job of queue {{ $labels.queue }} has run far longer than its task usually does.
           description: "Run: pgq jobs --queue {{ $labels.queue }} --state running"
 
+      # The job can kill the worker that exports the metric, and the range bridges these gaps.
+      - alert: PgqJobCrashing
+        expr: max_over_time(pgq_crashing_jobs[5m]) > 0
+        labels:
+          severity: warning
+        annotations:
+          summary: A job of queue {{ $labels.queue }} may be killing its workers.
+          description: "Run: pgq doctor"
+
       - alert: PgqScheduleSkipping
         expr: pgq_stall_seconds{kind="schedule"} > 0
         for: 2m

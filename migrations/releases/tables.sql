@@ -153,7 +153,8 @@ create table suspect (
   attempt integer not null,
   max_held integer not null,
   since timestamptz not null,
-  holder text collate "C"
+  holder text collate "C",
+  crashes integer not null default 1
 );
 
 create index suspect_holder on suspect (holder) where holder is not null;

@@ -6,6 +6,7 @@ Register `QueueMetrics` and `WorkerMetrics` as collectors, and decorate handlers
 from __future__ import annotations
 
 import time
+from collections import Counter
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager, suppress
 
@@ -16,7 +17,7 @@ from prometheus_client.registry import Collector
 
 import pgq_sql  # its attributes import the worker on first use
 
-from . import Client, LetterCount, PgqError, QueueFigures, QueueState, Shard, Stall
+from . import Client, CrashingJob, LetterCount, PgqError, QueueFigures, QueueState, Shard, Stall
 from ._addon_support._decorators import HandlerT, Work, jobs_of, wrap_handler
 from ._text._loggers import safe_logger
 from .client._views import all_stats
@@ -60,6 +61,7 @@ class QueueMetrics(Collector):
             *_substates([]),
             *_deaths([]),
             _stalls([]),
+            _crashing_jobs([]),
             _shards_up([]),
         ]
 
@@ -73,6 +75,7 @@ class QueueMetrics(Collector):
                 queues = self._released_figures()
             with suppress(VersionMismatch, NotAllowed):
                 queues.append(_stalls(self._client.stall_metrics()))
+                queues.append(_crashing_jobs(self._client.crashing_jobs()))
         except (psycopg.Error, PgqError) as error:
             self._outage.failed("metrics", error)
             return [_up(0)]
@@ -190,6 +193,15 @@ def _stalls(stalls: list[Stall]) -> GaugeMetricFamily:
     for one in stalls:
         seconds.add_metric([one.queue, one.kind], one.duration.total_seconds())
     return seconds
+
+
+def _crashing_jobs(jobs: list[CrashingJob]) -> GaugeMetricFamily:
+    gauge = GaugeMetricFamily(
+        "pgq_crashing_jobs", "Jobs whose leases keep expiring.", labels=["queue", "task"]
+    )
+    for labels, count in Counter((job.queue, job.task or "") for job in jobs).items():
+        gauge.add_metric(labels, count)
+    return gauge
 
 
 def _dead_letters(counts: list[LetterCount]) -> list[GaugeMetricFamily]:

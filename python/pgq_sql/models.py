@@ -635,6 +635,16 @@ class SeriesPoint:
 
 
 @dataclass(frozen=True, slots=True)
+class CrashingJob:
+    """A row of `crashing_jobs`. The job's lease has expired `crashes` times in a row."""
+
+    queue: str
+    task: str | None
+    job_id: int
+    crashes: int
+
+
+@dataclass(frozen=True, slots=True)
 class Stall:
     """A row of `stall_metrics`. `duration` is 0 if the queue has no stall of this kind."""
 

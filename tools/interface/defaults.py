@@ -59,6 +59,16 @@ def _max_backlog(conn: Connection) -> str:
     return f"doctor {verb} a backlog of 2000 jobs"
 
 
+def _max_crashes(conn: Connection) -> str:
+    conn.execute("select enqueue('defaults', max_attempts => 20)")
+    for _ in range(20):
+        conn.execute("select claim('defaults', 'w', visibility_timeout => '1 ms')")
+        conn.execute("select pg_sleep(0.002)")
+        conn.execute("select sweep_queue('defaults')")
+    ((attempts,),) = conn.execute("select attempt from dead_jobs where queue = 'defaults'")
+    return f"a job with 20 attempts is dead after {attempts} expired leases"
+
+
 def _max_run_time(conn: Connection) -> str:
     conn.execute("select enqueue('defaults')")
     ((days,),) = conn.execute(
@@ -73,6 +83,7 @@ OPTIONS: dict[str, Callable[[Connection], str]] = {
     "group_rate_interval": _group_rate_interval,
     "group_rate_limit": _group_rate_limit,
     "max_backlog": _max_backlog,
+    "max_crashes": _max_crashes,
     "max_run_time": _max_run_time,
 }
 """No view shows the default of an option, so a function observes its effect."""

@@ -848,6 +848,41 @@ begin
 end
 $$;
 
+create or replace function _can_run(job_id bigint)
+returns boolean
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+  subject record;
+begin
+  select j.expires_at, j.lease_until, j.attempt, j.max_attempts, j.settings, j.linked,
+    -- A signal, or the end of a group's pause, can make a job due earlier.
+    case when j.run_at >= j.expires_at and j.run_at < 'infinity'
+      then _own_run_at(j) >= j.expires_at and not _is_in_wait(j.id) end as is_due_too_late
+  into subject
+  from job j where j.id = _can_run.job_id;
+  if subject.lease_until > clock then
+    return true;
+  elsif not found or subject.expires_at <= clock then
+    return false;
+  elsif subject.lease_until <= clock then
+    return subject.attempt < coalesce(subject.max_attempts,
+      (select q.max_attempts from queue q where q.version = subject.settings))
+      and _max_crashes_error(job_id) is null;
+  elsif subject.linked then
+    return subject.is_due_too_late is not true and _pending_cancellations(job_id) is null;
+  end if;
+  return subject.is_due_too_late is not true;
+end
+$$;
+
 create or replace function _ceil_to_ms(seconds double precision)
 returns double precision
 language sql
@@ -1142,6 +1177,50 @@ end
 $$;
 
 comment on function _check_other_job_options is 'Private: rejects unknown job options, and validates those that _apply_job_options does not check itself.';
+
+create or replace function _check_queue_options(options jsonb)
+returns void
+language plpgsql
+stable
+set search_path from current
+as $$
+begin
+  perform _check_options(
+    case jsonb_typeof(options) when 'object' then options - _queue_option_names() else options end);
+  if options ? 'max_run_time' then
+    perform _check_lease('max_run_time', _duration_option(options, 'max_run_time'));
+  end if;
+  if options['group_order'] not in ('null', '"fifo"', '"round_robin"') then
+    raise exception 'group_order is % but must be "fifo" or "round_robin"',
+      left(options['group_order']::text, 50) using errcode = '22023';
+  end if;
+  if options ? 'group_rate_interval' then
+    perform _check_lease('group_rate_interval', _duration_option(options, 'group_rate_interval'));
+  end if;
+  if options['group_rate_limit'] not in ('null', to_jsonb(unlimited()))
+    and not _is_number_between(options['group_rate_limit'], 1, 1e6, whole => true)
+  then
+    raise exception
+      'group_rate_limit is % but must be an integer from 1 to 1000000, or unlimited()',
+      left(options['group_rate_limit']::text, 50) using errcode = '22023';
+  end if;
+  if options['max_backlog'] <> 'null'
+    and not _is_number_between(options['max_backlog'], 0, 1e9, whole => true)
+  then
+    raise exception 'max_backlog is % but must be an integer from 0 to 1000000000',
+      left(options['max_backlog']::text, 50) using errcode = '22023';
+  end if;
+  if options['max_crashes'] <> 'null' and not _is_number_between(
+    options['max_crashes'], _crashes_until_isolated() + 1, 1e6, whole => true)
+  then
+    raise exception 'max_crashes is % but must be an integer from % to 1000000',
+      left(options['max_crashes']::text, 50), _crashes_until_isolated() + 1
+      using errcode = '22023', hint = format(
+        'A healthy job can share %s crashes with the job that causes them.',
+        _crashes_until_isolated());
+  end if;
+end
+$$;
 
 create or replace function _check_schedule_runs(checked schedule, clock timestamptz)
 returns void
@@ -2050,6 +2129,40 @@ end
 $$;
 
 comment on function _count_within_bytes is 'Private: returns how many of a queue''s next n jobs it takes to exceed max_bytes, or n. A queue with groups returns n, because _trim_to_bytes limits it.';
+
+create or replace function _crash_findings()
+returns table (severity text, finding text, subject text, detail text, hint text)
+language plpgsql
+stable
+set search_path from current
+as $$
+begin
+  return query
+  select 'warning', 'job keeps crashing', format('queue "%s"', c.queue),
+    concat(format('the lease of job %s has expired %s times in a row', c.job_id, c.crashes),
+      '; task "' || c.task || '"'),
+    'If this number keeps rising, the job kills or blocks its workers. Set the queue''s '
+      'max_crashes to dead-letter such jobs. '
+      || _listing_hint(jsonb_build_object('queue', c.queue, 'ids', array[c.job_id]))
+  from (
+    select j.*, row_number() over (partition by j.queue order by j.crashes desc, j.job_id) as place
+    from crashing_jobs() j
+  ) c
+  -- Up to four jobs share a third crash, and any of them can be its cause.
+  where c.place <= 4
+  order by c.queue, c.place;
+end
+$$;
+
+comment on function _crash_findings is 'Private: returns doctor''s findings about jobs whose leases keep expiring.';
+
+create or replace function _crashes_until_isolated()
+returns integer
+language sql
+immutable
+return 3;
+
+comment on function _crashes_until_isolated is 'Private: returns the number of crashes in a row after which a job runs apart from all other suspects.';
 
 create or replace function _dead_letter_jobs(ids bigint[], reason text, errors text[] default null)
 returns bigint
@@ -3442,6 +3555,164 @@ comment on function _insert_new_job is 'Private: inserts a new job, notifies idl
 
 comment on function _insert_plain_batch is 'Private: does the same as _insert_new_batch for jobs that have only a payload.';
 
+create or replace function _interface()
+returns table (name text, kind text, capabilities text[], release text, route text)
+language sql
+immutable
+set search_path from current
+as $$
+  select v.name, v.kind, v.capabilities::text[], v.release, v.route
+  from (
+    values
+      ('enqueue', 'function', '{producer}', '0001', 'custom'),
+      ('enqueue_many', 'function', '{producer}', '0001', 'custom'),
+      ('publish', 'function', '{producer}', '0001', 'custom'),
+      ('schedule', 'function', '{producer,admin}', '0001', 'custom'),
+      ('declare_schedules', 'function', '{producer,admin}', '0003', 'worker'),
+      ('unschedule', 'function', '{admin}', '0001', 'custom'),
+      ('pause_schedule', 'function', '{admin}', '0001', 'custom'),
+      ('resume_schedule', 'function', '{admin}', '0001', 'custom'),
+      ('run_schedule', 'function', '{admin}', '0003', 'custom'),
+      ('next_runs', 'function', '{producer,worker,observer,admin}', '0001', 'custom'),
+      ('enqueue_outbox', 'function', '{producer}', '0002', 'custom'),
+      ('deliver_outbox', 'function', '{producer}', '0002', 'custom'),
+      ('enqueue_tree', 'function', '{producer}', '0001', 'custom'),
+      ('claim', 'function', '{worker}', '0001', 'worker'),
+      ('claim_group', 'function', '{worker}', '0001', 'worker'),
+      ('settle_and_claim', 'function', '{worker}', '0002', 'worker'),
+      ('poll_queues', 'function', '{worker}', '0002', 'worker'),
+      ('report_worker', 'function', '{worker}', '0002', 'worker'),
+      ('ack', 'function', '{worker}', '0001', 'worker'),
+      ('ack_and_keep', 'function', '{worker}', '0002', 'worker'),
+      ('ack_many', 'function', '{worker}', '0001', 'worker'),
+      ('retry', 'function', '{worker}', '0001', 'worker'),
+      ('retry_many', 'function', '{worker}', '0001', 'worker'),
+      ('dead_letter', 'function', '{worker}', '0001', 'worker'),
+      ('dead_letter_many', 'function', '{worker}', '0001', 'worker'),
+      ('release', 'function', '{worker}', '0001', 'worker'),
+      ('release_many', 'function', '{worker}', '0001', 'worker'),
+      ('heartbeat', 'function', '{worker}', '0001', 'worker'),
+      ('heartbeat_many', 'function', '{worker}', '0001', 'worker'),
+      ('require_lease', 'function', '{worker}', '0001', 'worker'),
+      ('save_step', 'function', '{worker}', '0003', 'worker'),
+      ('wait_for', 'function', '{worker}', '0003', 'worker'),
+      ('wait_for_any', 'function', '{worker}', '0004', 'worker'),
+      ('restart_attempts', 'function', '{worker}', '0004', 'worker'),
+      ('fail_step', 'function', '{worker}', '0005', 'worker'),
+      ('begin_step', 'function', '{worker}', '0005', 'worker'),
+      ('wait_for_children', 'function', '{worker}', '0005', 'worker'),
+      ('rerun_for_children', 'function', '{worker}', '0005', 'worker'),
+      ('reopen_step', 'function', '{control,admin}', '0005', 'job'),
+      ('get_step_failures', 'function', '{worker,observer,admin}', '0005', 'job'),
+      ('get_steps', 'function', '{worker,observer,admin}', '0003', 'job'),
+      ('get_waits', 'function', '{worker,observer,admin}', '0004', 'job'),
+      ('explain_signal', 'function', '{producer,observer,admin}', '0004', 'job'),
+      ('signal', 'function', '{producer,admin}', '0003', 'job'),
+      ('signal_by_external_id', 'function', '{producer,admin}', '0003', 'queue'),
+      ('child_results', 'function', '{worker,observer,admin}', '0001', 'job'),
+      ('get_progress', 'function', '{worker,observer,admin}', '0003', 'job'),
+      ('job_moved_to', 'function', '{observer,admin}', '0003', 'job'),
+      ('pop', 'function', '{worker}', '0001', 'worker'),
+      ('wait_begin', 'function', '{worker}', '0001', 'worker'),
+      ('wait_end', 'function', '{worker}', '0001', 'worker'),
+      ('next_run_at', 'function', '{worker,observer,admin}', '0001', 'queue'),
+      ('claim_delay_ms', 'function', '{worker}', '0002', 'worker'),
+      ('sweep', 'function', '{worker,admin}', '0001', 'custom'),
+      ('sweep_queue', 'function', '{worker,admin}', '0002', 'queue'),
+      ('reserve_sweep', 'function', '{worker,admin}', '0003', 'worker'),
+      ('raise_epoch', 'function', '{admin}', '0002', 'shard'),
+      ('crashing_jobs', 'function', '{worker,observer,admin}', '0006', 'custom'),
+      ('create_queue', 'function', '{admin}', '0001', 'custom'),
+      ('alter_queue', 'function', '{admin}', '0001', 'custom'),
+      ('pause_queue', 'function', '{control,admin}', '0001', 'queue'),
+      ('pause_queue_until', 'function', '{control,admin}', '0005', 'queue'),
+      ('resume_queue', 'function', '{control,admin}', '0001', 'queue'),
+      ('purge_queue', 'function', '{admin}', '0001', 'queue'),
+      ('drop_queue', 'function', '{admin}', '0001', 'custom'),
+      ('export_jobs', 'function', '{admin}', '0002', 'custom'),
+      ('import_jobs', 'function', '{admin}', '0002', 'shard'),
+      ('subscribe', 'function', '{admin}', '0001', 'custom'),
+      ('unsubscribe', 'function', '{admin}', '0001', 'custom'),
+      ('set_remote_subscriptions', 'function', '{admin}', '0003', 'shard'),
+      ('cancel', 'function', '{control,admin}', '0001', 'job'),
+      ('cancel_tree', 'function', '{control,admin}', '0001', 'job'),
+      ('restore_job', 'function', '{control,admin}', '0002', 'job'),
+      ('dead_letter_job', 'function', '{control,admin}', '0002', 'job'),
+      ('discard_done', 'function', '{control,admin}', '0002', 'job'),
+      ('release_dedup_key', 'function', '{control,admin}', '0002', 'queue'),
+      ('promote', 'function', '{control,admin}', '0001', 'job'),
+      ('suspend', 'function', '{control,admin}', '0001', 'job'),
+      ('resume', 'function', '{control,admin}', '0001', 'job'),
+      ('pause_children', 'function', '{control,admin}', '0001', 'job'),
+      ('resume_children', 'function', '{control,admin}', '0001', 'job'),
+      ('reschedule', 'function', '{control,admin}', '0003', 'job'),
+      ('reprioritize', 'function', '{control,admin}', '0001', 'job'),
+      ('redrive', 'function', '{control,admin}', '0001', 'custom'),
+      ('redrive_queue', 'function', '{admin}', '0001', 'custom'),
+      ('discard_dead', 'function', '{control,admin}', '0001', 'custom'),
+      ('unblock_group', 'function', '{control,admin}', '0001', 'queue'),
+      ('pause_group', 'function', '{worker,control,admin}', '0003', 'queue'),
+      ('resume_group', 'function', '{control,admin}', '0003', 'queue'),
+      ('set_group_limits', 'function', '{admin}', '0003', 'queue'),
+      ('group_settings', 'view', '{observer,admin}', '0003', 'all'),
+      ('unlimited', 'function', '{producer,worker,observer,admin}', '0003', 'local'),
+      ('largest_groups', 'function', '{observer,admin}', '0004', 'queue'),
+      ('blocked_groups', 'function', '{observer,admin}', '0001', 'custom'),
+      ('count_dead_by_error', 'function', '{observer,admin}', '0002', 'custom'),
+      ('count_dead_letters', 'function', '{observer,admin}', '0002', 'custom'),
+      ('get_external_ids', 'function', '{observer,admin}', '0002', 'job'),
+      ('get_job_by_external_id', 'function', '{observer,admin}', '0002', 'queue'),
+      ('get_job_errors', 'function', '{observer,admin}', '0002', 'job'),
+      ('job_errors', 'view', '{observer,admin}', '0002', 'all'),
+      ('get_job', 'function', '{observer,admin}', '0001', 'job'),
+      ('get_result', 'function', '{observer,admin}', '0002', 'job'),
+      ('get_started_at', 'function', '{observer,admin}', '0003', 'job'),
+      ('get_keep_dead', 'function', '{observer,admin}', '0003', 'job'),
+      ('explain_job', 'function', '{observer,admin}', '0002', 'job'),
+      ('job_links', 'function', '{observer,admin}', '0002', 'job'),
+      ('list_jobs', 'function', '{observer,admin}', '0001', 'custom'),
+      ('find_jobs', 'function', '{observer,admin}', '0002', 'custom'),
+      ('count_matching', 'function', '{observer,admin}', '0002', 'custom'),
+      ('count_matching_by_error', 'function', '{observer,admin}', '0003', 'custom'),
+      ('change_jobs', 'function', '{control,admin}', '0002', 'custom'),
+      ('count_substates', 'function', '{observer,admin}', '0004', 'custom'),
+      ('estimate_jobs', 'function', '{observer,admin}', '0005', 'custom'),
+      ('count_retrying_by_error', 'function', '{observer,admin}', '0004', 'custom'),
+      ('count_jobs', 'function', '{observer,admin}', '0001', 'custom'),
+      ('child_counts', 'function', '{observer,admin}', '0001', 'custom'),
+      ('queue_stats', 'function', '{observer,admin}', '0001', 'queue'),
+      ('queue_metrics', 'function', '{worker,observer,admin}', '0004', 'custom'),
+      ('stall_metrics', 'function', '{worker,observer,admin}', '0005', 'custom'),
+      ('retry_window', 'function', '{observer,admin}', '0003', 'queue'),
+      ('test_routing', 'function', '{observer,admin}', '0001', 'custom'),
+      ('doctor', 'function', '{observer,admin}', '0001', 'custom'),
+      ('list_workers', 'function', '{observer,admin}', '0002', 'custom'),
+      ('queue_series', 'function', '{observer,admin}', '0002', 'custom'),
+      ('task_stats', 'function', '{observer,admin}', '0004', 'custom'),
+      ('schema_version', 'function', '{producer,worker,observer,control,admin}', '0001', 'local'),
+      ('min_client_version', 'function', '{producer,worker,observer,control,admin}',
+        '0002', 'local'),
+      ('shard_number', 'function', '{producer,worker,observer,control,admin}', '0002', 'local'),
+      ('repair', 'function', '{owner}', '0004', 'custom'),
+      ('set_storage', 'function', '{owner}', '0002', 'shard'),
+      ('set_shard', 'function', '{owner}', '0002', 'shard'),
+      ('grant_access', 'function', '{owner}', '0001', 'custom'),
+      ('revoke_access', 'function', '{owner}', '0001', 'custom'),
+      ('queues', 'view', '{observer,admin}', '0001', 'custom'),
+      ('queue_options', 'view', '{observer,admin}', '0002', 'custom'),
+      ('workers', 'view', '{observer,admin}', '0002', 'all'),
+      ('subscriptions', 'view', '{observer,admin}', '0001', 'all'),
+      ('remote_subscriptions', 'view', '{observer,admin}', '0003', 'custom'),
+      ('dedup_keys', 'view', '{observer,admin}', '0001', 'all'),
+      ('schedules', 'view', '{observer,admin}', '0001', 'all'),
+      ('jobs', 'view', '{observer,admin}', '0001', 'all'),
+      ('dead_jobs', 'view', '{observer,admin}', '0001', 'all'),
+      ('done_jobs', 'view', '{observer,admin}', '0001', 'all'),
+      ('all_jobs', 'view', '{observer,admin}', '0001', 'all'),
+      ('_now', 'function', '{observer,admin}', '0001', null)
+  ) v (name, kind, capabilities, release, route)
+$$;
+
 create or replace function _is_ascending(ids bigint[])
 returns boolean
 language plpgsql
@@ -3463,6 +3734,15 @@ end
 $$;
 
 comment on function _is_ascending is 'Private: returns whether no id is less than the one before it.';
+
+create or replace function _is_current_suspect(j job, attempt integer)
+returns boolean
+language sql
+immutable
+return _may_be_suspect(j.last_error)
+  and j.attempt = case when j.lease_until is null then attempt - 1 else attempt end;
+
+comment on function _is_current_suspect is 'Private: returns whether a job''s row of suspect, which names `attempt`, applies to its lease or else to its next claim.';
 
 create or replace function _is_due_soon(run_at timestamptz, clock timestamptz)
 returns boolean
@@ -4092,11 +4372,14 @@ begin
       -- Under the lock, this excludes a lease that was concurrently renewed.
       and j.lease_until <= clock
     for update of j skip locked
-  ), classified as (
+  ), classified as materialized (
     select l.id, l.lease_until is not null as claimed,
       l.attempt >= coalesce(
         l.max_attempts,
-        (select q.max_attempts from queue q where q.version = l.settings)) as last_attempt
+        (select q.max_attempts from queue q where q.version = l.settings))
+      -- No max_crashes is low enough for an earlier attempt.
+      or (l.attempt > _crashes_until_isolated() and _max_crashes_error(l.id) is not null)
+      as last_attempt
     from (select * from below_head union all select * from past_head) l
   )
   select
@@ -4476,6 +4759,41 @@ begin
   end loop;
 end
 $$;
+
+create or replace function _max_crashes_error(job_id bigint)
+returns text
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  crashes integer;
+  max_crashes numeric;
+begin
+  -- The row of suspect does not yet count this lease.
+  select s.crashes + 1, (
+    select o.value::numeric from queue_option o
+    where o.queue_id = _queue_of(j.lane_id) and o.name = 'max_crashes')
+  into crashes, max_crashes
+  from suspect s
+  cross join lateral (
+    select x.lane_id from job x where x.id = s.job_id and _is_current_suspect(x, s.attempt) offset 0
+  ) j
+  where s.job_id = _max_crashes_error.job_id;
+
+  -- A lease that ended at max_run_time has another error, and is no crash.
+  if crashes >= max_crashes and _expiry_errors(array[job_id]) = array[_expiry_error()] then
+    return format('max_crashes reached: the lease expired %s times in a row', crashes);
+  end if;
+  return null;
+end
+$$;
+
+comment on function _max_crashes_error is 'Private: returns the error of a job whose expired lease reaches the max_crashes of its queue, and otherwise null.';
 
 create or replace function _max_drained_lanes()
 returns integer
@@ -5071,6 +5389,7 @@ as $$
       ('keep_done', 'interval', '0002', '{jobs}', true),
       ('last_error', 'text', '0002', '{jobs}', false),
       ('max_backlog', 'integer', '0002', '{queues}', false),
+      ('max_crashes', 'integer', '0006', '{queues}', false),
       ('max_run_time', 'interval', '0002', '{queues,jobs}', true),
       ('on_failure', 'jsonb', '0005', '{jobs}', false),
       ('retry_for', 'interval', '0005', '{queues,jobs}', true),
@@ -5698,6 +6017,53 @@ begin
   end if;
 end
 $$;
+
+create or replace function _record_suspects(job_ids bigint[])
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  perform _sweep_suspects(1000 + cardinality(job_ids));
+
+  with expired as (
+    select x.id, x.attempt, x.one_left, x.repeated,
+      x.attempt > 1 and (x.one_left or x.repeated) as suspected
+    from (
+      select j.id, j.attempt,
+        _may_be_suspect(j.last_error) and not exists (
+          select from suspect p where p.job_id = j.id and p.attempt = j.attempt - 1 offset 0
+        ) as repeated,
+        j.attempt + 1 >= coalesce(
+          j.max_attempts,
+          (select q.max_attempts from queue q where q.version = j.settings)) as one_left
+      from job j
+      where j.id = any (job_ids)
+    ) x
+  ), outdated as (
+    delete from suspect o
+    where o.job_id = any (array(select e.id from expired e where not e.suspected))
+  )
+  insert into suspect as s (job_id, attempt, max_held, since, crashes)
+  select e.id, e.attempt + 1, case when e.one_left then 1 else 4 end, _now(),
+    case when e.repeated then 2 else 1 end
+  from expired e
+  where e.suspected
+  on conflict (job_id) do update
+  set attempt = excluded.attempt, since = excluded.since, holder = null,
+    max_held = case when s.attempt + 1 = excluded.attempt then 1 else excluded.max_held end,
+    -- A repeated crash continues the count, if the row applies to the attempt that has crashed.
+    crashes = case when excluded.crashes > 1 and s.attempt + 1 = excluded.attempt
+      then s.crashes + 1 else excluded.crashes end;
+end
+$$;
+
+comment on function _record_suspects is 'Private: records which of these jobs with expired leases must run apart, and counts their crashes.';
 
 create or replace function _record_unfinished_maintenance(queue_id bigint)
 returns text
@@ -7979,6 +8345,53 @@ $$;
 
 comment on function _store_side_options is 'Private: stores the options keep_dead, max_run_time and on_failure of jobs that the caller has just inserted. _has_side_rows must be true for the jobs.';
 
+create or replace function _substate(job_id bigint, clock timestamptz)
+returns text
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_variable
+declare
+  subject record;
+  failed_at timestamptz;
+  waits record;
+begin
+  select j.attempt, j.run_at, j.lease_until, j.max_attempts, j.settings,
+    exists (select from job_step s where s.job_id = j.id and s.depth = 0 offset 0) as has_steps
+  into subject
+  from job j where j.id = job_id;
+  if subject.lease_until is not null then
+    -- The lease has expired. Without another attempt, the next sweep dead-letters the job.
+    return case when subject.attempt < coalesce(subject.max_attempts,
+      (select q.max_attempts from queue q where q.version = subject.settings))
+      and _max_crashes_error(job_id) is null then 'retrying' end;
+  elsif subject.has_steps then
+    if subject.attempt > 0 then
+      select e.failed_at into failed_at
+      from job_error e where e.job_id = job_id order by e.number desc limit 1;
+    end if;
+    select
+      bool_or(failed_at is null or w.created_at > failed_at
+        or _is_due_by_wait(subject.run_at, w.created_at, w.deadline)
+          and (w.deadline <= failed_at) is not true) as entered,
+      bool_and(w.sleep) filter (where (w.deadline <= clock) is not true) as only_sleeps
+    into waits
+    from _open_waits(job_id) w
+    where not w.abandoned;
+    if waits.entered then
+      return case when subject.run_at > clock then
+        case waits.only_sleeps when true then 'sleeping' when false then 'awaiting_signal' end end;
+    end if;
+  end if;
+  return case when subject.attempt > 0 then 'retrying' end;
+end
+$$;
+
 create or replace function _supersede(job_id bigint)
 returns boolean
 language plpgsql
@@ -8285,8 +8698,8 @@ begin
     bounds.tail := '-infinity';
   end if;
 
-  -- Lock the jobs. An expired lease makes a job `retryable`, or `exhausted` in its last attempt.
-  -- A `late` job was committed after the head had passed it.
+  -- Lock the jobs. An expired lease makes a job `retryable`, or `exhausted` at max_attempts or
+  -- max_crashes. A `late` job was committed after the head had passed it.
   locked := _lock_jobs_to_recover(lane_id, bounds, n, n_past_head, clock);
   if locked.exhausted is not null then
     -- Dead-lettering copies a job and its descendants. The budget limits the rows and bytes of a
@@ -8301,9 +8714,12 @@ begin
     perform _record_errors(failed, errors);
   end if;
 
-  -- Dead-letter the exhausted jobs.
+  -- Dead-letter the exhausted jobs. Both limits have the same reason, and the error differs.
   exhausted := case when locked.exhausted is null then 0 else _dead_letter_jobs(
-    locked.exhausted, 'max attempts exceeded', _expiry_errors(locked.exhausted)) end;
+    locked.exhausted, 'max attempts exceeded', array(
+      select coalesce(_max_crashes_error(u.id), u.error)
+      from unnest(locked.exhausted, _expiry_errors(locked.exhausted)) u (id, error)
+      order by u.id)) end;
 
   -- Give the others a run time after the head, and no lease.
   recovered := coalesce(cardinality(locked.retryable), 0)::bigint;
@@ -9150,6 +9566,51 @@ begin
 end
 $$;
 
+comment on function alter_queue is $comment$
+Changes the settings of a queue.
+
+Returns whether anything changed. A null argument leaves its setting unchanged. The ranges and
+defaults are those of `create_queue`.
+
+Existing jobs keep the settings that they were enqueued with. Changes to `notify`, `keep_dead`,
+`dead_letter_queue`, `group_order`, `max_crashes`, `max_run_time` and the concurrency and rate
+limits also apply to existing jobs. The action `reconfigure` of `change_jobs` gives them the other
+current settings.
+
+Arguments:
+  queue: The name of the queue.
+  max_attempts: The maximum number of attempts of a job, including the first.
+  visibility_timeout: The duration of a lease.
+  retry_backoff: How retry delays grow: `fixed`, `linear` or `exponential`.
+  retry_factor: The growth factor of exponential backoff.
+  retry_delay: The delay before the first retry.
+  retry_max_delay: The longest retry delay, before jitter.
+  retry_jitter: The range of a random factor on each retry delay.
+  expires_in: How long after its run time an unfinished job expires.
+  keep_done: How long done and cancelled jobs are kept.
+  keep_dead: How long dead jobs are kept.
+  dead_letter_queue: The queue that receives the dead jobs. Its own dead letters must not lead back
+    to this queue.
+  policy: The limit on jobs per dedup key.
+  max_running: The maximum number of running jobs.
+  rate_limit: The maximum number of attempts that start in any `rate_interval`.
+  rate_interval: The window of `rate_limit`.
+  group_limit: The maximum number of running jobs per group.
+  dead_group: What a dead job does to its group: `skip` or `block`.
+  notify: Whether idle consumers are notified of new jobs.
+  max_payload: The maximum size of a payload in bytes of JSON text.
+  reset: The names of settings to restore to their defaults, and of options to remove.
+    `retry_for` stands for `max_attempts` and the five retry settings.
+  options: A JSON object with the options of `create_queue` to change. A JSON null removes an
+    option.
+
+Errors: JQ001, JQ004, JQ005, 22023; 25001 if `dead_letter_queue` is given above READ COMMITTED.
+
+Example:
+  select pgq_sql.alter_queue('emails', max_running => 20, reset => '{keep_done}');
+  -- t
+$comment$;
+
 create or replace function claim(
   queue text,
   worker text,
@@ -9318,6 +9779,116 @@ begin
   order by g.count desc, g.job_id desc;
 end
 $$;
+
+create or replace function crashing_jobs()
+returns table (queue text, task text, job_id bigint, crashes integer)
+language plpgsql
+stable
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+begin
+  return query
+  select q.name collate "default", nullif(j.task, ''), s.job_id, s.crashes
+  from (select * from suspect i order by i.job_id limit 10000) s
+  cross join lateral (
+    select x.lane_id, _tracked_task(x.headers -> 'task') as task
+    from job x
+    where x.id = s.job_id and _is_current_suspect(x, s.attempt)
+      -- A job keeps its count while it sleeps or is suspended, but then harms no worker.
+      and (x.lease_until is not null or s.since > clock - interval '1 hour')
+    offset 0
+  ) j
+  cross join lateral (
+    select v.name from queue v where v.id = _queue_of(j.lane_id) and v.current offset 0
+  ) q
+  where s.crashes >= _crashes_until_isolated()
+  order by q.name, s.crashes desc, s.job_id;
+end
+$$;
+
+comment on function crashing_jobs is $comment$
+Returns the live jobs whose leases have expired three or more times in a row.
+
+`crashes` is that number, and `task` is the job's header `task` or null. The rows are ordered by
+queue, with the most crashes first. A job with three crashes may only have shared its workers with
+the job that kills them.
+
+A job without a lease is omitted an hour after its last crash. The function examines the 10,000
+oldest suspects.
+
+Example:
+  select count(*) from pgq_sql.crashing_jobs();
+  -- 0
+$comment$;
+
+comment on function create_queue is $comment$
+Creates a queue if it does not exist.
+
+Returns false and changes nothing if the queue exists. A null setting takes the default that its
+description names. Intervals are 0 to 9007199254740 ms.
+
+Arguments:
+  queue: The name, 1 to 100 ASCII letters, digits or the characters `_ - . : /`. It must not start
+    with `pgq.`.
+  max_attempts: The maximum number of attempts of a job, including the first. At least 1. Null means
+    5.
+  visibility_timeout: The duration of a lease, at least 1 ms. Null means 30 s.
+  retry_backoff: How retry delays grow: `fixed`, `linear` or `exponential`. Null means
+    `exponential`.
+  retry_factor: The growth factor of exponential backoff, 1 to 1000. Null means 2.
+  retry_delay: The delay before the first retry. Null means 500 ms.
+  retry_max_delay: The longest retry delay, before jitter. Null means 5 min or the `retry_delay` of
+    the job, whichever is longer. A value below `retry_delay` applies, with a warning.
+  retry_jitter: The range of a random factor on each retry delay, within `[0,10]`. Null means
+    `[0.8,1.2]`.
+  expires_in: How long after its run time an unfinished job expires. Null means never.
+  keep_done: How long done and cancelled jobs are kept. Null means 0, which keeps none.
+  keep_dead: How long dead jobs are kept. Null means 14 days.
+  dead_letter_queue: An existing queue that receives the dead jobs. If null, they go to `dead_jobs`.
+  policy: The limit on jobs per dedup key: `standard`, `short`, `singleton`, `stately` or
+    `exclusive`, as the view `queues` describes them. Null means `standard`.
+  max_running: The maximum number of running jobs, 1 to 10000. Null means no limit.
+  rate_limit: The maximum number of attempts that start in any `rate_interval`, 1 to 10000. Null
+    means no limit.
+  rate_interval: The window of `rate_limit`, at least 1 ms. Null means 1 s.
+  group_limit: The maximum number of running jobs per group, 1 to 10000 or `unlimited()`. Null means
+    1.
+  dead_group: What a dead job does to its group: `skip` runs the next job, and `block` stops the
+    group. `block` is not allowed with a `dead_letter_queue`. Null means `skip`.
+  notify: Whether idle consumers are notified of new jobs. Null means true.
+  max_payload: The maximum size of a payload as JSON text, 1 to 268435455 bytes. Null means 1048576.
+  options: A JSON object with any of the keys below. The view `queue_options` shows them,
+    except `retry_for`.
+
+Options:
+  group_order: `fifo` (the default) makes claims prefer the oldest job. `round_robin` makes them
+    visit the groups of a priority in turn.
+  group_rate_limit: The maximum number of attempts of one group that start in any
+    `group_rate_interval`, 1 to 1000000 or `unlimited()`. The default is no limit.
+  group_rate_interval: The window of `group_rate_limit`, at least 1 ms. The default is 1 s.
+  max_backlog: The number of ready jobs above which `doctor` reports the queue, 0 to 1000000000.
+  max_crashes: A job is dead when its lease has expired this many times in a row, even if it has
+    attempts left. 4 to 1000000. The default is no limit.
+  max_run_time: The longest duration of an attempt, at least 1 ms. The default is no limit.
+  retry_for: How long a failing job is retried, 1 s to 10 years. It chooses `max_attempts` and the
+    retry settings that the call does not give, and only those are stored. The delays add up to at
+    least this time at the lowest jitter. Unless the given settings prevent it, the first retry
+    comes within a minute. Settings that contradict it are an error, and a shorter `expires_in`
+    applies with a warning. An expired lease is retried at once, so also set `max_crashes`.
+
+Errors: JQ001, JQ005, 22023; 25001 if `dead_letter_queue` is given above READ COMMITTED.
+
+Example:
+  select pgq_sql.create_queue('reports', max_attempts => 10, options => '{"max_backlog": 1000}');
+  -- t
+$comment$;
 
 create or replace function dead_letter_many(
   job_ids bigint[],
@@ -9503,6 +10074,7 @@ begin
   return query select * from _group_findings();
   return query select * from _waiting_parent_findings();
   return query select * from _stall_findings();
+  return query select * from _crash_findings();
   return query select * from _worker_findings();
   return query select * from _schedule_findings();
   return query select * from _history_findings();
@@ -9531,6 +10103,21 @@ begin
   where s.name in ('autovacuum', 'track_counts') and s.setting = 'off';
 end
 $$;
+
+comment on function doctor is $comment$
+Returns one row per problem of the installation, or none.
+
+`severity` is `error`, `warning` or `info`, and `hint` suggests a remedy. If a hint contains
+`run: `, the rest of it is SQL for psql.
+
+It checks what holds back vacuum, backlogs, blocked and paused groups, failing jobs and outboxes,
+long-running and crashing jobs, unknown tasks, workers, sweeps, schedules, indexes, storage, and the
+functions and privileges of the installation. It also reports transactions that the owner of the
+schema cannot see. Later versions may add findings.
+
+Example:
+  select severity, finding, subject, hint from pgq_sql.doctor() where severity <> 'info';
+$comment$;
 
 create or replace function enqueue(
   queue text,
@@ -11120,6 +11707,9 @@ comment on table replacement is
 
 comment on table throttle is
   'Usage of queue limits. _claim_within_limits appends a row and deletes the previous one.';
+
+comment on column suspect.crashes is
+  'Number of leases that expired in a row before the attempt. An upgrade sets it to 1.';
 
 comment on function _advance_watermarks is null;
 

@@ -3,7 +3,17 @@
 do $$
 begin
   perform _lock_for_migration('{{job, comment}, {replacement, comment}, {throttle, comment},
-    {schedule, share row exclusive}, {access_grant, share row exclusive}}');
+    {schedule, share row exclusive}, {suspect, comment}, {queue_option, share row exclusive},
+    {access_grant, share row exclusive}}');
+end $$;
+
+-- Release 0005 would ignore max_crashes, and could neither remove nor import it.
+do $$
+begin
+  delete from queue_option where name = 'max_crashes';
+  if found and current_setting('pgq_install.removing') = 'off' then
+    raise warning 'the downgrade removes the option max_crashes from all queues';
+  end if;
 end $$;
 
 -- Release 0005 has only the first line of the schema's comment. The owner's own comment stays.
@@ -24,5 +34,6 @@ alter table schedule disable trigger schedule_edited;
 delete from schedule_option o where not exists (select from schedule s where s.name = o.schedule);
 
 -- At the next downgrade.
+alter table suspect drop column if exists crashes;
 drop trigger if exists schedule_edited on schedule;
 drop function if exists _schedule_edited;

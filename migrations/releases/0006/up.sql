@@ -3,8 +3,13 @@
 do $$
 begin
   perform _lock_for_migration('{{job, comment}, {replacement, comment}, {throttle, comment},
-    {schedule, share row exclusive}, {access_grant, share row exclusive}}');
+    {schedule, share row exclusive}, {suspect, access exclusive},
+    {access_grant, share row exclusive}}');
 end $$;
+
+-- A downgrade keeps the column for running calls, but release 0005 does not maintain it.
+alter table suspect add column if not exists crashes integer not null default 1;
+update suspect set crashes = 1 where crashes <> 1;
 
 -- A downgrade keeps this function and disables its trigger. Replacing the trigger enables it.
 create or replace function _schedule_edited()

@@ -19,7 +19,7 @@ from psycopg.errors import UndefinedFunction
 
 from .._sql_interface._catalog import FUNCTIONS
 from ..errors import NotAllowed, VersionMismatch
-from ..models import ErrorCount, LetterCount, QueueState, RetryingCount, TaskStats
+from ..models import CrashingJob, ErrorCount, LetterCount, QueueState, RetryingCount, TaskStats
 from ..words import Substate
 from . import Client
 
@@ -172,6 +172,15 @@ class Figures:
         if stopped and not any(map(self.is_large, stopped)):
             return self._client.count_dead_letters(queue, bound=EXACT)
         return rows
+
+    def crashes(self) -> dict[tuple[str, str | None], CrashingJob]:
+        """Return the job with the most crashes for each queue and task that has a crashing job."""
+        try:
+            jobs = self._client.crashing_jobs()
+        except _UNAVAILABLE:
+            return {}
+        # The job with the most crashes comes first.
+        return {(job.queue, job.task): job for job in reversed(jobs)}
 
     def tasks(
         self, queue: str | None, period: timedelta | None

@@ -98,6 +98,7 @@ _CUSTOM: dict[str, Route] = {
     "sweep": Merge("group by r.task order by min(r.ordinality)", "r.task, sum(r.count)::bigint"),
     "queue_metrics": Merge('order by r.queue collate "C", r.dropped'),
     "stall_metrics": Merge('order by r.queue collate "C", r.kind'),
+    "crashing_jobs": Merge('order by r.queue collate "C", r.crashes desc, r.job_id'),
     "task_stats": Merge('order by r.queue collate "C", r.task collate "C"', queue="queue"),
     "test_routing": Merge('order by r.queue collate "C", r.pattern collate "C"'),
     "list_jobs": Body("page", "queue"),

@@ -24,6 +24,7 @@ begin
   return query select * from _group_findings();
   return query select * from _waiting_parent_findings();
   return query select * from _stall_findings();
+  return query select * from _crash_findings();
   return query select * from _worker_findings();
   return query select * from _schedule_findings();
   return query select * from _history_findings();
@@ -60,9 +61,9 @@ Returns one row per problem of the installation, or none.
 `run: `, the rest of it is SQL for psql.
 
 It checks what holds back vacuum, backlogs, blocked and paused groups, failing jobs and outboxes,
-long-running jobs, unknown tasks, workers, sweeps, schedules, indexes, storage, and the functions
-and privileges of the installation. It also reports transactions that the owner of the schema cannot
-see. Later versions may add findings.
+long-running and crashing jobs, unknown tasks, workers, sweeps, schedules, indexes, storage, and the
+functions and privileges of the installation. It also reports transactions that the owner of the
+schema cannot see. Later versions may add findings.
 
 Example:
   select severity, finding, subject, hint from pgq_sql.doctor() where severity <> 'info';

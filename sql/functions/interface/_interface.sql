@@ -78,6 +78,7 @@ as $$
       ('sweep_queue', 'function', '{worker,admin}', '0002', 'queue'),
       ('reserve_sweep', 'function', '{worker,admin}', '0003', 'worker'),
       ('raise_epoch', 'function', '{admin}', '0002', 'shard'),
+      ('crashing_jobs', 'function', '{worker,observer,admin}', '0006', 'custom'),
       ('create_queue', 'function', '{admin}', '0001', 'custom'),
       ('alter_queue', 'function', '{admin}', '0001', 'custom'),
       ('pause_queue', 'function', '{control,admin}', '0001', 'queue'),

@@ -28,6 +28,7 @@ as $$
       ('keep_done', 'interval', '0002', '{jobs}', true),
       ('last_error', 'text', '0002', '{jobs}', false),
       ('max_backlog', 'integer', '0002', '{queues}', false),
+      ('max_crashes', 'integer', '0006', '{queues}', false),
       ('max_run_time', 'interval', '0002', '{queues,jobs}', true),
       ('on_failure', 'jsonb', '0005', '{jobs}', false),
       ('retry_for', 'interval', '0005', '{queues,jobs}', true),

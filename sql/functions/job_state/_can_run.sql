@@ -2,8 +2,8 @@
 --
 -- Locks:  none.
 -- Raises: nothing.
--- Notes:  A job cannot run if it has no lease and expires before it is due, or if the lease of its
---         last attempt has expired. It stays in table job until a sweep or claim ends it.
+-- Notes:  A job cannot run if it has no lease and expires before it is due, or if its lease has
+--         expired at max_attempts or max_crashes. It stays in job until a sweep or claim ends it.
 --         Neither can a job that on_dead will cancel as soon as a claim reaches it.
 create or replace function _can_run(job_id bigint)
 returns boolean
@@ -31,7 +31,8 @@ begin
     return false;
   elsif subject.lease_until <= clock then
     return subject.attempt < coalesce(subject.max_attempts,
-      (select q.max_attempts from queue q where q.version = subject.settings));
+      (select q.max_attempts from queue q where q.version = subject.settings))
+      and _max_crashes_error(job_id) is null;
   elsif subject.linked then
     return subject.is_due_too_late is not true and _pending_cancellations(job_id) is null;
   end if;

@@ -3,8 +3,8 @@
 --
 -- Locks:  the job rows (SKIP LOCKED).
 -- Raises: nothing.
--- Notes:  A job with an expired lease is `retryable` if it has an attempt left, and otherwise
---         `exhausted`. A `late` job has no lease, and was committed after the head had passed it.
+-- Notes:  A job with an expired lease is `exhausted` at max_attempts or max_crashes, and otherwise
+--         `retryable`. A `late` job has no lease, and was committed after the head had passed it.
 create or replace function _lock_jobs_to_recover(
   lane_id bigint,
   bounds mark,
@@ -59,11 +59,14 @@ begin
       -- Under the lock, this excludes a lease that was concurrently renewed.
       and j.lease_until <= clock
     for update of j skip locked
-  ), classified as (
+  ), classified as materialized (
     select l.id, l.lease_until is not null as claimed,
       l.attempt >= coalesce(
         l.max_attempts,
-        (select q.max_attempts from queue q where q.version = l.settings)) as last_attempt
+        (select q.max_attempts from queue q where q.version = l.settings))
+      -- No max_crashes is low enough for an earlier attempt.
+      or (l.attempt > _crashes_until_isolated() and _max_crashes_error(l.id) is not null)
+      as last_attempt
     from (select * from below_head union all select * from past_head) l
   )
   select

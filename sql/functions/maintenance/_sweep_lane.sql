@@ -38,8 +38,8 @@ begin
     bounds.tail := '-infinity';
   end if;
 
-  -- Lock the jobs. An expired lease makes a job `retryable`, or `exhausted` in its last attempt.
-  -- A `late` job was committed after the head had passed it.
+  -- Lock the jobs. An expired lease makes a job `retryable`, or `exhausted` at max_attempts or
+  -- max_crashes. A `late` job was committed after the head had passed it.
   locked := _lock_jobs_to_recover(lane_id, bounds, n, n_past_head, clock);
   if locked.exhausted is not null then
     -- Dead-lettering copies a job and its descendants. The budget limits the rows and bytes of a
@@ -54,9 +54,12 @@ begin
     perform _record_errors(failed, errors);
   end if;
 
-  -- Dead-letter the exhausted jobs.
+  -- Dead-letter the exhausted jobs. Both limits have the same reason, and the error differs.
   exhausted := case when locked.exhausted is null then 0 else _dead_letter_jobs(
-    locked.exhausted, 'max attempts exceeded', _expiry_errors(locked.exhausted)) end;
+    locked.exhausted, 'max attempts exceeded', array(
+      select coalesce(_max_crashes_error(u.id), u.error)
+      from unnest(locked.exhausted, _expiry_errors(locked.exhausted)) u (id, error)
+      order by u.id)) end;
 
   -- Give the others a run time after the head, and no lease.
   recovered := coalesce(cardinality(locked.retryable), 0)::bigint;

@@ -109,8 +109,9 @@ Returns whether anything changed. A null argument leaves its setting unchanged. 
 defaults are those of `create_queue`.
 
 Existing jobs keep the settings that they were enqueued with. Changes to `notify`, `keep_dead`,
-`dead_letter_queue`, `group_order`, `max_run_time` and the concurrency and rate limits also apply to
-existing jobs. The action `reconfigure` of `change_jobs` gives them the other current settings.
+`dead_letter_queue`, `group_order`, `max_crashes`, `max_run_time` and the concurrency and rate
+limits also apply to existing jobs. The action `reconfigure` of `change_jobs` gives them the other
+current settings.
 
 Arguments:
   queue: The name of the queue.

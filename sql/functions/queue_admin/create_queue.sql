@@ -129,12 +129,14 @@ Options:
     `group_rate_interval`, 1 to 1000000 or `unlimited()`. The default is no limit.
   group_rate_interval: The window of `group_rate_limit`, at least 1 ms. The default is 1 s.
   max_backlog: The number of ready jobs above which `doctor` reports the queue, 0 to 1000000000.
+  max_crashes: A job is dead when its lease has expired this many times in a row, even if it has
+    attempts left. 4 to 1000000. The default is no limit.
   max_run_time: The longest duration of an attempt, at least 1 ms. The default is no limit.
   retry_for: How long a failing job is retried, 1 s to 10 years. It chooses `max_attempts` and the
     retry settings that the call does not give, and only those are stored. The delays add up to at
     least this time at the lowest jitter. Unless the given settings prevent it, the first retry
     comes within a minute. Settings that contradict it are an error, and a shorter `expires_in`
-    applies with a warning.
+    applies with a warning. An expired lease is retried at once, so also set `max_crashes`.
 
 Errors: JQ001, JQ005, 22023; 25001 if `dead_letter_queue` is given above READ COMMITTED.
 

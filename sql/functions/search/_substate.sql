@@ -30,7 +30,8 @@ begin
   if subject.lease_until is not null then
     -- The lease has expired. Without another attempt, the next sweep dead-letters the job.
     return case when subject.attempt < coalesce(subject.max_attempts,
-      (select q.max_attempts from queue q where q.version = subject.settings)) then 'retrying' end;
+      (select q.max_attempts from queue q where q.version = subject.settings))
+      and _max_crashes_error(job_id) is null then 'retrying' end;
   elsif subject.has_steps then
     if subject.attempt > 0 then
       select e.failed_at into failed_at

@@ -605,7 +605,7 @@ FEATURES = {
     "plain": Feature(),
     "settings": Settings(
         {"notify": False, "max_payload": 5000, "retry_factor": 3, "retry_max_delay": HOUR}
-        | {"options": {"max_backlog": 100}},
+        | {"options": {"max_backlog": 100, "max_crashes": 6}},
         priority=5,
         headers={"h": 1},
         max_attempts=7,

@@ -3,6 +3,7 @@
 # ruff: noqa: E501
 
 EQUIVALENT = {
+    "_lock_jobs_to_recover/comparison/l.attempt > _crashes_until_isolated()": "only saves a lookup",
     "_advance_tail/clock/_now() + greatest(interval '1 second', 20 * (_now() - clock))": (
         "changes only when the next sweep is due"
     ),

@@ -292,6 +292,9 @@ FEATURES = {
         "filter by ended_within": lambda c: c.change_jobs("redrive", {"ended_within": HOUR}),
         "pgq redrive --ended-within": command("redrive --queue mails --ended-within 1h"),
         "page by ended_within": pages("/jobs?q=ended_within:1h"),
+        "crashing_jobs": lambda c: c.crashing_jobs(),
+        "max_crashes": lambda c: c.alter_queue("mails", max_crashes=5),
+        "pgq alter --max-crashes": command("alter mails --max-crashes 5"),
     },
 }
 

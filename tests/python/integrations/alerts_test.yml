@@ -112,6 +112,18 @@ tests:
               summary: Queue d holds dead letters of q.
               description: "Run: pgq jobs --queue d"
 
+  - name: a job keeps crashing, and the exporter misses some scrapes
+    interval: 1m
+    input_series:
+      - *up
+      - {series: 'pgq_crashing_jobs{queue="q",task="t"}', values: _ _ 1 stale _ 1 stale}
+    promql_expr_test:
+      - {expr: *firing, eval_time: 1m, exp_samples: []}
+      - expr: *firing
+        eval_time: 4m
+        exp_samples: [{labels: '{alertname="PgqJobCrashing",queue="q",task="t"}', value: 1}]
+      - {expr: *firing, eval_time: 12m, exp_samples: []}
+
   - name: a worker loses a lease
     interval: 1m
     input_series:

@@ -143,7 +143,7 @@ class TestQueues:
         monkeypatch.setattr(client._database, "_own_rows", send)
         samples = scraped(registry(QueueMetrics(client)))
         assert len([name for name in samples if "paused" in name]) == 21
-        assert send.call_count == 3  # the others read the stalls and ask for shards
+        assert send.call_count == 4  # the others read the stalls and crashes, and ask for shards
 
     def test_observer_role_can_scrape(self, as_role, conn):
         observer = as_role("observer").info
@@ -151,7 +151,7 @@ class TestQueues:
         with Client(dsn) as client:
             assert scraped(registry(QueueMetrics(client)))["pgq_up"] == 1
             # A role can have only the privileges that an earlier release needed.
-            for name in "stall_metrics", "queue_metrics", "count_dead_letters":
+            for name in "crashing_jobs", "stall_metrics", "queue_metrics", "count_dead_letters":
                 conn.execute(f"revoke all on routine pgq_sql.{name} from {observer.user}")
                 assert scraped(registry(QueueMetrics(client)))["pgq_up"] == 1
 
@@ -388,7 +388,8 @@ def test_the_guides_example(client, database, tmp_path):
     assert (working.returncode, out, err) == (0, "ada\n", "")
     names = {re.sub(r"_(count|sum)(?=\{)", "", name) for name in exported}
     listed = re.findall(r"(?m)^\| `(pgq_[^`]*)` \|(?!.*Only on a \[router)", REFERENCE.read_text())
-    assert names == set(listed)
+    # This metric has a series only while a job crashes; see test_crashes.py.
+    assert names | {"pgq_crashing_jobs{queue,task}"} == set(listed)
 
 
 def test_a_denied_renewal_is_not_an_outage(client, role, caplog):

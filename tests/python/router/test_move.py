@@ -12,6 +12,7 @@ from pgq_sql.outbox import Forwarder
 from pgq_sql.router._move_shard import MoveShard
 from support.commands.cli import pgq_json
 from support.postgres.servers import wait_for_lock, wait_until
+from support.worker.workers import crash
 
 DAY = timedelta(1)
 
@@ -65,6 +66,18 @@ def test_move_with_live_producers_and_a_running_job(cluster, clients):
     assert {name: [each for each in received if each[0] == name] for name in sent} == sent
     assert (counts["done_job"], counts["released_job"]) == (1, 0)
     assert rows(cluster.shards[1], "table pgq_sql.all_jobs") == []
+
+
+def test_max_crashes_applies_after_a_move(cluster, clients):
+    front, old, new = clients
+    front.alter_queue("q", max_attempts=42, max_crashes=4)
+    job_id = front.enqueue("q").job_id
+    crash(old, job_id, times=2)
+    router.move(cluster.dsn, ["q"], 2)
+    ((job_id,),) = rows(cluster.shards[2], "select job_id from pgq_sql.jobs")
+    # The move keeps only the last crash.
+    crash(new, job_id, times=3)
+    assert new.get_job(job_id).last_error.startswith("max_crashes reached")
 
 
 def test_state_survives_a_move_and_the_move_back(cluster, clients):

@@ -233,6 +233,7 @@ CALLS = {
     ],
     "queue_metrics": per_queue("queue_metrics()"),
     "stall_metrics": per_queue("stall_metrics()"),
+    "crashing_jobs": per_queue("crashing_jobs()"),
     "retry_window": "retry_window('q')",
     "queue_stats": ["queue_stats('plain')", "queue_stats('q', 10)"],
     "task_stats": ["task_stats('q', bound => 5)", per_queue("task_stats(bound => 5)")],

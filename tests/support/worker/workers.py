@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import logging
 import threading
+import time
 from collections.abc import Iterator
 from concurrent.futures import Future, ThreadPoolExecutor
 from contextlib import contextmanager
@@ -98,6 +99,15 @@ def listening(conn: Connection) -> list[int]:
 def steal(client: Client, job: Job) -> None:
     """Take a job away from the worker that runs it."""
     assert client.release(job.job_id, job.token) == "released"
+
+
+def crash(client: Client, job_id: int, times: int) -> None:
+    """Claim the only job of queue q and let its lease expire, as a killed worker would."""
+    for _ in range(times):
+        (job,) = client.claim("q", "killed", visibility_timeout=timedelta(milliseconds=1))
+        assert job.job_id == job_id
+        time.sleep(0.002)
+        client.sweep_queue("q")
 
 
 def kill(conn: Connection) -> int:

@@ -34,6 +34,10 @@ from .._output.values import format_limit
 
 SETTINGS: dict[str, object] = {
     **RUN_OPTIONS,
+    "max_crashes": Annotated[
+        Any,
+        integer_option("Dead-letter a job after this many expired leases in a row (4 or more)."),
+    ],
     "dead_letter_queue": Annotated[
         str | None, typer.Option(help="Queue that receives this queue's dead jobs.")
     ],

@@ -7,6 +7,7 @@ from typing import Annotated, Any
 import typer
 
 from ...client._figures import Figures
+from ...models import CrashingJob, TaskStats
 from .._command import Invocation, Result, command
 from .._input.options import duration_option
 from .._output.tables import UNKNOWN, Table
@@ -34,15 +35,23 @@ def tasks(
     for stats, counts in figures.tasks(queue, period):
         numbers: dict[str, Any] = {name: int(count) for name, count in counts.items()}
         found.append(replace(stats, **numbers))
+    crashes = figures.crashes()
     rows = (
         (
             *(one.queue, one.task or "(other jobs)"),
             *(one.queued, one.running, one.retrying, one.dead, one.completed, one.failed),
             *(UNKNOWN if time is None else time for time in (one.avg_run, one.max_run)),
-            "" if one.exact else "estimate",
+            _note(one, crashes.get((one.queue, one.task))),
         )
         for one in found
     )
     empty = "no task has live or dead jobs, or has run in this period"
     optional = ("max run", "running", "avg run")
     return Result(found, Table(HEADINGS, rows, if_empty=empty, optional=optional))
+
+
+def _note(stats: TaskStats, crashing: CrashingJob | None) -> str:
+    notes = [] if stats.exact else ["estimate"]
+    if crashing:
+        notes.append(f"job {crashing.job_id} crashed {crashing.crashes} times")
+    return ", ".join(notes)

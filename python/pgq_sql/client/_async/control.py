@@ -36,6 +36,7 @@ class Controlling(BaseClient):
         *,
         max_attempts: int | None = None,
         retry_for: timedelta | None = None,
+        max_crashes: int | None = None,
         visibility_timeout: timedelta | None = None,
         retry_backoff: Backoff | None = None,
         retry_factor: float | None = None,
@@ -65,7 +66,8 @@ class Controlling(BaseClient):
         """Create a queue. Return False, and change nothing, if it already exists.
 
         `retry_for` keeps retrying a failing job for at least that long, by choosing the attempts
-        and delays that are not given.
+        and delays that are not given. An expired lease is retried at once, so also set
+        `max_crashes` (at least 4): a job is dead when that many of its leases expire in a row.
 
         Set `keep_done` or `keep_dead` to `timedelta.max` to keep jobs indefinitely. For
         `keep_done`, this requires PostgreSQL 17 or later.
@@ -87,6 +89,7 @@ class Controlling(BaseClient):
         *,
         max_attempts: int | None = None,
         retry_for: timedelta | None = None,
+        max_crashes: int | None = None,
         visibility_timeout: timedelta | None = None,
         retry_backoff: Backoff | None = None,
         retry_factor: float | None = None,

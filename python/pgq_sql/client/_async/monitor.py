@@ -7,7 +7,7 @@ from datetime import timedelta
 
 from ..._db._caller_transaction import AsyncJoinable
 from ..._db._job_options import plain_options
-from ...models import QueueFigures, SeriesPoint, Stall, TaskStats, WorkerState
+from ...models import CrashingJob, QueueFigures, SeriesPoint, Stall, TaskStats, WorkerState
 from .base import BaseClient
 
 
@@ -27,6 +27,10 @@ class Monitoring(BaseClient):
     async def stall_metrics(self, *, conn: AsyncJoinable | None = None) -> list[Stall]:
         """Return how long each kind of stall has lasted."""
         return [Stall(*row) for row in await self._rows(conn, "stall_metrics")]
+
+    async def crashing_jobs(self, *, conn: AsyncJoinable | None = None) -> list[CrashingJob]:
+        """Return the live jobs whose leases have expired three or more times in a row."""
+        return [CrashingJob(*row) for row in await self._rows(conn, "crashing_jobs")]
 
     async def queue_series(
         self,

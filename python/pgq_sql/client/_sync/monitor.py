@@ -7,7 +7,7 @@ from datetime import timedelta
 
 from ..._db._caller_transaction import Joinable
 from ..._db._job_options import plain_options
-from ...models import QueueFigures, SeriesPoint, Stall, TaskStats, WorkerState
+from ...models import CrashingJob, QueueFigures, SeriesPoint, Stall, TaskStats, WorkerState
 from .base import BaseClient
 
 
@@ -27,6 +27,10 @@ class Monitoring(BaseClient):
     def stall_metrics(self, *, conn: Joinable | None = None) -> list[Stall]:
         """Return how long each kind of stall has lasted."""
         return [Stall(*row) for row in self._rows(conn, "stall_metrics")]
+
+    def crashing_jobs(self, *, conn: Joinable | None = None) -> list[CrashingJob]:
+        """Return the live jobs whose leases have expired three or more times in a row."""
+        return [CrashingJob(*row) for row in self._rows(conn, "crashing_jobs")]
 
     def queue_series(
         self,

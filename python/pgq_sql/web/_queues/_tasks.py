@@ -32,6 +32,7 @@ def tasks(request: Request) -> Response:
         "tasks",
         queue=queue,
         tasks=rows,
+        crashes=figures(request).crashes(),
         next=following,
         periods=PERIODS,
         period=period,

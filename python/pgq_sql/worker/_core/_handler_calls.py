@@ -32,6 +32,23 @@ from ._result_waits import ResultWaits, warn
 
 _lost = attrgetter("lost")
 
+_EXPIRY_ERROR = "lease expired"
+_CRASHES_UNTIL_WARNING = 3
+
+
+def _warn_of_crashes(jobs: Iterable[HeldJob]) -> None:
+    """Name the jobs that may kill this process, which could then log nothing."""
+    for job in jobs:
+        # A claim does not return the number of crashes. The earlier attempts are its upper bound.
+        if job.attempt > _CRASHES_UNTIL_WARNING and job.last_error == _EXPIRY_ERROR:
+            log_job(
+                logging.WARNING,
+                job,
+                "starting attempt %s after an expired lease; if this worker dies, the job may be"
+                " the cause (see the queue option max_crashes)",
+                job.attempt,
+            )
+
 
 def _mark_paused(calls: Iterable[HandlerCall], settlements: Iterable[Settlement]) -> None:
     """Add the groups that the settlements pause to `paused_groups` of their queues' calls."""
@@ -206,6 +223,7 @@ class HandlerCalls:
                 continue
             if call.paused_groups and not self._release_paused(call):
                 continue
+            _warn_of_crashes(call.jobs)
             call.started_at = time.monotonic()
             if timeout := call.consumer._for_job(call.jobs[0]).timeout:
                 self._set_deadline(call, timeout.total_seconds())

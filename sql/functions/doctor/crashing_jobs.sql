@@ -1,0 +1,52 @@
+-- crashing_jobs: returns the live jobs whose leases keep expiring.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  A worker may call it, so it must return no payload, key or error text.
+create or replace function crashing_jobs()
+returns table (queue text, task text, job_id bigint, crashes integer)
+language plpgsql
+stable
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+begin
+  return query
+  select q.name collate "default", nullif(j.task, ''), s.job_id, s.crashes
+  from (select * from suspect i order by i.job_id limit 10000) s
+  cross join lateral (
+    select x.lane_id, _tracked_task(x.headers -> 'task') as task
+    from job x
+    where x.id = s.job_id and _is_current_suspect(x, s.attempt)
+      -- A job keeps its count while it sleeps or is suspended, but then harms no worker.
+      and (x.lease_until is not null or s.since > clock - interval '1 hour')
+    offset 0
+  ) j
+  cross join lateral (
+    select v.name from queue v where v.id = _queue_of(j.lane_id) and v.current offset 0
+  ) q
+  where s.crashes >= _crashes_until_isolated()
+  order by q.name, s.crashes desc, s.job_id;
+end
+$$;
+
+comment on function crashing_jobs is $comment$
+Returns the live jobs whose leases have expired three or more times in a row.
+
+`crashes` is that number, and `task` is the job's header `task` or null. The rows are ordered by
+queue, with the most crashes first. A job with three crashes may only have shared its workers with
+the job that kills them.
+
+A job without a lease is omitted an hour after its last crash. The function examines the 10,000
+oldest suspects.
+
+Example:
+  select count(*) from pgq_sql.crashing_jobs();
+  -- 0
+$comment$;

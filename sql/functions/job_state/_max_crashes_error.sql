@@ -1,0 +1,37 @@
+-- _max_crashes_error: returns the error of a job whose expired lease reaches the max_crashes of its
+-- queue, and otherwise null.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _max_crashes_error(job_id bigint)
+returns text
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  crashes integer;
+  max_crashes numeric;
+begin
+  -- The row of suspect does not yet count this lease.
+  select s.crashes + 1, (
+    select o.value::numeric from queue_option o
+    where o.queue_id = _queue_of(j.lane_id) and o.name = 'max_crashes')
+  into crashes, max_crashes
+  from suspect s
+  cross join lateral (
+    select x.lane_id from job x where x.id = s.job_id and _is_current_suspect(x, s.attempt) offset 0
+  ) j
+  where s.job_id = _max_crashes_error.job_id;
+
+  -- A lease that ended at max_run_time has another error, and is no crash.
+  if crashes >= max_crashes and _expiry_errors(array[job_id]) = array[_expiry_error()] then
+    return format('max_crashes reached: the lease expired %s times in a row', crashes);
+  end if;
+  return null;
+end
+$$;

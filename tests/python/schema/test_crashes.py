@@ -1,0 +1,106 @@
+"""How a job that keeps killing its workers is reported, and max_crashes outside SQL."""
+
+import html
+import logging
+import re
+from datetime import timedelta
+
+import pytest
+from starlette.testclient import TestClient
+
+from pgq_sql import AbandonLease, Client, CrashingJob, Worker
+from pgq_sql.metrics import QueueMetrics
+from pgq_sql.web import create_app
+from support.commands.cli import pgq, pgq_json
+from support.install.upgrade import column, migrate
+from support.postgres.servers import wait_until
+from support.worker.workers import crash, messages, running
+
+
+@pytest.fixture
+def job_id(client):
+    return client.enqueue("q", headers={"task": "resize"}, max_attempts=42).job_id
+
+
+def findings(client):
+    found = [one for one in client.doctor() if one.finding == "job keeps crashing"]
+    return [(one.severity, one.detail) for one in found]
+
+
+def samples(client):
+    (family,) = (one for one in QueueMetrics(client).collect() if one.name == "pgq_crashing_jobs")
+    return [(one.labels, one.value) for one in family.samples]
+
+
+def test_the_third_crash_is_reported_until_the_job_ends(client, job_id, database):
+    crash(client, job_id, times=2)
+    assert findings(client) == samples(client) == []
+    crash(client, job_id, times=1)
+    (job,) = client.claim("q", "w")
+    assert client.crashing_jobs() == [CrashingJob("q", "resize", job_id, 3)]
+    assert findings(client) == [
+        ("warning", f'the lease of job {job_id} has expired 3 times in a row; task "resize"')
+    ]
+    assert samples(client) == [({"queue": "q", "task": "resize"}, 1)]
+    assert f"job {job_id} crashed 3 times" in pgq(database, "tasks").out
+    client.ack(job_id, job.token)
+    assert findings(client) == samples(client) == []
+
+
+@pytest.mark.parametrize("hidden", [False, True])
+def test_the_dashboard_links_to_the_job(client, job_id, database, hidden):
+    crash(client, job_id, times=3)
+    client.enqueue("q")
+    with TestClient(create_app(database, auth=lambda _: True, hide_payloads=hidden)) as web:
+        overview = web.get("/").text
+        assert ("resize" in overview) != hidden
+        link = re.search(r'(?s)job keeps crashing</b>.*?href="([^"]+ids[^"]+)"', overview)
+        assert re.findall(r'id="job-(\d+)"', web.get(html.unescape(link[1])).text) == [str(job_id)]
+        assert (f'{job_id}">Job {job_id} crashed 3 times' in web.get("/tasks").text) != hidden
+
+
+def test_abandoned_leases_count_and_the_worker_warns_first(client, job_id, caplog):
+    crash(client, job_id, times=2)
+    client.alter_queue("q", max_crashes=4, visibility_timeout=timedelta(seconds=1))
+    client.change_jobs("reconfigure", {"queue": "q"})
+    warned = {}
+
+    def abandon(job):
+        logged = "".join(messages(caplog.records, logging.WARNING))
+        warned[job.attempt] = f"job {job_id} in queue q: task resize: starting attempt" in logged
+        raise AbandonLease
+
+    with running(Worker(client, {"q": abandon})):
+        wait_until(lambda: client.get_job(job_id).state == "dead")
+    assert warned == {3: False, 4: True}
+
+
+def test_the_cli_sets_shows_and_resets_the_option(database):
+    pgq(database, "create", "q", "--max-crashes", "6")
+    assert pgq_json(database, "queues")[0]["max_crashes"] == 6
+    assert pgq_json(database, "alter", "q", "--reset", "max-crashes")["changed"]
+    assert pgq_json(database, "queues")[0].get("max_crashes") is None
+
+
+def test_an_import_keeps_the_option_and_the_last_crash(client, job_id, server, template):
+    client.alter_queue("q", max_crashes=4)
+    crash(client, job_id, times=3)
+    with server.database(template) as name, Client(server.dsn(name, server.owner)) as target:
+        target.import_jobs(client.export_jobs())
+        crash(target, job_id, times=3)
+        assert target.get_job(job_id).state == "dead"
+
+
+def test_a_downgrade_removes_the_option_and_an_upgrade_counts_again(client, job_id, conn):
+    client.alter_queue("q", max_crashes=4, max_backlog=9)
+    crash(client, job_id, times=3)
+    notices = []
+    conn.add_notice_handler(lambda notice: notices.append(notice.message_primary))
+    migrate(conn, "0005")
+    assert "the downgrade removes the option max_crashes from all queues" in notices
+    assert column(conn, "select name from pgq_sql.queue_options") == ["max_backlog"]
+    crash(client, job_id, times=2)
+    migrate(conn)
+    assert client.crashing_jobs() == []
+    crash(client, job_id, times=2)
+    assert client.crashing_jobs() == [CrashingJob("q", "resize", job_id, 3)]

@@ -1,0 +1,133 @@
+-- max_crashes dead-letters the job that kills its workers, and no job that ran beside it.
+begin;
+set local search_path = pgq_sql, tap, public;
+\ir ../support/frozen_clock.sql
+\ir ../support/helpers.sql
+select plan(32);
+select setseed(0);
+
+create function pg_temp.pass(duration interval) returns void language sql as $$
+  select set_config('test.ahead', (_now() - now() + duration)::text, true)
+$$;
+
+create function pg_temp.crash(queue text, times integer) returns void language plpgsql as $$
+begin
+  for i in 1..times loop
+    perform pg_temp.take(queue), pg_temp.pass('10 min');
+    perform sweep_queue(queue);
+  end loop;
+end
+$$;
+
+-- Lists the jobs of a queue as payload:state:attempt.
+create function pg_temp.listed(name text) returns text language sql as $$
+  select string_agg(concat_ws(':', payload #>> '{}', state, attempt), ' ' order by job_id)
+  from all_jobs where queue = name
+$$;
+
+-- Runs 12 jobs with a consumer that crashes whenever it holds the third. Returns what is left.
+create function pg_temp.consume(name text, groups integer, together boolean default false)
+returns text language plpgsql as $$
+declare
+  held text;
+begin
+  perform enqueue(name, to_jsonb(name || i), group_key => (i % groups)::text)
+  from generate_series(1, 12) i;
+  for i in 1..100 loop
+    held := case when together then pg_temp.take_group(name, 20) else pg_temp.take(name, 20) end;
+    if held !~ (name || '3') then
+      perform pg_temp.settle('ack', held);
+    end if;
+    perform pg_temp.pass('10 min');
+    perform sweep_queue(name);
+    exit when not exists (select from jobs where queue = name);
+  end loop;
+  return pg_temp.listed(name);
+end
+$$;
+
+select throws_ok(
+  format($$ select create_queue('q', options => '{"max_crashes": %s}') $$, v), '22023',
+  format('max_crashes is %s but must be an integer from 4 to 1000000', v))
+from unnest(array['3', '4.5', '"5"', '1000001']) v;
+
+select create_queue(name, max_attempts => 42, options => '{"max_crashes": 4}')
+from unnest('{plain,ordered,batch,limited,q,failing,slow,routed,keyed}'::text[]) name;
+select alter_queue('limited', max_running => 8);
+select is(pg_temp.consume('plain', null), 'plain3:dead:4', 'the other jobs of a claim survive');
+select is(pg_temp.consume('limited', null), 'limited3:dead:4', 'also under a limit');
+select is(pg_temp.consume('ordered', 6), 'ordered3:dead:4', 'also in ordered groups');
+select is(pg_temp.consume('batch', 1, true), 'batch3:dead:4', 'also in a batch of one group');
+
+-- A healthy job that has shared three crashes meets a second job that kills its workers.
+select create_queue('two', max_attempts => 42, options => '{"max_crashes": 6}');
+select enqueue('two', '"healthy"'), pg_temp.crash('two', 3);
+select enqueue('two', '"second"'), pg_temp.crash('two', 2);
+select is(pg_temp.take('two'), 'healthy', 'with a limit of 6, it survives and then runs alone');
+select drop_queue('two', force => true);
+
+select create_queue('hooks'), enqueue('q', '"a"', options => '{"on_failure": {"queue": "hooks"}}');
+select pg_temp.crash('q', 2);
+select is_empty('select * from crashing_jobs()', 'two crashes are not reported');
+select pg_temp.crash('q', 1);
+select results_eq('select * from crashing_jobs()',
+  $$ values ('q', null::text, pg_temp.id('a'), 3) $$, 'the third is');
+select pg_temp.take('q'), pg_temp.settle('release', 'a'), pg_temp.pass('61 min');
+select is_empty('select * from crashing_jobs()', 'an idle job is reported for an hour');
+select pg_temp.take('q');
+select is((select crashes from crashing_jobs()), 3, 'and again while it runs');
+select pg_temp.pass('10 min');
+select is_empty($$ select from find_jobs('{"state": "retrying"}') $$,
+  'a job that the next sweep dead-letters is not retrying');
+select sweep_queue('q');
+select results_eq($$ select reason, last_error from all_jobs where queue = 'q' $$,
+  $$ values ('max attempts exceeded', 'max_crashes reached: the lease expired 4 times in a row') $$,
+  'a release keeps the count, and the error names the option');
+select is((select count(*) from jobs where queue = 'hooks'), 1::bigint, 'on_failure runs');
+select is((select count(*) from job_errors where job_id = pg_temp.id('a')), 4::bigint,
+  'the history has each crash once');
+select is_empty('select * from crashing_jobs()', 'a dead job is not reported');
+select change_jobs('redrive', '{"queue": "q"}');
+select pg_temp.crash('q', 3);
+select is(pg_temp.listed('q'), 'a:ready:3', 'a redrive restarts the count');
+select restart_attempts(job_id, token) from claim('q', 'w');
+select pg_temp.crash('q', 3);
+select is(pg_temp.listed('q'), 'a:ready:3', 'so does restart_attempts');
+select alter_queue('q', reset => '{max_crashes}'), pg_temp.crash('q', 4);
+select is(pg_temp.listed('q'), 'a:ready:7', 'without the option there is no limit');
+select alter_queue('q', options => '{"max_crashes": 5.0}'), pg_temp.crash('q', 1);
+select is(pg_temp.listed('q'), 'a:dead:8', 'a new limit applies at the next crash');
+
+select enqueue('failing', '"b"'), pg_temp.crash('failing', 3), pg_temp.take('failing');
+select pg_temp.settle('retry', 'b', $$, delay => '0', error => 'lease expired'$$);
+select is_empty('select * from crashing_jobs()', 'a reported failure ends the report');
+select pg_temp.crash('failing', 3);
+select is(pg_temp.listed('failing'), 'b:ready:7', 'and restarts the count, whatever its text');
+select pg_temp.crash('failing', 1);
+select is(pg_temp.listed('failing'), 'b:dead:8', 'four further crashes reach the limit');
+
+select enqueue('slow', '"c"', retry_delay => '0'), pg_temp.crash('slow', 3);
+select alter_queue('slow', options => '{"max_run_time": "1 s"}'), pg_temp.crash('slow', 1);
+select is(pg_temp.listed('slow'), 'c:ready:4', 'a lease that ends at max_run_time is no crash');
+select alter_queue('slow', options => '{"max_run_time": "5 min"}'), pg_temp.crash('slow', 3);
+select is(pg_temp.listed('slow'), 'c:ready:7', 'it restarts the count');
+select pg_temp.crash('slow', 1);
+select is(pg_temp.listed('slow'), 'c:dead:8', 'a lease that ends earlier is a crash');
+
+select create_queue('letters'), alter_queue('routed', dead_letter_queue => 'letters');
+select enqueue('routed', '"d"'), pg_temp.crash('routed', 4);
+select matches((select payload::text from jobs where queue = 'letters'), 'max_crashes reached',
+  'the dead letter has the error');
+select change_jobs('replay', '{"queue": "letters"}');
+select pg_temp.crash('routed', 3);
+select is(pg_temp.listed('routed'), 'd:ready:3', 'its replay has a new count');
+
+select enqueue('keyed', '"e"', dedup_key => 'k'), pg_temp.crash('keyed', 3), pg_temp.take('keyed');
+select is((select outcome from enqueue('keyed', '"f"', dedup_key => 'k')), 'existing',
+  'a job holds its key during its last lease');
+select pg_temp.pass('10 min');
+select isnt((select job_id from enqueue('keyed', '"f"', dedup_key => 'k')), pg_temp.id('e'),
+  'a job that the next sweep dead-letters absorbs no enqueue');
+
+select * from finish();
+rollback;
