@@ -11,7 +11,7 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from operator import attrgetter
 
 from .._job._held_job import HeldJob
-from .._job._settlements import Settlement, from_exception, from_timeout, released
+from .._job._settlements import OVERDUE, Settlement, from_exception, from_timeout, released
 from .._options import Options
 from .._runners._call import (
     ABANDONED,
@@ -329,8 +329,8 @@ class HandlerCalls:
                 affected = any(job.key in keys for job in call.jobs)
                 if affected and all(job.lost or job.key in keys for job in call.jobs):
                     self._set_deadline(call, self._timings.cancel_grace)
-                    reason = "max_run_time exceeded"
-                    self._interrupt(call, [Settlement(job, "abandon", reason) for job in call.jobs])
+                    abandoned = [Settlement(job, "abandon", OVERDUE) for job in call.jobs]
+                    self._interrupt(call, abandoned)
 
     # Timeouts
 

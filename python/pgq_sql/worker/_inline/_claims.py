@@ -18,7 +18,7 @@ from .._job._claim import SETTLE
 from .._job._held_job import HeldJob, Savepoints, WorkerContext
 from .._job._jobs import job_factory
 from .._job._outcome_log import log_outcome
-from .._job._settlements import Settlement, conclude
+from .._job._settlements import OVERDUE, Settlement, conclude
 from .._runtime._call_timeout import CallTimeout
 from .._runtime._watchdog import Watchdog
 from .._worker import AsyncWorker, Worker
@@ -78,7 +78,7 @@ class InlineClaims:
         """Send the settlement, and log and return its outcome."""
         job, response = settlement.job, "lost"
         if job._claim.is_overdue(time.monotonic()):
-            settlement.verb = "abandon"
+            settlement.verb, settlement.error = "abandon", settlement.error or OVERDUE
         if self._joined:
             repeat_own_calls(self._client, job)
         job._claim.apply(SETTLE)

@@ -37,6 +37,9 @@ def log_outcome(settlement: Settlement, outcome: str, response: str | None = Non
     job, reason = settlement.job, (settlement.error or "").partition("\n")[0]
     if outcome == "lost" and settlement.verb == "abandon":
         log_job(logging.WARNING, job, "%s", reason)
+        if is_last_attempt(job):
+            # The claim or sweep that ends the attempt will not tell any worker about this job.
+            log_job(logging.ERROR, job, "will be dead-lettered when its lease expires: %s", reason)
     elif outcome == "lost":
         log_job(logging.WARNING, job, "%s returned %s", settlement.verb, response)
     elif outcome == "dead":

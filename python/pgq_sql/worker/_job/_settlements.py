@@ -40,6 +40,7 @@ Verb: TypeAlias = Literal["ack", "retry", "dead_letter", "release", "abandon"]
 
 ACKED_WITHOUT_RESULT = "acked without result"
 NOT_COMMITTED = "the handler's ack was not committed"
+OVERDUE = "max_run_time exceeded"
 NOT_CALLED_AGAIN = (
     "Step {} was not called again, because the handler went on after its failure in an earlier run."
     " To handle a step's failure, pass max_attempts and catch StepFailed."
