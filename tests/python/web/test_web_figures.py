@@ -10,7 +10,9 @@ from starlette.testclient import TestClient
 
 from pgq_sql._schema import _install
 from pgq_sql.web import create_app
+from pgq_sql.web._common import _counts
 from support.commands.cli import pgq, pgq_json
+from support.pages import set_clock
 
 HOUR = timedelta(hours=1)
 
@@ -71,7 +73,11 @@ def test_exact_figures(page, url, conn, database):
     add(conn, "q", 300, "report")
     assert_exact(page, url, database)
     page.goto(url)
-    expect(page.locator(".chart.backlog strong")).to_have_text("11,299")
+    ready, waiting = conn.execute(
+        "select ready, waiting from pgq_sql.queue_stats('q', 20000)"
+    ).fetchone()
+    assert ready + waiting == 11_299
+    expect(page.locator(".chart.backlog strong")).to_have_text([f"{ready:,}", f"{waiting:,}"])
     page.goto(url + "/queue?name=q")
     expect(page.locator("td[data-label=Jobs]")).to_have_text(["11,000"])
     page.goto(url + "/tasks")
@@ -112,6 +118,55 @@ def test_a_large_queue_has_one_estimate(page, url, client, conn, database):
         assert (row["queue"], row["ready"], row["exact"]) == ("large", 10_000, False)
     counts = [(row["task"], row["queued"]) for row in pgq_json(database, "tasks", "large")]
     assert counts == [(row.task, row.queued) for row in client.task_stats("large")]
+
+
+@pytest.mark.parametrize("other_queues", [0, 10])
+def test_the_backlog_chart_draws_its_figure(page, url, client, conn, other_queues):
+    for number in range(other_queues):
+        client.create_queue(f"a{number}")
+    add(conn, "q", 401, "import", group="acme")
+    while client.queue_stats("q").ready:
+        client.claim("q", "w", 8)
+    add(conn, "q", 50, "report")
+    client.report_worker("w", ["q"])
+    for path in ("/", "/queue?name=q"):
+        page.goto(url + path)
+        expect(page.locator(".chart.backlog p").first).to_have_text("50 ready 400 waiting")
+        expect(page.locator(".chart.backlog .dots title")).to_have_text(re.compile(r"^50 at"))
+
+
+@pytest.mark.parametrize("search", ["queue=q", "task=send"])
+def test_the_total_counts_a_moving_job_once(page, url, client, conn, monkeypatch, search):
+    client.alter_queue("q", keep_done=HOUR)
+    add(conn, "q", 100, "send")
+    count = _counts.matching
+
+    def finish_a_job_and_count(*args, **kwargs):
+        conn.execute("select pgq_sql.ack(job_id, token) from pgq_sql.claim('q', 'w')")
+        return count(*args, **kwargs)
+
+    monkeypatch.setattr(_counts, "matching", finish_a_job_and_count)
+    page.goto(f"{url}/jobs?{search}")
+    expect(page.locator("nav.states a").first).to_have_text("All 100")
+
+
+def test_stalled_workers_share_a_line(page, url, client, conn):
+    for number in range(29):
+        client.report_worker(f"killed-{number}", ["q"])
+    set_clock(conn, "clock_timestamp()", 40)
+    client.report_worker("stuck", ["q"], problem="a handler <b>hangs</b>")
+    client.alter_queue("q", max_backlog=0)
+    client.enqueue("q")
+    assert [one.finding for one in client.doctor()].count("stalled worker") == 30
+
+    page.goto(url)
+    expect(page.locator("#health")).to_contain_text("backlog above threshold")
+    line = page.locator("#health details", has_text="stalled worker")
+    line.get_by_text("30 workers").click()
+    for text in ("a handler <b>hangs</b>", "Check its handlers", "was killed", "and 24 more"):
+        expect(line.get_by_text(text)).to_be_visible()
+    line.get_by_text("Show workers").click()
+    expect(page.locator("tbody tr")).to_have_count(30)
 
 
 def test_addresses_form_one_group_and_earlier_patterns_select_no_more(client):

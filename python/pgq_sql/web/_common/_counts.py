@@ -15,6 +15,9 @@ from ._queries import PAGE, client_of, has_release, queue_names, select
 SEARCHED = 5000
 """A page searches jobs that the user did not ask for only if there are fewer than this."""
 
+_RECOUNTED = 10_000
+"""The largest total that is counted again in one snapshot. More would slow the page noticeably."""
+
 _SAMPLED = ("queue", "task", "group_key")
 """The conditions, besides the state, for which `Figures` has estimates."""
 
@@ -76,4 +79,8 @@ def by_state(request: Request, given: dict[str, str], job_filter: str) -> dict[s
             counts[state] = known.estimate([state], 0, *map(given.get, _SAMPLED))
     if counts.keys() >= set(get_args(State)):
         counts[None] = sum((counts[state] for state in get_args(State)), Count(0))
+        # Each count has its own snapshot, so the sum can include a moving job twice.
+        is_large = known.is_large(queue) or known.is_large(queue, history=True)
+        if not is_large and 0 < counts[None].value <= _RECOUNTED:
+            counts[None] = matching(request, job_filter, EXACT, state=get_args(State))
     return counts

@@ -31,7 +31,7 @@ _TOTALS = ("completed", "retried", "dead")
 """These columns grow until a step ends. The last step has not ended, so their lines omit it."""
 
 
-def activity(request: Request, backlog: Count, queue: str | None = None) -> Row:
+def activity(request: Request, ready: Count, waiting: Count, queue: str | None = None) -> Row:
     """Return the template values for the charts of one queue or of all queues."""
     period = request.query_params.get("period", "15m")
     if period not in PERIODS:
@@ -47,9 +47,12 @@ def activity(request: Request, backlog: Count, queue: str | None = None) -> Row:
     failed = show(sum(point.retried + point.dead for point in points))
     wait = duration(next((p.avg_wait for p in points[::-1] if p.avg_wait is not None), None))
     per = f"per {show(step).removeprefix('1 ')}"
+    backlog = chart("Backlog", str(ready), "ready", backlog="ready jobs")
+    # The series has no samples of waiting jobs, so they get a figure of their own.
+    backlog["waiting"] = waiting if waiting.value else None
     charts = [
         chart("Throughput", completed, f"jobs in {show(length)}", completed=f"completed {per}"),
-        chart("Backlog", str(backlog), "ready or waiting", backlog="ready jobs"),
+        backlog,
         chart("Latency", wait, "latest mean wait", avg_wait="mean wait", avg_run="mean run"),
         chart("Failures", failed, f"in {show(length)}", retried="retried", dead=f"dead {per}"),
     ]

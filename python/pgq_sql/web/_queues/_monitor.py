@@ -30,11 +30,10 @@ from .._common._queries import (
 from .._common._render import render
 from .._groups import _groups
 from ._charts import activity
-from ._findings import jobs_link, without_hidden
+from ._findings import health_lines, jobs_link, without_hidden
 
 OVERVIEW_QUEUES = 10
 
-_BACKLOG = ("ready", "waiting")
 _SEVERITIES = get_args(Severity)
 _QUEUES = """(
   select queue from {schema}.queues
@@ -73,14 +72,14 @@ def _dead_letters(request: Request, queue: str | None = None) -> dict[str, Lette
     return {one.origin: one for one in _counts.figures(request).dead_letters(queue)}
 
 
-def _backlog(request: Request, page: Row) -> Count:
-    """Count the ready and waiting jobs of all queues."""
+def _total(request: Request, page: Row, state: str) -> Count:
+    """Count the jobs of all queues in one state."""
     if page["next"] is None:
-        return sum((counts[state] for _, counts in page["queues"] for state in _BACKLOG), Count(0))
+        return sum((counts[state] for _, counts in page["queues"]), Count(0))
     known = _counts.figures(request)
     if not known.is_large(None):
-        return _counts.matching(request, "{}", EXACT, state=_BACKLOG)
-    return known.estimate(_BACKLOG, sum(row.ready + row.waiting for row, _ in page["queues"]))
+        return _counts.matching(request, "{}", EXACT, state=state)
+    return known.estimate([state], sum(getattr(row, state) for row, _ in page["queues"]))
 
 
 def _schedule_error(request: Request, error: str) -> str:
@@ -95,9 +94,15 @@ def overview(request: Request) -> Response:
         findings = list(map(without_hidden, findings))
     findings.sort(key=lambda finding: _SEVERITIES.index(finding.severity))
     values = _queue_page(request, OVERVIEW_QUEUES)
-    values |= activity(request, _backlog(request, values))
+    values |= activity(
+        request, _total(request, values, "ready"), _total(request, values, "waiting")
+    )
     return render(
-        request, "overview", findings=findings, link=partial(jobs_link, request), **values
+        request,
+        "overview",
+        lines=health_lines(findings),
+        link=partial(jobs_link, request),
+        **values,
     )
 
 
@@ -126,7 +131,7 @@ def queue(request: Request) -> Response:
         counts=counts,
         settings=settings,
         letters=_dead_letters(request, name).get(name),
-        **activity(request, counts["ready"] + counts["waiting"], name),
+        **activity(request, counts["ready"], counts["waiting"], name),
         **_groups.listed(request, name),
     )
 
