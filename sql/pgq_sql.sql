@@ -31003,7 +31003,9 @@ begin
   select 'no live worker', format('no live worker reports that it serves queue "%s"', target.name),
     null::bigint, null::timestamptz
   where target.id is not null and not exists (
-    select from workers w where w.state = 'live' and _serves_queue(w.queues, target.name));
+    -- A stalled worker can still run jobs in its other slots. doctor applies the same rule.
+    select from workers w
+    where w.state in ('live', 'stalled') and _serves_queue(w.queues, target.name));
 
   if blocked then
     return;
@@ -35843,7 +35845,7 @@ return _set_next_maintenance(queue_id, 0);
 
 comment on function _record_unfinished_maintenance is 'Private: makes this session''s next claim from a queue continue its maintenance.';
 
--- _backlog_hint: returns doctor's advice for a backlog, which differs for a dead-letter queue.
+-- _backlog_hint: returns doctor's advice for a backlog, which differs if workers would not help.
 --
 -- Locks:  none.
 -- Raises: nothing.
@@ -35857,10 +35859,17 @@ as $$
     when exists (select from queue q where q.dead_letter_queue_id = queue_id and q.current)
     then 'This is a dead-letter queue. Fix the cause of the failures, then call redrive_queue or '
       'purge_queue.'
+    when _is_paused(target.id, target.paused) then 'The queue is paused. Call resume_queue.'
+    when coalesce(target.max_running, target.rate_limit) is not null
+      and exists (select from _explain_limits(target, _now()))
+    then 'The queue has reached its max_running or rate_limit, so more workers do not help. Raise '
+      'the limit with alter_queue, or enqueue fewer jobs.'
     else usual end
+  from queue target
+  where target.id = queue_id and target.current
 $$;
 
-comment on function _backlog_hint is 'Private: returns doctor''s advice for a backlog, which differs for a dead-letter queue.';
+comment on function _backlog_hint is 'Private: returns doctor''s advice for a backlog, which differs if workers would not help.';
 
 -- _crash_findings: returns doctor's findings about jobs whose leases keep expiring.
 --
@@ -36138,7 +36147,8 @@ comment on function _group_stall is 'Private: returns one row if a backlog of a 
 -- Notes:  The evidence of a claim is a watermark that claims have advanced, a recent watermark
 --         whose job has ended since, or a valid lease.
 --         A claim that the rate limit rejects leaves none of these. In a queue with a rate limit,
---         any recent watermark therefore counts as evidence.
+--         a recent start that the limit has counted is therefore evidence too. Other watermarks
+--         are not, because each sweep adds one.
 --         The planner inlines this function, so the caller's settings apply.
 create or replace function _has_recent_claims(target queue, since timestamptz, clock timestamptz)
 returns setof boolean
@@ -36149,7 +36159,15 @@ as $$
     select from mark m
     where m.lane_id between _first_lane(target.id) and _last_lane(target.id)
       and m.made_at > since
-      and (m.busy or target.rate_limit is not null)
+      and m.busy
+  ) or exists (
+    select
+    from (
+      select t.counted_until from throttle t where t.queue_id = target.id
+      order by t.seq desc limit 1
+    ) latest
+    where target.rate_limit is not null
+      and since + target.rate_interval < any (latest.counted_until)
   ) or exists (
     select
     from lane l

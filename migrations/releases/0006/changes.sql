@@ -740,6 +740,27 @@ return case when (_has_side_rows(j) or queue_limit is not null) and not popping
 
 comment on function _attempt_deadline is 'Private: records and returns the time at which max_run_time ends the attempt that a claim is starting, or returns null if there is no limit.';
 
+create or replace function _backlog_hint(queue_id bigint, usual text)
+returns setof text
+language sql
+stable
+as $$
+  select case
+    when exists (select from queue q where q.dead_letter_queue_id = queue_id and q.current)
+    then 'This is a dead-letter queue. Fix the cause of the failures, then call redrive_queue or '
+      'purge_queue.'
+    when _is_paused(target.id, target.paused) then 'The queue is paused. Call resume_queue.'
+    when coalesce(target.max_running, target.rate_limit) is not null
+      and exists (select from _explain_limits(target, _now()))
+    then 'The queue has reached its max_running or rate_limit, so more workers do not help. Raise '
+      'the limit with alter_queue, or enqueue fewer jobs.'
+    else usual end
+  from queue target
+  where target.id = queue_id and target.current
+$$;
+
+comment on function _backlog_hint is 'Private: returns doctor''s advice for a backlog, which differs if workers would not help.';
+
 create or replace function _backlogged_groups(
   target queue,
   n integer,
@@ -3274,6 +3295,38 @@ return concat(
   current_setting(_setting_name('links'), true), current_setting('pgq_sql.links', true)) <> '';
 
 comment on function _has_pending_link_flags is 'Private: returns whether _pending_link_flags has any job.';
+
+create or replace function _has_recent_claims(target queue, since timestamptz, clock timestamptz)
+returns setof boolean
+language sql
+stable
+as $$
+  select exists (
+    select from mark m
+    where m.lane_id between _first_lane(target.id) and _last_lane(target.id)
+      and m.made_at > since
+      and m.busy
+  ) or exists (
+    select
+    from (
+      select t.counted_until from throttle t where t.queue_id = target.id
+      order by t.seq desc limit 1
+    ) latest
+    where target.rate_limit is not null
+      and since + target.rate_interval < any (latest.counted_until)
+  ) or exists (
+    select
+    from lane l
+    cross join _watermark(l.id) m
+    where l.id between _first_lane(target.id) and _last_lane(target.id)
+      and m.made_at > since - interval '5 minutes'
+      and m.head_id <> 0
+      and not exists (select from job j where j.id = m.head_id offset 0)
+  ) or exists (
+    select
+    from _queue_lanes(target.id, clock) l, _first_jobs(l.id, l.tail, clock, 1000) j
+    where j.lease_until > clock)
+$$;
 
 create or replace function _has_retry_formula(seconds double precision)
 returns boolean
@@ -10567,6 +10620,129 @@ begin
     p.substate, p.jobs, sum(p.jobs) over (order by p.history, p.size, p.queue_id) > 150000
   from parts p
   join queue q on q.id = p.queue_id and q.current;
+end
+$$;
+
+create or replace function explain_job(job_id bigint)
+returns table (reason text, detail text, blocking_job_id bigint, until timestamptz)
+language plpgsql
+stable
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+  subject job;
+  target queue;
+  due timestamptz;
+  wait record;
+  suspected boolean;
+  blocked boolean;
+begin
+  perform _check_not_null('job_id', job_id);
+  select * into subject from job j where j.id = explain_job.job_id;
+  if not found then
+    return query
+    select 'failed dependency',
+      'the job was cancelled because ' || split_part(d.restore_data ->> 'cause', e'\n', 1),
+      _cancelled_by(d.restore_data), null::timestamptz
+    from done_job d
+    where d.id = explain_job.job_id and d.keep_until > clock and d.restore_data ? 'cause';
+    return;
+  elsif subject.lease_until > clock then
+    return;
+  end if;
+  select * into target from queue q where q.id = _queue_of(subject.lane_id) and q.current;
+  due := coalesce(nullif(subject.run_at, 'infinity'), subject.resume_at);
+  if (select * from _is_postponed(target.id, subject.group_key, subject.run_at, subject.id)) then
+    -- Nobody chose this delay. _explain_group reports its cause.
+    due := null;
+  end if;
+  select * into wait from _pending_wait(subject.id, due, clock) where due > clock;
+  suspected := exists (
+    select from suspect s where s.job_id = subject.id and s.attempt = subject.attempt + 1);
+
+  return query
+  select v.reason, v.detail, null::bigint,
+    case when v.reason = 'paused' then nullif(_pause_end(target.id), 'infinity') end
+  from (
+    values
+      (target.id is null, 'queue dropped', 'the queue was dropped; a sweep will end the job'),
+      (subject.expires_at <= clock, 'expired', 'the job has expired; a sweep will dead-letter it'),
+      (_is_paused(target.id, target.paused), 'paused', format('queue "%s" is paused', target.name)),
+      (subject.run_at = 'infinity' and _is_parked(subject.turn) is not true
+          and subject.waits_for is null,
+        'suspended', 'the job is suspended until it is resumed'),
+      (subject.lease_until <= clock, 'lease expired',
+        format('the lease of worker "%s" expired; a sweep will end the attempt', subject.worker))
+  ) v (applies, reason, detail)
+  where v.applies
+  union all
+  select * from _explain_links(subject.id, subject.waits_for, subject.on_dead) l
+  where subject.waits_for is not null
+    or subject.turn is not null and _needs_evaluation(subject.linked, subject.children)
+      and not (l.reason = 'children' and _is_in_wait(subject.id))
+  union all
+  (
+    select 'wait',
+      case when w.sleep then format('the job sleeps in "%s"', w.name)
+        else format('"%s" waits for %s "%s"%s', w.name,
+          case when cardinality(w.signals) = 1 then 'the signal' else 'one of the signals' end,
+          array_to_string(w.signals, '", "'),
+          case when w.deadline is null then ' and has no deadline' else ' or its deadline' end)
+      end collate "default",
+      null, w.deadline
+    from _open_waits(subject.id) w
+    where wait.name is not null and not w.abandoned and (w.deadline <= clock) is not true
+      and _first_signal(subject.id, w.signals) is null
+    order by w.deadline, w.name
+    limit 100
+  )
+  union all
+  select
+    case when suspected then 'suspect' when subject.attempt > 0 then 'backoff' else 'scheduled' end,
+    case
+      when suspected then 'the job is postponed to keep it apart from others whose leases expired'
+      when subject.attempt > 0 then format('the retry of attempt %s is not due', subject.attempt)
+      else 'the job is not due'
+    end,
+    null, due
+  where due > clock and wait.sets_run_time is not true
+  union all
+  select * from _explain_group(target, subject, clock) where subject.group_key is not null
+  union all
+  select * from _explain_limits(target, clock)
+  where coalesce(target.max_running, target.rate_limit) is not null;
+  blocked := found;
+
+  -- An error can precede a wait that has ended, so it counts only during the backoff.
+  return query
+  select 'unknown task', 'the last worker that claimed the job does not know its task',
+    null::bigint, null::timestamptz
+  where subject.lease_until is null and subject.headers ? 'task' and wait.name is null
+    and (select * from _has_unknown_task(
+      subject.id, subject.token, case when due > clock then subject.last_error end, due, clock));
+
+  return query
+  select 'no live worker', format('no live worker reports that it serves queue "%s"', target.name),
+    null::bigint, null::timestamptz
+  where target.id is not null and not exists (
+    -- A stalled worker can still run jobs in its other slots. doctor applies the same rule.
+    select from workers w
+    where w.state in ('live', 'stalled') and _serves_queue(w.queues, target.name));
+
+  if blocked then
+    return;
+  elsif subject.run_at = 'infinity' then
+    return query select 'ready', 'the job will rejoin the queue at the next claim or sweep',
+      null::bigint, null::timestamptz;
+  else
+    return query select * from _explain_backlog(subject, clock);
+  end if;
 end
 $$;
 

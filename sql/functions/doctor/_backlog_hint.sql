@@ -1,4 +1,4 @@
--- _backlog_hint: returns doctor's advice for a backlog, which differs for a dead-letter queue.
+-- _backlog_hint: returns doctor's advice for a backlog, which differs if workers would not help.
 --
 -- Locks:  none.
 -- Raises: nothing.
@@ -12,5 +12,12 @@ as $$
     when exists (select from queue q where q.dead_letter_queue_id = queue_id and q.current)
     then 'This is a dead-letter queue. Fix the cause of the failures, then call redrive_queue or '
       'purge_queue.'
+    when _is_paused(target.id, target.paused) then 'The queue is paused. Call resume_queue.'
+    when coalesce(target.max_running, target.rate_limit) is not null
+      and exists (select from _explain_limits(target, _now()))
+    then 'The queue has reached its max_running or rate_limit, so more workers do not help. Raise '
+      'the limit with alter_queue, or enqueue fewer jobs.'
     else usual end
+  from queue target
+  where target.id = queue_id and target.current
 $$;

@@ -6,7 +6,8 @@
 -- Notes:  The evidence of a claim is a watermark that claims have advanced, a recent watermark
 --         whose job has ended since, or a valid lease.
 --         A claim that the rate limit rejects leaves none of these. In a queue with a rate limit,
---         any recent watermark therefore counts as evidence.
+--         a recent start that the limit has counted is therefore evidence too. Other watermarks
+--         are not, because each sweep adds one.
 --         The planner inlines this function, so the caller's settings apply.
 create or replace function _has_recent_claims(target queue, since timestamptz, clock timestamptz)
 returns setof boolean
@@ -17,7 +18,15 @@ as $$
     select from mark m
     where m.lane_id between _first_lane(target.id) and _last_lane(target.id)
       and m.made_at > since
-      and (m.busy or target.rate_limit is not null)
+      and m.busy
+  ) or exists (
+    select
+    from (
+      select t.counted_until from throttle t where t.queue_id = target.id
+      order by t.seq desc limit 1
+    ) latest
+    where target.rate_limit is not null
+      and since + target.rate_interval < any (latest.counted_until)
   ) or exists (
     select
     from lane l

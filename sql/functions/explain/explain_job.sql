@@ -112,7 +112,9 @@ begin
   select 'no live worker', format('no live worker reports that it serves queue "%s"', target.name),
     null::bigint, null::timestamptz
   where target.id is not null and not exists (
-    select from workers w where w.state = 'live' and _serves_queue(w.queues, target.name));
+    -- A stalled worker can still run jobs in its other slots. doctor applies the same rule.
+    select from workers w
+    where w.state in ('live', 'stalled') and _serves_queue(w.queues, target.name));
 
   if blocked then
     return;
