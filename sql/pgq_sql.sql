@@ -1156,6 +1156,33 @@ comment on column failure_hook.job_id is 'Id of the job.';
 comment on column failure_hook.on_failure is 'The queue and the settings of the follow-up job.';
 comment on column failure_hook.sweep_at is 'When _sweep_failure_hooks next checks the row.';
 
+-- follow_up: one row for each death of a job with on_failure, for get_job_options and doctor.
+--
+-- A second death adds a row, so that it never waits for a sweep. Only _sweep_follow_ups deletes
+-- rows. They are not exported, because the follow-up job need not be part of the export.
+create table follow_up (
+  job_id bigint not null,
+  died_at timestamptz not null,
+  sweep_at timestamptz not null,
+  letter_id bigint,
+  follow_up_id bigint,
+  queue text collate "C" not null,
+  primary key (job_id, died_at)
+);
+
+create index follow_up_sweep on follow_up (sweep_at);
+create index follow_up_letter on follow_up (letter_id) where letter_id is not null;
+create index follow_up_lost on follow_up (died_at) where follow_up_id is null;
+
+comment on table follow_up is 'The follow-up job of each death of a job with on_failure.';
+comment on column follow_up.job_id is 'Id of the job that died.';
+comment on column follow_up.died_at is 'When the death was recorded.';
+comment on column follow_up.sweep_at is 'When _sweep_follow_ups next checks the row.';
+comment on column follow_up.letter_id is 'Id of the job''s dead letter, or null.';
+comment on column follow_up.follow_up_id is
+  'Id of the follow-up job, or null if its queue did not exist.';
+comment on column follow_up.queue is 'The queue that on_failure named.';
+
 -- dead_purge: when dead jobs with their own keep_dead are deleted.
 --
 -- A job that blocks its group or is kept forever has no row. The time is not a column of
@@ -2939,6 +2966,7 @@ as $$
       ('get_job', 'function', '{observer,admin}', '0001', 'job'),
       ('get_result', 'function', '{observer,admin}', '0002', 'job'),
       ('get_started_at', 'function', '{observer,admin}', '0003', 'job'),
+      ('get_job_options', 'function', '{observer,admin}', '0006', 'job'),
       ('get_keep_dead', 'function', '{observer,admin}', '0003', 'job'),
       ('explain_job', 'function', '{observer,admin}', '0002', 'job'),
       ('job_links', 'function', '{observer,admin}', '0002', 'job'),
@@ -2976,6 +3004,7 @@ as $$
       ('subscriptions', 'view', '{observer,admin}', '0001', 'all'),
       ('remote_subscriptions', 'view', '{observer,admin}', '0003', 'custom'),
       ('dedup_keys', 'view', '{observer,admin}', '0001', 'all'),
+      ('schedule_options', 'view', '{observer,admin}', '0006', 'all'),
       ('schedules', 'view', '{observer,admin}', '0001', 'all'),
       ('jobs', 'view', '{observer,admin}', '0001', 'all'),
       ('dead_jobs', 'view', '{observer,admin}', '0001', 'all'),
@@ -13869,14 +13898,104 @@ Example:
   -- t
 $comment$;
 
--- _enqueue_follow_up: enqueues the job that the option on_failure of a job describes. The caller
--- has just moved that job to dead_job or to a dead-letter queue.
+-- _failure_hook: returns the option on_failure of a job, or null. `redrives` is the job's column.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  The function is strict, so it is not called for a job without the flag of _has_side_rows.
+create or replace function _failure_hook(job_id bigint, redrives integer)
+returns jsonb
+language plpgsql
+stable
+strict
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  return (
+    select h.on_failure from failure_hook h
+    where h.job_id = _failure_hook.job_id and redrives is not null);
+end
+$$;
+
+comment on function _failure_hook is 'Private: returns the option on_failure of a job, or null. `redrives` is the job''s column.';
+
+-- _missing_follow_up_queues: returns each queue that does not exist although the on_failure of a
+-- schedule or a live job names it, with one such schedule or job.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  No index has the queue, so only the newest n rows of failure_hook are read.
+create or replace function _missing_follow_up_queues(n integer)
+returns table (queue text, named_by text)
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  return query
+  select u.name, max(u.label)
+  from (
+    select o.options #>> '{on_failure,queue}', format('schedule "%s"', o.schedule)
+    from schedule_option o
+    where o.options ? 'on_failure'
+    union all
+    select h.on_failure ->> 'queue', format('job %s', h.job_id)
+    from (select * from failure_hook k where k.job_id > 0 order by k.job_id desc limit n) h
+    where exists (select from job j where j.id = h.job_id offset 0)
+  ) u (name, label)
+  where not exists (select from queue q where q.name = u.name collate "C" and q.current offset 0)
+  group by u.name;
+end
+$$;
+
+comment on function _missing_follow_up_queues is 'Private: returns each queue that does not exist although the on_failure of a schedule or a live job names it, with one such schedule or job.';
+
+-- _record_follow_up: records the follow-up job of a death. A null follow_up_id means that it could
+-- not be enqueued.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _record_follow_up(
+  job_id bigint,
+  letter_id bigint,
+  queue text,
+  follow_up_id bigint
+)
+returns void
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  clock constant timestamptz := _now();
+begin
+  -- doctor reports a loss for a day, even if the dead job is not kept. Two deaths of a job conflict
+  -- only under a test clock.
+  insert into follow_up (job_id, died_at, sweep_at, letter_id, follow_up_id, queue)
+  values (job_id, clock, clock + interval '24 hours', letter_id, follow_up_id, queue)
+  on conflict on constraint follow_up_pkey do update
+  set letter_id = excluded.letter_id, follow_up_id = excluded.follow_up_id, queue = excluded.queue;
+end
+$$;
+
+comment on function _record_follow_up is 'Private: records the follow-up job of a death. A null follow_up_id means that it could not be enqueued.';
+
+-- _start_follow_up: enqueues the job that the option on_failure of a job describes. The caller
+-- has just moved that job to dead_job or to a dead-letter queue, where it has the id letter_id.
 --
 -- Locks:  as _producer_clock and _add_lane, for the follow-up job's queue.
 -- Raises: nothing, because a sweep dead-letters the jobs of all queues together. It warns if the
 --         queue is missing, or if the failed job's payload does not fit into another JSON value.
 -- Notes:  As for a dead letter, max_payload does not apply, and a queue's policy sets no dedup key.
-create or replace function _enqueue_follow_up(failed job, reason text, error text)
+create or replace function _start_follow_up(failed job, reason text, error text, letter_id bigint)
 returns void
 language plpgsql
 volatile
@@ -13902,6 +14021,7 @@ begin
   if not found then
     raise warning 'job % is dead, but queue "%" of its on_failure does not exist',
       failed.id, left(hook ->> 'queue', 200);
+    perform _record_follow_up(failed.id, letter_id, hook ->> 'queue', null);
     return;
   end if;
   target := _apply_job_options(target, r.options);
@@ -13941,36 +14061,12 @@ begin
   if _has_side_options(r.options) then
     perform _store_side_options(array[new_id], r.options);
   end if;
+  perform _record_follow_up(failed.id, letter_id, target.name, new_id);
   perform _notify_if_idle(target.id);
 end
 $$;
 
-comment on function _enqueue_follow_up is 'Private: enqueues the job that the option on_failure of a job describes. The caller has just moved that job to dead_job or to a dead-letter queue.';
-
--- _failure_hook: returns the option on_failure of a job, or null. `redrives` is the job's column.
---
--- Locks:  none.
--- Raises: nothing.
--- Notes:  The function is strict, so it is not called for a job without the flag of _has_side_rows.
-create or replace function _failure_hook(job_id bigint, redrives integer)
-returns jsonb
-language plpgsql
-stable
-strict
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-begin
-  return (
-    select h.on_failure from failure_hook h
-    where h.job_id = _failure_hook.job_id and redrives is not null);
-end
-$$;
-
-comment on function _failure_hook is 'Private: returns the option on_failure of a job, or null. `redrives` is the job''s column.';
+comment on function _start_follow_up is 'Private: enqueues the job that the option on_failure of a job describes. The caller has just moved that job to dead_job or to a dead-letter queue, where it has the id letter_id.';
 
 -- _sweep_failure_hooks: checks up to n rows of failure_hook, deletes those whose job can no longer
 -- die, and returns whether more may be due.
@@ -14008,6 +14104,68 @@ end
 $$;
 
 comment on function _sweep_failure_hooks is 'Private: checks up to n rows of failure_hook, deletes those whose job can no longer die, and returns whether more may be due.';
+
+-- _sweep_follow_ups: checks up to n rows of follow_up, deletes those of which neither the job nor
+-- its dead letter is stored, and returns whether more may be due.
+--
+-- Locks:  the rows of follow_up (SKIP LOCKED).
+-- Raises: nothing.
+create or replace function _sweep_follow_ups(n integer)
+returns boolean
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+  due constant tid[] := array(
+    select f.ctid from follow_up f
+    where f.sweep_at <= clock
+    order by f.sweep_at
+    limit n
+    for update skip locked);
+begin
+  if cardinality(due) = 0 then
+    return false;
+  end if;
+  delete from follow_up f
+  where f.ctid = any (due)
+    and not exists (select from _stored_job(f.job_id, clock) offset 0)
+    and not exists (select from _stored_job(f.letter_id, clock) offset 0);
+  update follow_up f set sweep_at = clock + interval '24 hours' where f.ctid = any (due);
+  return cardinality(due) = n;
+end
+$$;
+
+comment on function _sweep_follow_ups is 'Private: checks up to n rows of follow_up, deletes those of which neither the job nor its dead letter is stored, and returns whether more may be due.';
+
+-- _warn_of_follow_up_queue: warns if the on_failure of `named_by` names a missing queue.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _warn_of_follow_up_queue(queue text, named_by text)
+returns void
+language plpgsql
+stable
+set search_path from current
+as $$
+begin
+  perform from queue q where q.name = _warn_of_follow_up_queue.queue collate "C" and q.current;
+  if found then
+    return;
+  end if;
+  raise warning 'the on_failure of % needs queue "%"', named_by, left(queue, 200)
+    using errcode = '01JQ1',
+      hint = 'Create the queue. While it is missing, jobs die without their follow-up jobs, '
+        'and schedules that name it enqueue nothing.';
+end
+$$;
+
+comment on function _warn_of_follow_up_queue is 'Private: warns if the on_failure of `named_by` names a missing queue.';
 
 -- _apply_on_dead: cancels or holds jobs with a failed child or dependency, according to on_dead.
 --
@@ -14664,7 +14822,7 @@ comment on function _letter_payload is 'Private: returns the payload of the dead
 -- _move_to_dead: replaces jobs with dead letters or dead_job rows and returns their number. A job
 -- becomes a dead letter if its queue's dead-letter queue is in dlq_ids.
 --
--- Locks:  the rows of descendants (SKIP LOCKED); as _enqueue_follow_up, _count_deaths and
+-- Locks:  the rows of descendants (SKIP LOCKED); as _start_follow_up, _count_deaths and
 --         _clean_up_jobs. The caller has locked the job rows.
 -- Raises: as _letter_payload.
 -- Notes:  errors parallels ids, which must then ascend. A null element keeps the last error.
@@ -14777,7 +14935,8 @@ begin
   -- Enqueue the on_failure jobs. A job of a dropped queue gets none, like the jobs that drop_queue
   -- deletes itself.
   if hooked is not null and reason <> 'queue dropped' then
-    perform _enqueue_follow_up(h, reason, last_errors[width_bucket(h.id, gone)])
+    perform _start_follow_up(h, reason, last_errors[width_bucket(h.id, gone)],
+      letter_ids[array_position(old_ids, h.id)])
     from unnest(hooked) h;
   end if;
 
@@ -14941,7 +15100,7 @@ begin
   return true = any (array[
     _sweep_errors(n), _sweep_run_limits(n), _sweep_external_ids(n), _sweep_suspects(n),
     _sweep_attempt_starts(n), _sweep_job_retentions(n), _sweep_group_limits(n), _sweep_steps(n),
-    _sweep_failure_hooks(n), _sweep_step_failures(n)]);
+    _sweep_failure_hooks(n), _sweep_follow_ups(n), _sweep_step_failures(n)]);
 end
 $$;
 
@@ -18895,6 +19054,19 @@ comment on column schedules.last_skip_at is
 comment on column schedules.last_error is
   'Error of the pending tick, which is retried every minute; null if none.';
 comment on column schedules.changed_at is 'When the schedule was created or last changed.';
+
+-- schedule_options: the job options that are set on each schedule.
+create or replace view schedule_options as
+select o.schedule, e.key as name, e.value
+from schedule_option o
+cross join lateral jsonb_each(o.options) e;
+
+comment on view schedule_options is
+  'The options that a schedule gives its jobs, one row per schedule and option.';
+comment on column schedule_options.schedule is 'Schedule name.';
+comment on column schedule_options.name is
+  'Name of an option of enqueue. retry_for is stored as the retry settings of the view schedules.';
+comment on column schedule_options.value is 'Value of the option.';
 
 -- jobs: live jobs, with the queue's settings filled in for omitted options.
 --
@@ -25044,6 +25216,9 @@ begin
     select o.ctid from queue_minute o
     where o.minute > '-infinity' and o.queue_id = target.id
     for update skip locked));
+  perform _warn_of_follow_up_queue(m.queue, m.named_by)
+  from _missing_follow_up_queues(10000) m
+  where m.queue = target.name;
   return dropped;
 end
 $$;
@@ -25052,7 +25227,8 @@ comment on function drop_queue is $comment$
 Drops a queue and its subscriptions.
 
 Returns the number of live jobs deleted. Dead and done jobs remain until their retention ends. A
-queue cannot be dropped while it is the `dead_letter_queue` of another.
+queue cannot be dropped while it is the `dead_letter_queue` of another. The call warns if the
+`on_failure` of a schedule, or of a live job among the newest 10000 with that option, names it.
 
 Arguments:
   queue: The name of the queue.
@@ -25239,6 +25415,30 @@ Example:
   select pgq_sql.resume_queue('emails');
   -- t
 $comment$;
+
+-- _letter_options: returns the options of the job that a dead letter describes, or null if the
+-- payload is not that of a dead letter.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  Any producer can write such a payload, so no value is cast.
+create or replace function _letter_options(payload jsonb)
+returns jsonb
+language sql
+stable
+return case when payload ->> 'schema' = 'pgq_sql.dead-letter.v1' then
+  jsonb_strip_nulls(jsonb_build_object(
+    'expires_in', case when payload #> '{restore_data,own}' ? 'expires_in'
+      then payload #>> '{restore_data,expires_in}' end,
+    'on_dead', payload #>> '{restore_data,on_dead}',
+    'keep_done', payload #>> '{options,keep_done}',
+    'keep_dead', payload #>> '{options,keep_dead}',
+    'max_run_time', payload #>> '{options,max_run_time}',
+    'on_failure', case when jsonb_typeof(payload #> '{options,on_failure,queue}') = 'string'
+      then payload #> '{options,on_failure}' end))
+end;
+
+comment on function _letter_options is 'Private: returns the options of the job that a dead letter describes, or null if the payload is not that of a dead letter.';
 
 -- child_counts: counts the children of jobs by state.
 --
@@ -25466,6 +25666,118 @@ Example:
   select pgq_sql.retry(job_id => 1, token => 1, error => 'connection refused');
   select attempt, error from pgq_sql.get_job_errors(job_id => 1);
   -- 1 | connection refused
+$comment$;
+
+-- get_job_options: returns the options of a job that get_job lacks, and its follow-up job.
+--
+-- Locks:  none.
+-- Raises: 22023 for null.
+create or replace function get_job_options(job_id bigint)
+returns jsonb
+language plpgsql
+stable
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+set intervalstyle = postgres
+as $$
+#variable_conflict use_variable
+declare
+  clock constant timestamptz := _now();
+  stored record;
+  options jsonb;
+  latest jsonb;
+begin
+  perform _check_not_null('job_id', job_id);
+  select jsonb_build_object(
+    'outcome', case when f.follow_up_id is null then 'lost' else 'enqueued' end,
+    'queue', f.queue, 'job_id', f.follow_up_id)
+  into latest
+  from (
+    select * from follow_up x where x.job_id = job_id
+    union all
+    select * from follow_up x where x.letter_id = job_id
+    offset 0
+  ) f
+  order by f.died_at desc
+  limit 1;
+
+  select 'live' as state, j.settings, j.redrives, j.keep_done, j.expires_in, j.on_dead,
+    _letter_options(j.payload) as of_letter
+  into stored
+  from job j where j.id = job_id
+  union all
+  select 'dead', d.settings, d.redrives, d.keep_done, d.expires_in, d.on_dead,
+    _letter_options(d.payload)
+  from dead_job d where d.id = job_id
+  union all
+  select d.outcome, d.settings, d.redrives,
+    least(d.keep_until, d.done_at + _longest_duration()) - d.done_at,
+    (d.restore_data ->> 'expires_in')::interval, d.restore_data ->> 'on_dead',
+    _letter_options(d.payload)
+  from done_job d where d.id = job_id and d.keep_until > clock;
+  -- A redriven job can finish before the caller asks for its follow-up job.
+  if not found then
+    return case when latest is not null then jsonb_build_object('follow_up', latest) end;
+  end if;
+
+  options := jsonb_build_object(
+    'expires_in', justify_hours(stored.expires_in),
+    'on_dead', stored.on_dead,
+    'keep_done', (
+      select justify_hours(coalesce(stored.keep_done, '0'))
+      from queue q
+      where q.version = stored.settings and q.keep_done is distinct from stored.keep_done));
+  -- The side rows of an acked job are ignored, because a sweep may delete them at any time.
+  if stored.state <> 'acked' then
+    options := options || jsonb_build_object(
+      'keep_dead', justify_hours(_own_keep_dead(job_id, stored.redrives)),
+      'on_failure', _failure_hook(job_id, stored.redrives),
+      'max_run_time', (
+        select justify_hours(l.max_run_time)
+        from run_limit l where l.job_id = job_id and l.token = 0));
+  end if;
+  options := coalesce(stored.of_letter, '{}') || options - array(
+    select e.key from jsonb_each(options) e where e.value = 'null');
+
+  -- A death before an upgrade or an import has no record.
+  if latest is null and options ? 'on_failure'
+    and (stored.state = 'dead' or stored.of_letter is not null or stored.redrives > 0)
+  then
+    latest := jsonb_build_object(
+      'outcome', 'unknown', 'queue', options #> '{on_failure,queue}', 'job_id', null);
+  end if;
+  return case when latest is null then options else jsonb_set(options, '{follow_up}', latest) end;
+end
+$$;
+
+comment on function get_job_options is $comment$
+Returns the options of a job that `get_job` does not show, and its follow-up job.
+
+The JSON object has those of `on_failure`, `max_run_time`, `keep_dead`, `expires_in` and `on_dead`
+that the job has set, and `keep_done` if it differs from the queue's. For a dead letter, these are
+the options of the job that died. An acked job keeps only `keep_done`. Durations are strings, and a
+retention of 104249 days means forever. `retry_for` is stored as the retry settings of `get_job`.
+
+After the death of a job with `on_failure`, the key `follow_up` has the `outcome`, `queue` and
+`job_id` of the latest follow-up job. The outcome is `enqueued`, `lost` if the queue did not exist,
+or `unknown` if there is no record, as after an import or a move.
+
+Returns null if the job is not stored, except that `follow_up` remains until a sweep deletes it.
+
+Arguments:
+  job_id: The job to look up.
+
+Errors: 22023.
+
+Example:
+  select job_id from pgq_sql.enqueue('emails', options => '{"on_failure": {"queue": "emails"}}');
+  -- 5
+  select pgq_sql.get_job_options(job_id => 5);
+  -- {"on_failure": {"queue": "emails"}}
 $comment$;
 
 -- get_keep_dead: returns the keep_dead that a job was enqueued with.
@@ -31370,6 +31682,14 @@ as $$
       '(job_id)'),
     ('failure_hook_sweep', 'failure_hook', 'plain',
       '(sweep_at)'),
+    ('follow_up_pkey', 'follow_up', 'primary',
+      '(job_id, died_at)'),
+    ('follow_up_sweep', 'follow_up', 'plain',
+      '(sweep_at)'),
+    ('follow_up_letter', 'follow_up', 'plain',
+      '(letter_id) where letter_id is not null'),
+    ('follow_up_lost', 'follow_up', 'plain',
+      '(died_at) where follow_up_id is null'),
     ('given_retry_limit_pkey', 'given_retry_limit', 'primary',
       '(version)'),
     ('group_cursor_pkey', 'group_cursor', 'primary',
@@ -31818,7 +32138,7 @@ as $$
         ('jobs', array[
           'job', 'dead_job', 'done_job', 'done_job_legacy', 'dedup', 'link', 'job_error',
           'job_external_id', 'run_limit', 'suspect', 'passed_over', 'group_cursor', 'lost_ids',
-          'job_retention', 'dead_purge', 'dead_scan', 'failure_hook',
+          'job_retention', 'dead_purge', 'dead_scan', 'failure_hook', 'follow_up',
           'mark', 'mark_seq_seq', 'throttle', 'throttle_seq_seq', 'replacement',
           'replacement_seq_seq', 'attempt_start', 'custom_lease', 'group_throttle',
           'postponed_job', 'job_step', 'job_wait', 'step_failure']),
@@ -32269,6 +32589,11 @@ begin
         ('failure_hook', 'on_failure')
     ) t (type, key) on t.type = l.type
   ) o (job_id, options);
+  perform _warn_of_follow_up_queue(h.name, 'an imported job')
+  from (
+    select distinct l.fields #>> '{on_failure,queue}'
+    from import_line l where l.type = 'failure_hook'
+  ) h (name);
   perform _start_dead_retention(
     array(select _imported_id(l.id) from import_line l where l.type = 'dead_job'));
   -- The existing queue may have a higher group_limit.
@@ -35914,6 +36239,53 @@ return 3;
 
 comment on function _failure_threshold is 'Private: returns the number of attempts from which doctor reports that a job keeps failing.';
 
+-- _follow_up_findings: returns the findings of doctor about on_failure.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _follow_up_findings()
+returns table (severity text, finding text, subject text, detail text, hint text)
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+  sample_size constant integer := 1000;
+begin
+  -- A loss is reported for a day, and after that until the job is redriven or deleted.
+  return query
+  select 'warning', 'lost follow-up jobs', format('queue "%s"', f.queue),
+    format('the queue did not exist when jobs that name it in on_failure died: at least %s, '
+      'such as job %s', count(*), max(coalesce(f.letter_id, f.job_id))),
+    'Create the queue, or move it to the shard of these jobs. Then redrive them, or do the work '
+      'of their follow-up jobs yourself.'
+  from (
+    select * from follow_up x
+    where x.follow_up_id is null and x.died_at > '-infinity'
+    order by x.died_at desc
+    limit sample_size
+  ) f
+  where f.died_at > clock - interval '24 hours'
+    or (select d.dead_at from dead_job d where d.id = f.job_id) <= f.died_at
+    or exists (select from job j where j.id = f.letter_id offset 0)
+  group by f.queue;
+
+  return query
+  select 'warning', 'missing follow-up queue', format('queue "%s"', m.queue),
+    format('the on_failure of %s names it, but it does not exist', m.named_by),
+    format('If the queue is on another shard, move the queues to one shard. Otherwise run: '
+      'select %I.create_queue(%L);', current_schema(), m.queue)
+  from _missing_follow_up_queues(sample_size) m;
+end
+$$;
+
+comment on function _follow_up_findings is 'Private: returns the findings of doctor about on_failure.';
+
 -- _function_findings: returns doctor's findings about functions that were changed, added or
 -- dropped.
 --
@@ -37265,6 +37637,7 @@ begin
   return query select * from _crash_findings();
   return query select * from _worker_findings();
   return query select * from _schedule_findings();
+  return query select * from _follow_up_findings();
   return query select * from _history_findings();
 
   return query
@@ -41919,6 +42292,79 @@ begin
 end
 $$;
 
+create or replace function _enqueue_follow_up(failed job, reason text, error text)
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_variable
+declare
+  hook constant jsonb := _failure_hook(failed.id, failed.redrives);
+  r constant job_request := _follow_up_request(hook);
+  target queue;
+  payload jsonb;
+  grouped boolean;
+  lane bigint;
+  clock timestamptz;
+  due timestamptz;
+  new_id bigint;
+begin
+  select * into target from queue q where q.name = (hook ->> 'queue') collate "C" and q.current;
+  if not found then
+    raise warning 'job % is dead, but queue "%" of its on_failure does not exist',
+      failed.id, left(hook ->> 'queue', 200);
+    return;
+  end if;
+  target := _apply_job_options(target, r.options);
+  payload := jsonb_build_object('failure', jsonb_build_object(
+    'job_id', failed.id,
+    'queue', (select q.name from queue q where q.version = failed.settings),
+    'task', case when jsonb_typeof(failed.headers -> 'task') = 'string'
+      then left(failed.headers ->> 'task', 1000) end,
+    'arguments', null,
+    'reason', reason,
+    'error', error));
+  begin
+    payload := jsonb_set(payload, '{failure,arguments}', failed.payload);
+  exception when program_limit_exceeded then
+    raise warning 'the payload of job % is too large for its follow-up job', failed.id;
+  end;
+
+  grouped := _policy_serializes(target.policy);
+  lane := _lane_id(target.id, r.priority);
+  clock := _producer_clock(lane);
+  if r.priority <> 0 or grouped then
+    perform _add_lane(lane, ordered => grouped);
+  end if;
+  due := clock + coalesce(_fixed_interval(r.delay), '0');
+  insert into job (
+    lane_id, run_at, enqueued_at, settings, turn, group_key, expires_at, expires_in, keep_done,
+    max_attempts, visibility_timeout, retry_backoff, retry_factor, retry_delay, retry_max_delay,
+    retry_jitter, headers, payload
+  )
+  values (
+    lane, due, clock, target.version, case when grouped then _turn_queued() end,
+    case when grouped then '' end, due + coalesce(r.expires_in, target.expires_in), r.expires_in,
+    target.keep_done, r.max_attempts, r.visibility_timeout, r.retry_backoff, r.retry_factor,
+    r.retry_delay, r.retry_max_delay, r.retry_jitter, r.headers, payload
+  )
+  returning id into new_id;
+  if r.options ->> 'keep_dead' is not null then
+    perform _store_keep_dead(
+      array[new_id], _duration_option(r.options, 'keep_dead', forever => true));
+  end if;
+  if r.options ->> 'max_run_time' is not null then
+    perform _store_run_limit(array[new_id], _duration_option(r.options, 'max_run_time'));
+  end if;
+  perform _notify_if_idle(target.id);
+end
+$$;
+
 create or replace function _store_failure_hook(job_ids bigint[], hook jsonb)
 returns void
 language plpgsql
@@ -41982,6 +42428,8 @@ comment on function _store_keep_dead is 'Private: gives jobs their own keep_dead
 comment on function _prepare_request is 'Private: validates a request as enqueue does, and returns it with the keys of the queue''s policy. The caller has applied _apply_job_options.';
 
 comment on function _select_for_round is 'Private: selects the jobs that one round of _claim_grouped should try to lease.';
+
+comment on function _enqueue_follow_up is 'Private: enqueues the job that the option on_failure of a job describes. The caller has just moved that job to dead_job or to a dead-letter queue.';
 
 comment on function _store_failure_hook is 'Private: gives jobs the option on_failure.';
 

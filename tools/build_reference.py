@@ -103,7 +103,7 @@ TASKS = {
     "Manage trees": """child_results child_counts job_links pause_children resume_children
         cancel_tree""",
     "Read one job": """get_job get_job_by_external_id get_result get_progress get_job_errors
-        get_started_at get_keep_dead get_external_ids explain_job""",
+        get_job_options get_started_at get_keep_dead get_external_ids explain_job""",
     "List and count jobs": """list_jobs find_jobs count_jobs count_matching count_matching_by_error
         count_substates count_retrying_by_error count_dead_by_error count_dead_letters
         estimate_jobs""",

@@ -456,6 +456,22 @@ create table failure_hook (
 
 create index failure_hook_sweep on failure_hook (sweep_at);
 
+create table follow_up (
+  job_id bigint not null,
+  died_at timestamptz not null,
+  sweep_at timestamptz not null,
+  letter_id bigint,
+  follow_up_id bigint,
+  queue text collate "C" not null,
+  primary key (job_id, died_at)
+);
+
+create index follow_up_sweep on follow_up (sweep_at);
+
+create index follow_up_letter on follow_up (letter_id) where letter_id is not null;
+
+create index follow_up_lost on follow_up (died_at) where follow_up_id is null;
+
 create table dead_purge (
   job_id bigint not null,
   redrives integer not null,

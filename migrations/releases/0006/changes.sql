@@ -402,6 +402,11 @@ begin
         ('failure_hook', 'on_failure')
     ) t (type, key) on t.type = l.type
   ) o (job_id, options);
+  perform _warn_of_follow_up_queue(h.name, 'an imported job')
+  from (
+    select distinct l.fields #>> '{on_failure,queue}'
+    from import_line l where l.type = 'failure_hook'
+  ) h (name);
   perform _start_dead_retention(
     array(select _imported_id(l.id) from import_line l where l.type = 'dead_job'));
   -- The existing queue may have a higher group_limit.
@@ -2464,75 +2469,6 @@ begin
 end
 $$;
 
-create or replace function _enqueue_follow_up(failed job, reason text, error text)
-returns void
-language plpgsql
-volatile
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-#variable_conflict use_variable
-declare
-  hook constant jsonb := _failure_hook(failed.id, failed.redrives);
-  r constant job_request := _follow_up_request(hook);
-  target queue;
-  payload jsonb;
-  grouped boolean;
-  lane bigint;
-  clock timestamptz;
-  due timestamptz;
-  new_id bigint;
-begin
-  select * into target from queue q where q.name = (hook ->> 'queue') collate "C" and q.current;
-  if not found then
-    raise warning 'job % is dead, but queue "%" of its on_failure does not exist',
-      failed.id, left(hook ->> 'queue', 200);
-    return;
-  end if;
-  target := _apply_job_options(target, r.options);
-  payload := jsonb_build_object('failure', jsonb_build_object(
-    'job_id', failed.id,
-    'queue', (select q.name from queue q where q.version = failed.settings),
-    'task', case when jsonb_typeof(failed.headers -> 'task') = 'string'
-      then left(failed.headers ->> 'task', 1000) end,
-    'arguments', null,
-    'reason', reason,
-    'error', error));
-  begin
-    payload := jsonb_set(payload, '{failure,arguments}', failed.payload);
-  exception when program_limit_exceeded then
-    raise warning 'the payload of job % is too large for its follow-up job', failed.id;
-  end;
-
-  grouped := _policy_serializes(target.policy);
-  lane := _lane_id(target.id, r.priority);
-  clock := _producer_clock(lane);
-  if r.priority <> 0 or grouped then
-    perform _add_lane(lane, ordered => grouped);
-  end if;
-  due := clock + coalesce(_fixed_interval(r.delay), '0');
-  insert into job (
-    lane_id, run_at, enqueued_at, settings, turn, group_key, expires_at, expires_in, keep_done,
-    max_attempts, visibility_timeout, retry_backoff, retry_factor, retry_delay, retry_max_delay,
-    retry_jitter, redrives, headers, payload
-  )
-  values (
-    lane, due, clock, target.version, case when grouped then _turn_queued() end,
-    case when grouped then '' end, due + coalesce(r.expires_in, target.expires_in), r.expires_in,
-    target.keep_done, r.max_attempts, r.visibility_timeout, r.retry_backoff, r.retry_factor,
-    r.retry_delay, r.retry_max_delay, r.retry_jitter, _side_rows_flag(r.options), r.headers, payload
-  )
-  returning id into new_id;
-  if _has_side_options(r.options) then
-    perform _store_side_options(array[new_id], r.options);
-  end if;
-  perform _notify_if_idle(target.id);
-end
-$$;
-
 create or replace function _evaluate_lane_heads(queue_id bigint, n integer)
 returns void
 language plpgsql
@@ -2596,6 +2532,189 @@ begin
     end if;
   end loop;
 end
+$$;
+
+create or replace function _expected_indexes()
+returns table (index_name text, table_name text, kind text, definition text)
+language sql
+immutable
+set search_path from current
+as $$
+  values
+    ('access_grant_pkey', 'access_grant', 'primary',
+      '(role, capability)'),
+    ('attempt_start_pkey', 'attempt_start', 'primary',
+      '(job_id, token)'),
+    ('attempt_start_sweep', 'attempt_start', 'plain',
+      '(sweep_at)'),
+    ('custom_lease_queue', 'custom_lease', 'plain',
+      '(queue_id)'),
+    ('dead_job_pkey', 'dead_job', 'primary',
+      '(id)'),
+    ('dead_job_dead_at', 'dead_job', 'plain',
+      '(queue_id, dead_at)'),
+    ('dead_job_blocks', 'dead_job', 'plain',
+      '(queue_id, group_key) where blocks'),
+    ('dead_purge_pkey', 'dead_purge', 'primary',
+      '(job_id, redrives)'),
+    ('dead_purge_due', 'dead_purge', 'plain',
+      '(queue_id, purge_at)'),
+    ('dead_scan_pkey', 'dead_scan', 'primary',
+      '(queue_id, dead_until, writer)'),
+    ('death_count_pkey', 'death_count', 'primary',
+      '(queue, minute, xact)'),
+    ('dedup_pkey', 'dedup', 'primary',
+      '(queue_id, key)'),
+    ('dedup_sweep', 'dedup', 'plain',
+      '(queue_id, sweep_at) where sweep_at is not null'),
+    ('done_job_done_at', 'done_job', 'plain',
+      '(queue_id, done_at)'),
+    ('done_job_expiring_pkey', 'done_job_expiring', 'primary',
+      '(id, keep_until)'),
+    ('done_job_expiry_day', 'done_job_expiring', 'plain',
+      '(((keep_until at time zone ''UTC'')::date))'),
+    ('done_job_legacy_pkey', 'done_job_legacy', 'primary',
+      '(id, keep_until)'),
+    ('done_job_permanent_pkey', 'done_job_permanent', 'primary',
+      '(id, keep_until)'),
+    ('failure_hook_pkey', 'failure_hook', 'primary',
+      '(job_id)'),
+    ('failure_hook_sweep', 'failure_hook', 'plain',
+      '(sweep_at)'),
+    ('follow_up_pkey', 'follow_up', 'primary',
+      '(job_id, died_at)'),
+    ('follow_up_sweep', 'follow_up', 'plain',
+      '(sweep_at)'),
+    ('follow_up_letter', 'follow_up', 'plain',
+      '(letter_id) where letter_id is not null'),
+    ('follow_up_lost', 'follow_up', 'plain',
+      '(died_at) where follow_up_id is null'),
+    ('given_retry_limit_pkey', 'given_retry_limit', 'primary',
+      '(version)'),
+    ('group_cursor_pkey', 'group_cursor', 'primary',
+      '(lane_id, step, writer)'),
+    ('group_setting_pkey', 'group_setting', 'primary',
+      '(queue_id, group_key)'),
+    ('group_setting_sweep', 'group_setting', 'plain',
+      '(paused_until) where group_limit is null and rate_limit is null and '
+      'rate_interval is null'),
+    ('group_sweep_pkey', 'group_sweep', 'primary',
+      '(queue_id, writer)'),
+    ('group_throttle_pkey', 'group_throttle', 'primary',
+      '(queue_id, group_key, counted_until)'),
+    ('group_throttle_sweep', 'group_throttle', 'plain',
+      '(counted_until) where isfinite(counted_until)'),
+    ('import_id_old', 'import_id', 'plain',
+      '(old_id, kind)'),
+    ('import_line_type', 'import_line', 'plain',
+      '(type)'),
+    ('job_pkey', 'job', 'primary',
+      '(id)'),
+    ('job_claim', 'job', 'plain',
+      '(lane_id, run_at, id) where lane_id > 0'),
+    ('job_expires', 'job', 'plain',
+      '(expires_at) where expires_at is not null'),
+    ('job_line', 'job', 'plain',
+      '((lane_id >> 16), group_key, turn, (coalesce(resume_at, run_at)), id) where '
+      'group_key is not null and turn <> 1'),
+    ('job_place', 'job', 'plain',
+      '((lane_id >> 16), group_key, run_at) where group_key is not null and turn = 1'),
+    ('job_error_pkey', 'job_error', 'primary',
+      '(job_id, number)'),
+    ('job_error_failed_job', 'job_error', 'plain',
+      '(failed_job_id) where failed_job_id <> job_id'),
+    ('job_error_sweep', 'job_error', 'plain',
+      '(sweep_at) where sweep_at is not null'),
+    ('job_external_id_pkey', 'job_external_id', 'primary',
+      '(external_id, queue_id, number)'),
+    ('job_external_id_job', 'job_external_id', 'plain',
+      '(job_id)'),
+    ('job_external_id_sweep', 'job_external_id', 'plain',
+      '(sweep_at) where sweep_at is not null'),
+    ('job_retention_pkey', 'job_retention', 'primary',
+      '(job_id)'),
+    ('job_retention_sweep', 'job_retention', 'plain',
+      '(sweep_at)'),
+    ('job_step_pkey', 'job_step', 'primary',
+      '(job_id, depth, is_signal, name)'),
+    ('job_step_sweep', 'job_step', 'plain',
+      '(sweep_at) where sweep_at is not null'),
+    ('job_wait_pkey', 'job_wait', 'primary',
+      '(job_id, depth, name)'),
+    ('lane_id', 'lane', 'plain',
+      '(id)'),
+    ('link_of', 'link', 'unique',
+      '(job_id, (-on_id))'),
+    ('link_on', 'link', 'plain',
+      '(on_id, job_id) where on_id > 0'),
+    ('mark_pkey', 'mark', 'primary',
+      '(lane_id, seq)'),
+    ('moved_jobs_pkey', 'moved_jobs', 'primary',
+      '(last_id)'),
+    ('passed_over_queue', 'passed_over', 'plain',
+      '(queue_id, job_id)'),
+    ('postponed_job_pkey', 'postponed_job', 'primary',
+      '(queue_id, group_key, run_at, job_id)'),
+    ('postponed_job_sweep', 'postponed_job', 'plain',
+      '(run_at) where isfinite(run_at)'),
+    ('pruned_pause_pkey', 'pruned_pause', 'primary',
+      '(schedule)'),
+    ('queue_pkey', 'queue', 'primary',
+      '(version)'),
+    ('queue_name', 'queue', 'unique',
+      '(name) where current'),
+    ('queue_versions', 'queue', 'plain',
+      '(id, version)'),
+    ('queue_former_name', 'queue', 'plain',
+      '(name) where not current'),
+    ('queue_dead_letter', 'queue', 'plain',
+      '(dead_letter_queue_id) where dead_letter_queue_id is not null'),
+    ('queue_minute_pkey', 'queue_minute', 'primary',
+      '(minute, queue_id, xact)'),
+    ('queue_option_pkey', 'queue_option', 'primary',
+      '(queue_id, name)'),
+    ('queue_pause_pkey', 'queue_pause', 'primary',
+      '(queue_id)'),
+    ('remote_subscription_pkey', 'remote_subscription', 'primary',
+      '(shard, pattern)'),
+    ('remote_subscription_words', 'remote_subscription', 'plain',
+      '((pattern || ''.''))'),
+    ('replacement_pkey', 'replacement', 'primary',
+      '(xact, queue_id, key, seq)'),
+    ('routine_pkey', 'routine', 'primary',
+      '(signature)'),
+    ('run_limit_pkey', 'run_limit', 'primary',
+      '(job_id, token)'),
+    ('run_limit_sweep', 'run_limit', 'plain',
+      '(sweep_at)'),
+    ('schedule_pkey', 'schedule', 'primary',
+      '(name)'),
+    ('schedule_due', 'schedule', 'plain',
+      '(queue, due_at)'),
+    ('schedule_declaration_pkey', 'schedule_declaration', 'primary',
+      '(application, digest)'),
+    ('schedule_option_pkey', 'schedule_option', 'primary',
+      '(schedule)'),
+    ('schedule_owner_pkey', 'schedule_owner', 'primary',
+      '(schedule)'),
+    ('step_failure_pkey', 'step_failure', 'primary',
+      '(job_id, depth, name)'),
+    ('step_failure_sweep', 'step_failure', 'plain',
+      '(sweep_at)'),
+    ('subscription_pkey', 'subscription', 'primary',
+      '(queue_id, pattern)'),
+    ('subscription_words', 'subscription', 'plain',
+      '((pattern || ''.''))'),
+    ('suspect_pkey', 'suspect', 'primary',
+      '(job_id)'),
+    ('suspect_holder', 'suspect', 'plain',
+      '(holder) where holder is not null'),
+    ('task_minute_pkey', 'task_minute', 'primary',
+      '(minute, queue_id, task, xact)'),
+    ('throttle_pkey', 'throttle', 'primary',
+      '(queue_id, seq)'),
+    ('worker_report_pkey', 'worker_report', 'primary',
+      '(instance)')
 $$;
 
 create or replace function _expire_in_batches(n integer, max_batches integer)
@@ -3000,6 +3119,49 @@ begin
   end if;
 end
 $$;
+
+create or replace function _follow_up_findings()
+returns table (severity text, finding text, subject text, detail text, hint text)
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+  sample_size constant integer := 1000;
+begin
+  -- A loss is reported for a day, and after that until the job is redriven or deleted.
+  return query
+  select 'warning', 'lost follow-up jobs', format('queue "%s"', f.queue),
+    format('the queue did not exist when jobs that name it in on_failure died: at least %s, '
+      'such as job %s', count(*), max(coalesce(f.letter_id, f.job_id))),
+    'Create the queue, or move it to the shard of these jobs. Then redrive them, or do the work '
+      'of their follow-up jobs yourself.'
+  from (
+    select * from follow_up x
+    where x.follow_up_id is null and x.died_at > '-infinity'
+    order by x.died_at desc
+    limit sample_size
+  ) f
+  where f.died_at > clock - interval '24 hours'
+    or (select d.dead_at from dead_job d where d.id = f.job_id) <= f.died_at
+    or exists (select from job j where j.id = f.letter_id offset 0)
+  group by f.queue;
+
+  return query
+  select 'warning', 'missing follow-up queue', format('queue "%s"', m.queue),
+    format('the on_failure of %s names it, but it does not exist', m.named_by),
+    format('If the queue is on another shard, move the queues to one shard. Otherwise run: '
+      'select %I.create_queue(%L);', current_schema(), m.queue)
+  from _missing_follow_up_queues(sample_size) m;
+end
+$$;
+
+comment on function _follow_up_findings is 'Private: returns the findings of doctor about on_failure.';
 
 create or replace function _follow_up_option_names()
 returns text[]
@@ -3720,6 +3882,7 @@ as $$
       ('get_job', 'function', '{observer,admin}', '0001', 'job'),
       ('get_result', 'function', '{observer,admin}', '0002', 'job'),
       ('get_started_at', 'function', '{observer,admin}', '0003', 'job'),
+      ('get_job_options', 'function', '{observer,admin}', '0006', 'job'),
       ('get_keep_dead', 'function', '{observer,admin}', '0003', 'job'),
       ('explain_job', 'function', '{observer,admin}', '0002', 'job'),
       ('job_links', 'function', '{observer,admin}', '0002', 'job'),
@@ -3757,6 +3920,7 @@ as $$
       ('subscriptions', 'view', '{observer,admin}', '0001', 'all'),
       ('remote_subscriptions', 'view', '{observer,admin}', '0003', 'custom'),
       ('dedup_keys', 'view', '{observer,admin}', '0001', 'all'),
+      ('schedule_options', 'view', '{observer,admin}', '0006', 'all'),
       ('schedules', 'view', '{observer,admin}', '0001', 'all'),
       ('jobs', 'view', '{observer,admin}', '0001', 'all'),
       ('dead_jobs', 'view', '{observer,admin}', '0001', 'all'),
@@ -4260,6 +4424,24 @@ return (watermark.tail, watermark.tail_id) < (watermark.head, watermark.head_id)
   and not watermark.sweep_at between clock and clock + interval '1 hour';
 
 comment on function _lane_sweep_is_due is 'Private: returns whether a claim should sweep the lane with this watermark.';
+
+create or replace function _letter_options(payload jsonb)
+returns jsonb
+language sql
+stable
+return case when payload ->> 'schema' = 'pgq_sql.dead-letter.v1' then
+  jsonb_strip_nulls(jsonb_build_object(
+    'expires_in', case when payload #> '{restore_data,own}' ? 'expires_in'
+      then payload #>> '{restore_data,expires_in}' end,
+    'on_dead', payload #>> '{restore_data,on_dead}',
+    'keep_done', payload #>> '{options,keep_done}',
+    'keep_dead', payload #>> '{options,keep_dead}',
+    'max_run_time', payload #>> '{options,max_run_time}',
+    'on_failure', case when jsonb_typeof(payload #> '{options,on_failure,queue}') = 'string'
+      then payload #> '{options,on_failure}' end))
+end;
+
+comment on function _letter_options is 'Private: returns the options of the job that a dead letter describes, or null if the payload is not that of a dead letter.';
 
 create or replace function _link_request(job_ids bigint[], r job_request, replaced job default null)
 returns void
@@ -4888,6 +5070,35 @@ return coalesce(given, case when misfire = 'skip' then interval '2 minutes' end)
 
 comment on function _misfire_window is 'Private: returns the given misfire_window of a schedule, or else its default.';
 
+create or replace function _missing_follow_up_queues(n integer)
+returns table (queue text, named_by text)
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  return query
+  select u.name, max(u.label)
+  from (
+    select o.options #>> '{on_failure,queue}', format('schedule "%s"', o.schedule)
+    from schedule_option o
+    where o.options ? 'on_failure'
+    union all
+    select h.on_failure ->> 'queue', format('job %s', h.job_id)
+    from (select * from failure_hook k where k.job_id > 0 order by k.job_id desc limit n) h
+    where exists (select from job j where j.id = h.job_id offset 0)
+  ) u (name, label)
+  where not exists (select from queue q where q.name = u.name collate "C" and q.current offset 0)
+  group by u.name;
+end
+$$;
+
+comment on function _missing_follow_up_queues is 'Private: returns each queue that does not exist although the on_failure of a schedule or a live job names it, with one such schedule or job.';
+
 create or replace function _move_to_dead(
   ids bigint[],
   reason text,
@@ -4997,7 +5208,8 @@ begin
   -- Enqueue the on_failure jobs. A job of a dropped queue gets none, like the jobs that drop_queue
   -- deletes itself.
   if hooked is not null and reason <> 'queue dropped' then
-    perform _enqueue_follow_up(h, reason, last_errors[width_bucket(h.id, gone)])
+    perform _start_follow_up(h, reason, last_errors[width_bucket(h.id, gone)],
+      letter_ids[array_position(old_ids, h.id)])
     from unnest(hooked) h;
   end if;
 
@@ -5938,6 +6150,31 @@ volatile
 return set_config(_setting_name('timeline'), wal_timeline::text, false);
 
 comment on function _record_failover_check is 'Private: makes _failover_is_checked true for this session.';
+
+create or replace function _record_follow_up(
+  job_id bigint,
+  letter_id bigint,
+  queue text,
+  follow_up_id bigint
+)
+returns void
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  clock constant timestamptz := _now();
+begin
+  -- doctor reports a loss for a day, even if the dead job is not kept. Two deaths of a job conflict
+  -- only under a test clock.
+  insert into follow_up (job_id, died_at, sweep_at, letter_id, follow_up_id, queue)
+  values (job_id, clock, clock + interval '24 hours', letter_id, follow_up_id, queue)
+  on conflict on constraint follow_up_pkey do update
+  set letter_id = excluded.letter_id, follow_up_id = excluded.follow_up_id, queue = excluded.queue;
+end
+$$;
+
+comment on function _record_follow_up is 'Private: records the follow-up job of a death. A null follow_up_id means that it could not be enqueued.';
 
 create or replace function _record_group_limit_sweep(until timestamptz)
 returns text
@@ -8366,6 +8603,116 @@ begin
 end
 $$;
 
+create or replace function _start_follow_up(failed job, reason text, error text, letter_id bigint)
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_variable
+declare
+  hook constant jsonb := _failure_hook(failed.id, failed.redrives);
+  r constant job_request := _follow_up_request(hook);
+  target queue;
+  payload jsonb;
+  grouped boolean;
+  lane bigint;
+  clock timestamptz;
+  due timestamptz;
+  new_id bigint;
+begin
+  select * into target from queue q where q.name = (hook ->> 'queue') collate "C" and q.current;
+  if not found then
+    raise warning 'job % is dead, but queue "%" of its on_failure does not exist',
+      failed.id, left(hook ->> 'queue', 200);
+    perform _record_follow_up(failed.id, letter_id, hook ->> 'queue', null);
+    return;
+  end if;
+  target := _apply_job_options(target, r.options);
+  payload := jsonb_build_object('failure', jsonb_build_object(
+    'job_id', failed.id,
+    'queue', (select q.name from queue q where q.version = failed.settings),
+    'task', case when jsonb_typeof(failed.headers -> 'task') = 'string'
+      then left(failed.headers ->> 'task', 1000) end,
+    'arguments', null,
+    'reason', reason,
+    'error', error));
+  begin
+    payload := jsonb_set(payload, '{failure,arguments}', failed.payload);
+  exception when program_limit_exceeded then
+    raise warning 'the payload of job % is too large for its follow-up job', failed.id;
+  end;
+
+  grouped := _policy_serializes(target.policy);
+  lane := _lane_id(target.id, r.priority);
+  clock := _producer_clock(lane);
+  if r.priority <> 0 or grouped then
+    perform _add_lane(lane, ordered => grouped);
+  end if;
+  due := clock + coalesce(_fixed_interval(r.delay), '0');
+  insert into job (
+    lane_id, run_at, enqueued_at, settings, turn, group_key, expires_at, expires_in, keep_done,
+    max_attempts, visibility_timeout, retry_backoff, retry_factor, retry_delay, retry_max_delay,
+    retry_jitter, redrives, headers, payload
+  )
+  values (
+    lane, due, clock, target.version, case when grouped then _turn_queued() end,
+    case when grouped then '' end, due + coalesce(r.expires_in, target.expires_in), r.expires_in,
+    target.keep_done, r.max_attempts, r.visibility_timeout, r.retry_backoff, r.retry_factor,
+    r.retry_delay, r.retry_max_delay, r.retry_jitter, _side_rows_flag(r.options), r.headers, payload
+  )
+  returning id into new_id;
+  if _has_side_options(r.options) then
+    perform _store_side_options(array[new_id], r.options);
+  end if;
+  perform _record_follow_up(failed.id, letter_id, target.name, new_id);
+  perform _notify_if_idle(target.id);
+end
+$$;
+
+comment on function _start_follow_up is 'Private: enqueues the job that the option on_failure of a job describes. The caller has just moved that job to dead_job or to a dead-letter queue, where it has the id letter_id.';
+
+create or replace function _storage_classes(unlogged_jobs boolean)
+returns table (relation regclass, unlogged boolean)
+language sql
+stable
+set search_path from current
+set jit = off
+as $$
+  with recursive classified (relation, class) as (
+    select unnest(v.relations)::regclass::oid, v.class
+    from (
+      values
+        ('jobs', array[
+          'job', 'dead_job', 'done_job', 'done_job_legacy', 'dedup', 'link', 'job_error',
+          'job_external_id', 'run_limit', 'suspect', 'passed_over', 'group_cursor', 'lost_ids',
+          'job_retention', 'dead_purge', 'dead_scan', 'failure_hook', 'follow_up',
+          'mark', 'mark_seq_seq', 'throttle', 'throttle_seq_seq', 'replacement',
+          'replacement_seq_seq', 'attempt_start', 'custom_lease', 'group_throttle',
+          'postponed_job', 'job_step', 'job_wait', 'step_failure']),
+        ('logged', array[
+          'queue', 'queue_id_seq', 'queue_version_seq', 'queue_option', 'lane', 'schedule',
+          'schedule_declaration', 'schedule_owner', 'moved_jobs', 'remote_subscription',
+          'schedule_option', 'subscription', 'access_grant', 'routine', 'alembic_version',
+          'queue_minute', 'worker_report', 'job_id_seq', 'epoch', 'timeline', 'last_sweep',
+          'sweep_cursor', 'group_sweep', 'starts_known_from', 'group_setting', 'pruned_pause',
+          'death_count', 'given_retry_limit', 'task_minute', 'queue_pause']),
+        ('unlogged', array['import_line', 'import_id'])
+    ) v (class, relations)
+    union all
+    select unnest(array(select i.inhrelid from pg_inherits i where i.inhparent = p.relation)),
+      p.class
+    from classified p
+  )
+  select c.relation::regclass, c.class = 'unlogged' or (c.class = 'jobs' and unlogged_jobs)
+  from classified c
+  where (select r.relkind from pg_class r where r.oid = c.relation) <> 'p'
+$$;
+
 create or replace function _store_side_options(job_ids bigint[], options jsonb)
 returns void
 language plpgsql
@@ -8615,6 +8962,39 @@ begin
   return case when ids is null then 0 else _dead_letter_jobs(ids, 'queue dropped') end;
 end
 $$;
+
+create or replace function _sweep_follow_ups(n integer)
+returns boolean
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+  due constant tid[] := array(
+    select f.ctid from follow_up f
+    where f.sweep_at <= clock
+    order by f.sweep_at
+    limit n
+    for update skip locked);
+begin
+  if cardinality(due) = 0 then
+    return false;
+  end if;
+  delete from follow_up f
+  where f.ctid = any (due)
+    and not exists (select from _stored_job(f.job_id, clock) offset 0)
+    and not exists (select from _stored_job(f.letter_id, clock) offset 0);
+  update follow_up f set sweep_at = clock + interval '24 hours' where f.ctid = any (due);
+  return cardinality(due) = n;
+end
+$$;
+
+comment on function _sweep_follow_ups is 'Private: checks up to n rows of follow_up, deletes those of which neither the job nor its dead letter is stored, and returns whether more may be due.';
 
 create or replace function _sweep_group_limits(n integer)
 returns boolean
@@ -8978,6 +9358,20 @@ immutable
 return floor(unix_time + _maintenance_interval());
 
 comment on function _sweep_second is 'Private: returns the second of Unix time to which a claim''s sweep belongs.';
+
+create or replace function _sweep_side_rows(n integer)
+returns boolean
+language plpgsql
+volatile
+set search_path from current
+as $$
+begin
+  return true = any (array[
+    _sweep_errors(n), _sweep_run_limits(n), _sweep_external_ids(n), _sweep_suspects(n),
+    _sweep_attempt_starts(n), _sweep_job_retentions(n), _sweep_group_limits(n), _sweep_steps(n),
+    _sweep_failure_hooks(n), _sweep_follow_ups(n), _sweep_step_failures(n)]);
+end
+$$;
 
 create or replace function _sweep_whole_queue(
   queue_id bigint,
@@ -9374,6 +9768,26 @@ end
 $$;
 
 comment on function _warn_of_dead_letters is 'Private: warns if jobs of a queue are in its dead-letter queue, for a call that named the queue and found nothing.';
+
+create or replace function _warn_of_follow_up_queue(queue text, named_by text)
+returns void
+language plpgsql
+stable
+set search_path from current
+as $$
+begin
+  perform from queue q where q.name = _warn_of_follow_up_queue.queue collate "C" and q.current;
+  if found then
+    return;
+  end if;
+  raise warning 'the on_failure of % needs queue "%"', named_by, left(queue, 200)
+    using errcode = '01JQ1',
+      hint = 'Create the queue. While it is missing, jobs die without their follow-up jobs, '
+        'and schedules that name it enqueue nothing.';
+end
+$$;
+
+comment on function _warn_of_follow_up_queue is 'Private: warns if the on_failure of `named_by` names a missing queue.';
 
 create or replace function _warn_of_months(what text, period interval, remedy text)
 returns void
@@ -10130,6 +10544,7 @@ begin
   return query select * from _crash_findings();
   return query select * from _worker_findings();
   return query select * from _schedule_findings();
+  return query select * from _follow_up_findings();
   return query select * from _history_findings();
 
   return query
@@ -10170,6 +10585,81 @@ schema cannot see. Later versions may add findings.
 
 Example:
   select severity, finding, subject, hint from pgq_sql.doctor() where severity <> 'info';
+$comment$;
+
+create or replace function drop_queue(queue text, force boolean default false)
+returns bigint
+language plpgsql
+volatile
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  target queue;
+  other text;
+  dropped bigint := 0::bigint;
+begin
+  perform _check_caller('drop_queue');
+  perform _check_not_null('force', force);
+  perform _lock_queue_table(linking => true);
+  target := _find_queue(queue);
+  select q.name into other from queue q where q.dead_letter_queue_id = target.id and q.current;
+  if found then
+    raise exception 'cannot drop a queue that is in use as a dead_letter_queue'
+      using errcode = 'JQ004',
+        detail = format('queue "%s" receives the dead letters of "%s"', queue, other),
+        hint = 'First change the other queue''s dead_letter_queue with alter_queue.';
+  end if;
+  if not force and exists (
+    select from job j
+    where j.lane_id between _first_lane(target.id) and _last_lane(target.id) and j.lane_id > 0)
+  then
+    raise exception 'the queue has jobs'
+      using errcode = 'JQ004',
+        detail = format('queue "%s"', queue),
+        hint = 'Wait for the jobs to finish, or use force => true.';
+  end if;
+  update queue q set current = false where q.version = target.version;
+  delete from subscription s where s.queue_id = target.id;
+  delete from dedup d where d.queue_id = target.id;
+  if force then
+    dropped := _remove_jobs(target.id, running => true);
+  end if;
+  perform _delete_queue_rows(target.id, null);
+  -- A locked row expires with its minute.
+  delete from queue_minute m
+  where m.ctid = any (array(
+    select o.ctid from queue_minute o
+    where o.minute > '-infinity' and o.queue_id = target.id
+    for update skip locked));
+  perform _warn_of_follow_up_queue(m.queue, m.named_by)
+  from _missing_follow_up_queues(10000) m
+  where m.queue = target.name;
+  return dropped;
+end
+$$;
+
+comment on function drop_queue is $comment$
+Drops a queue and its subscriptions.
+
+Returns the number of live jobs deleted. Dead and done jobs remain until their retention ends. A
+queue cannot be dropped while it is the `dead_letter_queue` of another. The call warns if the
+`on_failure` of a schedule, or of a live job among the newest 10000 with that option, names it.
+
+Arguments:
+  queue: The name of the queue.
+  force: Whether to delete the live jobs, including running ones. If false, the queue must have
+    none.
+
+Errors: JQ001, JQ004, 22023; 25001 above READ COMMITTED.
+
+Example:
+  select pgq_sql.drop_queue('emails', force => true);
+  -- 2
 $comment$;
 
 create or replace function enqueue(
@@ -10778,6 +11268,114 @@ Errors: JQ001, JQ005, 22023.
 Example:
   select job_id, state from pgq_sql.find_jobs('{"queue": "emails", "order": "descending"}', n => 1);
   -- 4 | done
+$comment$;
+
+create or replace function get_job_options(job_id bigint)
+returns jsonb
+language plpgsql
+stable
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+set intervalstyle = postgres
+as $$
+#variable_conflict use_variable
+declare
+  clock constant timestamptz := _now();
+  stored record;
+  options jsonb;
+  latest jsonb;
+begin
+  perform _check_not_null('job_id', job_id);
+  select jsonb_build_object(
+    'outcome', case when f.follow_up_id is null then 'lost' else 'enqueued' end,
+    'queue', f.queue, 'job_id', f.follow_up_id)
+  into latest
+  from (
+    select * from follow_up x where x.job_id = job_id
+    union all
+    select * from follow_up x where x.letter_id = job_id
+    offset 0
+  ) f
+  order by f.died_at desc
+  limit 1;
+
+  select 'live' as state, j.settings, j.redrives, j.keep_done, j.expires_in, j.on_dead,
+    _letter_options(j.payload) as of_letter
+  into stored
+  from job j where j.id = job_id
+  union all
+  select 'dead', d.settings, d.redrives, d.keep_done, d.expires_in, d.on_dead,
+    _letter_options(d.payload)
+  from dead_job d where d.id = job_id
+  union all
+  select d.outcome, d.settings, d.redrives,
+    least(d.keep_until, d.done_at + _longest_duration()) - d.done_at,
+    (d.restore_data ->> 'expires_in')::interval, d.restore_data ->> 'on_dead',
+    _letter_options(d.payload)
+  from done_job d where d.id = job_id and d.keep_until > clock;
+  -- A redriven job can finish before the caller asks for its follow-up job.
+  if not found then
+    return case when latest is not null then jsonb_build_object('follow_up', latest) end;
+  end if;
+
+  options := jsonb_build_object(
+    'expires_in', justify_hours(stored.expires_in),
+    'on_dead', stored.on_dead,
+    'keep_done', (
+      select justify_hours(coalesce(stored.keep_done, '0'))
+      from queue q
+      where q.version = stored.settings and q.keep_done is distinct from stored.keep_done));
+  -- The side rows of an acked job are ignored, because a sweep may delete them at any time.
+  if stored.state <> 'acked' then
+    options := options || jsonb_build_object(
+      'keep_dead', justify_hours(_own_keep_dead(job_id, stored.redrives)),
+      'on_failure', _failure_hook(job_id, stored.redrives),
+      'max_run_time', (
+        select justify_hours(l.max_run_time)
+        from run_limit l where l.job_id = job_id and l.token = 0));
+  end if;
+  options := coalesce(stored.of_letter, '{}') || options - array(
+    select e.key from jsonb_each(options) e where e.value = 'null');
+
+  -- A death before an upgrade or an import has no record.
+  if latest is null and options ? 'on_failure'
+    and (stored.state = 'dead' or stored.of_letter is not null or stored.redrives > 0)
+  then
+    latest := jsonb_build_object(
+      'outcome', 'unknown', 'queue', options #> '{on_failure,queue}', 'job_id', null);
+  end if;
+  return case when latest is null then options else jsonb_set(options, '{follow_up}', latest) end;
+end
+$$;
+
+comment on function get_job_options is $comment$
+Returns the options of a job that `get_job` does not show, and its follow-up job.
+
+The JSON object has those of `on_failure`, `max_run_time`, `keep_dead`, `expires_in` and `on_dead`
+that the job has set, and `keep_done` if it differs from the queue's. For a dead letter, these are
+the options of the job that died. An acked job keeps only `keep_done`. Durations are strings, and a
+retention of 104249 days means forever. `retry_for` is stored as the retry settings of `get_job`.
+
+After the death of a job with `on_failure`, the key `follow_up` has the `outcome`, `queue` and
+`job_id` of the latest follow-up job. The outcome is `enqueued`, `lost` if the queue did not exist,
+or `unknown` if there is no record, as after an import or a move.
+
+Returns null if the job is not stored, except that `follow_up` remains until a sweep deletes it.
+
+Arguments:
+  job_id: The job to look up.
+
+Errors: 22023.
+
+Example:
+  select job_id from pgq_sql.enqueue('emails', options => '{"on_failure": {"queue": "emails"}}');
+  -- 5
+  select pgq_sql.get_job_options(job_id => 5);
+  -- {"on_failure": {"queue": "emails"}}
 $comment$;
 
 comment on function get_started_at is $comment$
@@ -11878,11 +12476,41 @@ begin
 end
 $$;
 
+comment on table follow_up is 'The follow-up job of each death of a job with on_failure.';
+
 comment on table replacement is
   'Replacements made by triggers. Appended by enqueue and deleted at commit.';
 
 comment on table throttle is
   'Usage of queue limits. _claim_within_limits appends a row and deletes the previous one.';
+
+comment on column follow_up.died_at is 'When the death was recorded.';
+
+comment on column follow_up.follow_up_id is
+  'Id of the follow-up job, or null if its queue did not exist.';
+
+comment on column follow_up.job_id is 'Id of the job that died.';
+
+comment on column follow_up.letter_id is 'Id of the job''s dead letter, or null.';
+
+comment on column follow_up.queue is 'The queue that on_failure named.';
+
+comment on column follow_up.sweep_at is 'When _sweep_follow_ups next checks the row.';
+
+create or replace view schedule_options as
+select o.schedule, e.key as name, e.value
+from schedule_option o
+cross join lateral jsonb_each(o.options) e;
+
+comment on column schedule_options.name is
+  'Name of an option of enqueue. retry_for is stored as the retry settings of the view schedules.';
+
+comment on column schedule_options.schedule is 'Schedule name.';
+
+comment on column schedule_options.value is 'Value of the option.';
+
+comment on view schedule_options is
+  'The options that a schedule gives its jobs, one row per schedule and option.';
 
 comment on column suspect.crashes is
   'Number of leases that expired in a row before the attempt. An upgrade sets it to 1.';
@@ -11900,6 +12528,8 @@ comment on function _claim_past_suspects is null;
 comment on function _claim_within_bytes is null;
 
 comment on function _defer_suspects is null;
+
+comment on function _enqueue_follow_up is null;
 
 comment on function _head_is_behind is null;
 
@@ -11946,6 +12576,8 @@ drop function _claim_past_suspects;
 drop function _claim_within_bytes;
 
 drop function _defer_suspects;
+
+drop function _enqueue_follow_up;
 
 drop function _head_is_behind;
 

@@ -37,3 +37,4 @@ delete from schedule_option o where not exists (select from schedule s where s.n
 alter table suspect drop column if exists crashes;
 drop trigger if exists schedule_edited on schedule;
 drop function if exists _schedule_edited;
+drop table if exists follow_up;

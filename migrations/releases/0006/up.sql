@@ -33,3 +33,35 @@ for each row when (new.tick_at = old.tick_at)
 execute function _schedule_edited();
 
 comment on function _schedule_edited is 'Completes an UPDATE of the view schedules. Private.';
+
+-- A downgrade keeps this table for running calls, so it may exist.
+create table if not exists follow_up (
+  job_id bigint not null,
+  died_at timestamptz not null,
+  sweep_at timestamptz not null,
+  letter_id bigint,
+  follow_up_id bigint,
+  queue text collate "C" not null,
+  primary key (job_id, died_at)
+);
+create index if not exists follow_up_sweep on follow_up (sweep_at);
+create index if not exists follow_up_letter on follow_up (letter_id) where letter_id is not null;
+create index if not exists follow_up_lost on follow_up (died_at) where follow_up_id is null;
+delete from follow_up where true;
+
+-- A role that could dump the schema before the upgrade can dump it afterwards.
+do $$
+declare
+  statement text;
+begin
+  for statement in
+    select format(
+      'grant select on follow_up to %s',
+      case x.grantee when 0 then 'public' else x.grantee::regrole::text end)
+    from pg_class c
+    cross join lateral aclexplode(c.relacl) x
+    where c.oid = 'job_step'::regclass and x.privilege_type = 'SELECT' and x.grantee <> c.relowner
+  loop
+    execute statement;
+  end loop;
+end $$;

@@ -200,6 +200,7 @@ class _Move:
             source = value(router, "select _route_all(%s, null)", self.queues)
         if source == self.target:
             raise InvalidState(f'queue "{self.queues[0]}" is already routed to shard {source}')
+        self._warn_of_follow_ups(guard, source)
         entry_id = self._pause(guard, source)
         with (
             cluster.router() as router,
@@ -248,6 +249,18 @@ class _Move:
                 hint="Drop that queue, or choose another shard.",
             )
         return ids
+
+    def _warn_of_follow_ups(self, guard: Connection, source: int) -> None:
+        with self.cluster.shard(guard, source) as old:
+            split = old.split_follow_ups(self.queues)
+        for origin, target, named_by in split:
+            staying = target if origin in self.queues else origin
+            self.cluster.warn(
+                f'the move separates queue "{origin}" from queue "{target}", which the on_failure'
+                f" of {named_by} names. While they are on different shards, jobs die without their"
+                " follow-up jobs, and enqueues and schedules with that option fail."
+                f' Move queue "{staying}" to shard {self.target} too.'
+            )
 
     def _pause(self, guard: Connection, source: int) -> int:
         """Record the move in the journal, pause the queues, and return the id of the entry."""

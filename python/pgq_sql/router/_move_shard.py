@@ -25,6 +25,29 @@ _SETTINGS = """
       set_config('synchronous_commit',
         coalesce(nullif(current_setting('synchronous_commit'), 'off'), 'on'), true)"""
 
+# This reads the tables, so that it works on every release that has on_failure. Dead and cancelled
+# jobs can return and die again. A dead letter has the option in its payload.
+_SPLIT_FOLLOW_UPS = """
+    select l.origin, l.target, max(l.label)
+    from (
+      select j.queue, h.on_failure ->> 'queue', 'job ' || j.job_id
+      from failure_hook h join all_jobs j using (job_id)
+      where j.state <> 'done'
+      union all
+      select j.payload ->> 'queue', j.payload #>> '{options,on_failure,queue}',
+        'dead letter ' || j.job_id
+      from jobs j
+      where j.queue in (select dead_letter_queue from queues)
+        and j.payload ->> 'schema' = 'pgq_sql.dead-letter.v1'
+      union all
+      select s.queue, o.options #>> '{on_failure,queue}', 'schedule "' || s.name || '"'
+      from schedule s join schedule_option o on o.schedule = s.name
+    ) l (origin, target, label)
+    where (l.origin = any (%(queues)s)) <> (l.target = any (%(queues)s))
+      and l.target in (select queue from queues)
+    group by 1, 2
+    order by 1, 2"""
+
 
 def configure(conn: Connection, timeout: timedelta) -> None:
     """Replace the server's timeouts with `timeout` for each lock, until the transaction ends."""
@@ -107,6 +130,12 @@ class MoveShard:
         """Return the pattern and the queue of each subscription."""
         query = "select pattern, queue from subscriptions where queue = any (%s)"
         return self.conn.execute(query, [queues]).fetchall()
+
+    def split_follow_ups(self, queues: list[str]) -> list[tuple[str, str, str]]:
+        """Return each queue and on_failure queue of which only one moves, and a job or schedule."""
+        if value(self.conn, "select schema_version()") < "0005":
+            return []
+        return self.conn.execute(_SPLIT_FOLLOW_UPS, {"queues": queues}).fetchall()
 
     def split_workers(self, queues: list[str]) -> Iterator[tuple[str, list[str], list[str]]]:
         """Yield each worker that serves some of the queues and others, with both lists."""

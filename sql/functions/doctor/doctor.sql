@@ -27,6 +27,7 @@ begin
   return query select * from _crash_findings();
   return query select * from _worker_findings();
   return query select * from _schedule_findings();
+  return query select * from _follow_up_findings();
   return query select * from _history_findings();
 
   return query

@@ -1,7 +1,7 @@
 -- _move_to_dead: replaces jobs with dead letters or dead_job rows and returns their number. A job
 -- becomes a dead letter if its queue's dead-letter queue is in dlq_ids.
 --
--- Locks:  the rows of descendants (SKIP LOCKED); as _enqueue_follow_up, _count_deaths and
+-- Locks:  the rows of descendants (SKIP LOCKED); as _start_follow_up, _count_deaths and
 --         _clean_up_jobs. The caller has locked the job rows.
 -- Raises: as _letter_payload.
 -- Notes:  errors parallels ids, which must then ascend. A null element keeps the last error.
@@ -114,7 +114,8 @@ begin
   -- Enqueue the on_failure jobs. A job of a dropped queue gets none, like the jobs that drop_queue
   -- deletes itself.
   if hooked is not null and reason <> 'queue dropped' then
-    perform _enqueue_follow_up(h, reason, last_errors[width_bucket(h.id, gone)])
+    perform _start_follow_up(h, reason, last_errors[width_bucket(h.id, gone)],
+      letter_ids[array_position(old_ids, h.id)])
     from unnest(hooked) h;
   end if;
 

@@ -56,6 +56,9 @@ begin
     select o.ctid from queue_minute o
     where o.minute > '-infinity' and o.queue_id = target.id
     for update skip locked));
+  perform _warn_of_follow_up_queue(m.queue, m.named_by)
+  from _missing_follow_up_queues(10000) m
+  where m.queue = target.name;
   return dropped;
 end
 $$;
@@ -64,7 +67,8 @@ comment on function drop_queue is $comment$
 Drops a queue and its subscriptions.
 
 Returns the number of live jobs deleted. Dead and done jobs remain until their retention ends. A
-queue cannot be dropped while it is the `dead_letter_queue` of another.
+queue cannot be dropped while it is the `dead_letter_queue` of another. The call warns if the
+`on_failure` of a schedule, or of a live job among the newest 10000 with that option, names it.
 
 Arguments:
   queue: The name of the queue.

@@ -125,6 +125,11 @@ begin
         ('failure_hook', 'on_failure')
     ) t (type, key) on t.type = l.type
   ) o (job_id, options);
+  perform _warn_of_follow_up_queue(h.name, 'an imported job')
+  from (
+    select distinct l.fields #>> '{on_failure,queue}'
+    from import_line l where l.type = 'failure_hook'
+  ) h (name);
   perform _start_dead_retention(
     array(select _imported_id(l.id) from import_line l where l.type = 'dead_job'));
   -- The existing queue may have a higher group_limit.

@@ -23,7 +23,7 @@ declare
 begin
   foreach relation in array '{done_job, dead_job, job, link, dedup, passed_over, throttle, mark,
     job_error, job_external_id, run_limit, suspect, group_cursor, group_sweep, lane, subscription,
-    job_retention, failure_hook, step_failure, dead_purge, dead_scan, job_step,
+    job_retention, failure_hook, follow_up, step_failure, dead_purge, dead_scan, job_step,
     attempt_start, custom_lease, group_setting, group_throttle, postponed_job, schedule,
     queue_option, queue_pause, queue}'::regclass[]
   loop

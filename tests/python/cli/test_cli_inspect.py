@@ -143,6 +143,7 @@ def test_job(database, client):
     assert result.pop("wait_reasons") == result.pop("external_ids") == []
     assert result.pop("keep_dead") is None
     assert result.pop("started_at") == values.to_json(client.get_started_at(job)) is not None
+    assert (result.pop("options"), result.pop("follow_up")) == ({}, None)
     assert result.pop("steps") == result.pop("waits") == result.pop("step_failures") == []
     assert result == values.to_json(state)
     assert result["last_error"] == "no such host\nsecond line"

@@ -56,7 +56,7 @@ def test_user_text_is_escaped(database, client):
     commands = (
         *(["jobs"], ["dead"], ["job", "1"], ["blocked"]),
         *(["schedules", "add", text, "q", "--every", "1h"], ["schedules", "pause", text]),
-        *(["schedules", "list"], ["schedules", "run", text]),
+        *(["schedules", "list"], ["schedules", "show", text], ["schedules", "run", text]),
     )
     results = [pgq(database, *one, *flag) for one, flag in product(commands, ([], ["--json"]))]
     for result in (*results, pgq(database, "jobs", "--state", text, fails=True)):

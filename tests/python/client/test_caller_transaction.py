@@ -151,6 +151,7 @@ def call_every_method(call, role, forever):
     record("get_progress", one.job_id)
     record("get_started_at", one.job_id)
     record("get_keep_dead", one.job_id)
+    record("get_job_options", one.job_id)
     record("job_moved_to", one.job_id)
     record("get_job", one.job_id)
     record("get_job", 10**12)

@@ -28,7 +28,7 @@ def check_listing(client, first_queue="q", second_queue="q"):
 def test_rows_have_the_columns_of_the_view(client, conn):
     check_listing(client)
     columns = conn.execute("select * from pgq_sql.schedules").description
-    assert list(asdict(client.list_schedules()[0])) == [column.name for column in columns]
+    assert list(asdict(client.list_schedules()[0])) == [*(one.name for one in columns), "options"]
 
 
 def test_first_release(client, database):

@@ -289,6 +289,7 @@ FEATURES = {
         "form to pause": pages("/queue/pause-until?name=mails", form={"duration": "1 hour"}),
     },
     "0006": {
+        "get_job_options": lambda c: c.get_job_options(DEAD),
         "filter by ended_within": lambda c: c.change_jobs("redrive", {"ended_within": HOUR}),
         "pgq redrive --ended-within": command("redrive --queue mails --ended-within 1h"),
         "page by ended_within": pages("/jobs?q=ended_within:1h"),

@@ -59,6 +59,12 @@ def test_sweep_skips_a_locked_attempt_start(stage):
     stage.race(Race([], lock_all("attempt_start"), sweep, True, [], then={left: 1}))
 
 
+def test_sweep_skips_a_locked_follow_up(stage):
+    stage.conn.execute("insert into follow_up values (1, now(), now(), null, 2, 'q')")
+    sweep, left = late("count(*) > 0 from sweep()"), "count(*) from follow_up"
+    stage.race(Race([], lock_all("follow_up"), sweep, True, [], then={left: 1}))
+
+
 def test_replacement_skips_the_locked_row_of_a_suspect(stage):
     put = "outcome from enqueue('q', dedup_key => 'k', dedup_mode => 'replace')"
     stage.select(put, "release(job_id, token) from claim('q', 'w')")

@@ -197,3 +197,42 @@ def test_rejected_move_changes_nothing(cluster, clients, monkeypatch):
     cluster.place("other", 1, dead_letter_queue="q")
     rejected(InvalidState, "dead-letter queue")
     assert front.queue_stats("q").ready == 2
+
+
+@pytest.mark.parametrize(
+    ("holder", "moved", "staying"),
+    [
+        ("job", ["q", "letters"], "alerts"),
+        ("job", ["alerts"], "q"),
+        ("schedule", ["q", "letters"], "alerts"),
+        ("dead letter", ["alerts"], "q"),
+        ("job", ["q", "letters", "alerts"], None),
+    ],
+)
+def test_a_move_names_the_on_failure_queue_first(cluster, clients, holder, moved, staying):
+    front, old, _ = clients
+    cluster.place("alerts", 1)
+    cluster.place("letters", 1)
+    front.alter_queue("q", dead_letter_queue="letters")
+    hook = {"on_failure": {"queue": "alerts"}}
+    if holder == "schedule":
+        front.schedule("s", "q", cron="@yearly", options=hook)
+        assert front.list_schedules()[0].options == hook
+    else:
+        job_id = front.enqueue("q", options=hook).job_id
+        assert front.get_job_options(job_id) == hook
+        if holder == "dead letter":
+            front.dead_letter_job(job_id)
+    seen = []
+
+    def warn(text):
+        seen.append((text, old.queue_stats(moved[0]).paused))
+
+    router.move(cluster.dsn, moved, 2, warn=warn)
+    assert len(seen) == bool(staying)
+    for text, was_paused in seen:
+        assert f'queue "alerts", which the on_failure of {holder} ' in text
+        assert f'Move queue "{staying}" to shard 2' in text
+        assert not was_paused
+    is_reported = "missing follow-up queue" in [one.finding for one in front.doctor()]
+    assert is_reported == (bool(staying) and holder != "dead letter")

@@ -79,6 +79,7 @@ child_results(@5)
 get_progress(@5)
 get_started_at(@5)
 get_keep_dead(@5)
+get_job_options(@5)
 job_moved_to(@5)
 cancel_tree(@6)
 discard_done(@6)
@@ -125,6 +126,7 @@ done_jobs order by 1
 job_errors order by 1
 queues order by 1
 queue_options
+schedule_options
 unblock_group('b', 'g')
 unlimited()
 set_group_limits('a', 'h', 2, 5, '1 minute')

@@ -246,6 +246,7 @@ CALLS = {
     "get_progress": "get_progress({running})",
     "get_started_at": "get_started_at({running})",
     "get_keep_dead": "get_keep_dead({running})",
+    "get_job_options": "get_job_options({running})",
     "get_job_errors": "get_job_errors({dead})",
     "get_external_ids": "get_external_ids({scheduled})",
     "get_job_by_external_id": "get_job_by_external_id('q', 'x')",

@@ -431,6 +431,7 @@ def step_calls(session):
     found["fail_step"] = plans("fail_step(%s, %s, 'failing', 3)", job, token)
     found["begin_step"] = plans("begin_step(%s, %s)", job, token)
     found["get_step_failures"] = plans("get_step_failures(%s)", job)
+    found["get_job_options"] = plans("get_job_options(%s)", job)
     found["wait_for_children"] = plans("wait_for_children(%s, %s)", job, token)
     found["rerun_for_children"] = plans("rerun_for_children(%s, %s)", job, token)
     found["get_steps"] = plans("get_steps(%s)", job)

@@ -3,7 +3,7 @@ begin;
 set local search_path = pgq_sql, tap, public;
 \ir ../support/frozen_clock.sql
 \ir ../support/helpers.sql
-select plan(14);
+select plan(18);
 
 select create_queue('q'), create_queue('alerts', policy => 'singleton');
 create function pg_temp.put(payload text, hook jsonb) returns bigint language sql as $$
@@ -30,9 +30,17 @@ select set_config('test.ahead', '2 min', true);
 select from sweep();
 select results_eq(
   'select job_id from failure_hook', array[2::bigint], 'a sweep keeps the option of a dead job');
+select is(get_job_options(2) -> 'follow_up',
+  '{"outcome": "enqueued", "queue": "alerts", "job_id": 3}', 'the job names its follow-up job');
+select is(get_job_options(1), null, 'a job that is not stored has no options');
 select from redrive('{2}');
 select drop_queue('alerts', force => true);
 select lives_ok('select dead_letter_job(2)', 'a job can die although the queue was dropped');
+select set_config('test.ahead', '25 hours', true);
+select from sweep();
+select is(get_job_options(2) #>> '{follow_up,outcome}', 'lost', 'its follow-up job is lost');
+select is((select subject from doctor() where finding = 'lost follow-up jobs'), 'queue "alerts"',
+  'and doctor reports that');
 
 select alike(pg_temp.error_of(format('select pg_temp.put(''x'', %L)', hook)), error, error)
 from (

@@ -16,7 +16,7 @@ from .._command import Invocation, Result, command
 from .._input.filters import A_FILTER, FilterWithoutState, check_selection
 from .._input.options import DryRun, Queue, Yes, confirm, id_argument, integer_option
 from .._operations import compatibility, skipped
-from .._operations.changes import change_matching
+from .._operations.changes import change_matching, note_follow_ups
 from .._output.messages import note_dead_letters, print_note, progress
 from .._output.tables import Table
 from .._output.values import escape, pluralize
@@ -86,6 +86,7 @@ def redrive(
         results, left = _redrive_queue(ctx, queue, n, dry_run)
         failed = skipped.repeat_may_help(left)
     skipped.report_skipped(left, dry_run=dry_run)
+    note_follow_ups(client, [item.job_id for item in results])
     rows = ((item.job_id, ("would be " if dry_run else "") + item.outcome) for item in results)
     if_empty = "no job redriven" if left else "no dead jobs"
     return Result(results, Table(("id", "outcome"), rows, if_empty=if_empty), failed=failed)
@@ -128,6 +129,7 @@ def _replay(ctx: Invocation, letters: str, n: int | None, dry_run: bool) -> Resu
     if n is None or len(results) < n:
         left = skipped.letters_not_ready(ctx.client, letters, [item.letter_id for item in results])
     skipped.report_skipped(left, dry_run=dry_run)
+    note_follow_ups(ctx.client, [item.job_id or item.letter_id for item in results])
     if not results and not left:
         # The user may have named the queue in which the jobs died.
         counts = compatibility.dead_letters(ctx.client)

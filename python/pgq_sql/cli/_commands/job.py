@@ -7,6 +7,7 @@ from itertools import chain
 from typing import Annotated
 
 from ..._text._task_names import shown_task
+from ...client import _follow_ups
 from ...client._views import AFTER_REDRIVE, SLEEP_OUTCOMES
 from ...errors import JobNotFound, WaitTimeout
 from ...models import FailedAttempt, Step, StepFailure, WaitReason, WaitState
@@ -83,6 +84,11 @@ def job(ctx: Invocation, job_id: JobId) -> Result:
     task = shown_task(found.headers, found.payload)
     shown = {"job_id": job_id, "queue": found.queue, "task": task, **values}
     shown["external_id"] = ", ".join(external_ids) or None
+    options = compatibility.job_options(ctx.client, job_id)
+    follow_up = options.pop("follow_up", None) if options else None
+    shown |= {name: value for name, value in (options or {}).items() if shown.get(name) is None}
+    shown["follow_up"] = follow_up and _follow_ups.describe(follow_up)
+    values |= {"options": options, "follow_up": follow_up}
     if compatibility.waits_without_deadline(ctx.client, [found]):
         shown["run_at"] = ON_SIGNAL
     if found.last_error and any(entry.error == found.last_error for entry in errors):

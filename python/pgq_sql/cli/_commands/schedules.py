@@ -1,5 +1,6 @@
 """The commands of `pgq schedules`."""
 
+from dataclasses import fields
 from datetime import datetime, timedelta
 from typing import Annotated, Any
 from zoneinfo import ZoneInfo, ZoneInfoNotFoundError, available_timezones
@@ -18,7 +19,7 @@ from .._input.options import Queue, choice_option, duration_option, integer_opti
 from .._input.parsers import json_value
 from .._operations.changes import call_for_each, changes
 from .._output.tables import Table
-from .._output.values import escape, truncate
+from .._output.values import escape, format_cell, truncate
 
 NO_SCHEDULES = "no schedules yet; create one with: pgq schedules add NAME QUEUE --cron '0 8 * * *'"
 
@@ -80,12 +81,33 @@ def _list(client: Client) -> Result:
     return Result(found, Table(names, rows, if_empty=NO_SCHEDULES, optional=optional))
 
 
+def _find(client: Client, name: str) -> ScheduleState:
+    for row in client.list_schedules():
+        if row.name == name:
+            return row
+    raise InvalidArgument(f'schedule "{name}" does not exist', hint="See: pgq schedules")
+
+
 def _note(row: ScheduleState) -> str:
     if row.paused:
         return "paused"
     ran, skipped = row.last_run_at, row.last_skip_at
     is_skipping = skipped and (ran is None or skipped > ran)
     return truncate(row.last_error or ("skipping ticks" if is_skipping else ""))
+
+
+@group.command()
+@command("observer")
+def show(ctx: Invocation, name: Name) -> Result:
+    """Show a schedule with all its options."""
+    found = _find(ctx.client, name)
+    values = {field.name: getattr(found, field.name) for field in fields(found)}
+    # The prefix tells the option last_error from the schedule's own error.
+    options = {f"options.{key}": value for key, value in (values.pop("options") or {}).items()}
+    rows = [
+        (key, format_cell(value)) for key, value in (values | options).items() if value is not None
+    ]
+    return Result(found, Table(("field", "value"), rows, wrap=True))
 
 
 @group.command()
@@ -185,9 +207,7 @@ def next_(
             raise typer.BadParameter(
                 "cannot be combined with --cron, --every or --timezone", param_hint="NAME"
             )
-        row = next((row for row in ctx.client.list_schedules() if row.name == name), None)
-        if row is None:
-            raise InvalidArgument(f'schedule "{name}" does not exist', hint="See: pgq schedules")
+        row = _find(ctx.client, name)
         cron, every, timezone = row.cron, row.every, row.timezone
     runs = ctx.client.next_runs(cron, every=every, timezone=timezone, n=n, after=after)
     zone = _canonical_zone(timezone) if timezone else "UTC"

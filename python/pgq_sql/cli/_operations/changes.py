@@ -94,6 +94,12 @@ def note_waiting_jobs(client: Client, promoted: Collection[int]) -> None:
         print_note(f"{subject}: only a signal or deadline ends a wait. See: pgq job {waiting[0]}")
 
 
+def note_follow_ups(client: Client, redriven: Collection[int]) -> None:
+    """Report the follow-up jobs that the deaths of redriven jobs have started."""
+    if text := compatibility.redrive_warning(client, redriven):
+        print_note(escape(text))
+
+
 def change_matching(
     ctx: Invocation,
     action: JobAction,
@@ -149,6 +155,8 @@ def change_matching(
         report_skipped(reasons, dry_run=dry_run)
     if action == "promote" and not dry_run:
         note_waiting_jobs(client, changed)
+    if action in ("redrive", "replay"):
+        note_follow_ups(client, changed)
     if not counts.total():
         has_state_option = action in ("cancel", "promote", "reschedule", "suspend")
         note_pattern_option(job_filter, has_state_option=has_state_option)

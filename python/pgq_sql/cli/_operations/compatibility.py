@@ -11,7 +11,7 @@ from typing import Any, TypeVar, get_args
 
 from psycopg.errors import UndefinedFunction, UndefinedTable
 
-from ...client import Client, _views
+from ...client import Client, _follow_ups, _views
 from ...client._figures import Figures
 from ...client._internal import database_of
 from ...errors import NotAllowed, VersionMismatch
@@ -141,6 +141,16 @@ def running_times(client: Client, jobs: Iterable[JobState]) -> dict[int, timedel
     )
     rows: list[Any] = _if_available(lambda: database_of(client).query(query, ids=ids), [])
     return dict(rows)
+
+
+def job_options(client: Client, job_id: int) -> dict[str, Any] | None:
+    """Return the options that `get_job` lacks, and the job's follow-up job."""
+    return _if_available(lambda: client.get_job_options(job_id), None)
+
+
+def redrive_warning(client: Client, job_ids: Collection[int]) -> str:
+    """Return a warning if the deaths of these jobs have started follow-up jobs."""
+    return _if_available(lambda: _follow_ups.redrive_warning(client, job_ids), "")
 
 
 def keep_dead(client: Client, job_id: int) -> timedelta | None:

@@ -89,6 +89,17 @@ class Inspecting(BaseClient):
         started_at: datetime | None = await self._value(conn, "get_started_at", job_id=job_id)
         return started_at
 
+    async def get_job_options(
+        self, job_id: int, *, conn: AsyncJoinable | None = None
+    ) -> dict[str, Any] | None:
+        """Return the options that `get_job` lacks, such as `on_failure`, as JSON values.
+
+        After the job's death, the key `follow_up` describes its follow-up job. Return None for an
+        unknown job.
+        """
+        options: dict[str, Any] | None = await self._value(conn, "get_job_options", job_id=job_id)
+        return options
+
     async def get_keep_dead(
         self, job_id: int, *, conn: AsyncJoinable | None = None
     ) -> timedelta | None:

@@ -16,14 +16,19 @@ from .base import BaseClient
 from .database import Row
 
 _EMPTY: Mapping[str, object] = {}
-_COLUMNS = [field.name for field in fields(ScheduleState)]
+_COLUMNS = [field.name for field in fields(ScheduleState) if field.name != "options"]
 _SCHEDULES = f"select {', '.join(_COLUMNS)} from {{schema}}.schedules"  # noqa: S608
+_OPTIONS = "select schedule, name, value from {schema}.schedule_options"
+# An earlier schema lacks the view, and an error would end the caller's transaction.
+_CAN_READ_OPTIONS = """select allowed from pg_catalog.has_table_privilege(pg_catalog.to_regclass(
+  pg_catalog.quote_ident(%(schema)s::text) || '.schedule_options'), 'select') allowed"""
 
 
-def _schedule_state(row: Row) -> ScheduleState:
+def _schedule_state(row: Row, options: Mapping[str, dict[str, object]] | None) -> ScheduleState:
     values = dict(zip(_COLUMNS, row, strict=True))
     if (jitter := values["retry_jitter"]) is not None:
         values["retry_jitter"] = (float(jitter.lower), float(jitter.upper))
+    values["options"] = None if options is None else options.get(values["name"], {})
     return ScheduleState(**values)
 
 
@@ -110,10 +115,23 @@ class Scheduling(BaseClient):
     async def list_schedules(self, *, conn: AsyncJoinable | None = None) -> list[ScheduleState]:
         """Return all schedules with their next and latest ticks, ordered by name.
 
-        This reads the view `schedules`, which the observer capability allows.
+        The observer capability allows this. It reads the views `schedules` and `schedule_options`.
         """
         rows = await self._database.select(conn, _SCHEDULES, {})
-        return sorted(map(_schedule_state, rows), key=lambda schedule: schedule.name)
+        options = await self._schedule_options(conn)
+        return sorted((_schedule_state(row, options) for row in rows), key=lambda one: one.name)
+
+    async def _schedule_options(
+        self, conn: AsyncJoinable | None
+    ) -> dict[str, dict[str, object]] | None:
+        database = self._database
+        ((allowed,),) = await database.select(conn, _CAN_READ_OPTIONS, {"schema": database.schema})
+        if not allowed:
+            return None
+        options: dict[str, dict[str, object]] = {}
+        for schedule, name, value in await database.select(conn, _OPTIONS, {}):
+            options.setdefault(schedule, {})[name] = value
+        return options
 
     async def unschedule(self, name: str, *, conn: AsyncJoinable | None = None) -> bool:
         """Delete a schedule but keep its jobs. Return False if it did not exist."""

@@ -16,6 +16,7 @@ from ..._sql_interface._action_outcomes import ACTION_OUTCOMES, RESTORED
 from ..._sql_interface._catalog import FUNCTIONS
 from ...client._figures import LIVE
 from .._common._database import OLDEST_RELEASE
+from .._common._options import follow_up_warning
 from .._common._outcomes import Outcome, unchanged_in
 from .._common._queries import Row, client_of, has_release, select
 
@@ -166,7 +167,8 @@ def offered_for_job(request: Request, job: Row) -> dict[str, tuple[str, bool]]:
         has_children |= "has children" in outcomes
         if count := outcomes.count(ACTION_OUTCOMES[name]):
             has_others = count > 1 or RESTORED in outcomes
-            warns = bool(action.warning or warnings)
+            follow_up = follow_up_warning(request, name, [job["job_id"]])
+            warns = bool(action.warning or warnings or follow_up)
             found[name] = (name, warns or action.needs_time or has_others)
     if has_children and job["parent_id"]:
         found["cancel-subtree"] = ("cancel with descendants", True)

@@ -13,6 +13,7 @@ from ..._sql_interface._action_outcomes import ACTION_OUTCOMES, RESTORED
 from ...client._internal import database_of
 from ...errors import translated
 from .._common._format import jobs
+from .._common._options import follow_up_warning
 from .._common._outcomes import Outcome, messages, summaries
 from .._common._queries import client_of, integer
 from .._common._render import render
@@ -86,7 +87,7 @@ def ask_about_jobs(
         back,
         button=button if ids else None,
         effect=effect or action.effect,
-        warning=action.warning,
+        warning=f"{action.warning} {follow_up_warning(request, name, ids)}".strip(),
         needs_time=action.needs_time,
         dependents=dependents,
         notes=[*warnings, *messages(skipped), *notes],

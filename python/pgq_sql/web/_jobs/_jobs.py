@@ -19,7 +19,7 @@ from ...client._figures import BOUND, LIVE, Count
 from ...client._views import waits_without_deadline
 from ...errors import InvalidArgument, QueueNotFound, UnknownOption, VersionMismatch
 from ...words import State
-from .._common import _counts, _format
+from .._common import _counts, _format, _options
 from .._common._database import describe
 from .._common._queries import Row, client_of, has_release, integer, queue_names, select
 from .._common._render import redirect, render
@@ -211,6 +211,9 @@ def job(request: Request) -> Response:
         keep_dead = client_of(request).get_keep_dead(job_id)
     _hide_distant_run_times(request, [found])
     _substates.add_to(request, [found])
+    options, follow_up = _options.of_job(request, job_id)
+    if keep_dead is not None:
+        options["keep_dead"] = keep_dead
     group = None
     if found["group_key"] is not None and has_queue(request, found):
         group = _groups.state_of(request, found["queue"], found["group_key"])
@@ -218,7 +221,9 @@ def job(request: Request) -> Response:
     return render(
         request,
         "job",
-        job={**found, "started_at": started_at, "keep_dead": keep_dead},
+        job={**found, "started_at": started_at},
+        options=options,
+        follow_up=follow_up,
         task_length=MAX_SHOWN,
         errors=select(request, _columns(request, "get_job_errors"), source, id=job_id),
         external_ids=client_of(request).get_external_ids(job_id),

@@ -36,7 +36,7 @@ def ask_copy(request: Request) -> Response:
         notes = ["Its queue was dropped."]
         return ask(request, "The job cannot be copied", subject, back, button=None, notes=notes)
     notes = [
-        "The copy has no dedup key, external id, parent or dependencies."
+        "The copy has no dedup key, external id, parent, dependencies or on_failure."
         " Its expiry, run-time limit and keep_done are those of the queue."
     ]
     if job["state"] != "done" and has_release(request, "0003"):

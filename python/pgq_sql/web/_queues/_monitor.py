@@ -15,7 +15,7 @@ from ...client._figures import EXACT, NAMED_QUEUES, Count
 from ...errors import NotAllowed, VersionMismatch
 from ...models import LetterCount
 from ...words import Severity
-from .._common import _counts
+from .._common import _counts, _options
 from .._common._format import limit
 from .._common._queries import (
     PAGE,
@@ -40,6 +40,11 @@ _QUEUES = """(
   where queue > %(after)s::text and strpos(queue, %(search)s::text) > 0
   order by queue limit %(n)s::integer
 )"""
+_SCHEDULE_SETTINGS = (
+    *("priority", "misfire", "misfire_window", "overlap", "max_attempts", "visibility_timeout"),
+    *("expires_in", "retry_backoff", "retry_factor", "retry_delay", "retry_max_delay"),
+    *("retry_jitter", "group_key", "dedup_key"),
+)
 _SCHEDULE = (
     "name, queue, cron, every, timezone, paused, next_run_at, last_run_at, last_job_id, last_error"
 )
@@ -141,13 +146,15 @@ def schedules(request: Request) -> Response:
     task = "null::text as task" if request.state.hide_payloads else _SCHEDULE_TASK
     rows = select(
         request,
-        [*_SCHEDULE.split(", "), _LATER_RUNS, _SKIPPED, _STORED_JOB, task],
+        [*_SCHEDULE.split(", "), *_SCHEDULE_SETTINGS, _LATER_RUNS, _SKIPPED, _STORED_JOB, task],
         "{schema}.schedules where name > %(after)s::text order by name limit %(n)s::integer",
         after=request.query_params.get("after", ""),
         n=PAGE + 1,
     )
     rows, following = page_by_key(rows, "name")
+    options = _options.of_schedules(request, [row["name"] for row in rows])
     for row in rows:
+        row["options"] = {name: row[name] for name in _SCHEDULE_SETTINGS} | options[row["name"]]
         row["last_error"] = _schedule_error(request, row["last_error"] or "")
     return render(request, "schedules", schedules=rows, next=following, task_length=MAX_SHOWN)
 

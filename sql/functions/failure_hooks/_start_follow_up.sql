@@ -1,11 +1,11 @@
--- _enqueue_follow_up: enqueues the job that the option on_failure of a job describes. The caller
--- has just moved that job to dead_job or to a dead-letter queue.
+-- _start_follow_up: enqueues the job that the option on_failure of a job describes. The caller
+-- has just moved that job to dead_job or to a dead-letter queue, where it has the id letter_id.
 --
 -- Locks:  as _producer_clock and _add_lane, for the follow-up job's queue.
 -- Raises: nothing, because a sweep dead-letters the jobs of all queues together. It warns if the
 --         queue is missing, or if the failed job's payload does not fit into another JSON value.
 -- Notes:  As for a dead letter, max_payload does not apply, and a queue's policy sets no dedup key.
-create or replace function _enqueue_follow_up(failed job, reason text, error text)
+create or replace function _start_follow_up(failed job, reason text, error text, letter_id bigint)
 returns void
 language plpgsql
 volatile
@@ -31,6 +31,7 @@ begin
   if not found then
     raise warning 'job % is dead, but queue "%" of its on_failure does not exist',
       failed.id, left(hook ->> 'queue', 200);
+    perform _record_follow_up(failed.id, letter_id, hook ->> 'queue', null);
     return;
   end if;
   target := _apply_job_options(target, r.options);
@@ -70,6 +71,7 @@ begin
   if _has_side_options(r.options) then
     perform _store_side_options(array[new_id], r.options);
   end if;
+  perform _record_follow_up(failed.id, letter_id, target.name, new_id);
   perform _notify_if_idle(target.id);
 end
 $$;

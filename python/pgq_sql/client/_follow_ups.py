@@ -1,0 +1,42 @@
+"""Describes the follow-up jobs of jobs that have died, for the CLI and the dashboard."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Mapping
+from typing import Any
+
+from . import Client
+
+_CHECKED = 10_000
+_CHECKED_ON_ROUTER = 1000
+"""A router calls a shard for each job."""
+
+_OUTCOMES = {
+    "enqueued": 'was enqueued in queue "{queue}" as job {job_id}',
+    "lost": 'was not enqueued, because queue "{queue}" did not exist',
+    "unknown": 'may have been enqueued in queue "{queue}"',
+}
+_STARTED = """select id, options -> 'follow_up', count(*) over ()
+  from unnest(%(ids)s::bigint[]) id, {schema}.get_job_options(id) options
+  where options -> 'follow_up' ->> 'outcome' <> 'lost' order by id limit 1"""
+
+
+def describe(follow_up: Mapping[str, Any]) -> str:
+    """Return the words after "The follow-up job" for the `follow_up` of `get_job_options`."""
+    return _OUTCOMES[follow_up["outcome"]].format_map(follow_up)
+
+
+def redrive_warning(client: Client, job_ids: Collection[int]) -> str:
+    """Return a warning if the deaths of these jobs have started follow-up jobs, or else ""."""
+    ids = sorted(job_ids)[:_CHECKED]
+    if len(ids) > _CHECKED_ON_ROUTER and client.is_router():
+        ids = ids[:_CHECKED_ON_ROUTER]
+    rows = client._database.query(_STARTED, ids=ids) if ids else []
+    if not rows:
+        return ""
+    ((job_id, follow_up, count),) = rows
+    text = f"The follow-up job of job {job_id} {describe(follow_up)}. A redrive does not undo it."
+    if len(job_ids) > 1:
+        checked = "first " if len(ids) < len(job_ids) else ""
+        text += f" This concerns {count:,} of the {checked}{len(ids):,} jobs."
+    return text

@@ -1,0 +1,51 @@
+"""Reads the options of jobs and schedules. Hidden headers and results stay in the database."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Sequence
+
+from starlette.requests import Request
+
+from ...client import _follow_ups
+from ._format import MAX_JSON
+from ._queries import Row, client_of, has_release, select
+
+
+def _value_column(request: Request) -> str:
+    """Return the column that has the `value` of the option `name` as text."""
+    value = "value #>> array[]::text[]"
+    if request.state.hide_payloads:
+        value = f"""case name when 'on_failure' then (value - 'headers')::text
+          when 'child_results' then 'hidden' else {value} end"""
+    return f"left({value}, {MAX_JSON}) as value"
+
+
+def of_job(request: Request, job_id: int) -> tuple[Row, Row | None]:
+    """Return the options of a job as text, and its follow-up job if it has died."""
+    if not has_release(request, "0006"):
+        return {}, None
+    source = "jsonb_each({schema}.get_job_options(%(id)s::bigint)) o (name, value) order by name"
+    rows = select(request, ["name", _value_column(request)], source, id=job_id)
+    options = {row["name"]: row["value"] for row in rows}
+    if follow_up := json.loads(options.pop("follow_up", "null")):
+        follow_up["text"] = _follow_ups.describe(follow_up)
+    return options, follow_up
+
+
+def of_schedules(request: Request, names: Sequence[str]) -> dict[str, Row]:
+    """Return the options of each schedule as text."""
+    options: dict[str, Row] = {name: {} for name in names}
+    if has_release(request, "0006"):
+        columns = ["schedule", "name", _value_column(request)]
+        source = "{schema}.schedule_options where schedule = any (%(names)s::text[]) order by name"
+        for row in select(request, columns, source, names=list(names)):
+            options[row["schedule"]][row["name"]] = row["value"]
+    return options
+
+
+def follow_up_warning(request: Request, action: str, job_ids: Sequence[int]) -> str:
+    """Return a warning if the action revives jobs whose follow-up jobs have started, or else ""."""
+    if action in ("redrive", "replay") and has_release(request, "0006"):
+        return _follow_ups.redrive_warning(client_of(request), job_ids)
+    return ""

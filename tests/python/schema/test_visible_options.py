@@ -1,0 +1,195 @@
+"""Every stored option can be read, and a follow-up job is visible whether or not it started."""
+
+from dataclasses import asdict
+from datetime import timedelta
+
+import pytest
+from starlette.testclient import TestClient
+
+from pgq_sql import Client
+from pgq_sql._schema import _install
+from pgq_sql._sql_interface._catalog import FUNCTIONS
+from pgq_sql.web import create_app
+from support.commands.cli import pgq, pgq_json
+
+HOOK = {"on_failure": {"queue": "refunds", "headers": {"task": "pay_back"}}}
+OPTIONS = HOOK | {"keep_done": "7 days", "keep_dead": "2 days", "max_run_time": "00:05:00"}
+STORED_AS = {
+    "child_results": "child_results",
+    "delay": "run_at",
+    "depends_on": "job_links",
+    "external_id": "get_external_ids",
+    "retry_for": "max_attempts",
+    "suspended": "state",
+}
+"""The column or function that shows each option that get_job and get_job_options lack."""
+OF_THE_CALL = {"dedup_mode", "dedup_for", "dedup_max_wait", "dedup_aligned", "dedup_offset"}
+"""These decide what the call does with its dedup key. The job does not store them."""
+
+
+@pytest.fixture(autouse=True)
+def queues(client):
+    client.create_queue("refunds")
+    client.create_queue("letters")
+
+
+@pytest.fixture(params=["dead job", "dead letter"])
+def die(request, client):
+    """Ends a job, and returns the id under which it is dead."""
+    if request.param == "dead letter":
+        client.alter_queue("q", dead_letter_queue="letters")
+
+    def end(job_id):
+        client.dead_letter_job(job_id, "broken")
+        letters = client.find_jobs({"queue": "letters"})
+        return letters[-1].job_id if letters else job_id
+
+    return end
+
+
+def enqueue(client):
+    return client.enqueue("q", expires_in=timedelta(3), on_dead="hold", options=OPTIONS).job_id
+
+
+def revive(client, dead_id):
+    action = "redrive" if client.get_job(dead_id).state == "dead" else "replay"
+    assert client.change_jobs(action, {"ids": [dead_id]})[0].changed
+
+
+def findings(client):
+    return {one.finding: one.detail for one in client.doctor() if "follow-up" in one.finding}
+
+
+def age_and_sweep(client, conn):
+    conn.execute("""
+        update pgq_sql.follow_up set died_at = died_at - interval '48 hours', sweep_at = now();
+        update pgq_sql.dead_job set dead_at = dead_at - interval '48 hours'""")
+    client.sweep()
+
+
+def test_every_option_that_can_be_set_can_be_read(client, conn):
+    keys = conn.execute("select name from pgq_sql._option_keys() where 'jobs' = any (applies_to)")
+    settable = {name for (name,) in keys} | set(FUNCTIONS["enqueue"].arguments)
+    readable = {*FUNCTIONS["get_job"].columns, *client.get_job_options(enqueue(client))}
+    assert settable - readable == {"options", *STORED_AS, *OF_THE_CALL}
+    assert not set(STORED_AS.values()) - readable - set(FUNCTIONS)
+
+    options = OPTIONS | {"suspended": True, "attempt": 1, "last_error": "earlier"}
+    client.schedule("s", "q", cron="@yearly", options=options)
+    (schedule,) = client.list_schedules()
+    assert not set(FUNCTIONS["schedule"].arguments) - set(asdict(schedule))
+    assert schedule.options == options
+
+
+def test_options_of_live_cancelled_and_acked_jobs(client):
+    job_id, expected = enqueue(client), OPTIONS | {"expires_in": "3 days", "on_dead": "hold"}
+    assert client.get_job_options(job_id) == expected
+    client.cancel(job_id)
+    assert client.get_job_options(job_id) == expected
+    job_id = enqueue(client)
+    client.ack(job_id, client.claim("q", "w")[0].token)
+    assert client.get_job_options(job_id) == {"keep_done": "7 days"}
+    assert client.get_job_options(client.enqueue("q").job_id) == {}
+    assert client.get_job_options(99) is None
+
+
+def test_the_latest_follow_up_job_is_shown_before_and_after_a_redrive(client, conn, die):
+    job_id = client.enqueue("q", options=HOOK).job_id
+    for _ in range(2):
+        dead_id = die(job_id)
+        age_and_sweep(client, conn)
+        started = client.find_jobs({"queue": "refunds"})[-1].job_id
+        follow_up = {"outcome": "enqueued", "queue": "refunds", "job_id": started}
+        assert client.get_job_options(dead_id) == HOOK | {"follow_up": follow_up}
+        revive(client, dead_id)
+        assert client.get_job_options(job_id) == HOOK | {"follow_up": follow_up}
+    assert findings(client) == {}
+    client.cancel(job_id)
+    age_and_sweep(client, conn)
+    assert client.get_job_options(job_id) is None
+
+
+def test_a_death_keeps_every_option(client, die):
+    job_id = enqueue(client)
+    before = client.get_job_options(job_id)
+    assert set(client.get_job_options(die(job_id))) == {*before, "follow_up"}
+
+
+def test_a_missing_queue_and_a_lost_follow_up_job_are_reported(client, conn, database, die):
+    job_id = client.enqueue("q", options=HOOK).job_id
+    assert 'job 1 needs queue "refunds"' in pgq(database, "drop", "refunds", "--yes").err
+    assert list(findings(client)) == ["missing follow-up queue"]
+    dead_id = die(job_id)
+    assert client.get_job_options(dead_id)["follow_up"]["outcome"] == "lost"
+    client.create_queue("refunds")
+    age_and_sweep(client, conn)
+    assert findings(client)["lost follow-up jobs"].endswith(f"1, such as job {dead_id}")
+    revive(client, dead_id)
+    assert findings(client) == {}
+
+
+def test_a_loss_is_reported_if_the_dead_job_is_not_kept(client):
+    job_id = enqueue(client)
+    client.drop_queue("refunds")
+    client.dead_letter_job(job_id)
+    client.discard_dead([job_id])
+    client.sweep()
+    assert list(findings(client)) == ["lost follow-up jobs"]
+
+
+def test_an_import_warns_of_a_missing_queue(client, empty_database, caplog):
+    client.dead_letter_job(enqueue(client))
+    _install.migrate(empty_database)
+    with Client(empty_database) as target:
+        target.import_jobs(list(client.export_jobs(["q"])))
+        assert target.get_job_options(1)["follow_up"]["outcome"] == "unknown"
+    assert 'an imported job needs queue "refunds"' in caplog.text
+
+
+def test_an_earlier_schema_shows_nothing_until_its_upgrade(client, database):
+    client.schedule("s", "q", cron="@yearly", options=HOOK)
+    client.dead_letter_job(enqueue(client))
+    _install.migrate(database, to="0005", downgrade=True)
+    assert client.list_schedules()[0].options is None
+    assert pgq_json(database, "job", "1")["options"] is None
+    assert pgq(database, "redrive", "1", "--dry-run").err == ""
+    with TestClient(create_app(database, auth=lambda _: True)) as web:
+        for path in ("/jobs/1", "/jobs/1/redrive", "/schedules"):
+            assert web.get(path).status_code == 200
+    _install.migrate(database)
+    assert "may have been enqueued" in pgq(database, "redrive", "1").err
+
+
+def test_commands_show_options_and_follow_up_jobs(client, database, die):
+    client.schedule("s", "q", cron="@yearly", options=HOOK)
+    assert "pay_back" in pgq(database, "schedules", "show", "s").out
+    assert pgq_json(database, "schedules", "list")[0]["options"] == HOOK
+    job_id = enqueue(client)
+    dead_id = die(job_id)
+    shown = pgq(database, "job", str(dead_id)).out
+    assert all(word in shown for word in (*OPTIONS, "pay_back", "was enqueued"))
+    which = ["--queue", "q"] if dead_id == job_id else ["--letters", "letters"]
+    for flags in ([], ["--cascade"]):
+        for dry_run in (["--dry-run"], []):
+            note = pgq(database, "redrive", *which, *flags, *dry_run).err
+            assert 'was enqueued in queue "refunds"' in note
+        die(job_id)
+
+
+@pytest.mark.parametrize("hidden", [False, True])
+def test_pages_show_options_and_confirm_a_redrive(client, database, die, hidden):
+    client.schedule("s", "q", cron="@yearly", options=HOOK)
+    job_id = enqueue(client)
+    dead_id = die(job_id)
+    action = "redrive" if dead_id == job_id else "replay"
+    with TestClient(create_app(database, auth=lambda _: True, hide_payloads=hidden)) as web:
+        for path in ("/schedules", f"/jobs/{dead_id}"):
+            page = web.get(path).text
+            assert "<dt>On failure" in page
+            assert ("pay_back" in page) != hidden
+        assert "its follow-up job was enqueued" in page
+        assert f'href="/jobs/{dead_id}/{action}"' in page
+        assert "does not undo it" in web.get(f"/jobs/{dead_id}/{action}").text
+        others = [die(enqueue(client)), die(client.enqueue("q").job_id)]
+        page = web.get(f"/jobs/selected/{action}", params={"selected": [dead_id, *others]}).text
+        assert "This concerns 2 of the 3 jobs" in page
