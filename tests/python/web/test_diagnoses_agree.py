@@ -63,6 +63,8 @@ CRASH = "claim('q', 'w', visibility_timeout => '4 min')"
 REPORT = "report_worker('w', '{q}')"
 RUN_LIMIT = """alter_queue('q', options => '{"max_run_time": "1 s"}')"""
 NO_BACKLOG = """alter_queue('q', options => '{"max_backlog": 0}')"""
+CRASH_LIMIT = """alter_queue('q', options => '{"max_crashes": 5}')"""
+SHORT_CRASH = "claim('q', 'w', visibility_timeout => '10 ms'); pg_sleep(0.02); sweep(); "
 FAIL = "retry(job_id, token, 'no', '0') from claim('q', 'w')"
 EXHAUSTED = "max attempts exceeded"
 
@@ -249,6 +251,12 @@ WAYS = {
         failures=1,
     ),
     "killed worker": Way(f"{LAST_ATTEMPT}; {CRASH}", "dead", EXHAUSTED, failures=1),
+    "max_crashes": Way(
+        f"{CRASH_LIMIT}; enqueue('q', max_attempts => 42); {SHORT_CRASH * 4}{CRASH}",
+        "dead",
+        EXHAUSTED,
+        failures=5,
+    ),
     "expiry": Way(EXPIRING, "dead", "expired", failures=1),
     "dead parent": Way(
         f"{JOB}; enqueue('q', parent_id => 1); dead_letter_job(1)", "dead", "parent died"
