@@ -15,6 +15,7 @@ from ...models import Letter, Outcome
 from .._command import Invocation, Result, command
 from .._input.filters import A_FILTER, FilterWithoutState, check_selection
 from .._input.options import DryRun, Queue, Yes, confirm, id_argument, integer_option
+from .._input.parsers import Raw, dumps
 from .._operations import compatibility, skipped
 from .._operations.changes import change_matching, note_follow_ups
 from .._output.messages import note_dead_letters, print_note, progress
@@ -111,9 +112,12 @@ def _redrive_queue(
 def _letter_filter(letters: str, job_filter: JobFilter) -> JobFilter:
     """Return a filter for a dead-letter queue. `--queue` names the queue in which the jobs died."""
     selection: JobFilter = {**job_filter, "queue": letters}
-    origin, contents = job_filter.get("queue", letters), job_filter.get("payload_has", {})
-    if origin != letters and isinstance(contents, dict):
-        selection["payload_has"] = {**contents, "queue": origin}
+    origin = job_filter.get("queue", letters)
+    contents = dumps(job_filter.get("payload_has", {})).strip()
+    # Only an object can match a dead letter. It is extended as text, so its numbers stay exact.
+    if origin != letters and contents.startswith("{"):
+        members = filter(None, (contents[1:-1].strip(), f'"queue": {dumps(origin)}'))
+        selection["payload_has"] = Raw("{" + ", ".join(members) + "}")
     return selection
 
 
