@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from datetime import timedelta
 from typing import TypedDict
 from uuid import UUID
@@ -16,6 +17,10 @@ class JobFilter(TypedDict, total=False):
     substring of the last error or of a dead letter's original error. `older_than` and `newer_than`
     test the time since the enqueue. `task` must equal the header `task`, or a dead letter's
     original one.
+
+    `arguments` has names and values that the payload, or a dead letter's original one, must have
+    at the top level or nested. `any_argument` is a value under any name. Digits match a number or
+    a string.
 
     `ended_within` tests the time since the job died, was acked or was cancelled. For a live dead
     letter, it counts from the death of its job.
@@ -38,6 +43,8 @@ class JobFilter(TypedDict, total=False):
     dedup_key: str
     task: str
     payload_has: object
+    arguments: Mapping[str, str | float]
+    any_argument: str | float
     headers_has: object
     error_has: str
     error_pattern: str

@@ -29,6 +29,7 @@ QUERIES = {
 FILTER_VALUES = {
     "state": "ready",
     "payload_has": '{"a": 1}',
+    "arguments": '{"a": 1}',
     "headers_has": '{"a": 1}',
     "older_than": "1 hour",
     "newer_than": "1 hour",

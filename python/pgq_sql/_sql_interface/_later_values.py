@@ -29,6 +29,8 @@ _FILTER_KEYS = {
     "reason": "0003",
     "dedup_key": "0005",
     "ended_within": "0006",
+    "arguments": "0006",
+    "any_argument": "0006",
 }
 
 _VALUES = (

@@ -119,11 +119,12 @@ def command(
 
     def decorate(function: Callable[..., Result | None]) -> Callable[..., None]:
         parameters = [_parameter("context", typer.Context, Parameter.empty)]
-        groups: dict[str, list[Parameter]] = {}
+        groups: dict[str, tuple[OptionGroup, list[Parameter]]] = {}
         for own in list(inspect.signature(function, eval_str=True).parameters.values())[1:]:
             if isinstance(group := own.annotation.__metadata__[0], OptionGroup):
-                groups[own.name] = [_optional(*option) for option in group.options.items()]
-                parameters += groups[own.name]
+                options = [_optional(*option) for option in group.options.items()]
+                groups[own.name] = group, options
+                parameters += options
             else:
                 parameters.append(own.replace(kind=Parameter.KEYWORD_ONLY))
         _add_queue_conventions(parameters)
@@ -139,12 +140,13 @@ def command(
                 if name not in context.params:
                     raise typer.BadParameter(f"--{name} cannot be used with {context.info_name}")
                 common[name] = value
-            for name, options in groups.items():
-                values[name] = {
+            for name, (group, options) in groups.items():
+                given = {
                     option.name: value
                     for option in options
                     if (value := values.pop(option.name)) is not option.default
                 }
+                values[name] = group.value_of(given)
             with ExitStack() as cleanup:
                 invocation = Invocation(context, capability, cleanup, **common)
                 if host := current_host.get():

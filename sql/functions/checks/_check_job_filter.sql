@@ -14,6 +14,8 @@ declare
     "queue": ["string"],
     "state": ["string", "array"],
     "payload_has": ["object", "array", "string", "number", "boolean"],
+    "arguments": ["object"],
+    "any_argument": ["string", "number", "boolean"],
     "headers_has": ["object"],
     "error_has": ["string"],
     "error_pattern": ["string"],
@@ -46,7 +48,9 @@ begin
     elsif not types -> key ? jsonb_typeof(value) then
       raise exception 'filter key % must not be a JSON %', key, jsonb_typeof(value)
         using errcode = '22023', hint = format('Valid types are: %s.', types -> key);
-    elsif key in ('dedup_key', 'error_has', 'state', 'task') and value in ('""', '[]') then
+    elsif key in ('any_argument', 'arguments', 'dedup_key', 'error_has', 'state', 'task')
+      and value in ('""', '[]', '{}')
+    then
       raise exception 'filter key % must not be empty', key using errcode = '22023';
     elsif key = 'ids' and jsonb_array_length(value) > 1000 then
       raise exception 'filter key ids must not have more than 1000 elements'
@@ -59,6 +63,15 @@ begin
       then
         raise exception 'filter key % accepts only job ids', key
           using errcode = '22023', detail = format('%s = %s', key, left(value::text, 200));
+      end if;
+    elsif key = 'arguments' then
+      if exists (
+        select from jsonb_each(value) a (name, wanted)
+        where a.name = '' or not types -> 'any_argument' ? jsonb_typeof(a.wanted))
+      then
+        raise exception 'filter key arguments must map names to strings, numbers or booleans'
+          using errcode = '22023', detail = format('%s = %s', key, left(value::text, 200)),
+            hint = 'To match an object, an array or null, use payload_has.';
       end if;
     elsif key = 'queue' then
       perform _check_filter(filter ->> key, null);

@@ -40,6 +40,10 @@ declare
   also_states constant jsonb := nullif(filter -> 'also_state', 'null');
   by_substate constant boolean := states ?| _substate_names();
   payload_has constant jsonb := filter -> 'payload_has';
+  argument_paths constant jsonpath[] := case when filter ? 'arguments' then array(
+    select _argument_path(a.key, a.value) from jsonb_each_text(filter -> 'arguments') a) end;
+  any_argument constant jsonb := case when filter ? 'any_argument'
+    then jsonb_build_object('forms', _argument_forms(filter ->> 'any_argument')) end;
   headers_has constant jsonb := filter -> 'headers_has';
   error_has constant text := filter ->> 'error_has';
   only_ids constant bigint[] := _jobs_with_external_id(filter ->> 'external_id');
@@ -141,6 +145,11 @@ begin
         else s.reason
       end)
       -- These come last, because they cost the most.
+      and (argument_paths is null or a.arguments @? all (argument_paths))
+      -- The depth is that of _argument_path. One comparison of two sequences takes half the time
+      -- of a filter expression for each value.
+      and (any_argument is null
+        or jsonb_path_match(a.arguments, 'lax $.**{0 to 32} == $forms', any_argument))
       and (outdated is null or s.settings = any (outdated)
         or s.source = 'job' and _is_dead_letter(s.payload)
           and _reconfigured_letter(s.payload) is not null)
@@ -164,6 +173,10 @@ begin
         ) p (pattern)
         where e.error is not null) is true)
   from scanned s
+  -- The other fields of a dead letter, such as job_id and attempt, are not arguments.
+  cross join lateral (
+    select case when _is_dead_letter(s.payload) then s.payload -> 'payload' else s.payload end
+  ) a (arguments)
   -- The common case avoids the call, as in _scan_substates.
   cross join lateral (
     select case when s.attempt > 0 and s.lease_until is null

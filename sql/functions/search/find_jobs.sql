@@ -34,6 +34,9 @@ A job matches if it meets every key of the filter. Unknown keys and null values 
 - `ids`: An array of at most 1,000 job ids.
 - `task`: The header of that name, or a dead letter's original one.
 - `payload_has`, `headers_has`: JSON that the payload or the headers contain, tested with `@>`.
+- `arguments`: An object of names and values that the payload, or a dead letter's original one, has
+  at the top level or nested. Digits match a number or a string.
+- `any_argument`: Such a value under any name.
 - `error_has`: A substring of the last error, or of a dead letter's original error.
 - `error_pattern`, `reason`: Those of a dead job or dead letter, as `count_dead_by_error` returns
   them. The empty pattern stands for null. If `state` includes `retrying`, `error_pattern` also

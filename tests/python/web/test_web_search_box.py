@@ -59,7 +59,13 @@ def test_a_wrong_search_keeps_its_text_and_says_why(web):
     for text, message in [
         ("qeue:mails", "Cannot filter by qeue. Did you mean queue? The keys are queue, task"),
         ("error:timed out", "out has no key"),
-        (":x", ":x has no key"),
+        ("order 123", "123 has no key. Name an argument, as in order_id:123"),
+        ('{"a": 1}', "To search by JSON"),
+        ('queue:mails ""', "without a value"),
+        ("a=", "needs a value"),
+        ("a=1 a:2", "more than once"),
+        ("arguments:[1] a=1", "must be a JSON object"),
+        ("ended_witin:1h", "Did you mean ended_within?"),
         ('error:"timed', "closing quote"),
         ("queue: mails", "needs a value"),
         ("error:a error_has:b", "more than once"),
@@ -79,7 +85,8 @@ def test_a_wrong_search_keeps_its_text_and_says_why(web):
 def test_hidden_keys_are_neither_offered_nor_accepted(database):
     with TestClient(create_app(database, auth=lambda _: True, hide_payloads=True)) as web:
         assert "payload:" not in web.get("/jobs").text
-        for query in ("q=payload:1", "q=task:a", "within=task%3Da"):
+        assert "argument" not in web.get("/jobs").text + web.get("/jobs?q=1").text
+        for query in ("q=payload:1", "q=task:a", "q=a:1", "q=a%3D1", "q=ada", "within=task%3Da"):
             assert web.get(f"/jobs?{query}").status_code == 400
 
 
@@ -140,3 +147,77 @@ def test_jobs_and_health_are_on_the_first_screen(page, url):
 def test_a_backlog_does_not_hide_the_names_of_other_tasks(web, client):
     client.enqueue_many("q", [0] * 300)
     assert '<option value="task:bounce">' in web.get("/jobs").text
+
+
+@pytest.fixture
+def orders(client):
+    client.enqueue("q", {"order": 2, "to": "ada@example.com", "name": 'Zoë "Z"', "state": "NY"})
+    client.enqueue("q", {"order": "98", "url": "https://example.com/?a=1", "state": "NY"})
+    client.enqueue("q", {"user": {"id": 10**30}, "at": "12:30", "größe": 1})
+
+
+@pytest.mark.usefixtures("orders")
+def test_a_search_by_argument(web):
+    for text, expected in [
+        ("order:2", "1"),
+        ("order=98", "2"),
+        ('"2"', "1"),
+        ("queue:q 98", "2"),
+        ("ada@example.com state:ready", "1"),
+        (r'name:"Zoë \"Z\""', "1"),
+        ("state=NY", "21"),
+        ("order:2 state=NY", "1"),
+        ("https://example.com/?a=1", "2"),
+        ("12:30 größe:1", "3"),
+        (f"{10**30}", "3"),
+        (f"user.id:{10**30}", "3"),
+        (f"user.id:{10**30 + 1}", ""),
+        ('error:"x" ada', ""),
+        ("queue:q tsak:send", ""),
+    ]:
+        page = web.get("/jobs", params={"q": text}).raise_for_status().text
+        assert re.findall(r'id="job-(\d+)"', page) == list(expected), text
+    assert web.get("/matching/cancel?queue=q&order=2").status_code == 400
+
+
+@pytest.mark.usefixtures("orders")
+def test_find_and_cancel_an_order(page, url, client):
+    def search(text):
+        page.get_by_label("Search jobs").fill(text)
+        with page.expect_navigation():
+            page.keyboard.press("Enter")
+
+    page.goto(f"{url}/jobs?queue=q")
+    search("2")
+    expect(page.locator("h1")).to_contain_text("Job 2")
+    page.get_by_role("link", name="Search for 2 in arguments").click()
+    expect(page.locator(".chips code")).to_have_text(["queue:q", "any_argument:2"])
+    expect(page.locator("tbody tr")).to_have_id("job-1")
+
+    page.goto(f"{url}/jobs")
+    search("order:98")
+    search("state=NY")
+    expect(page.locator("tbody tr")).to_have_id("job-2")
+    page.get_by_text("Change all matching").click()
+    page.get_by_text("Cancel matching…").click()
+    with page.expect_navigation():
+        page.get_by_role("button", name="Cancel").click()
+    assert [job.job_id for job in client.find_jobs({"state": "ready"})] == [1, 3]
+
+
+def test_the_page_of_a_missing_job_offers_the_search_in_arguments(web):
+    page = web.get("/jobs?q=098")
+    assert page.status_code == 404
+    assert 'href="/jobs?q=any_argument%3A098"' in page.text
+    assert "in arguments" not in web.get("/jobs?q=%2398").text
+
+
+@pytest.mark.usefixtures("orders")
+def test_a_search_that_times_out_can_be_narrowed(database, conn):
+    app = create_app(database, auth=lambda _: True, statement_timeout=2)
+    with TestClient(app) as web, conn.transaction():
+        conn.execute("lock pgq_sql.done_job")
+        page = web.get("/jobs?any_argument=ada")
+    assert page.status_code == 504
+    assert "add queue:NAME or choose a state" in page.text
+    assert 'href="/jobs?any_argument=ada&amp;state=dead"' in page.text

@@ -3,7 +3,7 @@ begin;
 set local search_path = pgq_sql, tap, public;
 \ir ../support/frozen_clock.sql
 \ir ../support/helpers.sql
-select plan(42);
+select plan(51);
 
 create function pg_temp.find(filter jsonb, after bigint default 0, n integer default 100)
 returns text language sql as $$
@@ -27,6 +27,8 @@ from (values
   ('{"state": "scheduled"}', 'later'),
   ('{"state": ["dead", "running"]}', 'dead running'),
   ('{"payload_has": "done"}', 'done'),
+  ('{"any_argument": "dead"}', 'dead'),
+  ('{"any_argument": "dead", "arguments": {"a": 1}}', null),
   ('{"headers_has": {"a": 1}}', 'later'),
   ('{"error_has": "0% f"}', 'dead'),
   ('{"error_has": "1%full"}', null),
@@ -38,6 +40,7 @@ from (values
   ('{"newer_than": "1 min"}', 'running later')
 ) v (filter, expected);
 select is(pg_temp.find('{"queue": "q"}', pg_temp.id('done'), 2), 'dead running', 'a page');
+select is(count_matching('{"any_argument": "0"}'), 600::bigint, 'digits match a number');
 select is(count_matching('{}'), 604::bigint, 'an empty filter matches all jobs');
 select is(count_matching('{"queue": "other"}', 300), 300::bigint, 'the count stops at the bound');
 
@@ -51,7 +54,9 @@ select is(count_matching('{"payload_has": 0}'), 600::bigint, 'no job is counted 
 select throws_ok(format('select find_jobs(%L)', f), '22023', null, f)
 from unnest(array['[]', '{"queue": null}', '{"state": []}', '{"state": ["late"]}',
   '{"error_has": ""}', '{"older_than": "soon"}', '{"newer_than": "-1 s"}',
-  '{"ended_within": "today"}', '{"ended_within": "-1 s"}']) f;
+  '{"ended_within": "today"}', '{"ended_within": "-1 s"}', '{"any_argument": ""}',
+  '{"any_argument": [1]}', '{"arguments": {}}', '{"arguments": {"": 1}}',
+  '{"arguments": {"a": null}}', '{"arguments": {"a": [1]}}']) f;
 select throws_ok($$ select find_jobs('{"colour": 1}') $$, 'JQ005', 'unknown filter key');
 select throws_ok($$ select find_jobs('{"queue": "none"}') $$, 'JQ001');
 select throws_ok($$ select count_matching('{}', -1) $$, '22023', 'bound must not be negative');

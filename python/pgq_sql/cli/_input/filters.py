@@ -22,6 +22,19 @@ def _id_list(text: str) -> list[int]:
     return [integer()(part.strip()) for part in text.split(",")]
 
 
+def _arguments(terms: list[str]) -> dict[str, str]:
+    found: dict[str, str] = {}
+    for term in terms:
+        name, equals, value = term.partition("=")
+        if not name or not equals:
+            message = "write NAME=VALUE, or use --any-argument for a value without a name"
+            raise typer.BadParameter(message, param_hint="--argument")
+        if name in found:
+            raise typer.BadParameter(f"{name!r} is given more than once", param_hint="--argument")
+        found[name] = value
+    return found
+
+
 def _containing(parser: Callable[[str], Raw], what: str) -> Any:
     description = f"Select {what} that contain this value (jsonb @>)."
     return typer.Option(parser=parser, metavar="JSON", help=description)
@@ -47,6 +60,16 @@ FILTER_OPTIONS: dict[str, object] = {
     "external_id": Annotated[str | None, typer.Option(help="Select jobs by their external id.")],
     "dedup_key": Annotated[str | None, typer.Option(help="Select jobs by their dedup key.")],
     "task": Annotated[str | None, typer.Option(help="Select the jobs with this task name.")],
+    "arguments": Annotated[
+        list[str] | None,
+        typer.Option(
+            "--argument", metavar="NAME=VALUE", help="Select jobs with this argument. Repeatable."
+        ),
+    ],
+    "any_argument": Annotated[
+        str | None,
+        typer.Option(metavar="VALUE", help="Select jobs that have this value in any argument."),
+    ],
     "payload_has": Annotated[Any, _containing(_not_null, "payloads")],
     "headers_has": Annotated[Any, _containing(json_object, "headers")],
     "error_has": Annotated[
@@ -67,8 +90,9 @@ FILTER_OPTIONS: dict[str, object] = {
 }
 """The option for each key of `JobFilter`."""
 
-Filter = Annotated[JobFilter, OptionGroup(FILTER_OPTIONS)]
-FilterWithoutState = Annotated[JobFilter, OptionGroup(FILTER_OPTIONS).without("state")]
+_GROUP = OptionGroup(FILTER_OPTIONS, combine={"arguments": _arguments})
+Filter = Annotated[JobFilter, _GROUP]
+FilterWithoutState = Annotated[JobFilter, _GROUP.without("state")]
 
 A_FILTER = "a filter such as --queue"
 

@@ -1,8 +1,8 @@
 """Helpers that declare options, and the arguments and options that several commands share."""
 
 import sys
-from collections.abc import Collection, Mapping
-from dataclasses import dataclass
+from collections.abc import Callable, Collection, Mapping
+from dataclasses import dataclass, field, replace
 from datetime import timedelta
 from typing import Annotated, Any, Self
 
@@ -25,10 +25,20 @@ class OptionGroup:
     """
 
     options: Mapping[str, object]
+    combine: Mapping[str, Callable[[list[str]], object]] = field(default_factory=dict)
+    """For a repeatable option, the function that makes one value of its occurrences."""
 
     def without(self, *names: str) -> Self:
         """Return a group that lacks the named options."""
-        return type(self)({name: one for name, one in self.options.items() if name not in names})
+        kept = {name: one for name, one in self.options.items() if name not in names}
+        return replace(self, options=kept)
+
+    def value_of(self, values: Mapping[str, Any]) -> dict[str, object]:
+        """Return the dictionary that the parameter receives for the options that were given."""
+        return {
+            name: self.combine[name](value) if name in self.combine else value
+            for name, value in values.items()
+        }
 
 
 def duration_option(description: str) -> Any:

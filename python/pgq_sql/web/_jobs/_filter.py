@@ -17,7 +17,7 @@ NO_ERROR = "(0 characters)"
 """Stands for the empty error pattern, which a form would omit. No pattern contains a digit."""
 
 _NOT_CONDITIONS = ("after", "before", "outcome")
-JSON_KEYS = ("payload_has", "headers_has")
+JSON_KEYS = ("payload_has", "headers_has", "arguments")
 
 
 class Key(NamedTuple):
@@ -32,6 +32,8 @@ KEYS = {
     "task": Key("task", "name of the task"),
     "state": Key("state", "such as ready or dead"),
     "error_has": Key("error", 'text in the last error, such as "timed out"'),
+    "arguments": Key("arguments", 'such as {"user": 7}, or type only user=7'),
+    "any_argument": Key("any_argument", "a value under any name, or type only the value"),
     "payload_has": Key("payload", 'contains JSON, such as {"user": 7}'),
     "headers_has": Key("headers", 'contain JSON, such as {"tenant": 7}'),
     "group_key": Key("group", "key of the group"),
@@ -50,7 +52,7 @@ KEYS = {
 
 def keys(request: Request) -> list[str]:
     """Return the keys that this dashboard accepts."""
-    hidden = ("task", *JSON_KEYS) if request.state.hide_payloads else ()
+    hidden = ("task", "any_argument", *JSON_KEYS) if request.state.hide_payloads else ()
     return [key for key in KEYS if key not in hidden]
 
 

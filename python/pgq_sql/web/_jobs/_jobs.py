@@ -8,6 +8,7 @@ from contextlib import suppress
 from functools import partial
 from typing import get_args
 
+from psycopg.errors import QueryCanceled
 from starlette.datastructures import QueryParams
 from starlette.exceptions import HTTPException
 from starlette.requests import Request
@@ -40,6 +41,11 @@ _TASK = f"""left(case
   end, {MAX_SHOWN + 1})"""
 _JOBS_FOR_TASK_NAMES = 200
 _QUEUES_FOR_TASK_NAMES = 20
+_TIMED_OUT = (
+    "The search exceeded the statement timeout. Narrow the filter: add queue:NAME or choose a"
+    " state, so that it reads fewer jobs. The command pgq jobs takes the same filters, without the"
+    " dashboard's timeout."
+)
 _TIMES = {
     "ready": ("due", "run_at"),
     "scheduled": ("due", "run_at"),
@@ -69,8 +75,8 @@ def search(request: Request) -> Response:
     The search box submits its text as `q`, and the filter that the text adds to as `within`.
     """
     text = request.query_params.get("q", "").strip()
-    if wanted := request.query_params.get("id") or (re.fullmatch(r"#?\d+", text) and text):
-        return redirect(request, f"/jobs/{integer('The job id', wanted.strip('# '))}")
+    if opened := _open_job(request, text):
+        return opened
     submitted = "q" in request.query_params or "within" in request.query_params
     given = _given(request)
     queues, keys = queue_names(request), _filter.keys(request)
@@ -83,9 +89,10 @@ def search(request: Request) -> Response:
         text=text,
         states=values["state"],
         term=_search_box.term,
+        by_argument=_searches_arguments(request),
     )
     try:
-        wanted_filter = given | _search_box.parse(text, keys)
+        wanted_filter = _search_box.combine(given, _search_box.parse(text, keys))
         job_filter = _filter.as_json(request, wanted_filter)
         if submitted:
             _counts.check(request, job_filter)
@@ -96,6 +103,10 @@ def search(request: Request) -> Response:
         values["task"] = _task_names(request, None, queues, [])
         completions = _search_box.completions(keys, values)
         return page(status=400, live=False, problem=problem, tabs={}, completions=completions)
+    except QueryCanceled:
+        # The page keeps the search box and the filter, so that the user can add to it.
+        completions = _search_box.completions(keys, values)
+        return page(status=504, live=False, problem=_TIMED_OUT, tabs={}, completions=completions)
     jobs = found.jobs
     tabs = _counts.by_state(request, given, job_filter)
     count, states = Count(len(jobs)), {row["state"] for row in jobs}
@@ -126,6 +137,28 @@ def search(request: Request) -> Response:
         row_actions=offered_for_rows(request, jobs),
         actions=offered(request, states, jobs) if given and in_bulk else {},
     )
+
+
+def _searches_arguments(request: Request) -> bool:
+    return "arguments" in _filter.keys(request) and has_release(request, "0006")
+
+
+def _open_job(request: Request, text: str) -> Response | None:
+    """Redirect to a job if the search is for its id."""
+    wanted = request.query_params.get("id") or (re.fullmatch(r"#?\d+", text) and text)
+    if not wanted:
+        return None
+    may_be_argument = text.isdecimal() and _searches_arguments(request)
+    try:
+        path = f"/jobs/{integer('The job id', wanted.strip('# '))}"
+    except HTTPException:
+        if may_be_argument:  # No job has such an id.
+            return None
+        raise
+    if not may_be_argument:
+        return redirect(request, path)
+    # With these parameters, the page offers the search in arguments.
+    return redirect(request, path, searched=text, within=request.query_params.get("within") or None)
 
 
 def _given(request: Request) -> dict[str, str]:

@@ -1,51 +1,107 @@
-"""The syntax of the search box: terms such as `queue:mails error:"timed out"`."""
+"""The syntax of the search box: terms such as `queue:mails error:"timed out" order_id=7`."""
 
 from __future__ import annotations
 
 import json
 import re
-from collections.abc import Iterable, Mapping
+from collections.abc import Collection, Iterable, Mapping
 from contextlib import suppress
 from difflib import get_close_matches
+from functools import partial
 
 from starlette.exceptions import HTTPException
 
 from ._filter import JSON_KEYS, KEYS
 
-_WORD = re.compile(r"[^\s:]*")
+_NAME = re.compile(r"(?!https?://)([^\W\d][\w.-]*)([:=])")
+"""The start of a term that has a key or an argument name. A URL or a time is a bare value."""
+_MISSPELLED = 0.8
+"""The similarity from which a word counts as a misspelled key: `qeue` does, `group_id` does not."""
 _VALUE = re.compile(r'"((?:[^"\\]|\\.)*)"|(?!")\S*', re.DOTALL)
 _CURLY = re.compile(r"[\u201c\u201d\u201e](.*?)[\u201c\u201d](?!\S)", re.DOTALL)
 """A value in the quotation marks that a phone's keyboard types."""
 _EXAMPLE = 'error:"timed out"'
 
 
-def parse(text: str, keys: Iterable[str]) -> dict[str, str]:
-    """Return the conditions in `text`. A term can name one of `keys` or its short form."""
-    short = {KEYS[key].word: key for key in keys}
-    known = {key: key for key in short.values()} | short
+def parse(text: str, keys: Collection[str]) -> dict[str, str]:
+    """Return the conditions in `text`, which are limited to `keys`.
+
+    Every term becomes a condition or an error, so a mistake cannot select more jobs.
+    """
     found: dict[str, str] = {}
+    arguments: dict[str, str] = {}
+    follows_error_text = False
     while text := text.lstrip():
-        word = _WORD.findall(text)[0]
-        if not word or not text.startswith(f"{word}:"):
-            raise HTTPException(
-                400,
-                f"{text.split()[0]} has no key. Write key:value, and put a value that has spaces"
-                f" in quotes, as in {_EXAMPLE}.",
-            )
-        if (key := known.get(word.lower())) is None:
-            guess = "".join(f" Did you mean {one}?" for one in get_close_matches(word, short, 1))
-            raise HTTPException(
-                400, f"Cannot filter by {word}.{guess} The keys are {', '.join(short)}."
-            )
-        if key in found:
+        if not (start := _NAME.match(text)):
+            _check_bare_value(text, keys, follows_error_text or "any_argument" in found)
+            found["any_argument"], text = _split_value("any_argument", text)
+            if not found["any_argument"]:
+                raise HTTPException(400, "The search has quotes without a value.")
+            continue
+        word, separator = start.groups()
+        key = _filter_key(word, separator, keys)
+        target, name = (found, key) if key else (arguments, word)
+        if name in target:
             raise HTTPException(400, f"The search has {word} more than once.")
-        found[key], text = _split_value(key, text[len(word) + 1 :])
-        if not found[key]:
-            raise HTTPException(400, f"{word}: needs a value directly after the colon.")
-    return found
+        rest = text[start.end() :]
+        target[name], text = _split_value(key, rest)
+        if not target[name]:
+            raise HTTPException(400, f"{start[0]} needs a value directly after it.")
+        # In `error:timed out`, the second word belongs to the error and lacks quotes.
+        follows_error_text = key == "error_has" and rest.startswith(target[name])
+    return combine(found, {"arguments": _as_json(arguments)}) if arguments else found
 
 
-def _split_value(key: str, text: str) -> tuple[str, str]:
+def combine(active: dict[str, str], added: dict[str, str]) -> dict[str, str]:
+    """Return both filters as one. A condition replaces that with the same key or argument name."""
+    both = active | added
+    if "arguments" in active and "arguments" in added:
+        # Numbers stay exact as strings, which match the same jobs.
+        read = partial(json.loads, parse_int=str, parse_float=str)
+        try:
+            both["arguments"] = _as_json({**read(active["arguments"]), **read(added["arguments"])})
+        except (TypeError, ValueError, RecursionError):
+            raise HTTPException(400, "arguments must be a JSON object.") from None
+    return both
+
+
+def _as_json(arguments: Mapping[str, object]) -> str:
+    return json.dumps(arguments, ensure_ascii=False)
+
+
+def _filter_key(word: str, separator: str, keys: Collection[str]) -> str | None:
+    """Return the filter key that starts a term, or None if `word` is the name of an argument."""
+    short = {KEYS[key].word: key for key in keys}
+    known = {key: key for key in keys} | short
+    if separator == ":" and word.lower() in known:
+        return known[word.lower()]
+    similar = get_close_matches(word.lower(), known, 1, _MISSPELLED)
+    if "arguments" in keys and (separator == "=" or not similar):
+        return None
+    guess = f" Did you mean {similar[0]}?" if similar else ""
+    advice = f" For an argument of that name, write {word}=VALUE." if "arguments" in keys else ""
+    raise HTTPException(
+        400, f"Cannot filter by {word}.{guess} The keys are {', '.join(short)}.{advice}"
+    )
+
+
+def _check_bare_value(text: str, keys: Collection[str], continues_value: bool) -> None:
+    """Reject the term without a key at the start of `text`, unless it can be an argument."""
+    if "any_argument" not in keys:
+        advice = f"This dashboard hides arguments. Write key:value, as in {_EXAMPLE}."
+    elif text.startswith("{"):
+        advice = 'To search by JSON, write payload:{"order_id": 123}.'
+    elif continues_value:
+        advice = (
+            "Name an argument, as in order_id:123, and put a value that has spaces in quotes,"
+            f" as in {_EXAMPLE}."
+        )
+    else:
+        return
+    raise HTTPException(400, f"{text.split()[0]} has no key. {advice}")
+
+
+def _split_value(key: str | None, text: str) -> tuple[str, str]:
     """Return the value at the start of `text`, and the rest. JSON needs no further quotes."""
     if key in JSON_KEYS:
         with suppress(ValueError, RecursionError):
