@@ -6260,6 +6260,8 @@ declare
     "queue": ["string"],
     "state": ["string", "array"],
     "payload_has": ["object", "array", "string", "number", "boolean"],
+    "arguments": ["object"],
+    "any_argument": ["string", "number", "boolean"],
     "headers_has": ["object"],
     "error_has": ["string"],
     "error_pattern": ["string"],
@@ -6292,7 +6294,9 @@ begin
     elsif not types -> key ? jsonb_typeof(value) then
       raise exception 'filter key % must not be a JSON %', key, jsonb_typeof(value)
         using errcode = '22023', hint = format('Valid types are: %s.', types -> key);
-    elsif key in ('dedup_key', 'error_has', 'state', 'task') and value in ('""', '[]') then
+    elsif key in ('any_argument', 'arguments', 'dedup_key', 'error_has', 'state', 'task')
+      and value in ('""', '[]', '{}')
+    then
       raise exception 'filter key % must not be empty', key using errcode = '22023';
     elsif key = 'ids' and jsonb_array_length(value) > 1000 then
       raise exception 'filter key ids must not have more than 1000 elements'
@@ -6305,6 +6309,15 @@ begin
       then
         raise exception 'filter key % accepts only job ids', key
           using errcode = '22023', detail = format('%s = %s', key, left(value::text, 200));
+      end if;
+    elsif key = 'arguments' then
+      if exists (
+        select from jsonb_each(value) a (name, wanted)
+        where a.name = '' or not types -> 'any_argument' ? jsonb_typeof(a.wanted))
+      then
+        raise exception 'filter key arguments must map names to strings, numbers or booleans'
+          using errcode = '22023', detail = format('%s = %s', key, left(value::text, 200)),
+            hint = 'To match an object, an array or null, use payload_has.';
       end if;
     elsif key = 'queue' then
       perform _check_filter(filter ->> key, null);
@@ -26209,6 +26222,57 @@ Example:
   -- 0
 $comment$;
 
+-- _argument_forms: returns an array of the JSON values that the text of a search stands for: the
+-- string, and the number or boolean with that spelling.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _argument_forms(value text)
+returns jsonb
+language plpgsql
+stable
+set search_path from current
+as $$
+begin
+  -- Text with leading zeros, such as a postal code, is not a number. Very long numbers overflow.
+  if value ~ '^(true|false|-?(0|[1-9][0-9]*)([.][0-9]+)?)$' and length(value) <= 10000 then
+    return jsonb_build_array(value, value::jsonb);
+  end if;
+  return jsonb_build_array(value);
+end
+$$;
+
+comment on function _argument_forms is 'Private: returns an array of the JSON values that the text of a search stands for: the string, and the number or boolean with that spelling.';
+
+-- _argument_path: returns a JSON path that finds an argument with the given value in a payload.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  Dots in the name separate the names of nested objects. In lax mode, each step also
+--         applies to the elements of an array.
+--         The depth is limited so that one deeply nested payload cannot exhaust the stack and make
+--         every search fail.
+create or replace function _argument_path(name text, value text)
+returns jsonpath
+language plpgsql
+stable
+set search_path from current
+as $$
+declare
+  -- A JSON scalar is also a literal of a JSON path, so its text needs no further quoting.
+  steps constant text := (
+    select string_agg(to_jsonb(p.part)::text, '.' order by p.place)
+    from unnest(string_to_array(name, '.')) with ordinality p (part, place));
+  test constant text := (
+    select string_agg('@ == ' || f.form::text, ' || ')
+    from jsonb_array_elements(_argument_forms(value)) f (form));
+begin
+  return format('lax $.**{0 to 32}.%s ? (%s)', steps, test)::jsonpath;
+end
+$$;
+
+comment on function _argument_path is 'Private: returns a JSON path that finds an argument with the given value in a payload.';
+
 -- _error_message: returns the message of an error, or null if it has none.
 --
 -- Locks:  none.
@@ -26555,6 +26619,10 @@ declare
   also_states constant jsonb := nullif(filter -> 'also_state', 'null');
   by_substate constant boolean := states ?| _substate_names();
   payload_has constant jsonb := filter -> 'payload_has';
+  argument_paths constant jsonpath[] := case when filter ? 'arguments' then array(
+    select _argument_path(a.key, a.value) from jsonb_each_text(filter -> 'arguments') a) end;
+  any_argument constant jsonb := case when filter ? 'any_argument'
+    then jsonb_build_object('forms', _argument_forms(filter ->> 'any_argument')) end;
   headers_has constant jsonb := filter -> 'headers_has';
   error_has constant text := filter ->> 'error_has';
   only_ids constant bigint[] := _jobs_with_external_id(filter ->> 'external_id');
@@ -26656,6 +26724,11 @@ begin
         else s.reason
       end)
       -- These come last, because they cost the most.
+      and (argument_paths is null or a.arguments @? all (argument_paths))
+      -- The depth is that of _argument_path. One comparison of two sequences takes half the time
+      -- of a filter expression for each value.
+      and (any_argument is null
+        or jsonb_path_match(a.arguments, 'lax $.**{0 to 32} == $forms', any_argument))
       and (outdated is null or s.settings = any (outdated)
         or s.source = 'job' and _is_dead_letter(s.payload)
           and _reconfigured_letter(s.payload) is not null)
@@ -26679,6 +26752,10 @@ begin
         ) p (pattern)
         where e.error is not null) is true)
   from scanned s
+  -- The other fields of a dead letter, such as job_id and attempt, are not arguments.
+  cross join lateral (
+    select case when _is_dead_letter(s.payload) then s.payload -> 'payload' else s.payload end
+  ) a (arguments)
   -- The common case avoids the call, as in _scan_substates.
   cross join lateral (
     select case when s.attempt > 0 and s.lease_until is null
@@ -27598,6 +27675,9 @@ A job matches if it meets every key of the filter. Unknown keys and null values 
 - `ids`: An array of at most 1,000 job ids.
 - `task`: The header of that name, or a dead letter's original one.
 - `payload_has`, `headers_has`: JSON that the payload or the headers contain, tested with `@>`.
+- `arguments`: An object of names and values that the payload, or a dead letter's original one, has
+  at the top level or nested. Digits match a number or a string.
+- `any_argument`: Such a value under any name.
 - `error_has`: A substring of the last error, or of a dead letter's original error.
 - `error_pattern`, `reason`: Those of a dead job or dead letter, as `count_dead_by_error` returns
   them. The empty pattern stands for null. If `state` includes `retrying`, `error_pattern` also

@@ -28,6 +28,15 @@ TIMEOUT = 60
 Connection = psycopg.Connection[tuple[Any, ...]]
 
 
+def server_microseconds(conn: Connection) -> float:
+    """Return the CPU time that the connection's server process has used."""
+    process = Path(f"/proc/{conn.info.backend_pid}")
+    # The kernel adds a process's last time slice when that process goes to sleep.
+    while "(running)" in (process / "status").read_text():
+        time.sleep(0.001)
+    return int((process / "schedstat").read_text().split()[0]) / 1000
+
+
 def wait_until(conn: Connection, query: str, pause: float = 0.001) -> None:
     """Repeat a query until it returns true."""
     deadline = time.monotonic() + TIMEOUT

@@ -11,14 +11,12 @@ server's process per enqueue. Commits do not wait for the disk.
 from __future__ import annotations
 
 import statistics
-import time
 from collections import defaultdict
 from collections.abc import Callable
 from contextlib import ExitStack
 from dataclasses import dataclass
 from datetime import timedelta
 from importlib.metadata import distribution
-from pathlib import Path
 
 from psycopg.types.json import Jsonb
 
@@ -26,7 +24,7 @@ from bench.compare import TREE, schema_script
 from bench.harness import task_queues
 from bench.harness.baseline import COMMITS
 from bench.harness.scenario import Round, Row, Scenario, shuffled
-from bench.harness.server import Connection, Server
+from bench.harness.server import Connection, Server, server_microseconds
 from bench.scenarios.task_cpu import ADDRESS, ITEMS, NO_DISK_WAIT, send_receipt
 from pgq_sql import Client
 from pgq_sql.tasks import Failure, Tasks
@@ -75,19 +73,11 @@ def _procrastinate(stack: ExitStack, server: Server) -> Producer:
     return Producer(database, lambda conn: conn.execute(DEFER, [arguments]).fetchone())
 
 
-def _server_microseconds(conn: Connection) -> float:
-    process = Path(f"/proc/{conn.info.backend_pid}")
-    # The kernel adds a process's last time slice when that process goes to sleep.
-    while "(running)" in (process / "status").read_text():
-        time.sleep(0.001)
-    return int((process / "schedstat").read_text().split()[0]) / 1000
-
-
 def _microseconds_per_call(producer: Producer, conn: Connection, calls: int) -> float:
-    before = _server_microseconds(conn)
+    before = server_microseconds(conn)
     for _ in range(calls):
         producer.enqueue(conn)
-    return (_server_microseconds(conn) - before) / calls
+    return (server_microseconds(conn) - before) / calls
 
 
 def measure(server: Server, scale: float) -> Round:
