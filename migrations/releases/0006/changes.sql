@@ -613,15 +613,21 @@ set search_path from current
 as $$
 declare
   clock constant timestamptz := _now();
-  timing_changed constant boolean := (edited.cron, edited.every, edited.timezone)
-    is distinct from (before.cron, before.every, before.timezone);
+  timing_changed boolean;
 begin
   perform _check_edited_job(before, edited);
 
+  -- This is no error, because one UPDATE may set the time zone of all schedules.
+  if edited.cron is null and nullif(edited.timezone, before.timezone) is not null then
+    raise warning 'schedule "%" has an interval, so it ignores timezone', edited.name
+      using errcode = '01JQ1',
+        hint = 'Intervals count from 1970-01-01 UTC. Use cron for a local time of day.';
+  end if;
+  edited.timezone := case when edited.cron is not null then coalesce(edited.timezone, 'UTC') end;
+
+  timing_changed := (edited.cron, edited.every, edited.timezone)
+    is distinct from (before.cron, before.every, before.timezone);
   if timing_changed then
-    -- A change from cron to every need not clear the time zone.
-    edited.timezone := case when edited.cron is null then nullif(edited.timezone, before.timezone)
-      else coalesce(edited.timezone, 'UTC') end;
     -- Unlike the function schedule, the view accepts any positive interval and misfire_window.
     perform _check_times(edited.cron,
       case when edited.every > interval '0' then greatest(edited.every, interval '1 second')
@@ -635,6 +641,10 @@ begin
   if nullif(edited.misfire_window, before.misfire_window) <= interval '0' then
     raise exception 'misfire_window must be positive'
       using errcode = '22023', detail = format('misfire_window = %s', edited.misfire_window);
+  end if;
+  -- The default window of skip would drop the missed ticks that the new misfire is meant to run.
+  if edited.misfire <> before.misfire and edited.misfire_window = before.misfire_window then
+    edited.misfire_window := nullif(before.misfire_window, _misfire_window(before.misfire, null));
   end if;
   edited.misfire_window := _misfire_window(edited.misfire, edited.misfire_window);
 

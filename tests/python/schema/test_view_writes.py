@@ -125,13 +125,33 @@ def test_edited_interval_fires_and_can_return_to_cron(conn):
     assert scalar(conn, query) == "UTC"
 
 
+def test_one_update_sets_the_time_zone_of_all_schedules(conn):
+    conn.execute("select schedule('t', 'a', every => '1000 days')")
+    interval = "select to_jsonb(s) from schedules s where name = 't'"
+    before, warnings = scalar(conn, interval), []
+    conn.add_notice_handler(lambda notice: warnings.append(notice.message_primary))
+    assert conn.execute("update schedules set timezone = 'Asia/Tokyo'").rowcount == 2
+    assert scalar(conn, "select timezone from schedules where name = 's'") == "Asia/Tokyo"
+    assert scalar(conn, interval) == before
+    conn.execute("update schedules set cron = null, every = '1 h'")
+    assert warnings == ['schedule "t" has an interval, so it ignores timezone']
+
+
+@pytest.mark.parametrize("window", ["null", "'1 h'"])
+def test_return_from_skip_keeps_only_a_chosen_window(conn, window):
+    conn.execute(edit(misfire="'all'", misfire_window=window))
+    before = stored(conn)
+    conn.execute("update schedules set misfire = 'skip'")
+    conn.execute("update schedules set misfire = 'all'")
+    assert stored(conn) == before
+
+
 def test_invalid_values_are_rejected(conn):
     for change in (
         "cron = 'often'",
         "cron = '0 0 30 2 *'",
         "timezone = 'Mars'",
         "cron = null, every = '0'",
-        "cron = null, every = '1 h', timezone = 'Asia/Tokyo'",
         "misfire_window = '0'",
         "max_attempts = 0",
         "retry_backoff = 'x'",
