@@ -24824,7 +24824,7 @@ declare
     "notify": true,
     "max_payload": 1048576
   }'::jsonb;
-  unknown text;
+  unknown text collate "default";
 begin
   select r into unknown
   from unnest(reset) r
