@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 from abc import ABC, abstractmethod
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
 from contextlib import AbstractAsyncContextManager, AbstractContextManager
-from typing import TYPE_CHECKING, Any, Protocol
+from typing import TYPE_CHECKING, Any, Protocol, TypeAlias
 
 from ..client import AsyncClient, Client
 
@@ -40,13 +40,29 @@ class TaskRegistry(ABC):
         """Return a worker of the kind that matches the client."""
 
 
-class EnqueueHook(Protocol):
-    """Provides the context in which a task adds jobs to `queues`, in the transaction of `conn`."""
+Report: TypeAlias = Callable[[Iterable[Any]], None]
+"""Receives the rows that an enqueue has returned. Each has a `job_id` and an `outcome`."""
 
-    def around(self, tasks: Any, queues: set[str], conn: Any) -> AbstractContextManager[None]: ...
+
+class EnqueueHook(Protocol):
+    """Provides the contexts in which a task adds jobs, and in which a caller waits for one."""
+
+    def around(self, tasks: Any, queues: set[str], conn: Any) -> AbstractContextManager[Report]:
+        """Surround an enqueue into `queues`, in the transaction of `conn`."""
+        ...
 
     def async_around(
         self, tasks: Any, queues: set[str], conn: Any
+    ) -> AbstractAsyncContextManager[Report]: ...
+
+    def around_wait(
+        self, tasks: Any, queues: set[str], client: Client, job_id: int
+    ) -> AbstractContextManager[None]:
+        """Surround a wait for the result of a job that `client` sees."""
+        ...
+
+    def async_around_wait(
+        self, tasks: Any, queues: set[str], client: AsyncClient, job_id: int
     ) -> AbstractAsyncContextManager[None]: ...
 
 

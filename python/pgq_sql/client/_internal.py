@@ -20,7 +20,7 @@ from ._sync.connections import Source
 from ._sync.connector import Guard
 from ._sync.database import Database, Row
 from ._sync.isolation import keeps_snapshot, queue_transaction, read_committed
-from ._waiting import default_wait_hooks, wait_hook
+from ._waiting import current_hook, default_wait_hooks, wait_hook
 
 __all__ = [
     "AsyncDatabase",
@@ -31,6 +31,7 @@ __all__ = [
     "async_read_committed",
     "autocommitting",
     "blocking_client",
+    "current_hook",
     "database_of",
     "default_wait_hooks",
     "for_handlers",

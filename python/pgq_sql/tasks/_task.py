@@ -58,7 +58,7 @@ _METHODS = frozenset(
     ("using", "prepare", "enqueue", "async_enqueue", "enqueue_many", "async_enqueue_many")
 )
 
-_NO_HOOK = nullcontext()
+_NO_HOOK = nullcontext(lambda _rows: None)
 
 _defined: WeakKeyDictionary[Task[..., Any, Any], None] = WeakKeyDictionary()
 """The tasks of all registries, for the test helpers."""
@@ -118,7 +118,8 @@ class TaskJob(Generic[T]):
         Also raises `ResultNotKept` if the job stored no result, unless the task is `-> None`.
         """
         client = self._reader()
-        value = client.wait(self.job_id, timeout)
+        with self._wait_hook(client):
+            value = client.wait(self.job_id, timeout)
         if value is None and self.task._codec().returns_value:
             self._require_kept(client.get_result(self.job_id))
         return self._decode(value)
@@ -126,7 +127,8 @@ class TaskJob(Generic[T]):
     async def async_result(self, timeout: float | timedelta | None = None) -> T:
         """The asyncio version of `result`."""
         client = await self._async_reader()
-        value = await client.wait(self.job_id, timeout)
+        async with self._wait_hook(client):
+            value = await client.wait(self.job_id, timeout)
         if value is None and self.task._codec().returns_value:
             self._require_kept(await client.get_result(self.job_id))
         return self._decode(value)
@@ -193,6 +195,16 @@ class TaskJob(Generic[T]):
         """The asyncio version of `signal`."""
         client = self._clients.joined(self._clients.async_)
         return await client.signal(self.job_id, name, value, conn=conn)
+
+    def _wait_hook(self, client: Client | AsyncClient) -> Any:
+        """Return the context of a wait, in which `testing.eager` runs the job's retries."""
+        tasks = self.task._registry
+        if not enqueue_hooks or tasks._clients is not self._clients:
+            return _NO_HOOK
+        hook, queues = enqueue_hooks[-1], self.task._queues()
+        if isinstance(client, AsyncClient):
+            return hook.async_around_wait(tasks, queues, client, self.job_id)
+        return hook.around_wait(tasks, queues, client, self.job_id)
 
     def _reader(self) -> Client:
         """Return a client that sees the job. Only an uncommitted job needs the default connection.
@@ -333,32 +345,36 @@ class Task(Generic[P, R, T]):
         will arrive changed.
         """
         payload = self._codec().encode(args, kwargs, self._registry._clients)
-        with self._hook(is_async=False):
+        with self._hook(is_async=False) as report:
             try:
                 client = self._producer(self._registry._clients.sync)
                 if self._children:
                     rows = client.enqueue_tree(self._tree(payload), conn=self._merged.get("conn"))
+                    report(rows)
                     return TaskJob(self, rows[0].job_id, rows[0].outcome)
                 row = client.enqueue(payload=payload, **self._options())
             except Exception:
                 with self._registry._enqueue_hints():  # too slow to enter for every job
                     raise
+            report([row])
             return TaskJob(self, row.job_id, row.outcome)
 
     async def async_enqueue(self, /, *args: P.args, **kwargs: P.kwargs) -> TaskJob[T]:
         """The asyncio version of `enqueue`."""
         payload = self._codec().encode(args, kwargs, self._registry._clients)
-        async with self._hook(is_async=True):
+        async with self._hook(is_async=True) as report:
             try:
                 client = self._producer(self._registry._clients.async_)
                 if self._children:
                     tree = self._tree(payload)
                     rows = await client.enqueue_tree(tree, conn=self._merged.get("conn"))
+                    report(rows)
                     return TaskJob(self, rows[0].job_id, rows[0].outcome)
                 row = await client.enqueue(payload=payload, **self._options())
             except Exception:
                 with self._registry._enqueue_hints():
                     raise
+            report([row])
             return TaskJob(self, row.job_id, row.outcome)
 
     def enqueue_many(self, calls: Iterable[Call]) -> list[TaskJob[T]]:
@@ -367,18 +383,20 @@ class Task(Generic[P, R, T]):
         A call may have its own priority, delay, run_at, group_key, dedup_key and headers, and any
         option of `BatchItem`. It cannot have children.
         """
-        with self._hook(is_async=False):
+        with self._hook(is_async=False) as report:
             with self._registry._enqueue_hints():
                 client = self._producer(self._registry._clients.sync)
                 rows = client.enqueue_many(**self._batch(calls))
+            report(rows)
             return [TaskJob(self, row.job_id, row.outcome) for row in rows]
 
     async def async_enqueue_many(self, calls: Iterable[Call]) -> list[TaskJob[T]]:
         """The asyncio version of `enqueue_many`."""
-        async with self._hook(is_async=True):
+        async with self._hook(is_async=True) as report:
             with self._registry._enqueue_hints():
                 client = self._producer(self._registry._clients.async_)
                 rows = await client.enqueue_many(**self._batch(calls))
+            report(rows)
             return [TaskJob(self, row.job_id, row.outcome) for row in rows]
 
     def job(self, job_id: int) -> TaskJob[T]:

@@ -42,9 +42,9 @@ def every_job(
     queue: str | None = None,
     state: State | None = None,
     payload_has: object = None,
+    after: int = 0,
 ) -> Iterator[JobState]:
     """Yield the jobs from every page of `list_jobs`."""
-    after = 0
     while page := client.list_jobs(
         queue=queue, state=state, payload_has=payload_has, after=after, n=PAGE_SIZE
     ):

@@ -13,7 +13,7 @@ from .._addon_support._task_registry import TaskRegistry
 from .._db._caller_transaction import AsyncJoinable, Current, Joinable
 from .._text._warnings import remembering_caller
 from ..client import AsyncClient, Client
-from ..client._internal import database_of, default_wait_hooks, running_on
+from ..client._internal import database_of, default_wait_hooks, joining, running_on, with_database
 from ..worker import AsyncHandlers, AsyncWorker, Handlers, Worker
 from ..worker._inline import containing_exits
 from ._calls import Calls, RunOnWait
@@ -236,6 +236,19 @@ def _redirected(
 
 
 @contextmanager
+def _reusing_connections(worker: Worker) -> Iterator[None]:
+    """Keep the worker's connections within the block, if its client keeps none, as in Django."""
+    if getattr(database_of(worker._client).source, "keep_idle", True):
+        yield
+        return
+    database = database_of(client := joining(worker._client, None))
+    database = database.through(database.connector)
+    worker._client = with_database(client, database)
+    with closing(database.source):
+        yield
+
+
+@contextmanager
 def _calls(
     client: Client,
     handlers: object,
@@ -249,9 +262,9 @@ def _calls(
         # This worker never runs. It validates the arguments and provides the label for the claims.
         worker = Worker(client, mapping)
         transaction = find(conn, _defaults(client, handlers))
-        inline = InlineWorker(worker, client, limit, skipping, reraise, transaction)
         with (
-            closing(inline),
+            _reusing_connections(worker) if transaction is None else nullcontext(),
+            closing(InlineWorker(worker, client, limit, skipping, reraise, transaction)) as inline,
             _redirected(client, handlers, transaction, conn is not None),
             worker._consumers.lifespan(),
         ):

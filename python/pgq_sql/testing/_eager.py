@@ -5,24 +5,43 @@ from __future__ import annotations
 import asyncio
 import threading
 import time
-from collections.abc import AsyncIterator, Iterator
-from contextlib import AbstractContextManager, ExitStack, asynccontextmanager, contextmanager
+from collections.abc import AsyncIterator, Callable, Iterable, Iterator
+from contextlib import (
+    AbstractContextManager,
+    ExitStack,
+    asynccontextmanager,
+    contextmanager,
+    nullcontext,
+    suppress,
+)
 from contextvars import ContextVar
 from dataclasses import dataclass
-from typing import TypeAlias
+from functools import partial
+from typing import Any, TypeAlias
 
-from .._addon_support._task_registry import TaskRegistry, enqueue_hooks
-from ..client._internal import wait_hook
+from .._addon_support._task_registry import Report, TaskRegistry, enqueue_hooks
+from ..client import AsyncClient, Client
+from ..client._internal import current_hook, wait_hook
+from ..errors import NotAllowed
+from ..models import JobState
 from ..worker._inline import consists_of
+from ._awaited_job import AwaitedJob
 from ._calls import STALL_AFTER
 from ._drain import _async_calls, _calls
-from ._inline import OUTCOMES, Run, Stalled
+from ._inline import OUTCOMES, InlineWorker, Run, Stalled, log
+from ._other_workers import OtherWorkers
 from ._skipping import Skipping
+from ._transactions import run_in
 
 POLL_INTERVAL = 0.005
 
 Pending: TypeAlias = dict[TaskRegistry, set[str]]
 """The queues to which the tasks of each registry have added jobs."""
+
+Drains: TypeAlias = Iterator[tuple[TaskRegistry, list[str]]]
+
+GoesOn: TypeAlias = Callable[[InlineWorker], bool]
+"""Returns whether a drain that has found no ready job must look again."""
 
 _pending: ContextVar[Pending] = ContextVar("pgq_sql.testing.eager")
 """Set during an eager enqueue, and so in its handlers and its lifespan."""
@@ -59,42 +78,96 @@ class _Eager:
     reraise: bool
 
     @contextmanager
-    def around(self, tasks: TaskRegistry, queues: set[str], conn: object) -> Iterator[None]:
+    def around(self, tasks: TaskRegistry, queues: set[str], conn: object) -> Iterator[Report]:
+        inserted: list[int] = []
         if self._leaves_jobs(tasks, queues):
-            yield
+            yield lambda _rows: None
             return
         while not _turn.take():
             time.sleep(POLL_INTERVAL)
-        runs: list[Run] = []
         with _turn.held({tasks: queues}) as drains:
-            yield
-            for one, names in drains:
-                options = self.skipping, False, conn, names
-                with _calls(one._clients.sync, one, None, *options) as calls:
-                    while calls.run_next():
-                        pass
-                runs += calls.worker.runs
+            yield partial(_add_inserted, inserted)
+            runs = self.run(drains, conn, OtherWorkers(inserted).are_busy)
         self._raise_first(runs)
 
     @asynccontextmanager
     async def async_around(
         self, tasks: TaskRegistry, queues: set[str], conn: object
-    ) -> AsyncIterator[None]:
+    ) -> AsyncIterator[Report]:
+        inserted: list[int] = []
         if self._leaves_jobs(tasks, queues):
-            yield
+            yield lambda _rows: None
             return
         while not _turn.take():
             await asyncio.sleep(POLL_INTERVAL)
-        runs: list[Run] = []
         with _turn.held({tasks: queues}) as drains:
-            yield
-            for one, names in drains:
-                options = self.skipping, False, conn, names
-                async with _async_calls(one._clients.async_, one, None, *options) as calls:
-                    while await calls.async_run_next():
-                        pass
-                runs += calls.worker.runs
+            yield partial(_add_inserted, inserted)
+            runs = await self.async_run(drains, conn, OtherWorkers(inserted).are_busy)
         self._raise_first(runs)
+
+    @contextmanager
+    def around_wait(
+        self, tasks: TaskRegistry, queues: set[str], client: Client, job_id: int
+    ) -> Iterator[None]:
+        job = None
+        if self._serves_waits():
+            with suppress(NotAllowed):  # a wait does not require the capability to read jobs
+                job = client.get_job(job_id)
+        with _Wait(self, tasks, queues, job).installed() if job else nullcontext():
+            yield
+
+    @asynccontextmanager
+    async def async_around_wait(
+        self, tasks: TaskRegistry, queues: set[str], client: AsyncClient, job_id: int
+    ) -> AsyncIterator[None]:
+        job = None
+        if self._serves_waits():
+            with suppress(NotAllowed):
+                job = await client.get_job(job_id)
+        with _Wait(self, tasks, queues, job).installed() if job else nullcontext():
+            yield
+
+    def run(self, drains: Drains, conn: object, goes_on: GoesOn) -> list[Run]:
+        """Run the drains, and return their runs."""
+        runs: list[Run] = []
+        for tasks, names in drains:
+            options = self.skipping, False, conn, names
+            with _calls(tasks._clients.sync, tasks, None, *options) as calls:
+                worker, give_back = calls.worker, _borrow(calls.worker)
+                try:
+                    while True:
+                        if calls.run_next():
+                            continue
+                        if not goes_on(worker):
+                            break
+                        time.sleep(POLL_INTERVAL)
+                finally:
+                    give_back()
+            runs += worker.runs
+        return runs
+
+    async def async_run(self, drains: Drains, conn: object, goes_on: GoesOn) -> list[Run]:
+        """The asyncio version of `run`."""
+        runs: list[Run] = []
+        for tasks, names in drains:
+            options = self.skipping, False, conn, names
+            async with _async_calls(tasks._clients.async_, tasks, None, *options) as calls:
+                worker, give_back = calls.worker, _borrow(calls.worker)
+                try:
+                    while True:
+                        if await calls.async_run_next():
+                            continue
+                        if not await run_in(worker.transaction, partial(goes_on, worker)):
+                            break
+                        await asyncio.sleep(POLL_INTERVAL)
+                finally:
+                    await run_in(worker.transaction, give_back)
+            runs += worker.runs
+        return runs
+
+    def _serves_waits(self) -> bool:
+        """Return whether a wait may run jobs. Handlers and `drain_on_wait` have their own hooks."""
+        return self.enabled and current_hook() is None
 
     def _raise_first(self, runs: list[Run]) -> None:
         new = {run.job.job_id for run in runs if self.reraise and run.job.attempt == 1}
@@ -112,6 +185,65 @@ class _Eager:
         # While Django migrates the test database, tables and queues are still missing.
         migrating = getattr(tasks._clients._given[0], "_is_migrating", False)
         return not self.enabled or in_handler or migrating
+
+
+def _add_inserted(job_ids: list[int], rows: Iterable[Any]) -> None:
+    job_ids.extend(row.job_id for row in rows if row.outcome == "inserted")
+
+
+def _borrow(worker: InlineWorker) -> Callable[[], None]:
+    """Return the function that gives the caller its transaction back after a drain."""
+    if worker.transaction is None:
+        return lambda: None
+    log.info(
+        "eager mode runs jobs before the caller's commit; a task's other connections do not see the"
+        " caller's rows, and the caller's rollback does not undo their work"
+    )
+    return worker.transaction.borrow()
+
+
+class _Wait:
+    """The `WaitHook` of one call of `result`, which drains after each poll."""
+
+    def __init__(self, mode: _Eager, tasks: TaskRegistry, queues: set[str], job: JobState) -> None:
+        self._mode, self._tasks, self._queues = mode, tasks, {*queues, job.queue}
+        self._awaited = AwaitedJob(job.job_id)
+        # A test may expect the timeout of a job that has not failed, or the error for an
+        # uncommitted one.
+        self.runs_jobs = job.last_error is not None
+        self.timeout_hint = job.last_error and (
+            "Run retries at once with eager(with_scheduled=True). The job has failed with "
+            + job.last_error.partition("\n")[0]
+        )
+
+    @contextmanager
+    def installed(self) -> Iterator[None]:
+        """Apply to the waits of this context until the block ends."""
+        token = wait_hook.set(self)
+        try:
+            yield
+        finally:
+            wait_hook.reset(token)
+
+    def polled(self, job_id: int, has_timeout: bool) -> bool:  # noqa: ARG002
+        if not self._takes_turn(has_timeout):
+            return False
+        with _turn.held({self._tasks: self._queues}) as drains:
+            return bool(self._mode.run(drains, None, self._goes_on(has_timeout)))
+
+    async def async_polled(self, job_id: int, has_timeout: bool) -> bool:  # noqa: ARG002
+        if not self._takes_turn(has_timeout):
+            return False
+        with _turn.held({self._tasks: self._queues}) as drains:
+            return bool(await self._mode.async_run(drains, None, self._goes_on(has_timeout)))
+
+    def _takes_turn(self, has_timeout: bool) -> bool:
+        with suppress(Stalled):  # the drain of another thread may be running the awaited job
+            return (self.runs_jobs or not has_timeout) and _turn.take()
+        return False
+
+    def _goes_on(self, has_timeout: bool) -> GoesOn:
+        return (lambda _worker: False) if has_timeout else self._awaited.advance
 
 
 class _Turn:
@@ -135,7 +267,7 @@ class _Turn:
         )
 
     @contextmanager
-    def held(self, pending: Pending) -> Iterator[Iterator[tuple[TaskRegistry, list[str]]]]:
+    def held(self, pending: Pending) -> Iterator[Drains]:
         """Yield the drains that must follow the enqueue, and then end the turn."""
         token = _pending.set(pending)
         try:
@@ -148,7 +280,7 @@ class _Turn:
 _turn = _Turn()
 
 
-def _drains(pending: Pending) -> Iterator[tuple[TaskRegistry, list[str]]]:
+def _drains(pending: Pending) -> Drains:
     """Yield the tasks and the queues of each drain, whose handlers may add to `pending`."""
     while pending:
         tasks = next(iter(pending))

@@ -99,7 +99,7 @@ class OwnConnections:
         self._limit = limit
         self._blocking = blocking
         self._eager = eager
-        self._keep_idle = keep_idle
+        self.keep_idle = keep_idle
         self._closed = False
         self.reset_in_child()
         _fork.resettable.add(self)
@@ -136,7 +136,7 @@ class OwnConnections:
     def _put_back(self, conn: Connection[Any] | None) -> None:
         if conn is None:
             return
-        if self._keep_idle and conn.pgconn.transaction_status == TransactionStatus.IDLE:
+        if self.keep_idle and conn.pgconn.transaction_status == TransactionStatus.IDLE:
             self._idle.append(conn)
         else:
             conn.close()

@@ -59,6 +59,10 @@ class Transaction(Relay):
         with self.conn.cursor() as cursor:
             cursor.execute(statement)
 
+    def borrow(self) -> Callable[[], None]:
+        """Begin an eager drain. Return a function that gives the transaction back to the caller."""
+        return lambda: None
+
     def begin_handler(self) -> EndHandler:
         """Set a savepoint, to which the transaction returns if a statement of the handler fails."""
         self._savepoint()

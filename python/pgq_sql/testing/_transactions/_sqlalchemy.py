@@ -16,6 +16,7 @@ from sqlalchemy.orm import Session
 
 from ..._db._records import Texts
 from ._base import AsyncTransaction, EndHandler, T, Transaction
+from ._callers_session import in_begin_block, watch_attributes, watch_transaction
 
 
 def outer_connection(session: Session) -> Connection | None:
@@ -63,12 +64,16 @@ class SessionTransaction(ConnectionTransaction):
         self._outside: object = None
         """The savepoint in which the running handler began."""
 
+    def borrow(self) -> Callable[[], None]:
+        return watch_transaction(self._session)
+
     def begin_handler(self) -> EndHandler:
         session, nested = self._session, None
         if (
             self.conn is not session
             and session.join_transaction_mode == "create_savepoint"
             and not session.in_nested_transaction()
+            and not in_begin_block(session)
         ):
             # This only releases a savepoint. A rollback by the handler must not undo the claim.
             session.commit()
@@ -120,6 +125,19 @@ class AsyncSqlAlchemyTransaction(AsyncTransaction):
 
     def execute(self, statement: str) -> None:
         self._run_sync(partial(self._sync.execute, statement))
+
+    def borrow(self) -> Callable[[], None]:
+        if not isinstance(self._sync, SessionTransaction):
+            return super().borrow()
+        reload, report = watch_attributes(self.conn.sync_session), self._sync.borrow()
+
+        def give_back() -> None:
+            try:
+                self._run_sync(reload)
+            finally:
+                report()
+
+        return give_back
 
     def begin_handler(self) -> EndHandler:
         # The handler asks for this in the event loop, where `_run_sync` cannot wait.
