@@ -156,6 +156,19 @@ def async_joined(conn: AsyncJoinable) -> psycopg.AsyncConnection[Any] | AsyncFet
 # A library that is not yet imported cannot have created the connection, so these functions skip it.
 
 
+def sqlalchemy_object(conn: Any) -> Any:
+    """Return the synchronous Session or Connection behind `conn`, or None for another library."""
+    if isinstance(conn, psycopg.Connection | psycopg.AsyncConnection):
+        return None
+    if isinstance(conn, _Bridged):
+        conn = conn.conn
+    if not (_from_sqlalchemy(conn) or _from_async_sqlalchemy(conn)):
+        return None
+    if hasattr(conn, "session_factory"):  # a scoped session
+        conn = conn()
+    return getattr(conn, "sync_session", None) or getattr(conn, "sync_connection", conn)
+
+
 def _from_sqlalchemy(conn: object) -> Fetch | None:
     if "sqlalchemy" in sys.modules:
         from sqlalchemy import Connection as SAConnection

@@ -23,6 +23,7 @@ from ..._db._records import Reader, as_records, is_utf8, server_encoding
 from ..._db._server_warnings import logging_warnings
 from ..._db._sessions import REFUSALS, Sessions, may_repeat
 from ..._db._statements import Statements, Values
+from ..._db._uncommitted import note_jobs
 from ...errors import Closed, InvalidState, from_database, translated
 from ...models import ShardAddress
 from .connections import OwnConnections, PoolConnections, Source
@@ -298,16 +299,25 @@ class Database:
         """Call a function in the transaction of `conn`, of the default connection, or its own."""
         # Validate the arguments before acquiring a connection.
         text, values = self.statements.call(function, arguments)
-        return await self._rows(conn, text, values)
+        conn = self._given_or_default(conn)
+        rows = await self._rows(conn, text, values)
+        if conn is not None:
+            note_jobs(conn, function, arguments, rows)
+        return rows
 
     async def select(self, conn: AsyncJoinable | None, template: str, values: Values) -> list[Row]:
         """Run a query as `call` runs a function. The query must end with its FROM clause."""
-        return await self._rows(conn, self.statements.fill(template), values)
+        return await self._rows(
+            self._given_or_default(conn), self.statements.fill(template), values
+        )
+
+    def _given_or_default(self, conn: AsyncJoinable | None) -> AsyncJoinable | None:
+        self._require_open()
+        return self.default_connection() if conn is None else conn
 
     async def _rows(self, conn: AsyncJoinable | None, text: bytes, values: Values) -> list[Row]:
-        self._require_open()
         try:
-            if conn is None and (conn := self.default_connection()) is None:
+            if conn is None:
                 return await self._own_rows(text, values)
             if not isinstance(conn, OwnConnection):
                 text += _router_guard.GUARD
