@@ -13,7 +13,7 @@ from .._schema import _install
 from ..errors import NotAllowed, PgqError
 from . import _migrating, _settings
 from ._connections import client
-from ._discovery import discover
+from ._discovery import discover, import_views
 from ._registry import tasks
 
 
@@ -26,22 +26,42 @@ def declared() -> dict[str, dict[str, Any]]:
 def apply_declarations(
     using: str, verbosity: int = 1, stdout: TextIO | None = None, **_: Any
 ) -> None:
-    """Create the missing queues and change the existing ones, in one transaction."""
-    if not _migrating.holds_schema(using):
+    """Create the missing queues and change the existing ones."""
+    if not _migrating.holds_schema(using) or (changes := _apply_atomically(using)) is None:
         return
+    changes += _apply_for_views(using)
+    for change in changes if verbosity else ():
+        (stdout or sys.stdout).write(f"{change}\n")
+
+
+def _apply_for_views(using: str) -> list[str]:
+    """Apply what the URLconf declares, if the system checks have not imported it already."""
+    applied = declared()
+    try:
+        import_views()
+        return [] if declared() == applied else _apply_atomically(using) or []
+    except (Exception, SystemExit) as error:
+        # A project may skip the checks because its views cannot be imported during a migration.
+        sys.stderr.write(
+            "pgq_sql: the queues of tasks that only the URLconf imports were not created:"
+            f" {type(error).__name__}: {error}\n"
+        )
+        return []
+
+
+def _apply_atomically(using: str) -> list[str] | None:
+    """Return the changes, or None if the schema or the role does not allow any."""
     connection, schema = connections[using], _settings.current().schema
     try:
         with transaction.atomic(using), _migrating.runner(connection) as run:
             run(_install.READ_COMMITTED)
             # `migrate` may have applied only the migrations of another app, or gone backwards.
             if not _install.has_reached(run, schema, _migrating.NEWEST):
-                return
-            changes = _apply(connection)
+                return None
+            return _apply(connection)
     except NotAllowed:
         sys.stderr.write("pgq_sql: no queue was created or changed; the role needs admin.\n")
-        return
-    for change in changes if verbosity else ():
-        (stdout or sys.stdout).write(f"{change}\n")
+        return None
 
 
 def _apply(connection: BaseDatabaseWrapper) -> list[str]:
