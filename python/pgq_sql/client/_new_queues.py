@@ -17,15 +17,16 @@ CREATE_HINT = (
     "Create the queues with Tasks.create_queues() or `pgq create`, or start the worker with"
     " --create-queues (create_queues=True in Python)."
 )
+SERVE_HINT = "If no task has the queue as its own, also name it in a worker's --queue."
 
 
 @contextmanager
-def with_create_hint() -> Iterator[None]:
-    """Replace the server's hint for a missing queue with `CREATE_HINT`."""
+def with_create_hint(hint: str = CREATE_HINT) -> Iterator[None]:
+    """Replace the server's hint for a missing queue."""
     try:
         yield
     except QueueNotFound as error:
-        raise QueueNotFound(str(error), detail=error.detail, hint=CREATE_HINT) from error.__cause__
+        raise QueueNotFound(str(error), detail=error.detail, hint=hint) from error.__cause__
 
 
 def creation_order(

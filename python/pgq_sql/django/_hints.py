@@ -11,6 +11,7 @@ from django.db import DEFAULT_DB_ALIAS
 from django.db.models import Model, QuerySet
 from django.utils.functional import LazyObject, Promise
 
+from ..client._new_queues import SERVE_HINT
 from ..errors import MIGRATE, PgqError, QueueNotFound, VersionMismatch
 from . import _settings
 
@@ -35,7 +36,7 @@ def for_enqueue() -> Iterator[None]:
     except QueueNotFound as error:
         migrate = migrate_command(_settings.current().database)
         hint = f'Name the queue in PGQ["QUEUES"] or in a task in tasks.py, and run {migrate}.'
-        raise _replaced(error, hint) from error.__cause__
+        raise _replaced(error, f"{hint} {SERVE_HINT}") from error.__cause__
     except VersionMismatch as error:
         if error.hint != MIGRATE:
             raise

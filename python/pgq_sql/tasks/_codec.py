@@ -120,6 +120,16 @@ class Codec:
             found[ARGS] = [*first, *self._field(ARGS).decode(rest)]
         return found
 
+    def omitted_defaults(self, payload: Mapping[str, object]) -> dict[str, object]:
+        """Return the defaults of the arguments that a payload lacks, if they convert to JSON."""
+        defaults = {}
+        for key in set(self._named) - self._required - payload.keys():
+            default = self._parameters[key].default
+            # None is a usual default even where the annotation does not allow it.
+            with suppress(InvalidArgument):
+                defaults[key] = None if default is None else self._field(key).encode(default)
+        return defaults
+
     def completed(self, payload: Mapping[str, object]) -> dict[str, object]:
         """Return a payload with all fields of its models, whether or not they were set."""
         result = dict(payload)

@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
-from dataclasses import dataclass
+from collections.abc import Callable, Mapping
+from dataclasses import dataclass, replace
 from typing import Any
 
 from .._db._job_options import plain_tree, with_options
@@ -25,11 +25,41 @@ class Failure:
     task: str | None
     """The name of the job's task, if it has one."""
     arguments: Any
-    """The job's payload. For a task, this is a dict of its arguments as JSON values."""
+    """The job's payload. For a task, this is a dict of its arguments as JSON values.
+
+    `arguments[name]` also finds the default of an argument that the caller has omitted.
+    """
     reason: str
     """Why the job is dead: failed, max attempts exceeded, expired or parent died."""
     error: str | None
     """The error of the last attempt, with its traceback."""
+
+
+class _Arguments(dict[str, object]):
+    """Equals a job's payload, but a subscript also finds the defaults that the payload omits."""
+
+    defaults: Mapping[str, object] = {}
+
+    def __missing__(self, name: str) -> object:
+        return self.defaults[name]
+
+
+def with_defaults(
+    failure: Any, omitted: Callable[[str, Mapping[str, object]], Mapping[str, object]]
+) -> object:
+    """Return `failure` with the defaults that are `omitted` for its task and payload."""
+
+    def completed(task: str, payload: dict[str, object]) -> dict[str, object]:
+        arguments = _Arguments(payload)
+        arguments.defaults = omitted(task, payload)
+        return arguments if arguments.defaults else payload
+
+    match failure:
+        case Failure(task=str(task), arguments=dict(payload)):
+            return replace(failure, arguments=completed(task, payload))
+        case {"job_id": _, "reason": _, "task": str(task), "arguments": dict(payload)}:
+            return {**failure, "arguments": completed(task, payload)}
+    return failure
 
 
 def follow_up(name: str, options: Mapping[str, Any]) -> dict[str, object]:

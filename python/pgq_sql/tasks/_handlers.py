@@ -23,8 +23,9 @@ from ..worker._job._held_job import HeldJob
 from ..worker._job._outcomes import UnknownTask
 from . import _lifespan
 from ._bridge import run_in_loop, run_in_thread
-from ._codec import ARGS
+from ._codec import ARGS, Codec
 from ._current import require_running, running_job
+from ._failure import with_defaults
 from ._options import HEADER
 from ._rebuild import recipe
 from ._task import AnyTask
@@ -114,12 +115,22 @@ def _calling(
         arguments = task._codec().decode(job.payload)
     except InvalidArgument as error:
         raise DeadLetter(str(error)) from None
+    if "failure" in arguments:
+        arguments["failure"] = with_defaults(arguments["failure"], partial(_omitted, tasks))
     result_encoder.set(partial(_result_of, task))
     token = running_job.set((job, task._registry._clients))
     try:
         yield task, partial(task._consumer.handler, *arguments.pop(ARGS, ()), **arguments)
     finally:
         running_job.reset(token)
+
+
+def _omitted(
+    tasks: Mapping[str, AnyTask], name: str, payload: Mapping[str, object]
+) -> dict[str, object]:
+    """Return the defaults that a payload omits, if it belongs to one of these typed tasks."""
+    codec = tasks[name]._codec() if name in tasks else None
+    return codec.omitted_defaults(payload) if isinstance(codec, Codec) else {}
 
 
 def _result_of(task: AnyTask, value: object) -> object:

@@ -20,7 +20,13 @@ from .._db._caller_transaction import AsyncJoinable, Current, Joinable
 from .._text._warnings import warn
 from ..client import AsyncClient, Client
 from ..client._internal import database_of
-from ..client._new_queues import creation_order, may_not_create, with_create_hint
+from ..client._new_queues import (
+    CREATE_HINT,
+    SERVE_HINT,
+    creation_order,
+    may_not_create,
+    with_create_hint,
+)
 from ..errors import InvalidArgument, InvalidState, NotAllowed
 from ..models import SentSignal
 from ..words import Misfire, Overlap, Signalled
@@ -325,7 +331,7 @@ class Tasks(_Registry[S]):
         from ..worker._internal import Worker
 
         handlers = self._handlers(False, queues)
-        return self._declaring(Worker(self._clients.sync, handlers, **options))
+        return self._declaring(Worker(self._clients.sync, handlers, **options), queues)
 
     def async_worker(
         self, queues: Iterable[str] | None = None, **options: Unpack[WorkerOptions]
@@ -334,7 +340,7 @@ class Tasks(_Registry[S]):
         from ..worker._internal import AsyncWorker
 
         handlers = self._handlers(True, queues)
-        return self._declaring(AsyncWorker(self._clients.async_, handlers, **options))
+        return self._declaring(AsyncWorker(self._clients.async_, handlers, **options), queues)
 
     @contextmanager
     def bind(
@@ -365,7 +371,8 @@ class Tasks(_Registry[S]):
 
     def _enqueue_hints(self) -> AbstractContextManager[None]:
         """Return a context that says how to correct the errors of an enqueue."""
-        return with_create_hint()
+        declare = "Tasks.queue() declares a queue that only a call names."
+        return with_create_hint(f"{CREATE_HINT} {declare} {SERVE_HINT}")
 
     def _argument_hint(self, _value: object, /) -> str | None:
         """Return what to pass instead of a rejected argument, if that is known."""
@@ -383,9 +390,13 @@ class Tasks(_Registry[S]):
     def _default_worker(self, queues: Iterable[str] | None) -> pgq_sql.Worker | pgq_sql.AsyncWorker:
         return self.async_worker(queues) if self._clients.has_async else self.worker(queues)
 
-    def _declaring(self, worker: W) -> W:
+    def _declaring(self, worker: W, queues: Iterable[str] | None) -> W:
         """Make the worker declare the schedules and the queues of the tasks."""
-        from ..worker._internal import TaskDeclarations
+        from ..worker._internal import FailureOptions, TaskDeclarations
+
+        def failure_options(given: Mapping[str, Any]) -> FailureOptions:
+            retry = [key for key in given if key.startswith("retry_") and given[key] is not None]
+            return FailureOptions(given.get("max_attempts"), "on_failure" in given, retry)
 
         named = self._application is not None
         tasks = TaskDeclarations(
@@ -394,6 +405,8 @@ class Tasks(_Registry[S]):
             list(self._schedules),
             self._declared_settings(),
             self._queue_defaults,
+            {name: failure_options(task._defaults) for name, task in self._tasks.items()},
+            has_chosen_queues=queues is not None,
         )
         schedules = (*self._schedules.values(), *worker._options.schedules)
         worker._options = replace(worker._options, schedules=schedules, tasks=tasks)

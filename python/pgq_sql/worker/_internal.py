@@ -26,7 +26,7 @@ from ._host._signals import handle_signals
 from ._job._framework_ack import FrameworkAck, result_encoder
 from ._job._settlements import is_fatal
 from ._job._traceback import is_library
-from ._options import Options, TaskDeclarations
+from ._options import FailureOptions, Options, TaskDeclarations
 from ._runners._context import adopt
 from ._runners._coroutines import in_thread
 from ._runners._loops import run_resuming, run_until_done

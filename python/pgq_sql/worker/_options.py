@@ -64,6 +64,16 @@ Schedule.__setstate__ = _unpickle_schedule  # type: ignore[attr-defined]
 
 
 @dataclass(frozen=True, slots=True)
+class FailureOptions:
+    """The enqueue options with which a task says what follows a failure."""
+
+    max_attempts: int | None
+    has_on_failure: bool
+    others: Sequence[str]
+    """The names of the task's retry options, which a worker cannot compare with a job's."""
+
+
+@dataclass(frozen=True, slots=True)
 class TaskDeclarations:
     """What a worker needs to know about the `Tasks` that created it."""
 
@@ -73,6 +83,10 @@ class TaskDeclarations:
     schedules: Sequence[str]
     queue_settings: QueueSettings
     queue_defaults: Mapping[str, Any]
+    failure_options: Mapping[str, FailureOptions]
+    """By the task's name."""
+    has_chosen_queues: bool
+    """Whether the application has named the worker's queues."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

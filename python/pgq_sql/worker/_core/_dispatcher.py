@@ -32,6 +32,7 @@ from ._handler_calls import HandlerCalls
 from ._leases import Leases
 from ._listener import Listener
 from ._messages import Cause, ClaimRequest, ExchangeFailure, Poll, Reply
+from ._missing_options import MissingOptions
 from ._poll_policy import OUTDATED, Answer
 from ._polling import Queues
 from ._progress_writer import ProgressWriter
@@ -81,6 +82,8 @@ class Dispatcher:
         self._exchange = Exchange(access, Claimer(worker, make_job), progress.flush)
         self._resender = Resender(access, self._exchange, self._bell)
         self._leases = Leases(access, self._calls, options.renew_interval)
+        task_options = options.tasks.failure_options if options.tasks else {}
+        self._missing_options = MissingOptions(access, task_options)
         self._declare, self._reporter, self._sweeper = make_services(self._calls, self._bell.ring)
         self._listener = connect_listener and Listener(access, connect_listener, self)
 
@@ -214,7 +217,7 @@ class Dispatcher:
     def _conclude(self, responses: Mapping[Settlement, str]) -> None:
         """End the claims whose settlements have a response, and count and log their outcomes."""
         outcomes: list[tuple[str, str, str]] = []
-        lost = []
+        lost, failures = [], []
         for settlement, response in responses.items():
             outcome = conclude(settlement, response)
             if outcome is not None:
@@ -224,6 +227,8 @@ class Dispatcher:
                     log_outcome(settlement, outcome, response)
                 if outcome == "lost":
                     lost.append(job)
+                elif outcome in ("retried", "dead"):
+                    failures.append((job, outcome))
         self._leases.drop([settlement.job for settlement in responses])
         with self._lock:
             if lost:
@@ -231,6 +236,8 @@ class Dispatcher:
             for (queue, task, outcome), count in Counter(outcomes).items():
                 self._counts[outcome] += count
                 self._calls.activity[queue].tasks[task].add_outcome(outcome, count)
+        if failures:
+            self._missing_options.check(failures)
 
     def _recover(self, failure: ExchangeFailure) -> None:
         """Back off during an outage. Otherwise, find the part that has caused the failure."""

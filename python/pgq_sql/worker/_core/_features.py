@@ -31,6 +31,7 @@ class Feature(Enum):
     TASK_COUNTS = ("task_stats",)
     SWEEPS = ("reserve_sweep", "sweep")
     DECLARATIONS = ("declare_schedules",)
+    JOB_OPTIONS = ("get_job_options",)
 
 
 class Features:

@@ -2,13 +2,16 @@
 
 from __future__ import annotations
 
+import logging
 from collections.abc import Collection
+from fnmatch import fnmatchcase
 
 from ..._db._capabilities import requires
 from ...client._new_queues import with_create_hint
 from .._core._access import DatabaseAccess
 from .._job._consumers import is_pattern
-from .._options import Options
+from .._options import Options, TaskDeclarations
+from .._runtime._log import log
 from ._new_queues import create_queues
 from ._queue_differences import warn_of_differences
 from ._schedules import declare_schedules
@@ -31,3 +34,22 @@ def declare(
             declare_schedules(access, conn, queues, options)
     if options.tasks:
         warn_of_differences(access, options.tasks.queue_settings)
+        _log_unserved(options.tasks, queues)
+
+
+def _log_unserved(tasks: TaskDeclarations, served: Collection[str]) -> None:
+    """Name the declared queues that the worker leaves out. A dead-letter queue needs no worker."""
+    declared = tasks.queue_settings
+    dead_letter_queues = [settings.get("dead_letter_queue") for settings in declared.values()]
+    unserved = [
+        name
+        for name in sorted(declared)
+        if name not in dead_letter_queues and not any(fnmatchcase(name, one) for one in served)
+    ]
+    if unserved:
+        log.log(
+            logging.INFO if tasks.has_chosen_queues else logging.WARNING,
+            "this worker does not serve these declared queues: %s. To run their jobs, name them in"
+            " a worker's --queue (queues= in Python)",
+            ", ".join(unserved),
+        )
