@@ -36,6 +36,7 @@ def redrive_warning(client: Client, job_ids: Collection[int]) -> str:
         return ""
     ((job_id, follow_up, count),) = rows
     text = f"The follow-up job of job {job_id} {describe(follow_up)}. A redrive does not undo it."
+    text += " If the job dies again, it enqueues another."
     if len(job_ids) > 1:
         checked = "first " if len(ids) < len(job_ids) else ""
         text += f" This concerns {count:,} of the {checked}{len(ids):,} jobs."
