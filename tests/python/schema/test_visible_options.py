@@ -173,6 +173,7 @@ def test_commands_show_options_and_follow_up_jobs(client, database, die):
         for dry_run in (["--dry-run"], []):
             note = pgq(database, "redrive", *which, *flags, *dry_run).err
             assert 'was enqueued in queue "refunds"' in note
+            assert "If the job dies again, it enqueues another." in note
         die(job_id)
 
 
@@ -193,3 +194,31 @@ def test_pages_show_options_and_confirm_a_redrive(client, database, die, hidden)
         others = [die(enqueue(client)), die(client.enqueue("q").job_id)]
         page = web.get(f"/jobs/selected/{action}", params={"selected": [dead_id, *others]}).text
         assert "This concerns 2 of the 3 jobs" in page
+
+
+@pytest.mark.parametrize("hidden", [False, True])
+def test_a_schedule_shows_its_payload_and_headers(client, database, hidden):
+    payload = ["<weekly>", "x" * 3000, "the end"]
+    client.schedule("s", "q", cron="@yearly", payload=payload, headers={"tenant": "acme"})
+    with TestClient(create_app(database, auth=lambda _: True, hide_payloads=hidden)) as web:
+        page = web.get("/schedules").raise_for_status().text
+    for text in ("&lt;weekly&gt;", "acme", "Truncated. pgq schedules list --json"):
+        assert (text in page) != hidden
+    assert "the end" not in page
+    assert pgq_json(database, "schedules", "list")[0]["payload"] == payload
+
+
+def test_an_unlimited_retention_is_shown_as_forever(client, conn, database):
+    longest = "9007199254740 ms"
+    keep_done = "infinity" if conn.info.server_version >= 170000 else longest
+    options = {"keep_done": keep_done, "keep_dead": longest}
+    client.schedule("s", "q", cron="@yearly", options=options)
+    client.enqueue("q", options=options)
+    client.cancel(client.enqueue("q", options=options).job_id)
+    conn.execute("select pgq_sql.create_queue('kept', keep_done => %s::interval)", [keep_done])
+    with TestClient(create_app(database, auth=lambda _: True)) as web:
+        for path in ("/jobs/1", "/jobs/2", "/schedules", "/queue?name=kept"):
+            assert "<dt>Keep done</dt><dd>forever" in web.get(path).text, path
+        assert "<dt>Keep done</dt><dd>0 s" in web.get("/queue?name=q").text
+    for command in ("job 1", "job 2", "schedules show s"):
+        assert pgq(database, *command.split()).out.count("forever") == 2, command

@@ -6,6 +6,7 @@ from datetime import timedelta
 from itertools import chain
 from typing import Annotated
 
+from ..._text._durations import with_forever
 from ..._text._task_names import shown_task
 from ...client import _follow_ups
 from ...client._views import AFTER_REDRIVE, SLEEP_OUTCOMES
@@ -86,7 +87,8 @@ def job(ctx: Invocation, job_id: JobId) -> Result:
     shown["external_id"] = ", ".join(external_ids) or None
     options = compatibility.job_options(ctx.client, job_id)
     follow_up = options.pop("follow_up", None) if options else None
-    shown |= {name: value for name, value in (options or {}).items() if shown.get(name) is None}
+    readable = with_forever(options or {})
+    shown |= {name: value for name, value in readable.items() if shown.get(name) is None}
     shown["follow_up"] = follow_up and _follow_ups.describe(follow_up)
     values |= {"options": options, "follow_up": follow_up}
     if compatibility.waits_without_deadline(ctx.client, [found]):

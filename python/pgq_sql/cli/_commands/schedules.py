@@ -7,7 +7,7 @@ from zoneinfo import ZoneInfo, ZoneInfoNotFoundError, available_timezones
 
 import typer
 
-from ..._text._durations import format_duration
+from ..._text._durations import format_duration, with_forever
 from ..._text._task_names import shown_task
 from ...client import Client
 from ...errors import InvalidArgument
@@ -102,8 +102,9 @@ def show(ctx: Invocation, name: Name) -> Result:
     """Show a schedule with all its options."""
     found = _find(ctx.client, name)
     values = {field.name: getattr(found, field.name) for field in fields(found)}
+    stored = with_forever(values.pop("options") or {})
     # The prefix tells the option last_error from the schedule's own error.
-    options = {f"options.{key}": value for key, value in (values.pop("options") or {}).items()}
+    options = {f"options.{key}": value for key, value in stored.items()}
     rows = [
         (key, format_cell(value)) for key, value in (values | options).items() if value is not None
     ]

@@ -90,7 +90,7 @@ def headline(error: str) -> str:
     return re.sub(r"\ATraceback \(.*(?:\n .*)*\n", "", error).strip().partition("\n")[0][:200]
 
 
-def json(text: str | None, length: int = MAX_JSON) -> str:
+def json(text: str | None, length: int = MAX_JSON, command: str = "pgq job --json") -> str:
     """Indent the text of a jsonb value. It is not parsed, so numbers keep every digit."""
     depth = 0
 
@@ -104,7 +104,7 @@ def json(text: str | None, length: int = MAX_JSON) -> str:
         return token[0] + newline if token in ("[", "{", ", ") else token
 
     text = text or "null"
-    rest = "…\n\nTruncated. pgq job --json prints the whole value." if text[length:] else ""
+    rest = f"…\n\nTruncated. {command} prints the whole value." if text[length:] else ""
     return _JSON_TOKEN.sub(indent, text[:length]) + rest
 
 

@@ -7,6 +7,7 @@ from collections.abc import Sequence
 
 from starlette.requests import Request
 
+from ..._text._durations import with_forever
 from ...client import _follow_ups
 from ._format import MAX_JSON
 from ._queries import Row, client_of, has_release, select
@@ -30,7 +31,7 @@ def of_job(request: Request, job_id: int) -> tuple[Row, Row | None]:
     options = {row["name"]: row["value"] for row in rows}
     if follow_up := json.loads(options.pop("follow_up", "null")):
         follow_up["text"] = _follow_ups.describe(follow_up)
-    return options, follow_up
+    return with_forever(options), follow_up
 
 
 def of_schedules(request: Request, names: Sequence[str]) -> dict[str, Row]:
@@ -41,7 +42,7 @@ def of_schedules(request: Request, names: Sequence[str]) -> dict[str, Row]:
         source = "{schema}.schedule_options where schedule = any (%(names)s::text[]) order by name"
         for row in select(request, columns, source, names=list(names)):
             options[row["schedule"]][row["name"]] = row["value"]
-    return options
+    return {name: with_forever(stored) for name, stored in options.items()}
 
 
 def follow_up_warning(request: Request, action: str, job_ids: Sequence[int]) -> str:

@@ -11,6 +11,7 @@ from starlette.requests import Request
 
 from ..._db._conninfo import Connection
 from ..._db._statements import LONGEST_MS
+from ..._text._durations import RETENTIONS
 from ...client import Client
 from ...client._internal import database_of
 
@@ -59,6 +60,12 @@ def select(
     return [dict(zip(names, row, strict=True)) for row in rows]
 
 
+def json_column(request: Request, name: str, length: int) -> str:
+    """Select JSON as truncated text. Hidden values never leave the database."""
+    value = "null::text" if request.state.hide_payloads else f"left({name}::text, {length + 1})"
+    return f"{value} as {name}"
+
+
 def queue_names(request: Request) -> list[str]:
     """Return the names that a field for a queue suggests."""
     source = "{schema}.queues order by queue limit %(n)s::integer"
@@ -69,10 +76,16 @@ def queue_settings(request: Request, name: str) -> Row:
     """Return the settings and options of a queue. The result is empty if there is no such queue."""
     where = " where queue = %(name)s::text"
     settings: Row = {}
-    for row in select(request, _SETTINGS.split(", "), "{schema}.queues" + where, name=name):
+    # psycopg cannot load an infinite interval.
+    columns = [
+        f"least({column}, '{LONGEST_MS} ms') as {column}" if column in RETENTIONS else column
+        for column in _SETTINGS.split(", ")
+    ]
+    for row in select(request, columns, "{schema}.queues" + where, name=name):
         settings |= row
-        if row["keep_dead"] == timedelta(milliseconds=LONGEST_MS):
-            settings["keep_dead"] = timedelta.max
+        for retention in RETENTIONS:
+            if row[retention] == timedelta(milliseconds=LONGEST_MS):
+                settings[retention] = timedelta.max
     columns = ["name", "value", _INTERVAL]
     for row in select(request, columns, "{schema}.queue_options" + where, name=name):
         settings[row["name"]] = row["span"] or row["value"]

@@ -21,6 +21,7 @@ from .._common._queries import (
     PAGE,
     Row,
     client_of,
+    json_column,
     page_by_key,
     page_by_position,
     queue_names,
@@ -40,6 +41,7 @@ _QUEUES = """(
   where queue > %(after)s::text and strpos(queue, %(search)s::text) > 0
   order by queue limit %(n)s::integer
 )"""
+_SCHEDULE_VALUE_LENGTH = 2000
 _SCHEDULE_SETTINGS = (
     *("priority", "misfire", "misfire_window", "overlap", "max_attempts", "visibility_timeout"),
     *("expires_in", "retry_backoff", "retry_factor", "retry_delay", "retry_max_delay"),
@@ -144,9 +146,11 @@ def queue(request: Request) -> Response:
 def schedules(request: Request) -> Response:
     """List schedules with their tasks and next three runs."""
     task = "null::text as task" if request.state.hide_payloads else _SCHEDULE_TASK
+    values = [json_column(request, name, _SCHEDULE_VALUE_LENGTH) for name in ("payload", "headers")]
+    stored = [*_SCHEDULE.split(", "), *_SCHEDULE_SETTINGS, *values]
     rows = select(
         request,
-        [*_SCHEDULE.split(", "), *_SCHEDULE_SETTINGS, _LATER_RUNS, _SKIPPED, _STORED_JOB, task],
+        [*stored, _LATER_RUNS, _SKIPPED, _STORED_JOB, task],
         "{schema}.schedules where name > %(after)s::text order by name limit %(n)s::integer",
         after=request.query_params.get("after", ""),
         n=PAGE + 1,
@@ -156,7 +160,14 @@ def schedules(request: Request) -> Response:
     for row in rows:
         row["options"] = {name: row[name] for name in _SCHEDULE_SETTINGS} | options[row["name"]]
         row["last_error"] = _schedule_error(request, row["last_error"] or "")
-    return render(request, "schedules", schedules=rows, next=following, task_length=MAX_SHOWN)
+    return render(
+        request,
+        "schedules",
+        schedules=rows,
+        next=following,
+        task_length=MAX_SHOWN,
+        value_length=_SCHEDULE_VALUE_LENGTH,
+    )
 
 
 def workers(request: Request) -> Response:
