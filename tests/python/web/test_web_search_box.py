@@ -221,3 +221,65 @@ def test_a_search_that_times_out_can_be_narrowed(database, conn):
     assert page.status_code == 504
     assert "add queue:NAME or choose a state" in page.text
     assert 'href="/jobs?any_argument=ada&amp;state=dead"' in page.text
+
+
+def offered_jobs(web, text):
+    """Return the ids that each search offered for `text` finds."""
+    page = web.get("/jobs", params={"q": text}).text
+    found = {}
+    for link, label in re.findall(r'href="([^"]*)">Search for (.*?)</a>', page):
+        result = web.get(html.unescape(link)).raise_for_status().text
+        found[html.unescape(label)] = "".join(re.findall(r'id="job-(\d+)"', result))
+    return found
+
+
+@pytest.mark.usefixtures("mails")
+def test_a_failed_search_offers_searches_that_work(web, client):
+    client.enqueue("q", {"order_id": 123})
+    for text, label, expected in [
+        ("order 123", '"123" in any argument', "5"),
+        ("order #123", '"123" in any argument', "5"),
+        ("queue:mails order 123", '"123" in any argument', ""),
+        ("order:123", '"123" in any argument', "5"),
+        ("queue:mails order:123", '"123" in any argument', ""),
+        ("order_id: 123", "order_id:123", "5"),
+        ("order_id = 123", "order_id=123", "5"),
+        ('task:"send mail" a b', '"a b" in any argument', "21"),
+        ("timed out", '"timed out" in errors', "1"),
+        ("smtp", '"smtp" in errors', "1"),
+        ("bounce", '"bounce" as a task', "3"),
+    ]:
+        assert offered_jobs(web, text)[label] == expected, text
+    for text in ("order_id:123", "qeue:q order 123", "queue:mials", "a=1 b=2"):
+        assert offered_jobs(web, text) == {}, text
+
+
+@pytest.mark.usefixtures("mails")
+def test_no_offered_search_uses_a_hidden_key(database):
+    with TestClient(create_app(database, auth=lambda _: True, hide_payloads=True)) as web:
+        assert offered_jobs(web, "timed out") == {'"timed out" in errors': "1"}
+
+
+@pytest.mark.parametrize("text", ["order:7", '"7"'])
+def test_a_search_by_argument_repeats_only_on_request(page, url, client, text):
+    page.clock.install()
+    page.goto(f"{url}/jobs?q={text}")
+    live = page.get_by_role("button", name="Live")
+    expect(live).to_have_attribute("aria-pressed", "false")
+    client.enqueue("q", {"order": 7})
+    live.click()
+    page.clock.fast_forward(3000)
+    expect(page.locator("#job-1")).to_be_visible()
+
+
+@pytest.mark.usefixtures("mails")
+def test_the_tabs_of_a_search_by_argument_count_all_its_matches(web, client):
+    client.enqueue_many("q", [{"to": "many"}] * 60)
+    for text, expected in [
+        ('to:"a b"', {"all": "3", "ready": "2", "dead": "1"}),
+        ('to:"a b" state:dead', {"all": "3", "ready": "2", "dead": "1"}),
+        ("to:many", {"all": "60", "ready": "60"}),
+        ("to:nobody", {}),
+    ]:
+        page = web.get("/jobs", params={"q": text}).raise_for_status().text
+        assert dict(re.findall(r'class="count (\w+)">(\d+)', page)) == expected, text

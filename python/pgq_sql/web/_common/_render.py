@@ -40,13 +40,23 @@ def _query(parameters: dict[str, object]) -> str:
 
 
 def render(
-    request: Request, template: str, *, status: int = 200, live: bool = True, **values: object
+    request: Request,
+    template: str,
+    *,
+    status: int = 200,
+    live: bool = True,
+    starts_live: bool = True,
+    **values: object,
 ) -> Response:
-    """Return a page. The browser refreshes a `live` page periodically."""
+    """Return a page. The browser refreshes a `live` page periodically.
+
+    If `starts_live` is false, the user must first turn that on.
+    """
     page = _TEMPLATES.get_template(f"{template}.html").render(
         values,
         request=request,
         live=live,
+        starts_live=starts_live,
         url=partial(url, request),
         here=lambda **changes: _query({**request.query_params, "outcome": None, **changes}),
         outcomes=list(messages(request.query_params.getlist("outcome"))),

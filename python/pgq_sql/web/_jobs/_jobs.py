@@ -22,16 +22,25 @@ from ...errors import InvalidArgument, QueueNotFound, UnknownOption, VersionMism
 from ...words import State
 from .._common import _counts, _format, _options
 from .._common._database import describe
-from .._common._queries import Row, client_of, has_release, integer, queue_names, select
+from .._common._queries import (
+    Row,
+    client_of,
+    has_release,
+    integer,
+    json_column,
+    queue_names,
+    select,
+)
 from .._common._render import redirect, render
 from .._forms._actions import has_queue, offered, offered_for_job, offered_for_rows
 from .._groups import _groups
-from . import _filter, _search_box, _steps, _substates
+from . import _alternatives, _filter, _search_box, _steps, _substates
 from ._graph import related_jobs
 from ._order import read_page
 from ._relatives import blocked_by, kept_children
 
 _JSON_COLUMNS = ("payload", "headers", "progress", "result", "details")
+_ARGUMENT_KEYS = ("arguments", "any_argument")
 _PREVIEW = 200
 _IS_LETTER = "payload ->> 'schema' = 'pgq_sql.dead-letter.v1'"
 _TASK = f"""left(case
@@ -57,10 +66,9 @@ _TIMES = {
 
 
 def _columns(request: Request, function: str, length: int = _format.MAX_JSON) -> list[str]:
-    """Select JSON as truncated text. Hidden values never leave the database."""
-    value = "null::text" if request.state.hide_payloads else f"left({{0}}::text, {length + 1})"
+    """Select the columns of a function, with JSON as truncated text."""
     columns = [
-        f"{value.format(name)} as {name}" if name in _JSON_COLUMNS else name
+        json_column(request, name, length) if name in _JSON_COLUMNS else name
         for name in FUNCTIONS[function].columns
     ]
     if "headers" in FUNCTIONS[function].columns:
@@ -90,6 +98,7 @@ def search(request: Request) -> Response:
         states=values["state"],
         term=_search_box.term,
         by_argument=_searches_arguments(request),
+        alternatives={},
     )
     try:
         wanted_filter = _search_box.combine(given, _search_box.parse(text, keys))
@@ -102,15 +111,30 @@ def search(request: Request) -> Response:
         problem = error.detail if isinstance(error, HTTPException) else describe(error, queues)[1]
         values["task"] = _task_names(request, None, queues, [])
         completions = _search_box.completions(keys, values)
-        return page(status=400, live=False, problem=problem, tabs={}, completions=completions)
+        return page(
+            status=400,
+            live=False,
+            problem=problem,
+            tabs={},
+            completions=completions,
+            alternatives=_alternatives.for_rejected(text, given, _usable_keys(request)),
+        )
     except QueryCanceled:
         # The page keeps the search box and the filter, so that the user can add to it.
         completions = _search_box.completions(keys, values)
         return page(status=504, live=False, problem=_TIMED_OUT, tabs={}, completions=completions)
     jobs = found.jobs
-    tabs = _counts.by_state(request, given, job_filter)
+    has_other_pages = found.following or request.query_params.get(found.parameter, "0") != "0"
+    reads_payloads = any(key in given for key in _ARGUMENT_KEYS)
+    # The tabs need not repeat a costly search if the page lists all their jobs. With a state or an
+    # error pattern, it does not.
+    if reads_payloads and not has_other_pages and not given.keys() & {"state", "error_pattern"}:
+        counted = {"ids": ",".join(str(job["job_id"]) for job in jobs)}
+        tabs = _counts.by_state(request, counted, _filter.as_json(request, counted))
+    else:
+        tabs = _counts.by_state(request, given, job_filter)
     count, states = Count(len(jobs)), {row["state"] for row in jobs}
-    if found.following or request.query_params.get(found.parameter, "0") != "0":
+    if has_other_pages:
         if "state" not in given:
             states = set(get_args(State))  # other pages can have jobs in any state
         elif given["state"] in _substates.names(request):
@@ -125,7 +149,10 @@ def search(request: Request) -> Response:
     _add_times(request, jobs)
     values["task"] = _task_names(request, given.get("queue"), queues, jobs)
     return page(
+        # A search by argument reads every payload, so it repeats only if the user asks for that.
+        starts_live=not reads_payloads,
         problem=None,
+        alternatives={} if jobs else _alternatives.for_unmatched(given),
         jobs=jobs,
         preview=_PREVIEW,
         task_length=MAX_SHOWN,
@@ -141,6 +168,12 @@ def search(request: Request) -> Response:
 
 def _searches_arguments(request: Request) -> bool:
     return "arguments" in _filter.keys(request) and has_release(request, "0006")
+
+
+def _usable_keys(request: Request) -> list[str]:
+    """Return the dashboard's filter keys, without those for arguments if the schema lacks them."""
+    missing = () if _searches_arguments(request) else _ARGUMENT_KEYS
+    return [key for key in _filter.keys(request) if key not in missing]
 
 
 def _open_job(request: Request, text: str) -> Response | None:
