@@ -504,8 +504,7 @@ create table suspect (
   attempt integer not null,
   max_held integer not null,
   since timestamptz not null,
-  holder text collate "C",
-  crashes integer not null default 1
+  holder text collate "C"
 );
 
 create index suspect_holder on suspect (holder) where holder is not null;
@@ -517,8 +516,29 @@ comment on column suspect.max_held is
   'Maximum number of suspects, including this one, that its worker may hold.';
 comment on column suspect.since is 'When the expired lease was recovered.';
 comment on column suspect.holder is 'Label of the worker that last claimed the attempt, or null.';
-comment on column suspect.crashes is
-  'Number of leases that expired in a row before the attempt. An upgrade sets it to 1.';
+
+-- crash_count: how many leases of a job have expired in a row, for max_crashes and crashing_jobs.
+--
+-- A row applies until the job's next lease ends, so settling a job need not touch this table. Rows
+-- are never updated, so a claim does not wait for a sweep that deletes an outdated one.
+create table crash_count (
+  job_id bigint not null,
+  token bigint not null,
+  crashed_at timestamptz not null,
+  attempt integer not null,
+  crashes integer not null,
+  primary key (job_id, token)
+);
+
+create index crash_count_highest on crash_count (crashes);
+
+comment on table crash_count is 'The number of leases of a job that expired in a row.';
+comment on column crash_count.job_id is 'Id of the job, which may have ended since.';
+comment on column crash_count.token is
+  'The job''s token before the lease to which the row applies.';
+comment on column crash_count.crashed_at is 'When the expired lease was recovered.';
+comment on column crash_count.attempt is 'The attempt whose lease expired.';
+comment on column crash_count.crashes is 'Number of leases that expired in a row, with this one.';
 
 -- run_limit: the max_run_time of jobs (token 0), and the deadlines of their attempts.
 --
@@ -3691,6 +3711,34 @@ return substring(restore_data ->> 'failed_job_id' from '^[0-9]{1,18}$')::bigint;
 
 comment on function _cancelled_by is 'Private: returns the child or dependency whose failure cancelled a job, or null. The argument is the column of done_job.';
 
+-- _carry_crash_count: passes the count of crashes that applies to a job's lease on to its next
+-- token.
+--
+-- Locks:  none. The caller has locked the job.
+-- Raises: nothing.
+-- Notes:  A claim calls it when it uses up a token itself, which must not restart the count.
+create or replace function _carry_crash_count(job_id bigint, token bigint)
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_variable
+begin
+  insert into crash_count (job_id, token, crashed_at, attempt, crashes)
+  select job_id, token, c.crashed_at, c.attempt, c.crashes
+  from crash_count c
+  where c.job_id = job_id and c.token = token - 1
+  on conflict do nothing;
+end
+$$;
+
+comment on function _carry_crash_count is 'Private: passes the count of crashes that applies to a job''s lease on to its next token.';
+
 -- _cleanup_item: returns the dedup key and group slot to release for a job, or null.
 --
 -- Locks:  none.
@@ -3709,6 +3757,22 @@ return case when dedup_key is not null or awaited
   then row(job_id, _queue_of(lane_id), dedup_key, group_key, awaited)::loose_end end;
 
 comment on function _cleanup_item is 'Private: returns the dedup key and group slot to release for a job, or null.';
+
+-- _crash_count_applies: returns whether a job's row of crash_count, which has this token and
+-- attempt, applies to its lease or else to its next claim.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  The token shows that no other lease has ended since the crash, not even by a release.
+--         The attempt shows that the job's attempts were not restarted.
+create or replace function _crash_count_applies(j job, token bigint, attempt integer)
+returns boolean
+language sql
+immutable
+return case when j.lease_until is null then (j.token, j.attempt) = (token, attempt)
+  else (j.token - 1, j.attempt - 1) = (token, attempt) end;
+
+comment on function _crash_count_applies is 'Private: returns whether a job''s row of crash_count, which has this token and attempt, applies to its lease or else to its next claim.';
 
 -- _crashes_until_isolated: returns the number of crashes in a row after which a job runs apart from
 -- all other suspects.
@@ -4206,16 +4270,18 @@ declare
   crashes integer;
   max_crashes numeric;
 begin
-  -- The row of suspect does not yet count this lease.
-  select s.crashes + 1, (
+  -- The row of crash_count does not yet count this lease.
+  select c.crashes + 1, (
     select o.value::numeric from queue_option o
     where o.queue_id = _queue_of(j.lane_id) and o.name = 'max_crashes')
   into crashes, max_crashes
-  from suspect s
+  from crash_count c
   cross join lateral (
-    select x.lane_id from job x where x.id = s.job_id and _is_current_suspect(x, s.attempt) offset 0
+    select x.lane_id from job x
+    where x.id = c.job_id and _crash_count_applies(x, c.token, c.attempt)
+    offset 0
   ) j
-  where s.job_id = _max_crashes_error.job_id;
+  where c.job_id = _max_crashes_error.job_id;
 
   -- A lease that ended at max_run_time has another error, and is no crash.
   if crashes >= max_crashes and _expiry_errors(array[job_id]) = array[_expiry_error()] then
@@ -4386,8 +4452,37 @@ $$;
 
 comment on function _pending_cancellations is 'Private: if on_dead will cancel a live job as soon as claims reach it, returns its id and those of its unfinished prerequisites, which are cancelled first. Otherwise returns null.';
 
--- _record_suspects: records which of these jobs with expired leases must run apart, and counts
--- their crashes.
+-- _record_crashes: counts the expired leases of these jobs.
+--
+-- Locks:  as _sweep_crash_counts. The caller has locked the jobs and has not yet requeued them.
+-- Raises: nothing.
+create or replace function _record_crashes(job_ids bigint[])
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  perform _sweep_crash_counts(1000 + cardinality(job_ids));
+
+  insert into crash_count (job_id, token, crashed_at, attempt, crashes)
+  select j.id, j.token, _now(), j.attempt, 1 + coalesce((
+    select c.crashes from crash_count c
+    where c.job_id = j.id and _crash_count_applies(j, c.token, c.attempt)), 0)
+  from job j
+  where j.id = any (job_ids)
+  -- An import can bring a job back with an earlier token.
+  on conflict do nothing;
+end
+$$;
+
+comment on function _record_crashes is 'Private: counts the expired leases of these jobs.';
+
+-- _record_suspects: records which of these jobs with expired leases must run apart.
 --
 -- Locks:  their rows of suspect; as _sweep_suspects. The caller has locked the jobs and has not yet
 --         changed last_error.
@@ -4411,8 +4506,7 @@ begin
   perform _sweep_suspects(1000 + cardinality(job_ids));
 
   with expired as (
-    select x.id, x.attempt, x.one_left, x.repeated,
-      x.attempt > 1 and (x.one_left or x.repeated) as suspected
+    select x.id, x.attempt, x.one_left, x.attempt > 1 and (x.one_left or x.repeated) as suspected
     from (
       select j.id, j.attempt,
         _may_be_suspect(j.last_error) and not exists (
@@ -4428,21 +4522,17 @@ begin
     delete from suspect o
     where o.job_id = any (array(select e.id from expired e where not e.suspected))
   )
-  insert into suspect as s (job_id, attempt, max_held, since, crashes)
-  select e.id, e.attempt + 1, case when e.one_left then 1 else 4 end, _now(),
-    case when e.repeated then 2 else 1 end
+  insert into suspect as s (job_id, attempt, max_held, since)
+  select e.id, e.attempt + 1, case when e.one_left then 1 else 4 end, _now()
   from expired e
   where e.suspected
   on conflict (job_id) do update
   set attempt = excluded.attempt, since = excluded.since, holder = null,
-    max_held = case when s.attempt + 1 = excluded.attempt then 1 else excluded.max_held end,
-    -- A repeated crash continues the count, if the row applies to the attempt that has crashed.
-    crashes = case when excluded.crashes > 1 and s.attempt + 1 = excluded.attempt
-      then s.crashes + 1 else excluded.crashes end;
+    max_held = case when s.attempt + 1 = excluded.attempt then 1 else excluded.max_held end;
 end
 $$;
 
-comment on function _record_suspects is 'Private: records which of these jobs with expired leases must run apart, and counts their crashes.';
+comment on function _record_suspects is 'Private: records which of these jobs with expired leases must run apart.';
 
 -- _reenter_job: returns a stored job in the state in which it enters its queue again. `entry` is
 -- redrive, restore or import. The caller inserts the job.
@@ -4651,6 +4741,43 @@ return '{retrying,sleeping,awaiting_signal}'::text[];
 
 comment on function _substate_names is 'Private: returns the substates that the filter key `state` accepts.';
 
+-- _sweep_crash_counts: checks the first n rows of crash_count and deletes those that no longer
+-- apply. It returns whether more may be left.
+--
+-- Locks:  the rows that it deletes (SKIP LOCKED).
+-- Raises: nothing.
+-- Notes:  Rows behind n that still apply wait until those jobs have run again.
+create or replace function _sweep_crash_counts(n integer)
+returns boolean
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  examined constant tid[] := array(select c.ctid from crash_count c order by c.job_id limit n);
+begin
+  if cardinality(examined) = 0 then
+    return false;
+  end if;
+  delete from crash_count c
+  where c.ctid = any (array(
+    select e.ctid
+    from crash_count e
+    where e.ctid = any (examined) and not exists (
+      select from job j
+      where j.id = e.job_id and _crash_count_applies(j, e.token, e.attempt)
+      offset 0)
+    for update skip locked));
+  return found and cardinality(examined) = n;
+end
+$$;
+
+comment on function _sweep_crash_counts is 'Private: checks the first n rows of crash_count and deletes those that no longer apply. It returns whether more may be left.';
+
 -- _sweep_suspects: checks the first n rows of suspect and deletes those of ended jobs. It returns
 -- whether more may be left.
 --
@@ -4836,21 +4963,6 @@ return case when j.run_at > clock and j.run_at < 'infinity' and j.resume_at is n
   then _own_run_at(j) else coalesce(j.resume_at, j.run_at) end;
 
 comment on function _time_to_resume is 'Private: returns the resume_at of a job that is being suspended, held or parked on a prerequisite. The caller sets its run_at to infinity.';
-
--- _is_current_suspect: returns whether a job's row of suspect, which names `attempt`, applies to
--- its lease or else to its next claim.
---
--- Locks:  none.
--- Raises: nothing.
--- Notes:  Any other failure outdates the row, by changing the job's attempt or its last_error.
-create or replace function _is_current_suspect(j job, attempt integer)
-returns boolean
-language sql
-immutable
-return _may_be_suspect(j.last_error)
-  and j.attempt = case when j.lease_until is null then attempt - 1 else attempt end;
-
-comment on function _is_current_suspect is 'Private: returns whether a job''s row of suspect, which names `attempt`, applies to its lease or else to its next claim.';
 
 -- _check_queue_name: rejects an invalid or reserved queue name.
 --
@@ -15113,7 +15225,8 @@ begin
   return true = any (array[
     _sweep_errors(n), _sweep_run_limits(n), _sweep_external_ids(n), _sweep_suspects(n),
     _sweep_attempt_starts(n), _sweep_job_retentions(n), _sweep_group_limits(n), _sweep_steps(n),
-    _sweep_failure_hooks(n), _sweep_follow_ups(n), _sweep_step_failures(n)]);
+    _sweep_failure_hooks(n), _sweep_follow_ups(n), _sweep_step_failures(n),
+    _sweep_crash_counts(n)]);
 end
 $$;
 
@@ -31738,6 +31851,10 @@ as $$
       '(job_id, token)'),
     ('attempt_start_sweep', 'attempt_start', 'plain',
       '(sweep_at)'),
+    ('crash_count_pkey', 'crash_count', 'primary',
+      '(job_id, token)'),
+    ('crash_count_highest', 'crash_count', 'plain',
+      '(crashes)'),
     ('custom_lease_queue', 'custom_lease', 'plain',
       '(queue_id)'),
     ('dead_job_pkey', 'dead_job', 'primary',
@@ -32228,7 +32345,7 @@ as $$
         ('jobs', array[
           'job', 'dead_job', 'done_job', 'done_job_legacy', 'dedup', 'link', 'job_error',
           'job_external_id', 'run_limit', 'suspect', 'passed_over', 'group_cursor', 'lost_ids',
-          'job_retention', 'dead_purge', 'dead_scan', 'failure_hook', 'follow_up',
+          'job_retention', 'dead_purge', 'dead_scan', 'failure_hook', 'follow_up', 'crash_count',
           'mark', 'mark_seq_seq', 'throttle', 'throttle_seq_seq', 'replacement',
           'replacement_seq_seq', 'attempt_start', 'custom_lease', 'group_throttle',
           'postponed_job', 'job_step', 'job_wait', 'step_failure']),
@@ -35318,7 +35435,8 @@ comment on function _repair_job_links is 'Private: removes stale links and repai
 -- _requeue_swept_jobs: gives retryable and late jobs a new run_at above their lane's head, where
 -- claims find them.
 --
--- Locks:  as _record_suspects and _register_producer. The caller has locked the jobs.
+-- Locks:  as _record_suspects, _record_crashes and _register_producer. The caller has locked the
+--         jobs.
 -- Raises: nothing.
 -- Notes:  failed has the ids of all expired leases in ascending order, and errors has their errors.
 --         An expired lease uses its attempt, so `attempt` stays as it is.
@@ -35342,10 +35460,12 @@ declare
   -- Any other error than _expiry_error means that the attempt reached max_run_time.
   overdue constant bigint[] := array(
     select u.id from unnest(failed, errors) u (id, error) where u.error <> _expiry_error());
+  -- A lease that was not renewed suggests that the job crashed its worker.
+  crashed constant bigint[] := array(select unnest(retryable) except select unnest(overdue));
 begin
   if retryable is not null then
-    -- A lease that was not renewed suggests that the job crashed its worker.
-    perform _record_suspects(array(select unnest(retryable) except select unnest(overdue)));
+    perform _record_suspects(crashed);
+    perform _record_crashes(crashed);
   end if;
 
   -- The clock is read after this call, so that no watermark has passed the new run_at.
@@ -37665,21 +37785,25 @@ declare
   clock constant timestamptz := _now();
 begin
   return query
-  select q.name collate "default", nullif(j.task, ''), s.job_id, s.crashes
-  from (select * from suspect i order by i.job_id limit 10000) s
+  select q.name collate "default", nullif(j.task, ''), c.job_id, c.crashes
+  from (
+    select * from crash_count i
+    where i.crashes >= _crashes_until_isolated()
+    order by i.crashes desc
+    limit 10000
+  ) c
   cross join lateral (
     select x.lane_id, _tracked_task(x.headers -> 'task') as task
     from job x
-    where x.id = s.job_id and _is_current_suspect(x, s.attempt)
-      -- A job keeps its count while it sleeps or is suspended, but then harms no worker.
-      and (x.lease_until is not null or s.since > clock - interval '1 hour')
+    where x.id = c.job_id and _crash_count_applies(x, c.token, c.attempt)
+      -- A job keeps its count while it is suspended or its queue is paused, but harms no worker.
+      and (x.lease_until is not null or c.crashed_at > clock - interval '1 hour')
     offset 0
   ) j
   cross join lateral (
     select v.name from queue v where v.id = _queue_of(j.lane_id) and v.current offset 0
   ) q
-  where s.crashes >= _crashes_until_isolated()
-  order by q.name, s.crashes desc, s.job_id;
+  order by q.name, c.crashes desc, c.job_id;
 end
 $$;
 
@@ -37691,7 +37815,7 @@ queue, with the most crashes first. A job with three crashes may only have share
 the job that kills them.
 
 A job without a lease is omitted an hour after its last crash. The function examines the 10,000
-oldest suspects.
+highest counts.
 
 Example:
   select count(*) from pgq_sql.crashing_jobs();
@@ -40430,8 +40554,8 @@ begin
   end if;
 
   -- A job with an expired lease gets a new token before its capacity is reused, so that no
-  -- heartbeat can renew the lease, whatever time it has read. The attempt's deadline and start pass
-  -- to the new token.
+  -- heartbeat can renew the lease, whatever time it has read. The attempt's deadline, its start and
+  -- the count of crashes pass to the new token.
   -- test point: limit usage read
   with revoked as (
     update job j
@@ -40443,7 +40567,7 @@ begin
         and x.lease_until <= clock
         and x.token = state.tokens[array_position(state.job_ids, x.id)]
       for update skip locked))
-    returning j.id, j.token, (
+    returning j.id, j.token, _carry_crash_count(j.id, j.token - 1), (
       select _record_start(j.id, j.token, s.started_at)
       from attempt_start s where s.job_id = j.id and s.token = j.token - 1)
   )
@@ -40762,6 +40886,8 @@ begin
   if ids is null then
     return array[]::bigint[];
   end if;
+  -- These leases reach no handler, so their release must not interrupt a series of crashes.
+  perform _carry_crash_count(u.id, u.token) from unnest(ids, tokens) u (id, token);
   -- Tells the claim to continue. A worker that is full, or was not counted, may hold no suspect.
   perform _set_suspect_threshold(
     case when held is null or held >= max_held then any_max_held else held::integer end);

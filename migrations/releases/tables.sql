@@ -153,11 +153,21 @@ create table suspect (
   attempt integer not null,
   max_held integer not null,
   since timestamptz not null,
-  holder text collate "C",
-  crashes integer not null default 1
+  holder text collate "C"
 );
 
 create index suspect_holder on suspect (holder) where holder is not null;
+
+create table crash_count (
+  job_id bigint not null,
+  token bigint not null,
+  crashed_at timestamptz not null,
+  attempt integer not null,
+  crashes integer not null,
+  primary key (job_id, token)
+);
+
+create index crash_count_highest on crash_count (crashes);
 
 create table run_limit (
   job_id bigint not null,

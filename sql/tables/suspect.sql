@@ -9,8 +9,7 @@ create table suspect (
   attempt integer not null,
   max_held integer not null,
   since timestamptz not null,
-  holder text collate "C",
-  crashes integer not null default 1
+  holder text collate "C"
 );
 
 create index suspect_holder on suspect (holder) where holder is not null;
@@ -22,5 +21,3 @@ comment on column suspect.max_held is
   'Maximum number of suspects, including this one, that its worker may hold.';
 comment on column suspect.since is 'When the expired lease was recovered.';
 comment on column suspect.holder is 'Label of the worker that last claimed the attempt, or null.';
-comment on column suspect.crashes is
-  'Number of leases that expired in a row before the attempt. An upgrade sets it to 1.';

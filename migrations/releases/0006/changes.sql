@@ -957,6 +957,28 @@ begin
 end
 $$;
 
+create or replace function _carry_crash_count(job_id bigint, token bigint)
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_variable
+begin
+  insert into crash_count (job_id, token, crashed_at, attempt, crashes)
+  select job_id, token, c.crashed_at, c.attempt, c.crashes
+  from crash_count c
+  where c.job_id = job_id and c.token = token - 1
+  on conflict do nothing;
+end
+$$;
+
+comment on function _carry_crash_count is 'Private: passes the count of crashes that applies to a job''s lease on to its next token.';
+
 create or replace function _ceil_to_ms(seconds double precision)
 returns double precision
 language sql
@@ -2217,6 +2239,15 @@ $$;
 
 comment on function _count_within_bytes is 'Private: returns how many of a queue''s next n jobs it takes to exceed max_bytes, or n. A queue with groups returns n, because _trim_to_bytes limits it.';
 
+create or replace function _crash_count_applies(j job, token bigint, attempt integer)
+returns boolean
+language sql
+immutable
+return case when j.lease_until is null then (j.token, j.attempt) = (token, attempt)
+  else (j.token - 1, j.attempt - 1) = (token, attempt) end;
+
+comment on function _crash_count_applies is 'Private: returns whether a job''s row of crash_count, which has this token and attempt, applies to its lease or else to its next claim.';
+
 create or replace function _crash_findings()
 returns table (severity text, finding text, subject text, detail text, hint text)
 language plpgsql
@@ -2608,6 +2639,10 @@ as $$
       '(job_id, token)'),
     ('attempt_start_sweep', 'attempt_start', 'plain',
       '(sweep_at)'),
+    ('crash_count_pkey', 'crash_count', 'primary',
+      '(job_id, token)'),
+    ('crash_count_highest', 'crash_count', 'plain',
+      '(crashes)'),
     ('custom_lease_queue', 'custom_lease', 'plain',
       '(queue_id)'),
     ('dead_job_pkey', 'dead_job', 'primary',
@@ -4013,15 +4048,6 @@ $$;
 
 comment on function _is_ascending is 'Private: returns whether no id is less than the one before it.';
 
-create or replace function _is_current_suspect(j job, attempt integer)
-returns boolean
-language sql
-immutable
-return _may_be_suspect(j.last_error)
-  and j.attempt = case when j.lease_until is null then attempt - 1 else attempt end;
-
-comment on function _is_current_suspect is 'Private: returns whether a job''s row of suspect, which names `attempt`, applies to its lease or else to its next claim.';
-
 create or replace function _is_due_soon(run_at timestamptz, clock timestamptz)
 returns boolean
 language sql
@@ -4729,8 +4755,8 @@ begin
   end if;
 
   -- A job with an expired lease gets a new token before its capacity is reused, so that no
-  -- heartbeat can renew the lease, whatever time it has read. The attempt's deadline and start pass
-  -- to the new token.
+  -- heartbeat can renew the lease, whatever time it has read. The attempt's deadline, its start and
+  -- the count of crashes pass to the new token.
   -- test point: limit usage read
   with revoked as (
     update job j
@@ -4742,7 +4768,7 @@ begin
         and x.lease_until <= clock
         and x.token = state.tokens[array_position(state.job_ids, x.id)]
       for update skip locked))
-    returning j.id, j.token, (
+    returning j.id, j.token, _carry_crash_count(j.id, j.token - 1), (
       select _record_start(j.id, j.token, s.started_at)
       from attempt_start s where s.job_id = j.id and s.token = j.token - 1)
   )
@@ -5070,16 +5096,18 @@ declare
   crashes integer;
   max_crashes numeric;
 begin
-  -- The row of suspect does not yet count this lease.
-  select s.crashes + 1, (
+  -- The row of crash_count does not yet count this lease.
+  select c.crashes + 1, (
     select o.value::numeric from queue_option o
     where o.queue_id = _queue_of(j.lane_id) and o.name = 'max_crashes')
   into crashes, max_crashes
-  from suspect s
+  from crash_count c
   cross join lateral (
-    select x.lane_id from job x where x.id = s.job_id and _is_current_suspect(x, s.attempt) offset 0
+    select x.lane_id from job x
+    where x.id = c.job_id and _crash_count_applies(x, c.token, c.attempt)
+    offset 0
   ) j
-  where s.job_id = _max_crashes_error.job_id;
+  where c.job_id = _max_crashes_error.job_id;
 
   -- A lease that ended at max_run_time has another error, and is no crash.
   if crashes >= max_crashes and _expiry_errors(array[job_id]) = array[_expiry_error()] then
@@ -6072,6 +6100,32 @@ $$;
 
 comment on function _recent_outcomes is 'Private: returns how many attempts in a queue the workers have reported as completed and as retried, in the last `minutes` minutes including the current one.';
 
+create or replace function _record_crashes(job_ids bigint[])
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  perform _sweep_crash_counts(1000 + cardinality(job_ids));
+
+  insert into crash_count (job_id, token, crashed_at, attempt, crashes)
+  select j.id, j.token, _now(), j.attempt, 1 + coalesce((
+    select c.crashes from crash_count c
+    where c.job_id = j.id and _crash_count_applies(j, c.token, c.attempt)), 0)
+  from job j
+  where j.id = any (job_ids)
+  -- An import can bring a job back with an earlier token.
+  on conflict do nothing;
+end
+$$;
+
+comment on function _record_crashes is 'Private: counts the expired leases of these jobs.';
+
 create or replace function _record_deadline(
   job_id bigint,
   old_token bigint,
@@ -6368,53 +6422,6 @@ begin
   end if;
 end
 $$;
-
-create or replace function _record_suspects(job_ids bigint[])
-returns void
-language plpgsql
-volatile
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-begin
-  perform _sweep_suspects(1000 + cardinality(job_ids));
-
-  with expired as (
-    select x.id, x.attempt, x.one_left, x.repeated,
-      x.attempt > 1 and (x.one_left or x.repeated) as suspected
-    from (
-      select j.id, j.attempt,
-        _may_be_suspect(j.last_error) and not exists (
-          select from suspect p where p.job_id = j.id and p.attempt = j.attempt - 1 offset 0
-        ) as repeated,
-        j.attempt + 1 >= coalesce(
-          j.max_attempts,
-          (select q.max_attempts from queue q where q.version = j.settings)) as one_left
-      from job j
-      where j.id = any (job_ids)
-    ) x
-  ), outdated as (
-    delete from suspect o
-    where o.job_id = any (array(select e.id from expired e where not e.suspected))
-  )
-  insert into suspect as s (job_id, attempt, max_held, since, crashes)
-  select e.id, e.attempt + 1, case when e.one_left then 1 else 4 end, _now(),
-    case when e.repeated then 2 else 1 end
-  from expired e
-  where e.suspected
-  on conflict (job_id) do update
-  set attempt = excluded.attempt, since = excluded.since, holder = null,
-    max_held = case when s.attempt + 1 = excluded.attempt then 1 else excluded.max_held end,
-    -- A repeated crash continues the count, if the row applies to the attempt that has crashed.
-    crashes = case when excluded.crashes > 1 and s.attempt + 1 = excluded.attempt
-      then s.crashes + 1 else excluded.crashes end;
-end
-$$;
-
-comment on function _record_suspects is 'Private: records which of these jobs with expired leases must run apart, and counts their crashes.';
 
 create or replace function _record_unfinished_maintenance(queue_id bigint)
 returns text
@@ -6741,6 +6748,8 @@ begin
   if ids is null then
     return array[]::bigint[];
   end if;
+  -- These leases reach no handler, so their release must not interrupt a series of crashes.
+  perform _carry_crash_count(u.id, u.token) from unnest(ids, tokens) u (id, token);
   -- Tells the claim to continue. A worker that is full, or was not counted, may hold no suspect.
   perform _set_suspect_threshold(
     case when held is null or held >= max_held then any_max_held else held::integer end);
@@ -7152,10 +7161,12 @@ declare
   -- Any other error than _expiry_error means that the attempt reached max_run_time.
   overdue constant bigint[] := array(
     select u.id from unnest(failed, errors) u (id, error) where u.error <> _expiry_error());
+  -- A lease that was not renewed suggests that the job crashed its worker.
+  crashed constant bigint[] := array(select unnest(retryable) except select unnest(overdue));
 begin
   if retryable is not null then
-    -- A lease that was not renewed suggests that the job crashed its worker.
-    perform _record_suspects(array(select unnest(retryable) except select unnest(overdue)));
+    perform _record_suspects(crashed);
+    perform _record_crashes(crashed);
   end if;
 
   -- The clock is read after this call, so that no watermark has passed the new run_at.
@@ -8764,7 +8775,7 @@ as $$
         ('jobs', array[
           'job', 'dead_job', 'done_job', 'done_job_legacy', 'dedup', 'link', 'job_error',
           'job_external_id', 'run_limit', 'suspect', 'passed_over', 'group_cursor', 'lost_ids',
-          'job_retention', 'dead_purge', 'dead_scan', 'failure_hook', 'follow_up',
+          'job_retention', 'dead_purge', 'dead_scan', 'failure_hook', 'follow_up', 'crash_count',
           'mark', 'mark_seq_seq', 'throttle', 'throttle_seq_seq', 'replacement',
           'replacement_seq_seq', 'attempt_start', 'custom_lease', 'group_throttle',
           'postponed_job', 'job_step', 'job_wait', 'step_failure']),
@@ -9006,6 +9017,37 @@ end
 $$;
 
 comment on function _sweep_bounds is 'Private: returns the watermark between whose tail and head a lane is swept.';
+
+create or replace function _sweep_crash_counts(n integer)
+returns boolean
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  examined constant tid[] := array(select c.ctid from crash_count c order by c.job_id limit n);
+begin
+  if cardinality(examined) = 0 then
+    return false;
+  end if;
+  delete from crash_count c
+  where c.ctid = any (array(
+    select e.ctid
+    from crash_count e
+    where e.ctid = any (examined) and not exists (
+      select from job j
+      where j.id = e.job_id and _crash_count_applies(j, e.token, e.attempt)
+      offset 0)
+    for update skip locked));
+  return found and cardinality(examined) = n;
+end
+$$;
+
+comment on function _sweep_crash_counts is 'Private: checks the first n rows of crash_count and deletes those that no longer apply. It returns whether more may be left.';
 
 create or replace function _sweep_dropped_queue(queue_id bigint, n integer)
 returns bigint
@@ -9443,7 +9485,8 @@ begin
   return true = any (array[
     _sweep_errors(n), _sweep_run_limits(n), _sweep_external_ids(n), _sweep_suspects(n),
     _sweep_attempt_starts(n), _sweep_job_retentions(n), _sweep_group_limits(n), _sweep_steps(n),
-    _sweep_failure_hooks(n), _sweep_follow_ups(n), _sweep_step_failures(n)]);
+    _sweep_failure_hooks(n), _sweep_follow_ups(n), _sweep_step_failures(n),
+    _sweep_crash_counts(n)]);
 end
 $$;
 
@@ -10336,21 +10379,25 @@ declare
   clock constant timestamptz := _now();
 begin
   return query
-  select q.name collate "default", nullif(j.task, ''), s.job_id, s.crashes
-  from (select * from suspect i order by i.job_id limit 10000) s
+  select q.name collate "default", nullif(j.task, ''), c.job_id, c.crashes
+  from (
+    select * from crash_count i
+    where i.crashes >= _crashes_until_isolated()
+    order by i.crashes desc
+    limit 10000
+  ) c
   cross join lateral (
     select x.lane_id, _tracked_task(x.headers -> 'task') as task
     from job x
-    where x.id = s.job_id and _is_current_suspect(x, s.attempt)
-      -- A job keeps its count while it sleeps or is suspended, but then harms no worker.
-      and (x.lease_until is not null or s.since > clock - interval '1 hour')
+    where x.id = c.job_id and _crash_count_applies(x, c.token, c.attempt)
+      -- A job keeps its count while it is suspended or its queue is paused, but harms no worker.
+      and (x.lease_until is not null or c.crashed_at > clock - interval '1 hour')
     offset 0
   ) j
   cross join lateral (
     select v.name from queue v where v.id = _queue_of(j.lane_id) and v.current offset 0
   ) q
-  where s.crashes >= _crashes_until_isolated()
-  order by q.name, s.crashes desc, s.job_id;
+  order by q.name, c.crashes desc, c.job_id;
 end
 $$;
 
@@ -10362,7 +10409,7 @@ queue, with the most crashes first. A job with three crashes may only have share
 the job that kills them.
 
 A job without a lease is omitted an hour after its last crash. The function examines the 10,000
-oldest suspects.
+highest counts.
 
 Example:
   select count(*) from pgq_sql.crashing_jobs();
@@ -12553,6 +12600,8 @@ begin
 end
 $$;
 
+comment on table crash_count is 'The number of leases of a job that expired in a row.';
+
 comment on table follow_up is 'The follow-up job of each death of a job with on_failure.';
 
 comment on table replacement is
@@ -12560,6 +12609,17 @@ comment on table replacement is
 
 comment on table throttle is
   'Usage of queue limits. _claim_within_limits appends a row and deletes the previous one.';
+
+comment on column crash_count.attempt is 'The attempt whose lease expired.';
+
+comment on column crash_count.crashed_at is 'When the expired lease was recovered.';
+
+comment on column crash_count.crashes is 'Number of leases that expired in a row, with this one.';
+
+comment on column crash_count.job_id is 'Id of the job, which may have ended since.';
+
+comment on column crash_count.token is
+  'The job''s token before the lease to which the row applies.';
 
 comment on column follow_up.died_at is 'When the death was recorded.';
 
@@ -12588,9 +12648,6 @@ comment on column schedule_options.value is 'Value of the option.';
 
 comment on view schedule_options is
   'The options that a schedule gives its jobs, one row per schedule and option.';
-
-comment on column suspect.crashes is
-  'Number of leases that expired in a row before the attempt. An upgrade sets it to 1.';
 
 comment on function _advance_watermarks is null;
 

@@ -3,7 +3,7 @@
 do $$
 begin
   perform _lock_for_migration('{{job, comment}, {replacement, comment}, {throttle, comment},
-    {schedule, share row exclusive}, {suspect, comment}, {queue_option, share row exclusive},
+    {schedule, share row exclusive}, {queue_option, share row exclusive},
     {access_grant, share row exclusive}}');
 end $$;
 
@@ -34,7 +34,7 @@ alter table schedule disable trigger schedule_edited;
 delete from schedule_option o where not exists (select from schedule s where s.name = o.schedule);
 
 -- At the next downgrade.
-alter table suspect drop column if exists crashes;
 drop trigger if exists schedule_edited on schedule;
 drop function if exists _schedule_edited;
+drop table if exists crash_count;
 drop table if exists follow_up;

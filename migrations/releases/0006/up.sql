@@ -3,13 +3,8 @@
 do $$
 begin
   perform _lock_for_migration('{{job, comment}, {replacement, comment}, {throttle, comment},
-    {schedule, share row exclusive}, {suspect, access exclusive},
-    {access_grant, share row exclusive}}');
+    {schedule, share row exclusive}, {access_grant, share row exclusive}}');
 end $$;
-
--- A downgrade keeps the column for running calls, but release 0005 does not maintain it.
-alter table suspect add column if not exists crashes integer not null default 1;
-update suspect set crashes = 1 where crashes <> 1;
 
 -- A downgrade keeps this function and disables its trigger. Replacing the trigger enables it.
 create or replace function _schedule_edited()
@@ -34,7 +29,17 @@ execute function _schedule_edited();
 
 comment on function _schedule_edited is 'Completes an UPDATE of the view schedules. Private.';
 
--- A downgrade keeps this table for running calls, so it may exist.
+-- A downgrade keeps these tables for running calls, so they may exist.
+create table if not exists crash_count (
+  job_id bigint not null,
+  token bigint not null,
+  crashed_at timestamptz not null,
+  attempt integer not null,
+  crashes integer not null,
+  primary key (job_id, token)
+);
+create index if not exists crash_count_highest on crash_count (crashes);
+
 create table if not exists follow_up (
   job_id bigint not null,
   died_at timestamptz not null,
@@ -56,7 +61,7 @@ declare
 begin
   for statement in
     select format(
-      'grant select on follow_up to %s',
+      'grant select on crash_count, follow_up to %s',
       case x.grantee when 0 then 'public' else x.grantee::regrole::text end)
     from pg_class c
     cross join lateral aclexplode(c.relacl) x

@@ -46,8 +46,8 @@ begin
   end if;
 
   -- A job with an expired lease gets a new token before its capacity is reused, so that no
-  -- heartbeat can renew the lease, whatever time it has read. The attempt's deadline and start pass
-  -- to the new token.
+  -- heartbeat can renew the lease, whatever time it has read. The attempt's deadline, its start and
+  -- the count of crashes pass to the new token.
   -- test point: limit usage read
   with revoked as (
     update job j
@@ -59,7 +59,7 @@ begin
         and x.lease_until <= clock
         and x.token = state.tokens[array_position(state.job_ids, x.id)]
       for update skip locked))
-    returning j.id, j.token, (
+    returning j.id, j.token, _carry_crash_count(j.id, j.token - 1), (
       select _record_start(j.id, j.token, s.started_at)
       from attempt_start s where s.job_id = j.id and s.token = j.token - 1)
   )

@@ -81,6 +81,8 @@ begin
   if ids is null then
     return array[]::bigint[];
   end if;
+  -- These leases reach no handler, so their release must not interrupt a series of crashes.
+  perform _carry_crash_count(u.id, u.token) from unnest(ids, tokens) u (id, token);
   -- Tells the claim to continue. A worker that is full, or was not counted, may hold no suspect.
   perform _set_suspect_threshold(
     case when held is null or held >= max_held then any_max_held else held::integer end);

@@ -18,21 +18,25 @@ declare
   clock constant timestamptz := _now();
 begin
   return query
-  select q.name collate "default", nullif(j.task, ''), s.job_id, s.crashes
-  from (select * from suspect i order by i.job_id limit 10000) s
+  select q.name collate "default", nullif(j.task, ''), c.job_id, c.crashes
+  from (
+    select * from crash_count i
+    where i.crashes >= _crashes_until_isolated()
+    order by i.crashes desc
+    limit 10000
+  ) c
   cross join lateral (
     select x.lane_id, _tracked_task(x.headers -> 'task') as task
     from job x
-    where x.id = s.job_id and _is_current_suspect(x, s.attempt)
-      -- A job keeps its count while it sleeps or is suspended, but then harms no worker.
-      and (x.lease_until is not null or s.since > clock - interval '1 hour')
+    where x.id = c.job_id and _crash_count_applies(x, c.token, c.attempt)
+      -- A job keeps its count while it is suspended or its queue is paused, but harms no worker.
+      and (x.lease_until is not null or c.crashed_at > clock - interval '1 hour')
     offset 0
   ) j
   cross join lateral (
     select v.name from queue v where v.id = _queue_of(j.lane_id) and v.current offset 0
   ) q
-  where s.crashes >= _crashes_until_isolated()
-  order by q.name, s.crashes desc, s.job_id;
+  order by q.name, c.crashes desc, c.job_id;
 end
 $$;
 
@@ -44,7 +48,7 @@ queue, with the most crashes first. A job with three crashes may only have share
 the job that kills them.
 
 A job without a lease is omitted an hour after its last crash. The function examines the 10,000
-oldest suspects.
+highest counts.
 
 Example:
   select count(*) from pgq_sql.crashing_jobs();

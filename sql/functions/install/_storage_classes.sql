@@ -23,7 +23,7 @@ as $$
         ('jobs', array[
           'job', 'dead_job', 'done_job', 'done_job_legacy', 'dedup', 'link', 'job_error',
           'job_external_id', 'run_limit', 'suspect', 'passed_over', 'group_cursor', 'lost_ids',
-          'job_retention', 'dead_purge', 'dead_scan', 'failure_hook', 'follow_up',
+          'job_retention', 'dead_purge', 'dead_scan', 'failure_hook', 'follow_up', 'crash_count',
           'mark', 'mark_seq_seq', 'throttle', 'throttle_seq_seq', 'replacement',
           'replacement_seq_seq', 'attempt_start', 'custom_lease', 'group_throttle',
           'postponed_job', 'job_step', 'job_wait', 'step_failure']),

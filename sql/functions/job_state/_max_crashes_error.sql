@@ -17,16 +17,18 @@ declare
   crashes integer;
   max_crashes numeric;
 begin
-  -- The row of suspect does not yet count this lease.
-  select s.crashes + 1, (
+  -- The row of crash_count does not yet count this lease.
+  select c.crashes + 1, (
     select o.value::numeric from queue_option o
     where o.queue_id = _queue_of(j.lane_id) and o.name = 'max_crashes')
   into crashes, max_crashes
-  from suspect s
+  from crash_count c
   cross join lateral (
-    select x.lane_id from job x where x.id = s.job_id and _is_current_suspect(x, s.attempt) offset 0
+    select x.lane_id from job x
+    where x.id = c.job_id and _crash_count_applies(x, c.token, c.attempt)
+    offset 0
   ) j
-  where s.job_id = _max_crashes_error.job_id;
+  where c.job_id = _max_crashes_error.job_id;
 
   -- A lease that ended at max_run_time has another error, and is no crash.
   if crashes >= max_crashes and _expiry_errors(array[job_id]) = array[_expiry_error()] then

@@ -1,5 +1,4 @@
--- _record_suspects: records which of these jobs with expired leases must run apart, and counts
--- their crashes.
+-- _record_suspects: records which of these jobs with expired leases must run apart.
 --
 -- Locks:  their rows of suspect; as _sweep_suspects. The caller has locked the jobs and has not yet
 --         changed last_error.
@@ -23,8 +22,7 @@ begin
   perform _sweep_suspects(1000 + cardinality(job_ids));
 
   with expired as (
-    select x.id, x.attempt, x.one_left, x.repeated,
-      x.attempt > 1 and (x.one_left or x.repeated) as suspected
+    select x.id, x.attempt, x.one_left, x.attempt > 1 and (x.one_left or x.repeated) as suspected
     from (
       select j.id, j.attempt,
         _may_be_suspect(j.last_error) and not exists (
@@ -40,16 +38,12 @@ begin
     delete from suspect o
     where o.job_id = any (array(select e.id from expired e where not e.suspected))
   )
-  insert into suspect as s (job_id, attempt, max_held, since, crashes)
-  select e.id, e.attempt + 1, case when e.one_left then 1 else 4 end, _now(),
-    case when e.repeated then 2 else 1 end
+  insert into suspect as s (job_id, attempt, max_held, since)
+  select e.id, e.attempt + 1, case when e.one_left then 1 else 4 end, _now()
   from expired e
   where e.suspected
   on conflict (job_id) do update
   set attempt = excluded.attempt, since = excluded.since, holder = null,
-    max_held = case when s.attempt + 1 = excluded.attempt then 1 else excluded.max_held end,
-    -- A repeated crash continues the count, if the row applies to the attempt that has crashed.
-    crashes = case when excluded.crashes > 1 and s.attempt + 1 = excluded.attempt
-      then s.crashes + 1 else excluded.crashes end;
+    max_held = case when s.attempt + 1 = excluded.attempt then 1 else excluded.max_held end;
 end
 $$;

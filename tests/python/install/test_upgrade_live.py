@@ -213,6 +213,20 @@ def test_open_consumer_adds_a_child_before_and_acks_after(end: str, ack, session
     assert value(conn, "select state from get_job(2)") == "waiting"
 
 
+@pytest.mark.parametrize("start", [PREVIOUS, NEWEST], indirect=True)
+def test_open_consumer_with_failures_and_crashes_does_not_block_the_migration(end, session, conn):
+    conn.execute("select create_queue('short', max_attempts => 9, visibility_timeout => '1 ms')")
+    conn.execute("select enqueue('short')")
+    consumer = begin(session(), "select claim('q', 'w'), retry(2, 1, error => 'lease expired')")
+    consumer.execute("select dead_letter(3, 1)")
+    crash = "select claim('short', 'w'); select pg_sleep(0.01); select sweep_queue('short');"
+    consumer.execute(crash * 3)
+    migrate(session(), end)
+    consumer.execute(crash)
+    consumer.commit()
+    assert value(conn, "select attempt from jobs where queue = 'short'") == 4
+
+
 def test_snapshot_from_before_the_migration_sees_history(end: str, session: Session) -> None:
     reader = begin(session(), "set transaction isolation level repeatable read; select 1")
     migrate(session(), end)

@@ -59,6 +59,12 @@ def test_sweep_skips_a_locked_attempt_start(stage):
     stage.race(Race([], lock_all("attempt_start"), sweep, True, [], then={left: 1}))
 
 
+def test_sweep_skips_a_locked_crash_count(stage):
+    stage.conn.execute("insert into crash_count values (1, 1, now(), 1, 1)")
+    sweep, left = late("count(*) > 0 from sweep()"), "count(*) from crash_count"
+    stage.race(Race([], lock_all("crash_count"), sweep, True, [], then={left: 1}))
+
+
 def test_sweep_skips_a_locked_follow_up(stage):
     stage.conn.execute("insert into follow_up values (1, now(), now(), null, 2, 'q')")
     sweep, left = late("count(*) > 0 from sweep()"), "count(*) from follow_up"

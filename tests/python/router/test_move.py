@@ -75,8 +75,8 @@ def test_max_crashes_applies_after_a_move(cluster, clients):
     crash(old, job_id, times=2)
     router.move(cluster.dsn, ["q"], 2)
     ((job_id,),) = rows(cluster.shards[2], "select job_id from pgq_sql.jobs")
-    # The move keeps only the last crash.
-    crash(new, job_id, times=3)
+    # The move restarts the count.
+    crash(new, job_id, times=4)
     assert new.get_job(job_id).last_error.startswith("max_crashes reached")
 
 

@@ -82,12 +82,14 @@ def test_the_cli_sets_shows_and_resets_the_option(database):
     assert pgq_json(database, "queues")[0].get("max_crashes") is None
 
 
-def test_an_import_keeps_the_option_and_the_last_crash(client, job_id, server, template):
+def test_an_import_keeps_the_option_and_counts_again(client, job_id, server, template):
     client.alter_queue("q", max_crashes=4)
     crash(client, job_id, times=3)
     with server.database(template) as name, Client(server.dsn(name, server.owner)) as target:
         target.import_jobs(client.export_jobs())
         crash(target, job_id, times=3)
+        assert target.get_job(job_id).state == "ready"
+        crash(target, job_id, times=1)
         assert target.get_job(job_id).state == "dead"
 
 
@@ -102,5 +104,5 @@ def test_a_downgrade_removes_the_option_and_an_upgrade_counts_again(client, job_
     crash(client, job_id, times=2)
     migrate(conn)
     assert client.crashing_jobs() == []
-    crash(client, job_id, times=2)
+    crash(client, job_id, times=3)
     assert client.crashing_jobs() == [CrashingJob("q", "resize", job_id, 3)]

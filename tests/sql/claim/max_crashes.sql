@@ -3,7 +3,7 @@ begin;
 set local search_path = pgq_sql, tap, public;
 \ir ../support/frozen_clock.sql
 \ir ../support/helpers.sql
-select plan(32);
+select plan(39);
 select setseed(0);
 
 create function pg_temp.pass(duration interval) returns void language sql as $$
@@ -72,7 +72,7 @@ select is_empty('select * from crashing_jobs()', 'two crashes are not reported')
 select pg_temp.crash('q', 1);
 select results_eq('select * from crashing_jobs()',
   $$ values ('q', null::text, pg_temp.id('a'), 3) $$, 'the third is');
-select pg_temp.take('q'), pg_temp.settle('release', 'a'), pg_temp.pass('61 min');
+select pg_temp.pass('61 min');
 select is_empty('select * from crashing_jobs()', 'an idle job is reported for an hour');
 select pg_temp.take('q');
 select is((select crashes from crashing_jobs()), 3, 'and again while it runs');
@@ -82,7 +82,7 @@ select is_empty($$ select from find_jobs('{"state": "retrying"}') $$,
 select sweep_queue('q');
 select results_eq($$ select reason, last_error from all_jobs where queue = 'q' $$,
   $$ values ('max attempts exceeded', 'max_crashes reached: the lease expired 4 times in a row') $$,
-  'a release keeps the count, and the error names the option');
+  'the error names the option');
 select is((select count(*) from jobs where queue = 'hooks'), 1::bigint, 'on_failure runs');
 select is((select count(*) from job_errors where job_id = pg_temp.id('a')), 4::bigint,
   'the history has each crash once');
@@ -128,6 +128,34 @@ select is((select outcome from enqueue('keyed', '"f"', dedup_key => 'k')), 'exis
 select pg_temp.pass('10 min');
 select isnt((select job_id from enqueue('keyed', '"f"', dedup_key => 'k')), pg_temp.id('e'),
   'a job that the next sweep dead-letters absorbs no enqueue');
+
+select create_queue(name, max_attempts => 42, options => '{"max_crashes": 4}')
+from unnest('{lasting,pair}'::text[]) name;
+select enqueue('lasting', '"g"'), pg_temp.crash('lasting', 3);
+select pg_temp.take('lasting'), pg_temp.settle('release', 'g'), pg_temp.crash('lasting', 3);
+select is(pg_temp.listed('lasting'), 'g:ready:6', 'a release restarts the count');
+select wait_for(job_id, token, 'paid', timeout => '1 min') from claim('lasting', 'w');
+select pg_temp.pass('2 min'), pg_temp.crash('lasting', 3);
+select is(pg_temp.listed('lasting'), 'g:ready:9', 'so does a wait');
+
+select enqueue('pair', to_jsonb('p' || i)) from generate_series(1, 3) i;
+select pg_temp.crash('pair', 6);
+select is(pg_temp.listed('pair'), 'p1:dead:4 p2:dead:4 p3:dead:4',
+  'a claim that postpones a suspect keeps its count');
+
+-- A claim under a limit gives a new token to an expired lease that no sweep has recovered yet.
+select enqueue('limited', '"h"'), pg_temp.crash('limited', 3);
+select pg_temp.take('limited'), pg_temp.pass('10 min');
+select _lock_limit_usage(_find_queue('limited'));
+select is((select token from job where id = pg_temp.id('h')), 5::bigint, 'the lease is revoked');
+select sweep_queue('limited');
+select is(pg_temp.listed('limited'), 'limited3:dead:4 h:dead:4', 'and keeps its count');
+
+select count(*) from sweep();
+select results_eq($$ select crashes from crash_count where job_id = pg_temp.id('g') $$, array[3],
+  'a sweep keeps only the latest count of a job');
+select is_empty('select job_id from crash_count except select id from job',
+  'and none of an ended job');
 
 select * from finish();
 rollback;

@@ -1,0 +1,22 @@
+-- crash_count: how many leases of a job have expired in a row, for max_crashes and crashing_jobs.
+--
+-- A row applies until the job's next lease ends, so settling a job need not touch this table. Rows
+-- are never updated, so a claim does not wait for a sweep that deletes an outdated one.
+create table crash_count (
+  job_id bigint not null,
+  token bigint not null,
+  crashed_at timestamptz not null,
+  attempt integer not null,
+  crashes integer not null,
+  primary key (job_id, token)
+);
+
+create index crash_count_highest on crash_count (crashes);
+
+comment on table crash_count is 'The number of leases of a job that expired in a row.';
+comment on column crash_count.job_id is 'Id of the job, which may have ended since.';
+comment on column crash_count.token is
+  'The job''s token before the lease to which the row applies.';
+comment on column crash_count.crashed_at is 'When the expired lease was recovered.';
+comment on column crash_count.attempt is 'The attempt whose lease expired.';
+comment on column crash_count.crashes is 'Number of leases that expired in a row, with this one.';
