@@ -1,14 +1,15 @@
 """The decorator that makes a function a command, and supplies what all commands share."""
 
 import inspect
-from collections.abc import Callable, Iterable
-from contextlib import AbstractContextManager, ExitStack
+from collections.abc import Callable, Iterable, Iterator
+from contextlib import AbstractContextManager, ExitStack, contextmanager
 from dataclasses import dataclass
 from functools import cached_property, wraps
 from inspect import Parameter
 from typing import Annotated, Any, get_args
 
 import typer
+from psycopg.errors import QueryCanceled
 from typer.models import ArgumentInfo
 
 from .._schema._install import SCHEMA
@@ -16,7 +17,7 @@ from ..client import Client
 from ._connection import open_client
 from ._host import current_host
 from ._input.options import OptionGroup
-from ._output.messages import FAILED
+from ._output.messages import FAILED, fail, format_error
 from ._output.tables import Table
 from ._output.values import print_json
 from ._queue_names import completions, suggesting_queue
@@ -158,7 +159,8 @@ def command(
                     invocation.dsn, invocation.schema = (
                         host.database() if uses_settings else ("", SCHEMA)
                     )
-                with suggesting_queue(invocation.dsn, invocation.schema):
+                hint = "".join(group.timeout_hint for group, _ in groups.values())
+                with suggesting_queue(invocation.dsn, invocation.schema), _timeout_hint(hint):
                     result = function(invocation, **values)
             if result is not None:
                 result.print(common["as_json"])
@@ -170,6 +172,17 @@ def command(
         return run
 
     return decorate
+
+
+@contextmanager
+def _timeout_hint(hint: str) -> Iterator[None]:
+    """Report a cancelled statement with the hint, if there is one."""
+    try:
+        yield
+    except QueryCanceled as error:
+        if not hint:
+            raise
+        fail(f"{format_error(error).rstrip('.')}. {hint}", FAILED)
 
 
 def _given(context: Any) -> dict[str, Any]:

@@ -80,3 +80,12 @@ def test_a_command_applies_every_argument(client, database):
         assert "argument" in pgq(database, "cancel", "-qq", "--yes", *wrong.split(), fails=True).err
     pgq(database, "cancel", "--yes", "--argument", "a=1", "--argument", "b=x=y")
     assert payloads(client) == [{"a": 1}, {"b": "x=y"}]
+
+
+def test_a_search_that_times_out_says_how_to_narrow_it(database, conn):
+    with conn.transaction():
+        conn.execute("lock table pgq_sql.dead_job")
+        env = {"PGOPTIONS": "-c statement_timeout=1s"}
+        result = pgq(database, "jobs", "--any-argument", "ada", env=env, fails=True)
+    assert result.code == 1
+    assert "statement timeout. If the search takes too long, narrow it with --queue" in result.err

@@ -90,7 +90,14 @@ FILTER_OPTIONS: dict[str, object] = {
 }
 """The option for each key of `JobFilter`."""
 
-_GROUP = OptionGroup(FILTER_OPTIONS, combine={"arguments": _arguments})
+_GROUP = OptionGroup(
+    FILTER_OPTIONS,
+    combine={"arguments": _arguments},
+    timeout_hint=(
+        "If the search takes too long, narrow it with --queue (and --state, if the command has it),"
+        " or raise statement_timeout."
+    ),
+)
 Filter = Annotated[JobFilter, _GROUP]
 FilterWithoutState = Annotated[JobFilter, _GROUP.without("state")]
 

@@ -27,6 +27,8 @@ class OptionGroup:
     options: Mapping[str, object]
     combine: Mapping[str, Callable[[list[str]], object]] = field(default_factory=dict)
     """For a repeatable option, the function that makes one value of its occurrences."""
+    timeout_hint: str = ""
+    """The advice for a command with these options whose statement is cancelled."""
 
     def without(self, *names: str) -> Self:
         """Return a group that lacks the named options."""
