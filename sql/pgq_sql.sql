@@ -34649,6 +34649,35 @@ $$;
 
 comment on function _dead_letter_expired is 'Private: dead-letters as many of these expired jobs as the budget allows, and returns their number.';
 
+-- _exhaustion_errors: returns the errors of jobs that die of an expired lease, in id order.
+--
+-- Locks:  none. The caller has locked the jobs, whose ids ascend.
+-- Raises: the warning 01JQ1 for each job that has reached max_crashes.
+create or replace function _exhaustion_errors(job_ids bigint[])
+returns text[]
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  errors text[] := _expiry_errors(job_ids);
+  crash_error text;
+begin
+  for i in 1..coalesce(cardinality(job_ids), 0) loop
+    crash_error := _max_crashes_error(job_ids[i]);
+    if crash_error is not null then
+      errors[i] := crash_error;
+      -- The job's own worker is gone, so only the caller can log this death.
+      raise warning 'dead-lettering job %', job_ids[i]
+        using errcode = '01JQ1', detail = crash_error;
+    end if;
+  end loop;
+  return errors;
+end
+$$;
+
+comment on function _exhaustion_errors is 'Private: returns the errors of jobs that die of an expired lease, in id order.';
+
 -- _expire_in_batches: dead-letters expired jobs of any queue in batches of n, and returns their
 -- number. It runs at least one batch.
 --
@@ -35770,7 +35799,7 @@ comment on function _sweep_dropped_queue is 'Private: dead-letters up to n jobs 
 -- _sweep_lane: recovers a lane's expired leases and the jobs committed below its head.
 --
 -- Locks:  the job rows (SKIP LOCKED); as _dead_letter_jobs, _requeue_swept_jobs and _advance_tail.
--- Raises: nothing.
+-- Raises: as _exhaustion_errors.
 -- Notes:  A lane's jobs are ordered by run time. Claims start at the position `head`, so they reach
 --         neither kind of job. No unfinished job lies before `tail`, where this search starts.
 --         `whole` is true for sweep and sweep_queue, which search further than a claim does.
@@ -35825,10 +35854,7 @@ begin
 
   -- Dead-letter the exhausted jobs. Both limits have the same reason, and the error differs.
   exhausted := case when locked.exhausted is null then 0 else _dead_letter_jobs(
-    locked.exhausted, 'max attempts exceeded', array(
-      select coalesce(_max_crashes_error(u.id), u.error)
-      from unnest(locked.exhausted, _expiry_errors(locked.exhausted)) u (id, error)
-      order by u.id)) end;
+    locked.exhausted, 'max attempts exceeded', _exhaustion_errors(locked.exhausted)) end;
 
   -- Give the others a run time after the head, and no lease.
   recovered := coalesce(cardinality(locked.retryable), 0)::bigint;

@@ -2626,6 +2626,31 @@ begin
 end
 $$;
 
+create or replace function _exhaustion_errors(job_ids bigint[])
+returns text[]
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  errors text[] := _expiry_errors(job_ids);
+  crash_error text;
+begin
+  for i in 1..coalesce(cardinality(job_ids), 0) loop
+    crash_error := _max_crashes_error(job_ids[i]);
+    if crash_error is not null then
+      errors[i] := crash_error;
+      -- The job's own worker is gone, so only the caller can log this death.
+      raise warning 'dead-lettering job %', job_ids[i]
+        using errcode = '01JQ1', detail = crash_error;
+    end if;
+  end loop;
+  return errors;
+end
+$$;
+
+comment on function _exhaustion_errors is 'Private: returns the errors of jobs that die of an expired lease, in id order.';
+
 create or replace function _expected_indexes()
 returns table (index_name text, table_name text, kind text, definition text)
 language sql
@@ -9265,10 +9290,7 @@ begin
 
   -- Dead-letter the exhausted jobs. Both limits have the same reason, and the error differs.
   exhausted := case when locked.exhausted is null then 0 else _dead_letter_jobs(
-    locked.exhausted, 'max attempts exceeded', array(
-      select coalesce(_max_crashes_error(u.id), u.error)
-      from unnest(locked.exhausted, _expiry_errors(locked.exhausted)) u (id, error)
-      order by u.id)) end;
+    locked.exhausted, 'max attempts exceeded', _exhaustion_errors(locked.exhausted)) end;
 
   -- Give the others a run time after the head, and no lease.
   recovered := coalesce(cardinality(locked.retryable), 0)::bigint;

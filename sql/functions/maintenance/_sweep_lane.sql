@@ -1,7 +1,7 @@
 -- _sweep_lane: recovers a lane's expired leases and the jobs committed below its head.
 --
 -- Locks:  the job rows (SKIP LOCKED); as _dead_letter_jobs, _requeue_swept_jobs and _advance_tail.
--- Raises: nothing.
+-- Raises: as _exhaustion_errors.
 -- Notes:  A lane's jobs are ordered by run time. Claims start at the position `head`, so they reach
 --         neither kind of job. No unfinished job lies before `tail`, where this search starts.
 --         `whole` is true for sweep and sweep_queue, which search further than a claim does.
@@ -56,10 +56,7 @@ begin
 
   -- Dead-letter the exhausted jobs. Both limits have the same reason, and the error differs.
   exhausted := case when locked.exhausted is null then 0 else _dead_letter_jobs(
-    locked.exhausted, 'max attempts exceeded', array(
-      select coalesce(_max_crashes_error(u.id), u.error)
-      from unnest(locked.exhausted, _expiry_errors(locked.exhausted)) u (id, error)
-      order by u.id)) end;
+    locked.exhausted, 'max attempts exceeded', _exhaustion_errors(locked.exhausted)) end;
 
   -- Give the others a run time after the head, and no lease.
   recovered := coalesce(cardinality(locked.retryable), 0)::bigint;

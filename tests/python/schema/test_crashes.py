@@ -9,6 +9,7 @@ import pytest
 from starlette.testclient import TestClient
 
 from pgq_sql import AbandonLease, Client, CrashingJob, Worker
+from pgq_sql._db._server_warnings import _log_once
 from pgq_sql.metrics import QueueMetrics
 from pgq_sql.web import create_app
 from support.commands.cli import pgq, pgq_json
@@ -60,6 +61,7 @@ def test_the_dashboard_links_to_the_job(client, job_id, database, hidden):
 
 
 def test_abandoned_leases_count_and_the_worker_warns_first(client, job_id, caplog):
+    _log_once.cache_clear()  # other tests cause the same warning
     crash(client, job_id, times=2)
     client.alter_queue("q", max_crashes=4, visibility_timeout=timedelta(seconds=1))
     client.change_jobs("reconfigure", {"queue": "q"})
@@ -73,6 +75,10 @@ def test_abandoned_leases_count_and_the_worker_warns_first(client, job_id, caplo
     with running(Worker(client, {"q": abandon})):
         wait_until(lambda: client.get_job(job_id).state == "dead")
     assert warned == {3: False, 4: True}
+    assert (
+        f"dead-lettering job {job_id}: max_crashes reached: the lease expired 4 times in a row"
+        in caplog.messages
+    )
 
 
 def test_the_cli_sets_shows_and_resets_the_option(database):
