@@ -12,7 +12,7 @@ from pgq_sql._sql_interface._catalog import FUNCTIONS
 
 DOCS = Path(__file__).resolve().parents[3] / "docs"
 RELEASES = DOCS / "reference" / "releases.md"
-UPGRADE = DOCS / "howto" / "upgrade.md"
+UPGRADES = (DOCS / "howto" / "upgrade.md", DOCS / "reference" / "earlier-upgrades.md")
 
 EXAMPLE = re.compile(r"```.*?```|`[^`]*`|such\s+as\s+'?\d+|=\"\d+\"", re.DOTALL)
 RELEASE = re.compile(r"(?<![\w.,+-])00(?!00)\d\d(?![\w-])|\b(?:[Pp]ackage|[Rr]elease)s?\s+0\.\d+")
@@ -35,7 +35,7 @@ def test_examples_are_not_mentions(text, expected):
 
 
 def test_other_pages_name_no_release():
-    pages = {*DOCS.glob("reference/**/*.md"), *DOCS.glob("howto/*.md")} - {RELEASES, UPGRADE}
+    pages = {*DOCS.glob("reference/**/*.md"), *DOCS.glob("howto/*.md")} - {RELEASES, *UPGRADES}
     found = {page: named for page in pages if (named := mentions(page.read_text("utf-8")))}
     assert not found, "state these requirements in docs/reference/releases.md"
 
