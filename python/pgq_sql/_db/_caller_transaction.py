@@ -4,9 +4,9 @@ from __future__ import annotations
 
 import sys
 from abc import ABC, abstractmethod
-from collections.abc import Callable, Sequence
+from collections.abc import Awaitable, Callable, Sequence
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Any, Protocol, TypeAlias
+from typing import Any, Protocol, TypeAlias
 
 import psycopg
 from psycopg.rows import tuple_row
@@ -14,13 +14,6 @@ from psycopg.rows import tuple_row
 from . import _drivers
 from ._drivers import AsyncFetch, Fetch
 from ._records import Texts
-
-if TYPE_CHECKING:
-    from sqlalchemy import Connection as SAConnection
-    from sqlalchemy.ext.asyncio import AsyncConnection as SAAsyncConnection
-    from sqlalchemy.ext.asyncio import AsyncSession, async_scoped_session
-    from sqlalchemy.orm import Session, scoped_session
-
 
 # These are protocols because type checkers treat a class of a missing or untyped package as Any.
 
@@ -49,16 +42,35 @@ class AsyncpgConnection(Protocol):
     def is_in_transaction(self) -> bool: ...
 
 
-_SQLAlchemy: TypeAlias = "SAConnection | Session | scoped_session[Any]"
-_Others: TypeAlias = "DjangoConnection | Psycopg2Connection"
-Joinable: TypeAlias = "psycopg.Connection[Any] | psycopg.Cursor[Any] | _SQLAlchemy | _Others"
+class SQLAlchemyConnection(Protocol):
+    """A `Connection`, `Session` or `scoped_session` of SQLAlchemy."""
+
+    def begin_nested(self) -> object: ...
+
+    def commit(self) -> None: ...
+
+
+class AsyncSQLAlchemyConnection(Protocol):
+    """An `AsyncConnection`, `AsyncSession` or `async_scoped_session` of SQLAlchemy."""
+
+    def begin_nested(self) -> object: ...
+
+    def commit(self) -> Awaitable[None]: ...
+
+
+_Others: TypeAlias = "SQLAlchemyConnection | DjangoConnection | Psycopg2Connection"
+Joinable: TypeAlias = "psycopg.Connection[Any] | psycopg.Cursor[Any] | _Others"
 """The types that `Client` accepts as `conn=`. A call never commits or rolls back."""
-_AsyncSQLAlchemy: TypeAlias = "SAAsyncConnection | AsyncSession | async_scoped_session[Any]"
 _AsyncPsycopg: TypeAlias = "psycopg.AsyncConnection[Any] | psycopg.AsyncCursor[Any]"
-AsyncJoinable: TypeAlias = "_AsyncPsycopg | _AsyncSQLAlchemy | AsyncpgConnection"
+AsyncJoinable: TypeAlias = "_AsyncPsycopg | AsyncSQLAlchemyConnection | AsyncpgConnection"
 """The types that `AsyncClient` accepts as `conn=`. A call never commits or rolls back."""
 Current: TypeAlias = "Callable[[], Joinable | AsyncJoinable | Relay | None]"
 """Returns the default connection of a call, or None for one of the client's own."""
+
+USE_ASYNC_FORM = (
+    "Await the async form of the call: the method with the prefix async_, such as async_enqueue,"
+    " or the same method of an AsyncClient."
+)
 
 
 class Relay(ABC):
@@ -127,9 +139,10 @@ def joined(conn: Joinable) -> psycopg.Connection[Any] | Fetch:
         return conn.fetch
     fetch = _from_sqlalchemy(conn) or _from_django(conn) or _from_psycopg2(conn)
     if fetch is None:
+        advice = f". {USE_ASYNC_FORM}" if _is_async(conn) else ""
         raise TypeError(
             "conn must be a psycopg Connection or Cursor, a SQLAlchemy Connection or Session,"
-            f" or a Django or psycopg2 connection, not {_type_name(conn)}"
+            f" or a Django or psycopg2 connection, not {_type_name(conn)}{advice}"
         )
     return fetch
 
@@ -204,7 +217,17 @@ def _from_django(conn: Any) -> Fetch | None:
     # Django also uses ConnectionProxy for caches, which have no vendor.
     if (vendor := getattr(conn, "vendor", "no database")) != "postgresql":
         raise TypeError(f"conn must be connected to PostgreSQL, not {vendor}")
-    return _drivers.through_cursor(conn.cursor)
+    return _drivers.through_cursor(lambda: _django_cursor(conn))
+
+
+def _django_cursor(conn: Any) -> Any:
+    from django.core.exceptions import SynchronousOnlyOperation
+
+    try:
+        return conn.cursor()
+    except SynchronousOnlyOperation as error:
+        error.add_note(f"hint: {USE_ASYNC_FORM} A Django task has aenqueue and aget_result.")
+        raise
 
 
 def _from_psycopg2(conn: object) -> Fetch | None:

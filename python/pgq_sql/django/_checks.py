@@ -27,7 +27,7 @@ from ..client._new_queues import creation_order
 from ..errors import NotAllowed, PgqError, QueueNotFound, VersionMismatch
 from ..tasks._option_faults import option_faults
 from ..tasks._registry import QUEUE_KEYWORDS
-from . import _migrating, _queues, _settings
+from . import _migrating, _queues, _setting_functions, _settings
 from ._connections import client
 from ._discovery import discover, skipped
 from ._hints import migrate_command
@@ -49,7 +49,7 @@ def check_configuration(**_: Any) -> list[checks.CheckMessage]:
         accepted = "pgq_sql.E002" in settings.SILENCED_SYSTEM_CHECKS
         kind = checks.Info if accepted else checks.Warning
         return [kind(str(error), hint=hint, id="pgq_sql.W004")]
-    return [] if is_migrate() else _import_errors() or [*_annotation_errors(), *_lifespan_errors()]
+    return [] if is_migrate() else _import_errors() or [*_annotation_errors(), *_function_errors()]
 
 
 def check_database(databases: Collection[str] | None = None, **_: Any) -> list[checks.CheckMessage]:
@@ -130,11 +130,21 @@ def _import_errors() -> list[checks.CheckMessage]:
     return []
 
 
-def _lifespan_errors() -> Iterator[checks.Error]:
+def _function_errors() -> Iterator[checks.Error]:
+    return (checks.Error(fault, id="pgq_sql.E001") for fault in _function_faults())
+
+
+def _function_faults() -> Iterator[str]:
+    """Yield what is wrong with the functions that `PGQ` names."""
     try:
         tasks._get_lifespan()
     except (ImportError, TypeError) as error:
-        yield checks.Error(f'PGQ["LIFESPAN"]: {error}', id="pgq_sql.E001")
+        yield f'PGQ["LIFESPAN"]: {error}'
+    for load in (_setting_functions.headers, _setting_functions.middleware):
+        try:
+            load()
+        except ImproperlyConfigured as error:
+            yield str(error)
 
 
 def _annotation_errors() -> Iterator[checks.Error]:

@@ -13,8 +13,9 @@ from django.utils.module_loading import import_string
 
 from ..errors import InvalidArgument
 from ..tasks import Tasks
+from ..tasks._context_headers import HeadersFunction
 from ..tasks._definition import check_lifespan
-from . import _admins, _hints, _settings
+from . import _admins, _hints, _setting_functions, _settings
 from ._connections import async_client, client
 from ._discovery import discover, import_views, skipped
 
@@ -97,6 +98,13 @@ class DjangoTasks(Tasks):
         lifespan: Callable[..., object] = import_string(path) if isinstance(path, str) else path
         check_lifespan(lifespan)
         return lifespan
+
+    def _get_headers_function(self) -> HeadersFunction | None:
+        return _setting_functions.headers()
+
+    def _get_middleware(self) -> tuple[Callable[[Any], Any], ...]:
+        # Ours is the outermost, so that it also reports a failure of the project's middleware.
+        return (*super()._get_middleware(), *_setting_functions.middleware())
 
     def _enqueue_hints(self) -> AbstractContextManager[None]:
         return _hints.for_enqueue()

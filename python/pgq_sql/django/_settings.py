@@ -35,6 +35,8 @@ class Settings:
     task_modules: Sequence[str] | None = None
     dashboard: Mapping[str, Any] = field(default_factory=dict)
     lifespan: str | None = None
+    middleware: Sequence[str] = ()
+    headers: str | None = None
 
 
 def current() -> Settings:

@@ -8,7 +8,7 @@ from contextlib import ExitStack, contextmanager, suppress
 from functools import cached_property, partial
 from typing import Any, TypeVar
 
-from .._db._caller_transaction import Current
+from .._db._caller_transaction import USE_ASYNC_FORM, Current
 from .._db._json import round_trip
 from ..client import AsyncClient, Client
 from ..client._internal import database_of, for_handlers, joining, running_on, with_database
@@ -120,9 +120,10 @@ class Clients:
         origin = database_of(given)
         # A pool serves only one kind of client, and a subclass's behaviour cannot be copied.
         if not isinstance(origin.conninfo, str) or type(given) not in (Client, AsyncClient):
+            hint = "With a pool or a client subclass, pass both: Tasks(client, async_client)."
             raise InvalidState(
                 f"the tasks have no {kind.__name__}",
-                hint="With a pool or a client subclass, pass both: Tasks(client, async_client).",
+                hint=f"{USE_ASYNC_FORM} {hint}" if kind is Client else hint,
             )
         created = kind(origin.target, schema=given.schema, dumps=origin.dumps, loads=origin.loads)
         return self._own(given, joining(created, origin.current))

@@ -9,6 +9,7 @@ from typing import Any
 from .._db._job_options import plain_tree, with_options
 from .._sql_interface._catalog import OPTIONS
 from ..errors import InvalidArgument
+from ._context_headers import Headers
 
 FOLLOW_UP_OPTIONS = frozenset(
     """queue headers priority delay max_attempts visibility_timeout expires_in retry_backoff
@@ -73,9 +74,13 @@ def follow_up(name: str, options: Mapping[str, Any]) -> dict[str, object]:
     return plain_tree(given)
 
 
-def with_follow_up(options: dict[str, Any]) -> dict[str, Any]:
-    """Move `on_failure` to the argument `options` of a client method, and return the arguments."""
+def with_follow_up(options: dict[str, Any], context: Headers) -> dict[str, Any]:
+    """Move `on_failure` to the argument `options` of a client method, and return the arguments.
+
+    The follow-up job gets the headers in `context`, unless its task has them too.
+    """
     if (hook := options.pop("on_failure", None)) is not None:
-        added = {"on_failure": follow_up(hook.name, hook._merged)}
+        headers = {**context, **hook._merged["headers"]}
+        added = {"on_failure": follow_up(hook.name, {**hook._merged, "headers": headers})}
         options["options"] = with_options(options.get("options"), added)
     return options

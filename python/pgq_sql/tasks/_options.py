@@ -10,6 +10,7 @@ from .._sql_interface._options import EnqueueOptions
 from ..batches import BatchItem
 from ..errors import InvalidArgument
 from ..worker import Schedule
+from ._option_hints import unknown_option
 
 HEADER = "task"
 
@@ -58,7 +59,7 @@ class WorkerOptions(TypedDict, total=False):
 def checked(options: Mapping[str, Any]) -> dict[str, Any]:
     """Return a copy of the options after checking their names."""
     if unknown := options.keys() - JobOptions.__annotations__.keys():
-        raise TypeError(f"unknown task option {min(unknown)}")
+        raise unknown_option(min(unknown))
     if HEADER in (options.get("headers") or {}):
         raise InvalidArgument(f"the header {HEADER} is reserved for the task's name")
     return dict(options)

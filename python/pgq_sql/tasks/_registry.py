@@ -32,6 +32,7 @@ from ..models import SentSignal
 from ..words import Misfire, Overlap, Signalled
 from ..worker import Consumer, Schedule
 from ._clients import Clients
+from ._context_headers import HeadersFunction, check_headers_function
 from ._definition import check_lifespan, qualified_name
 from ._option_faults import option_faults
 from ._options import JobOptions, WorkerOptions
@@ -86,6 +87,10 @@ class Tasks(_Registry[S]):
 
     `middleware` holds handler decorators, such as `traced`. The first is the outermost.
 
+    `headers` is a function that returns headers for every job, such as a request id. Each enqueue
+    calls it once, in the caller's context. The headers of a task or a call take precedence.
+    Schedules do not use it.
+
     `application` names the owner of the schedules. Without it, two `Tasks` objects are versions of
     one application only if they have a module name, a queue and a schedule name in common.
 
@@ -113,12 +118,16 @@ class Tasks(_Registry[S]):
         *,
         conn: Current | None = None,
         middleware: Iterable[Callable[[Any], Any]] = (),
+        headers: HeadersFunction | None = None,
         application: str | None = None,
         lifespan: Lifespan[S] | None = None,
     ) -> None:
         if lifespan is not None:
             check_lifespan(lifespan)
+        if headers is not None:
+            check_headers_function(headers)
         self._lifespan_function = lifespan
+        self._headers_function = headers
         self._origins: dict[tuple[str, str], Origin] = {}
         self._application = application
         caller = sys._getframe(1).f_globals
@@ -369,6 +378,12 @@ class Tasks(_Registry[S]):
     def _get_lifespan(self) -> Callable[..., object] | None:
         return self._lifespan_function
 
+    def _get_headers_function(self) -> HeadersFunction | None:
+        return self._headers_function
+
+    def _get_middleware(self) -> tuple[Callable[[Any], Any], ...]:
+        return self._middleware
+
     def _enqueue_hints(self) -> AbstractContextManager[None]:
         """Return a context that says how to correct the errors of an enqueue."""
         declare = "Tasks.queue() declares a queue that only a call names."
@@ -424,5 +439,5 @@ class Tasks(_Registry[S]):
             )
         for task in self._tasks.values():
             task._codec()  # an unsupported annotation must fail before a job is claimed
-        consumer = task_consumer(self._tasks, self._middleware, is_async)
+        consumer = task_consumer(self._tasks, self._get_middleware(), is_async)
         return dict.fromkeys(self.queues if queues is None else queues, consumer)

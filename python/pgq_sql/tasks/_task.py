@@ -37,6 +37,7 @@ from ..worker import Consumer, Schedule
 from . import _definition
 from ._clients import C, Clients
 from ._codec import Codec
+from ._context_headers import Headers, HeadersFunction, context_headers
 from ._failure import follow_up, with_follow_up
 from ._options import HEADER, PER_ITEM, PER_JOB, JobOptions, checked, merged, with_items
 
@@ -70,6 +71,7 @@ class Registry(Protocol):
     _clients: Clients
 
     def _get_lifespan(self) -> Callable[..., object] | None: ...
+    def _get_headers_function(self) -> HeadersFunction | None: ...
     def _enqueue_hints(self) -> AbstractContextManager[None]: ...
     def _argument_hint(self, value: object, /) -> str | None: ...
 
@@ -95,7 +97,8 @@ class Call(_calls.Call):
             )
         given = {key: one for key, one in overrides.items() if one is not None}
         checked({"headers": given.get("headers")})
-        return with_follow_up({"options": None, **merged(options, given), "payload": self.payload})
+        arguments = {"options": None, **merged(options, given), "payload": self.payload}
+        return with_follow_up(arguments, context={})  # a schedule outlives its caller's context
 
 
 @dataclass(frozen=True)
@@ -352,7 +355,7 @@ class Task(Generic[P, R, T]):
                     rows = client.enqueue_tree(self._tree(payload), conn=self._merged.get("conn"))
                     report(rows)
                     return TaskJob(self, rows[0].job_id, rows[0].outcome)
-                row = client.enqueue(payload=payload, **self._options())
+                row = client.enqueue(payload=payload, **self._options(self._context()))
             except Exception:
                 with self._registry._enqueue_hints():  # too slow to enter for every job
                     raise
@@ -370,7 +373,7 @@ class Task(Generic[P, R, T]):
                     rows = await client.enqueue_tree(tree, conn=self._merged.get("conn"))
                     report(rows)
                     return TaskJob(self, rows[0].job_id, rows[0].outcome)
-                row = await client.enqueue(payload=payload, **self._options())
+                row = await client.enqueue(payload=payload, **self._options(self._context()))
             except Exception:
                 with self._registry._enqueue_hints():
                     raise
@@ -456,19 +459,24 @@ class Task(Generic[P, R, T]):
             else self._registry._clients.joined(client)
         )
 
-    def _options(self) -> dict[str, Any]:
+    def _context(self) -> Headers:
+        """Return the headers that the registry adds to all jobs of one enqueue."""
+        return context_headers(self._registry._get_headers_function())
+
+    def _options(self, context: Headers) -> dict[str, Any]:
         """Return a copy of the options, whose headers a subclass of the client may change."""
-        return with_follow_up({**self._merged, "headers": self._merged["headers"].copy()})
+        headers = {**context, **self._merged["headers"]}
+        return with_follow_up({**self._merged, "headers": headers}, context)
 
     def _tree(self, payload: dict[str, object]) -> Tree:
         """Return the argument of `enqueue_tree` for a call of this task and its descendants."""
-        return self._node(Call(self, payload), depth=0)
+        return self._node(Call(self, payload), self._context(), depth=0)
 
-    def _node(self, call: Call, depth: int) -> Tree:
+    def _node(self, call: Call, context: Headers, depth: int) -> Tree:
         """Return a node of the tree whose root is a call of this task."""
         if depth > MAX_DEPTH:
             raise InvalidArgument(f"the tree has more than {MAX_DEPTH} levels below its root")
-        node = call.task._options()
+        node = call.task._options(context)
         conn = node.pop("conn", None)
         if conn is not None and conn is not self._merged.get("conn"):
             raise _whole_tree("conn", call)
@@ -477,10 +485,11 @@ class Task(Generic[P, R, T]):
         if depth > 0 and node.get("parent_id") is not None:
             raise _whole_tree("parent_id", call)
         node["payload"] = call.payload
-        node["children"] = [self._node(child, depth + 1) for child in call.task._children]
+        node["children"] = [self._node(child, context, depth + 1) for child in call.task._children]
         return cast("Tree", node)
 
     def _batch(self, calls: Iterable[Call]) -> dict[str, Any]:
+        context = self._context()
         shared, payloads, jobs = dict(self._merged), [], []
         for call in calls:
             if not isinstance(call, Call) or call.task._consumer is not self._consumer:
@@ -496,12 +505,12 @@ class Task(Generic[P, R, T]):
                 if key not in PER_JOB and key not in PER_ITEM and value != shared.get(key):
                     raise _whole_batch(key)
             payloads.append(call.payload)
-            jobs.append(merged(shared, call.task._overrides))
+            jobs.append(merged({"headers": context}, shared, call.task._overrides))
         for key, plural in PER_JOB.items():
             shared.pop(key, None)
             if any(job.get(key) is not None for job in jobs):
                 shared[plural] = [job.get(key) for job in jobs]
-        return with_follow_up({**with_items(shared, jobs), "payloads": payloads})
+        return with_follow_up({**with_items(shared, jobs), "payloads": payloads}, context)
 
 
 AnyTask: TypeAlias = Task[..., Any, Any]
