@@ -72,6 +72,15 @@ VIEWS = """select name, route from pgq_sql._interface() where kind = 'view'
 OPTIONS = """select name, type, release, applies_to, in_follow_up from pgq_sql._option_keys()
     order by name collate "C" """
 
+CAPABILITIES = """
+select name, array_agg(
+  capability order by array_position('{observer,producer,control,worker,admin}', capability))
+from pgq_sql._capabilities()
+where name !~ '^_'
+group by name
+order by name collate "C"
+"""
+
 
 def render(conn: psycopg.Connection[Any]) -> str:
     """Return the text of the module."""
@@ -88,9 +97,14 @@ def render(conn: psycopg.Connection[Any]) -> str:
         _wrapped(f"{name!r}: Option{(kind, release, tuple(applies_to), in_follow_up)}")
         for name, kind, release, applies_to, in_follow_up in conn.execute(OPTIONS)
     )
+    capabilities = "".join(
+        _wrapped(f"{name!r}: {tuple(allowed)}") for name, allowed in conn.execute(CAPABILITIES)
+    )
     return (
         f"{HEAD}\n# fmt: off\nFUNCTIONS = {{\n{''.join(functions)}}}\n\n"
         f"OPTIONS = {{\n{options}}}\n\n"
+        f"CAPABILITIES: dict[str, tuple[str, ...]] = {{\n{capabilities}}}\n"
+        '"""The capabilities that may use each function or view, with the smallest first."""\n\n'
         f'VIEWS = {{\n{views}}}\n"""How a router reads each view."""\n'
     )
 

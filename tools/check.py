@@ -53,6 +53,11 @@ CHECKS = (
         tool("pyright", "--pythonpath", sys.executable, "tests/typing"),
         "correct the types",
     ),
+    Check(
+        "pyright without SQLAlchemy",
+        python("tools/check_strict_types.py"),
+        "describe the classes of optional packages with protocols",
+    ),
     Check("imports", tool("lint-imports", "--no-cache"), "follow the layers in .importlinter"),
     Check("client is fresh", python("tools/build_sync.py", "--check"), "make sync"),
     Check(

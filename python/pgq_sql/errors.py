@@ -8,6 +8,7 @@ from typing import Any
 
 import psycopg
 
+from ._sql_interface import _capabilities
 from ._sql_interface._catalog import FUNCTIONS, OPTIONS
 from ._sql_interface._later_values import UPGRADE_HINT, rejected_value, release_of_filter_key
 
@@ -97,6 +98,14 @@ class NotAllowed(PgqError):
     """The role lacks a required capability. Use `grant_access` to grant it."""
 
     code = "42501"
+    _allowed_by: tuple[str, ...] = ()
+
+    def _explain(self, capabilities: tuple[str, ...]) -> None:
+        """Record the capabilities that allow the call, and name them unless there is a hint."""
+        self._allowed_by = self._allowed_by or capabilities
+        if capabilities and not self.hint:
+            self.hint = _capabilities.advice(capabilities)
+            self.add_note(f"hint: {self.hint}")
 
 
 class Closed(PgqError):
@@ -210,6 +219,8 @@ def translated() -> Iterator[None]:
         converted = from_database(error)
         if converted is None:
             raise
+        if isinstance(converted, NotAllowed):
+            converted._explain(_capabilities.for_message(str(converted)))
         try:
             raise converted from error
         finally:

@@ -3,11 +3,11 @@
 import os
 from collections.abc import Iterator
 from contextlib import contextmanager
+from typing import Any
 
 import psycopg
 from psycopg import sql
 
-from .._db._capabilities import missing_capability
 from .._db._conninfo import with_defaults
 from .._schema import _install
 from ..client import Client
@@ -62,6 +62,10 @@ def open_client(dsn: str, schema: str, capability: str) -> Iterator[Client]:
     ):
         try:
             client.check()
+        except NotAllowed:
+            # The command's own call is refused too, and shows whether control would suffice.
+            if capability != "admin":
+                raise
         except psycopg.OperationalError as error:
             if error.sqlstate is not None:
                 raise
@@ -91,7 +95,24 @@ def grant_hint(dsn: str, schema: str, capability: str) -> Iterator[None]:
             call = sql.SQL("select {}.grant_access({}, {})").format(
                 sql.Identifier(schema),
                 sql.Literal(role),
-                sql.Literal(missing_capability(error, capability)),
+                sql.Literal(_capability_to_grant(conn, schema, error, capability)),
             )
             error.hint = f"Ask the schema's owner to run: {call.as_string(conn)}"
         raise
+
+
+def _capability_to_grant(
+    conn: psycopg.Connection[Any], schema: str, error: NotAllowed, of_command: str
+) -> str:
+    """Return the smallest capability that allows the refused call and the rest of the command."""
+    allowed = error._allowed_by or (of_command,)
+    if of_command == "admin" and allowed[0] == "control":
+        return "control" if _has_control(conn, schema) else "admin"
+    return of_command if of_command in allowed else allowed[0]
+
+
+def _has_control(conn: psycopg.Connection[Any], schema: str) -> bool:
+    """Look for a function of the release that added control. Any role can read the catalog."""
+    query = """select 1 from pg_proc p join pg_namespace n on n.oid = p.pronamespace
+        where n.nspname = %s and p.proname = 'pause_queue_until'"""
+    return conn.execute(query, [schema]).fetchone() is not None

@@ -8,6 +8,7 @@ from datetime import timedelta
 from graphlib import CycleError, TopologicalSorter
 from typing import Any, TypeAlias
 
+from .._sql_interface._catalog import CAPABILITIES
 from ..errors import InvalidArgument, NotAllowed, QueueNotFound
 
 QueueSettings: TypeAlias = Mapping[str, Mapping[str, Any]]
@@ -59,7 +60,9 @@ def _merged(defaults: Mapping[str, Any], given: Mapping[str, Any]) -> dict[str, 
 
 def may_not_create(queue: str) -> NotAllowed:
     """Return the error for a role that may not call `create_queue`."""
-    return NotAllowed(
+    error = NotAllowed(
         f"the role may not create queue {queue}",
         hint="Create the queues in your deployment, as a role with the admin capability.",
     )
+    error._explain(CAPABILITIES["create_queue"])
+    return error

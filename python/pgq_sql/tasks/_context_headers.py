@@ -6,6 +6,9 @@ import inspect
 from collections.abc import Callable, Mapping
 from typing import TypeAlias
 
+from ..errors import InvalidJson
+from ._clients import Clients
+
 Headers: TypeAlias = Mapping[str, object]
 HeadersFunction: TypeAlias = Callable[[], Headers | None]
 
@@ -26,7 +29,7 @@ def check_headers_function(function: object) -> None:
         raise TypeError("headers must be a function that requires no arguments") from None
 
 
-def context_headers(function: HeadersFunction | None) -> Headers:
+def context_headers(function: HeadersFunction | None, clients: Clients) -> Headers:
     """Call the function, if there is one, and return its headers."""
     headers: object = None if function is None else function()
     if headers is None:
@@ -35,7 +38,13 @@ def context_headers(function: HeadersFunction | None) -> Headers:
         raise TypeError(
             f"the headers function must return a dict or None, not {type(headers).__name__}"
         )
-    for name in headers:
+    for name, value in headers.items():
         if not isinstance(name, str):
             raise TypeError(f"the headers function returned the key {name!r}, which is not a str")
+        if not (isinstance(value, str | int | None) or clients.can_store(value)):
+            raise InvalidJson(
+                f"the headers function returned a {type(value).__name__} for {name!r},"
+                " which cannot be stored as JSON",
+                hint="Convert it in the function, for example with str().",
+            )
     return headers

@@ -25,7 +25,6 @@ from weakref import WeakKeyDictionary
 
 from .._addon_support._task_registry import enqueue_hooks
 from .._db._caller_transaction import AsyncJoinable, Joinable
-from .._db._capabilities import requires
 from ..client import AsyncClient, Client, _calls
 from ..client._internal import autocommitting
 from ..client._waiting import cancellation
@@ -141,14 +140,12 @@ class TaskJob(Generic[T]):
 
         A finished job has progress only while history keeps it.
         """
-        with requires("observer"):
-            found = self._reader().get_job(self.job_id)
+        found = self._reader().get_job(self.job_id)
         return found and found.progress
 
     async def async_get_progress(self) -> Any:
         """The asyncio version of `get_progress`."""
-        with requires("observer"):
-            found = await (await self._async_reader()).get_job(self.job_id)
+        found = await (await self._async_reader()).get_job(self.job_id)
         return found and found.progress
 
     def status(self) -> State | None:
@@ -157,33 +154,29 @@ class TaskJob(Generic[T]):
         A done or cancelled job is stored only with `keep_done`. A job that has moved to a
         dead-letter queue is dead. A change in an open transaction may show only after the commit.
         """
-        with requires("observer"):
-            client = self._reader()
-            found = client.get_job(self.job_id)
-            return found.state if found else _moved_state(client.get_result(self.job_id))
+        client = self._reader()
+        found = client.get_job(self.job_id)
+        return found.state if found else _moved_state(client.get_result(self.job_id))
 
     async def async_status(self) -> State | None:
         """The asyncio version of `status`."""
-        with requires("observer"):
-            client = await self._async_reader()
-            found = await client.get_job(self.job_id)
-            return found.state if found else _moved_state(await client.get_result(self.job_id))
+        client = await self._async_reader()
+        found = await client.get_job(self.job_id)
+        return found.state if found else _moved_state(await client.get_result(self.job_id))
 
     def cancel(self, cascade: bool = True, *, conn: Joinable | None = None) -> Cancelled:
         """Cancel the job and its descendants, as `Client.cancel` does with `cascade`.
 
         The call runs in the transaction of `conn`, or else of the tasks' default connection.
         """
-        with requires("control"):
-            return self._clients.joined(self._clients.sync).cancel(self.job_id, cascade, conn=conn)
+        return self._clients.joined(self._clients.sync).cancel(self.job_id, cascade, conn=conn)
 
     async def async_cancel(
         self, cascade: bool = True, *, conn: AsyncJoinable | None = None
     ) -> Cancelled:
         """The asyncio version of `cancel`."""
         client = self._clients.joined(self._clients.async_)
-        with requires("control"):
-            return await client.cancel(self.job_id, cascade, conn=conn)
+        return await client.cancel(self.job_id, cascade, conn=conn)
 
     def signal(self, name: str, value: object = None, *, conn: Joinable | None = None) -> Signalled:
         """Send a JSON value to the job, as `Client.signal` does.
@@ -461,7 +454,7 @@ class Task(Generic[P, R, T]):
 
     def _context(self) -> Headers:
         """Return the headers that the registry adds to all jobs of one enqueue."""
-        return context_headers(self._registry._get_headers_function())
+        return context_headers(self._registry._get_headers_function(), self._registry._clients)
 
     def _options(self, context: Headers) -> dict[str, Any]:
         """Return a copy of the options, whose headers a subclass of the client may change."""

@@ -192,7 +192,13 @@ def test_observer_can_run_read_only_commands(database, client, role, connect):
         f"Ask the schema's owner to run: select \"pgq_sql\".grant_access('{name}', 'observer')\n"
     )
     assert rejected.err.count("\n") == 1
-    for command, capability in (("pause mails", "admin"), ("enqueue mails", "producer")):
+    for command, capability in (
+        ("pause mails", "control"),
+        ("cancel 1", "control"),
+        ("promote 1", "control"),
+        ("cancel --queue mails --yes", "admin"),
+        ("enqueue mails", "producer"),
+    ):
         result = pgq(dsn, *command.split(), fails=True).err
         assert result.endswith(f"grant_access('{name}', '{capability}')\n")
     client.grant_access(name, "observer")

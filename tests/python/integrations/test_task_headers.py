@@ -17,7 +17,7 @@ from pgq_sql.tracing import TracedClient
 def noop(n: int = 0) -> None: ...
 
 
-def task_with(client, headers, **options):
+def task_with(client, headers, /, **options):
     return Tasks(client, headers=headers).task(queue="q", **options)(noop)
 
 
@@ -127,6 +127,11 @@ def test_tracing_adds_its_own_headers(client, database):
     assert context == {"id": 1}
 
 
+def test_values_may_be_nested(client):
+    task_with(client, lambda: {"user": {"roles": ["a"]}}).enqueue()
+    assert stored(client) == [{"task": "noop", "user": {"roles": ["a"]}}]
+
+
 def test_none_adds_nothing(client):
     task_with(client, lambda: None).enqueue()
     assert stored(client) == [{"task": "noop"}]
@@ -137,7 +142,7 @@ def test_none_adds_nothing(client):
     [
         ({"id": 1}, TypeError, "must be a function that returns a dict, not dict"),
         (asyncio.sleep, TypeError, "must be a plain function"),
-        (lambda request: {}, TypeError, "requires no arguments"),
+        (lambda _request: {}, TypeError, "requires no arguments"),
         (lambda: "id", TypeError, "must return a dict or None, not str"),
         (lambda: {1: 2}, TypeError, "the key 1"),
         (lambda: {"id": object()}, InvalidArgument, "headers"),

@@ -124,7 +124,7 @@ def test_changes_require_post_a_token_and_the_same_origin(client, database):
 def test_who_can_change(client, role, capability, read_only, allowed):
     dsn = role()
     with opened(dsn, read_only=read_only) as http:
-        assert "needs the observer or admin capability" in http.get("/").text
+        assert "requires the observer capability" in http.get("/").text
         client.grant_access(conninfo_to_dict(dsn)["user"], capability)
         assert ("/queue/pause" in http.get("/queue?name=q").raise_for_status().text) == allowed
         assert http.post(PAUSE, data=form(http)).status_code == (303 if allowed else 403)

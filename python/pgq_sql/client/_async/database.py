@@ -24,7 +24,8 @@ from ..._db._server_warnings import logging_warnings
 from ..._db._sessions import REFUSALS, Sessions, may_repeat
 from ..._db._statements import Statements, Values
 from ..._db._uncommitted import note_jobs
-from ...errors import Closed, InvalidState, from_database, translated
+from ..._sql_interface import _capabilities
+from ...errors import Closed, InvalidState, NotAllowed, from_database, translated
 from ...models import ShardAddress
 from .connections import OwnConnections, PoolConnections, Source
 from .connector import Connector, Guard, OwnConnection
@@ -275,10 +276,15 @@ class Database:
         """Run a query as a call without `conn`. `{schema}` stands for the quoted schema name."""
         self._require_open()
         text = self.statements.fill(template)
-        with translated():
-            if (conn := self.default_connection()) is None:
-                return await self._own_rows(text, values)
-            return await self._joined_rows(conn, text, values)
+        try:
+            with translated():
+                if (conn := self.default_connection()) is None:
+                    return await self._own_rows(text, values)
+                return await self._joined_rows(conn, text, values)
+        except NotAllowed as error:
+            # For a role without any capability, the message names only the schema.
+            error._explain(_capabilities.for_query(template))
+            raise
 
     async def execute(
         self, conn: AsyncConnection[Any], function: str, **arguments: object
@@ -300,16 +306,23 @@ class Database:
         # Validate the arguments before acquiring a connection.
         text, values = self.statements.call(function, arguments)
         conn = self._given_or_default(conn)
-        rows = await self._rows(conn, text, values)
+        try:
+            rows = await self._rows(conn, text, values)
+        except NotAllowed as error:
+            error._explain(_capabilities.for_call(function, arguments))
+            raise
         if conn is not None:
             note_jobs(conn, function, arguments, rows)
         return rows
 
     async def select(self, conn: AsyncJoinable | None, template: str, values: Values) -> list[Row]:
         """Run a query as `call` runs a function. The query must end with its FROM clause."""
-        return await self._rows(
-            self._given_or_default(conn), self.statements.fill(template), values
-        )
+        text = self.statements.fill(template)
+        try:
+            return await self._rows(self._given_or_default(conn), text, values)
+        except NotAllowed as error:
+            error._explain(_capabilities.for_query(template))
+            raise
 
     def _given_or_default(self, conn: AsyncJoinable | None) -> AsyncJoinable | None:
         self._require_open()

@@ -8,7 +8,6 @@ from dataclasses import dataclass, fields
 from datetime import datetime
 from typing import Any
 
-from ..._db._capabilities import requires
 from ...client import Client
 from ...errors import JobFailed
 from ...models import FailedAttempt
@@ -61,27 +60,25 @@ def snapshot_of(job: object, **others: Any) -> Snapshot:
 
 def read(client: Client, job_id: int) -> Snapshot | None:
     """Return a stored job, also if it has moved to a dead-letter queue."""
-    with requires("observer"):
-        if job := client.get_job(job_id):
-            errors = client.get_job_errors(job_id) if job.last_error is not None else ()
-            started_at = client.get_started_at(job_id) if job.attempt else None
-            return snapshot_of(job, errors=errors, started_at=started_at)
-        ended = client.get_result(job_id)
-        if not (ended and ended.letter_id and (letter := client.get_job(ended.letter_id))):
-            return None
-        saved = letter.payload.get("restore_data") or {}
-        return Snapshot(
-            job_id=job_id,
-            state="dead",
-            priority=saved.get("priority"),
-            enqueued_at=time_in(saved, "enqueued_at"),
-            ended_at=letter.enqueued_at,
-            errors=[one for one in client.get_job_errors(job_id) if one.failed_job_id == job_id],
-            **{
-                key: letter.payload[key]
-                for key in ("queue", "headers", "payload", "attempt", "reason")
-            },
-        )
+    if job := client.get_job(job_id):
+        errors = client.get_job_errors(job_id) if job.last_error is not None else ()
+        started_at = client.get_started_at(job_id) if job.attempt else None
+        return snapshot_of(job, errors=errors, started_at=started_at)
+    ended = client.get_result(job_id)
+    if not (ended and ended.letter_id and (letter := client.get_job(ended.letter_id))):
+        return None
+    saved = letter.payload.get("restore_data") or {}
+    return Snapshot(
+        job_id=job_id,
+        state="dead",
+        priority=saved.get("priority"),
+        enqueued_at=time_in(saved, "enqueued_at"),
+        ended_at=letter.enqueued_at,
+        errors=[one for one in client.get_job_errors(job_id) if one.failed_job_id == job_id],
+        **{
+            key: letter.payload[key] for key in ("queue", "headers", "payload", "attempt", "reason")
+        },
+    )
 
 
 def result_of(task: base.Task[..., Any], alias: str, job: Snapshot) -> base.TaskResult[..., Any]:
