@@ -96,6 +96,7 @@ groups resume new k
 schedules add s new --cron @yearly
 schedules
 schedules list
+schedules show s
 schedules next s
 schedules pause s
 schedules resume s
