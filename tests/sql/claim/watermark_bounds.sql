@@ -3,7 +3,7 @@ begin;
 set local search_path = pgq_sql, tap, public;
 \ir ../support/frozen_clock.sql
 \ir ../support/helpers.sql
-select plan(11);
+select plan(12);
 
 -- Puts the head and the tail of an idle lane on a job.
 create function pg_temp.mark(payload text) returns void language sql as $$
@@ -58,6 +58,10 @@ select create_queue('full'), pg_temp.put_group('holder parked', 'g', 'full'), pg
 select pg_temp.mark('parked'), pg_temp.take('full', 1);
 select ok(_is_parked(turn), 'a job on the tail is parked behind the slot holder')
 from job where payload = '"parked"';
+
+select create_queue('letters'), pg_temp.put_group('letter', null, 'letters'), pg_temp.mark('letter');
+select is((select id from _scan_dead_letters((_find_queue('letters')).id, 1)), pg_temp.id('letter'),
+  'the scan of a dead-letter queue reads the job on the tail');
 
 select * from finish();
 rollback;
