@@ -14071,6 +14071,8 @@ begin
     select o.options #>> '{on_failure,queue}', format('schedule "%s"', o.schedule)
     from schedule_option o
     where o.options ? 'on_failure'
+      -- A DELETE on the view schedules leaves the options behind.
+      and exists (select from schedule s where s.name = o.schedule offset 0)
     union all
     select h.on_failure ->> 'queue', format('job %s', h.job_id)
     from (select * from failure_hook k where k.job_id > 0 order by k.job_id desc limit n) h
@@ -19185,7 +19187,9 @@ comment on column schedules.changed_at is 'When the schedule was created or last
 create or replace view schedule_options as
 select o.schedule, e.key as name, e.value
 from schedule_option o
-cross join lateral jsonb_each(o.options) e;
+cross join lateral jsonb_each(o.options) e
+-- A DELETE on the view schedules leaves the options behind.
+where exists (select from schedule s where s.name = o.schedule);
 
 comment on view schedule_options is
   'The options that a schedule gives its jobs, one row per schedule and option.';

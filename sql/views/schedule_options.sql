@@ -2,7 +2,9 @@
 create or replace view schedule_options as
 select o.schedule, e.key as name, e.value
 from schedule_option o
-cross join lateral jsonb_each(o.options) e;
+cross join lateral jsonb_each(o.options) e
+-- A DELETE on the view schedules leaves the options behind.
+where exists (select from schedule s where s.name = o.schedule);
 
 comment on view schedule_options is
   'The options that a schedule gives its jobs, one row per schedule and option.';

@@ -5201,6 +5201,8 @@ begin
     select o.options #>> '{on_failure,queue}', format('schedule "%s"', o.schedule)
     from schedule_option o
     where o.options ? 'on_failure'
+      -- A DELETE on the view schedules leaves the options behind.
+      and exists (select from schedule s where s.name = o.schedule offset 0)
     union all
     select h.on_failure ->> 'queue', format('job %s', h.job_id)
     from (select * from failure_hook k where k.job_id > 0 order by k.job_id desc limit n) h
@@ -12659,7 +12661,9 @@ comment on column follow_up.sweep_at is 'When _sweep_follow_ups next checks the 
 create or replace view schedule_options as
 select o.schedule, e.key as name, e.value
 from schedule_option o
-cross join lateral jsonb_each(o.options) e;
+cross join lateral jsonb_each(o.options) e
+-- A DELETE on the view schedules leaves the options behind.
+where exists (select from schedule s where s.name = o.schedule);
 
 comment on column schedule_options.name is
   'Name of an option of enqueue. retry_for is stored as the retry settings of the view schedules.';

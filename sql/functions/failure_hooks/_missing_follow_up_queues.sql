@@ -21,6 +21,8 @@ begin
     select o.options #>> '{on_failure,queue}', format('schedule "%s"', o.schedule)
     from schedule_option o
     where o.options ? 'on_failure'
+      -- A DELETE on the view schedules leaves the options behind.
+      and exists (select from schedule s where s.name = o.schedule offset 0)
     union all
     select h.on_failure ->> 'queue', format('job %s', h.job_id)
     from (select * from failure_hook k where k.job_id > 0 order by k.job_id desc limit n) h

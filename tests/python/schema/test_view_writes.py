@@ -238,6 +238,15 @@ def test_migrations_with_a_view_of_the_application(empty_database):
         assert scalar(conn, consistent)
 
 
+def test_options_of_a_deleted_schedule_are_not_reported(conn):
+    conn.execute("""
+        select schedule('s', 'a', '@yearly', options => '{"on_failure": {"queue": "b"}}');
+        delete from schedules;
+        select drop_queue('b', force => true)""")
+    assert scalar(conn, "select count(*) from schedule_options") == 0
+    assert scalar(conn, "select count(*) from doctor() where finding ~ 'follow-up'") == 0
+
+
 def test_deleted_schedule_stops_no_move_or_downgrade(conn, database):
     conn.execute("""
         select schedule('s', 'a', '@yearly', options => '{"on_failure": {"queue": "b"}}')""")
