@@ -20,7 +20,7 @@ from lab.records import Record
 from support.postgres.servers import ROOT
 
 ALIASES = {"histories": ["stress"], "models": ["model"]}
-COMMON_OPTIONS = ("seed", "minutes", "pg", "save")
+COMMON_OPTIONS = ("seed", "minutes", "pg", "save", "note")
 
 
 def main(argv):
@@ -62,6 +62,7 @@ def build_parser():
         add("--seed", type=int, default=random.randrange(10**6), help="default: random")
         add("--pg", help="the server, as for pytest")
         add("--no-save", dest="save", action="store_false", help="keep the recorded results")
+        add("--note", default="", help="a remark for the record, such as other load on the host")
         if hasattr(experiment, "MINUTES"):
             add("--minutes", type=float, help="approximate duration (default: %(default)s)")
         if hasattr(experiment, "add_options"):

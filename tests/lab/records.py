@@ -59,6 +59,7 @@ class Record:
             server=outcome.server,
             figures=outcome.figures,
             violations=outcome.violations,
+            note=options.note,
         )
 
     @classmethod

@@ -1,6 +1,6 @@
 """Generates random concurrent load and checks its outcome.
 
-A scenario (`stress`, `order`, `chaos`, `crashes`, `failover`, `retrying`, `signals`, `soak`)
+A scenario (`stress`, `order`, `chaos`, `crashes`, `failover`, `retrying`, `signals`, `mixed`)
 chooses actors, injects faults and checks invariants. The scenarios share these modules:
 
 actor_pool     runs actors in threads and reconnects them after a fault
@@ -8,6 +8,8 @@ actors         the producer transaction, the session killer and SQL helpers
 ledger         records, in this process, how each producer transaction ended
 client_ledger  extends the ledger to compare it with a server that may have lost commits
 server_ledger  records jobs and effects in tables, for other processes and for long runs
+
+`soak` runs worker processes at a fixed rate instead, and samples what they use.
 
 A seed determines what each actor does, but not how the actors interleave.
 """

@@ -1,144 +1,205 @@
-"""Runs a long mixed workload with killed sessions, server crashes and a long-lived snapshot."""
+"""Runs `pgq worker` processes at a fixed rate with a fast clock, and samples what they use."""
 
+import json
+import os
+import random
+import signal
+import statistics
+import subprocess
+import sys
 import time
-from typing import NamedTuple
+from collections import Counter, defaultdict
+from contextlib import ExitStack, contextmanager, suppress
+from itertools import cycle
+from pathlib import Path
 
-from harness.load import server_ledger
-from harness.load.actor_pool import ActorPool
-from harness.load.actors import SessionKiller, begin, columns, create_queue, rows
+import psycopg
 
-MAX_BACKLOG = 5000
-"""Producers pause while more jobs than this are queued."""
+from harness.load import soak_app
+from support.postgres.servers import ROOT, wait_until
 
-QUEUES = {
-    "plain": {},
-    "kept": {"keep_done": "1 min"},
-    "grouped": {"group_limit": 2},
-    "trees": {},
-    "ticks": {},
-}
+JOBS_PER_SECOND = 20
+CLOCK_SPEED = 24 * 60
+"""A day passes in a minute."""
+SAMPLE_SECONDS = 10
+TEMPORARY_INTERVAL = 120
+TEMPORARY_SECONDS = 20
+DRAIN_SECONDS = 300
 
-ENQUEUES = {
-    "batches": (
-        "enqueue_many('plain', array_fill('{\"n\": 1}'::jsonb, '{100}'),"
-        " priorities => array(select i % 3 from generate_series(1, 100) i))"
-    ),
-    "delays": (
-        "enqueue_many('kept', array_fill('{\"n\": 2}'::jsonb, '{50}'),"
-        " delays => array(select random() * interval '5 s' from generate_series(1, 50)))"
-    ),
-    "groups": (
-        "enqueue_many('grouped', array_fill('{\"n\": 3}'::jsonb, '{50}'),"
-        " group_keys => array(select 'g' || (random() * 200)::int from generate_series(1, 50)))"
-    ),
-    "trees": ('enqueue_tree(\'{"queue": "trees", "children": [{}, {}, {"children": [{}, {}]}]}\')'),
-    "keys": "enqueue('plain', dedup_key => 'k' || (random() * 20)::int, dedup_for => '1 s')",
-}
+PGQ = Path(sys.executable).with_name("pgq")
+# The queue's durations are on the fast clock, and those of the workers on the real one.
+QUEUE_OPTIONS = (
+    "--retry-for 1d --max-crashes 6 --keep-done 7d --keep-dead 7d --visibility-timeout 6h"
+)
+WORKER_OPTIONS = (
+    "--drain-timeout 30s --prune-schedules --health-port 0 --metrics-port 0 --sweep-interval 20s"
+)
+PERMANENT_WORKERS = {"threads": "", "processes": "--processes 4"}
 
-SAMPLE = """
-select (select count(*) from ledger.effect),
-  (select count(*) from pgq_sql.job),
-  pg_total_relation_size('pgq_sql.job'),
-  (select sum(pg_total_relation_size(oid))::bigint from pg_class
-   where relnamespace = 'pgq_sql'::regnamespace and relkind = 'r')
+RELATIONS = """
+select relname, relkind = 'r', pg_table_size(oid) from pg_class
+where relnamespace = 'pgq_sql'::regnamespace and relkind in ('r', 'i')
 """
 
 
-class Sample(NamedTuple):
-    seconds: float
-    completed: int
-    backlog: int
-    job_table_bytes: int
-    total_bytes: int
-
-
 class Soak:
-    """One run in a freshly installed database on a private server."""
+    """One run in a freshly installed database. It writes its samples and logs to `folder`."""
 
-    def __init__(self, private, dsn, seed, duration):
-        self.private = private
-        self.duration = duration
-        self.pool = ActorPool(dsn, seed)
-        self.killer = SessionKiller(max_interval=2.3)
-        self.snapshot_span = (duration / 3, duration * 2 / 3)
+    def __init__(self, server, dsn, folder):
+        self.server = server
+        self.dsn = dsn
+        self.folder = folder
         self.samples = []
-        self.crash_times = []
-        self._started = 0.0
+        self.behaviours = []
+        """The behaviour of each job, by its number."""
+        self.events = defaultdict(Counter)
+        """For each event of `soak_app`, how often it occurred to each job."""
+        self.temporary_workers = 0
+        self.jobs_left = 0
+        self._workers = {}
+        self._events_path = folder / "events.jsonl"
+        self._events_read = 0
 
-    def run(self, *, crashes):
-        """Returns the ledger's totals, in which the schedule's jobs count as `unrecorded`."""
-        with self.pool.connect() as conn:
-            server_ledger.create(conn)
-            for name, settings in QUEUES.items():
-                create_queue(conn, name, lease=5, **settings)
-            conn.execute("select pgq_sql.schedule('tick', 'ticks', every => '1 s')")
-        actors = {
-            "producer": (2, self._produce),
-            "killer": (1, self.killer),
-            "sampler": (1, self._sample),
-            "reader": (1, self._hold_snapshot),
+    def run(self, seed, duration):
+        self._events_path.touch()
+        with psycopg.connect(self.dsn, autocommit=True) as conn, ExitStack() as stack:
+            speed_up_clock(conn)
+            for command in ("create", f"alter {QUEUE_OPTIONS}"):
+                arguments = [*command.split(), soak_app.QUEUE, "--dsn", self.dsn]
+                subprocess.run([PGQ, *arguments], check=True, stdout=subprocess.DEVNULL)
+            worker_dsn = self._create_role(conn, "worker", "producer")
+            for name, options in PERMANENT_WORKERS.items():
+                self._workers[name] = stack.enter_context(self._worker(name, worker_dsn, options))
+            reporting = "select from pgq_sql.workers"
+            wait_until(lambda: conn.execute(reporting).rowcount == len(self._workers), 120)
+            with psycopg.connect(self._create_role(conn, "producer")) as producer:
+                self._run_load(conn, producer, worker_dsn, random.Random(seed), duration)
+            self._drain(conn)
+        self._read_events()
+
+    def _create_role(self, conn, *capabilities):
+        name, password = self.server.create_role()
+        for capability in capabilities:
+            conn.execute("select pgq_sql.grant_access(%s, %s)", [name, capability])
+        return self.server.dsn(conn.info.dbname, name, password)
+
+    @contextmanager
+    def _worker(self, name, dsn, options="", stop=signal.SIGTERM):
+        arguments = f"worker {soak_app.__name__}:tasks {WORKER_OPTIONS} {options}".split()
+        environ = os.environ | {"PGQ_DSN": dsn, soak_app.EVENTS_VARIABLE: str(self._events_path)}
+        with (self.folder / f"{name}.log").open("a") as log:
+            process = subprocess.Popen(
+                [PGQ, *arguments],
+                cwd=ROOT / "tests",
+                env=environ,
+                stdout=log,
+                stderr=log,
+                start_new_session=True,
+            )
+        try:
+            yield process
+            assert process.poll() is None, f"a worker has exited: see {log.name}"
+        finally:
+            process.send_signal(stop)
+            process.wait(60)
+
+    def _run_load(self, conn, producer, worker_dsn, rng, duration):
+        """Enqueues and samples, and runs a temporary worker at intervals."""
+        send = soak_app.send.using(conn=producer)
+        behaviours = shuffled_behaviours(rng)
+        stops = cycle([signal.SIGKILL, signal.SIGTERM])
+        started = time.monotonic()
+        with ExitStack() as temporary:
+            for second in range(round(duration)):
+                time.sleep(max(0, started + second - time.monotonic()))
+                for _ in range(JOBS_PER_SECOND):
+                    behaviour = next(behaviours)
+                    send.enqueue(len(self.behaviours), behaviour, time.time())
+                    self.behaviours.append(behaviour)
+                producer.commit()
+                if second % TEMPORARY_INTERVAL == 0:
+                    temporary.enter_context(self._worker("temporary", worker_dsn, stop=next(stops)))
+                    self.temporary_workers += 1
+                elif second % TEMPORARY_INTERVAL == TEMPORARY_SECONDS:
+                    temporary.close()
+                if (second + 1) % SAMPLE_SECONDS == 0:
+                    self._sample(conn, time.monotonic() - started)
+
+    def _drain(self, conn):
+        deadline = time.monotonic() + DRAIN_SECONDS
+        while (left := count_rows(conn, "job")) and time.monotonic() < deadline:
+            time.sleep(1)
+        self.jobs_left = left
+
+    def _sample(self, conn, seconds):
+        relations = conn.execute(RELATIONS).fetchall()
+        sample = {
+            "seconds": round(seconds, 1),
+            "load average": os.getloadavg()[0],
+            "tables": {name: size for name, is_table, size in relations if is_table},
+            "indexes": {name: size for name, is_table, size in relations if not is_table},
+            "rows": {name: count_rows(conn, name) for name, is_table, _ in relations if is_table},
+            "memory": {name: private_memory(each.pid) for name, each in self._workers.items()},
+            "latency": percentiles(self._read_events()),
         }
-        self._started = time.monotonic()
-        with self.pool.running({"claimer": (4, consume)}):
-            with self.pool.running(actors):
-                for number in range(1, crashes + 1):
-                    self.pool.sleep(self.duration * number / (crashes + 1) - self._elapsed())
-                    self.crash_times.append(self._elapsed())
-                    self.private.restart("immediate")
-                self.pool.sleep(self.duration - self._elapsed())
-            with self.pool.connect() as conn:
-                conn.execute("select pgq_sql.unschedule('tick')")
-                self.pool.wait_until_drained()
-                return server_ledger.totals(conn)
+        self.samples.append(sample)
+        with (self.folder / "samples.jsonl").open("a") as samples:
+            samples.write(json.dumps(sample) + "\n")
 
-    def _elapsed(self):
-        return time.monotonic() - self._started
-
-    def _produce(self, conn, rng):
-        """Enqueues in one statement, so that round trips do not limit the measured throughput."""
-        if self.samples and self.samples[-1].backlog > MAX_BACKLOG:
-            time.sleep(0.05)
-            return
-        conn.execute(
-            f"with jobs as (select * from pgq_sql.{rng.choice([*ENQUEUES.values()])})"
-            " insert into ledger.enqueued select job_id from jobs"
-            " where coalesce(to_jsonb(jobs) ->> 'outcome', 'inserted') = 'inserted'"
-        )
-
-    def _hold_snapshot(self, conn, _rng):
-        """Blocks vacuum as a backup would. After a crash, the next call takes a new snapshot."""
-        start, end = self.snapshot_span
-        if not start < self._elapsed() < end:
-            time.sleep(0.1)
-            return
-        begin(conn, "repeatable read")
-        while self._elapsed() < end:
-            conn.execute("select from ledger.enqueued limit 1")
-            self.pool.sleep(0.1)
-        conn.execute("commit")
-
-    def _sample(self, conn, _rng):
-        values = conn.execute(SAMPLE).fetchone()
-        self.samples.append(Sample(self._elapsed(), *values))
-        time.sleep(min(1.0, self.duration / 50))
+    def _read_events(self):
+        """Counts the new events, and returns the seconds that their jobs waited to start."""
+        waits = []
+        with self._events_path.open("rb") as lines:
+            lines.seek(self._events_read)
+            for line in lines:
+                if not line.endswith(b"\n"):  # A worker is writing it.
+                    break
+                self._events_read += len(line)
+                event, value = json.loads(line)
+                if event == "waited":
+                    waits.append(value)
+                else:
+                    self.events[event][value] += 1
+        return waits
 
 
-def consume(conn, rng):
-    """Claims a batch, retries 3% of its jobs and acks the others."""
-    queue = rng.choice([*QUEUES])
-    leases = rows(conn, "select job_id, token from pgq_sql.claim(%s, 'soak', 100)", queue)
-    if not leases:
-        time.sleep(0.01)
-        return
-    failed = [lease for lease in leases if rng.random() < 0.03]
-    if failed:
-        conn.execute(
-            "select pgq_sql.retry(u.id, u.token, delay => '1 s')"
-            " from unnest(%s::bigint[], %s::bigint[]) u (id, token)",
-            columns(failed),
-        )
+def shuffled_behaviours(rng):
+    """Yields behaviours in exact shares, so that chance does not make a table grow."""
+    behaviours = [*Counter(soak_app.SUCCEEDING | soak_app.DYING).elements()]
+    while True:
+        yield from rng.sample(behaviours, len(behaviours))
+
+
+def speed_up_clock(conn):
+    (now,) = conn.execute("select clock_timestamp()::text").fetchone()
+    origin = f"timestamptz '{now}'"
     conn.execute(
-        "insert into ledger.effect select job_id"
-        " from pgq_sql.ack_many(%s::bigint[], %s::bigint[]) where outcome = 'acked'",
-        columns([lease for lease in leases if lease not in failed]),
+        "create or replace function pgq_sql._now() returns timestamptz language sql"
+        f" return {origin} + (clock_timestamp() - {origin}) * {CLOCK_SPEED}"
     )
+
+
+def count_rows(conn, table):
+    return conn.execute(f'select count(*) from only pgq_sql."{table}"').fetchone()[0]
+
+
+def percentiles(waits):
+    # If no jobs started, they have waited since the previous sample.
+    cuts = statistics.quantiles(waits if len(waits) > 1 else [SAMPLE_SECONDS] * 2, n=100)
+    return {"median": cuts[49], "95th percentile": cuts[94]}
+
+
+def private_memory(worker_pid):
+    """Returns the bytes of anonymous memory, resident or swapped, of a worker and its children."""
+    statuses = {}
+    for path in Path("/proc").glob("[0-9]*/status"):
+        with suppress(OSError):  # The process has ended.
+            fields = (line.split(":", 1) for line in path.read_text().splitlines())
+            statuses[int(path.parent.name)] = dict(fields)
+
+    def kilobytes(pid):
+        own = sum(int(statuses[pid].get(key, "0").split()[0]) for key in ("RssAnon", "VmSwap"))
+        children = (child for child, status in statuses.items() if int(status["PPid"]) == pid)
+        return own + sum(map(kilobytes, children))
+
+    return 1024 * kilobytes(worker_pid)

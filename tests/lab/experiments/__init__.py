@@ -25,6 +25,7 @@ NAMES = (
     "steps",
     "models",
     "mutants",
+    "mixed",
     "soak",
     "versions",
     "privileges",

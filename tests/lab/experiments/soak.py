@@ -1,69 +1,188 @@
-"""Runs a mixed workload with faults for a long time.
+"""Runs workers at a fixed rate, and checks that sizes, memory and latency level off.
 
-The workload combines batches, priorities, delays, groups, trees, dedup windows, retries and a
-schedule, at the rate that the consumers sustain. The experiment kills sessions and crashes the
-server. During the middle third, a session holds a snapshot, so vacuum cannot remove dead rows.
+A producer enqueues 20 typed tasks a second, in one transaction. Three `pgq worker` programs run
+them with the roles and options of the [production guide](howto/production.md). Two run throughout,
+one with threads and one with four child processes. The third runs for 20 seconds every two minutes,
+and ends by SIGKILL and SIGTERM in turn. Of the jobs, 5% fail once and 1% let a lease expire.
+Another 1.6% die and run `on_failure`: at once, at the end of `retry_for`, or at `max_crashes`.
 
-![Throughput and table size over time](soak.png)
+The queue's clock advances a day in each minute, so the longest retention, 7 days, passes eight
+times in an hour. Unlike in the guide, `keep_dead` is 7 days, a lease lasts 15 real seconds, and
+workers sweep every 20 real seconds. The fast clock makes claims run maintenance more often, so the
+latencies are not a benchmark. `synchronous_commit` is off, so that other programs' disk writes do
+not determine them. Autovacuum has its defaults and runs in real time. The workload has no groups,
+dedup keys, trees or steps, so their tables stay empty.
 
-The grey band marks the snapshot, and the vertical lines mark the crashes.
+The experiment takes a sample every 10 seconds and writes it to `build/soak`. A figure levels off if
+it rises by no more than this from the middle third of the run to the last:
+
+| Figure | Compared | Allowed rise |
+|---|---|---|
+| Size of each table and each index | Maximum | 25% plus 64 kB |
+| Rows of each table | Maximum | 20% plus 100 rows |
+| Private memory of each permanent worker, with its children | Maximum | 2 MB |
+| Median and 95th percentile of the time from enqueue to start | Lower quartile | 50% plus 5 ms |
+
+A figure that grows steadily from zero rises by 50%. A run much shorter than an hour fails, because
+the tables are still filling.
+
+![Sizes, rows, memory and latency over time](soak.png)
 """
+
+import re
+import statistics
+import time
+from collections import Counter
+from collections.abc import Callable
+from typing import NamedTuple
 
 from matplotlib.figure import Figure
 
-from harness.load.soak import Soak
+from harness.load.soak import CLOCK_SPEED, Soak
+from harness.load.soak_app import DYING
 from lab.environment import describe, installed_database, private_server
 from lab.records import Outcome
+from support.postgres.servers import ROOT
 
-MINUTES = 30
-PROMISES = (1, 2, 4, 5, 9)
-TRIALS = "jobs"
+MINUTES = 60
+PROMISES = (1, 5)
+LABELLED_LINES = 6
+
+
+class Measure(NamedTuple):
+    """A kind of sampled figure, and the rise that still counts as level."""
+
+    title: str
+    unit: str
+    per_unit: float
+    summarize: Callable
+    factor: float
+    margin: float
+
+
+def lower_quartile(values):
+    """Other load on the machine delays some samples, but a slower queue delays them all."""
+    return sorted(values)[len(values) // 4]
+
+
+MEASURES = {
+    "tables": Measure("table sizes", "MB", 1e6, max, 1.25, 64 * 1024),
+    "indexes": Measure("index sizes", "MB", 1e6, max, 1.25, 64 * 1024),
+    "rows": Measure("row counts", "rows", 1, max, 1.2, 100),
+    "memory": Measure("memory sizes of workers", "MB", 1e6, max, 1, 2e6),
+    "latency": Measure("latencies", "ms", 1e-3, lower_quartile, 1.5, 0.005),
+}
 
 
 def run(options):
+    folder = ROOT / "build" / "soak" / time.strftime("%Y%m%d-%H%M%S")
+    folder.mkdir(parents=True)
+    print(f"samples and logs: {folder}", flush=True)
     with private_server(options.pg) as private, installed_database(private.server) as dsn:
-        soak = Soak(private, dsn, options.seed, options.minutes * 60)
-        totals = soak.run(crashes=max(1, round(options.minutes / 5)))
+        private.node.set("alter system set synchronous_commit = off")
+        soak = Soak(private.server, dsn, folder)
+        soak.run(options.seed, options.minutes * 60)
         server = describe(private.server)
-    samples = soak.samples
-    tenth = max(1, len(samples) // 10)
+    violations, details = job_violations(soak), []
+    for kind, measure in MEASURES.items():
+        rises = rising(soak.samples, kind)
+        violations[f"{measure.title} that did not level off"] = len(rises)
+        details += [f"{kind}, {name}: {rise}" for name, rise in rises.items()]
+    figure = plot(soak.samples)
+    figure.savefig(folder / "soak.png")
+    figures = job_figures(soak) | sampled_figures(soak.samples)
+    return Outcome(server, figures, violations, details, figure)
+
+
+def job_figures(soak):
+    return {
+        "jobs": len(soak.behaviours),
+        "attempts that raised a retryable error": soak.events["failed"].total(),
+        "leases left to expire": soak.events["abandoned"].total(),
+        "jobs that died and ran `on_failure`": len(soak.events["followed up"]),
+        "scheduled runs": soak.events["ticked"].total(),
+        "workers stopped or killed": soak.temporary_workers,
+        "most worker reports stored at once": max(series(soak.samples, "rows")["worker_report"]),
+    }
+
+
+def job_violations(soak):
+    dying = {number for number, behaviour in enumerate(soak.behaviours) if behaviour in DYING}
+    healthy = set(range(len(soak.behaviours))) - dying
+    followed_up = soak.events["followed up"].keys()
+    return {
+        "jobs that should have succeeded and did not": len(
+            healthy - (soak.events["succeeded"].keys() - followed_up)
+        ),
+        "jobs that should have run `on_failure` and did not": len(dying - followed_up),
+        "jobs left in the queue": soak.jobs_left,
+    }
+
+
+def sampled_figures(samples):
+    last = samples[-1]
     figures = {
-        "jobs": totals.jobs,
-        "scheduled runs": totals.unrecorded,
-        "sessions killed or cancelled": soak.killer.kills,
-        "server crashes": len(soak.crash_times),
-        "jobs per second, first tenth": round(rate(samples[0], samples[tenth])),
-        "jobs per second, last tenth": round(rate(samples[-1 - tenth], samples[-1])),
-        "table size after the first tenth, MB": round(samples[tenth].total_bytes / 1e6),
-        "table size at the end, MB": round(samples[-1].total_bytes / 1e6),
+        "days on the queue's clock": round(last["seconds"] * CLOCK_SPEED / 86400),
+        "tables and indexes sampled": len(last["tables"]) + len(last["indexes"]),
+        "median load average of the machine": round(
+            statistics.median(sample["load average"] for sample in samples), 1
+        ),
     }
-    violations = {
-        "jobs lost": totals.lost,
-        "effects duplicated": totals.duplicated,
-        "jobs dead-lettered": totals.dead,
-    }
-    return Outcome(server, figures, violations, plot=plot(soak))
+    for kind in ("tables", "indexes"):
+        totals = [sum(sample[kind].values()) for sample in samples]
+        figures[f"all {kind}, middle and last third"] = format_thirds(totals, MEASURES[kind])
+    for kind in ("memory", "latency"):
+        for name, values in series(samples, kind).items():
+            label = f"{kind} ({name}), middle and last third"
+            figures[label] = format_thirds(values, MEASURES[kind])
+    return figures
 
 
-def rate(first, last):
-    return (last.completed - first.completed) / (last.seconds - first.seconds)
+def series(samples, kind):
+    return {name: [sample[kind].get(name, 0) for sample in samples] for name in samples[-1][kind]}
 
 
-def plot(soak):
-    figure = Figure(figsize=(9, 4.5), layout="constrained")
-    throughput, size = figure.subplots(2, 1, sharex=True)
-    samples = soak.samples
-    minutes = [sample.seconds / 60 for sample in samples]
-    throughput.plot(minutes[5:], list(map(rate, samples, samples[5:])))
-    throughput.set_ylabel("jobs per second")
-    size.plot(minutes, [sample.total_bytes / 1e6 for sample in samples], label="all tables")
-    size.plot(minutes, [sample.job_table_bytes / 1e6 for sample in samples], label="job")
-    size.set(xlabel="minutes", ylabel="MB with indexes")
-    size.legend(frameon=False)
-    for axes in (throughput, size):
-        axes.axvspan(*(seconds / 60 for seconds in soak.snapshot_span), color="#dddddd")
-        for seconds in soak.crash_times:
-            axes.axvline(seconds / 60, color="#c2571a", linewidth=0.8)
+def thirds(values, measure):
+    """Summarizes the middle third of the values, and the last."""
+    third = len(values) // 3
+    return measure.summarize(values[-2 * third : -third]), measure.summarize(values[-third:])
+
+
+def format_thirds(values, measure):
+    middle, last = (value / measure.per_unit for value in thirds(values, measure))
+    return f"{middle:.2f} and {last:.2f} {measure.unit}"
+
+
+def rising(samples, kind):
+    """Describes, by name, the figures of a kind that do not level off."""
+    measure, found = MEASURES[kind], {}
+    for name, values in series(samples, kind).items():
+        middle, last = thirds(values, measure)
+        if last > middle * measure.factor + measure.margin:
+            found[name] = format_thirds(values, measure)
+    return found
+
+
+def add_up_partitions(values):
+    totals = Counter()
+    for name, value in values.items():
+        totals[re.sub(r"(?<=_)\d+", "*", name)] += value
+    return totals
+
+
+def plot(samples):
+    figure = Figure(figsize=(9, 10), layout="constrained")
+    minutes = [sample["seconds"] / 60 for sample in samples]
+    panels = figure.subplots(len(MEASURES), 1, sharex=True)
+    for axes, (kind, measure) in zip(panels, MEASURES.items(), strict=True):
+        lines = series([{kind: add_up_partitions(sample[kind])} for sample in samples], kind)
+        for rank, (name, values) in enumerate(sorted(lines.items(), key=lambda x: -max(x[1]))):
+            style = {"label": name} if rank < LABELLED_LINES else {"color": "#bbbbbb", "zorder": 1}
+            axes.plot(minutes, [value / measure.per_unit for value in values], linewidth=1, **style)
         axes.set_ylim(bottom=0)
+        axes.set_title(measure.title, loc="left", fontsize="medium")
+        axes.set_ylabel(measure.unit)
+        axes.legend(frameon=False, fontsize="small", loc="upper left", bbox_to_anchor=(1, 1))
         axes.spines[["top", "right"]].set_visible(False)
+    panels[-1].set_xlabel("minutes, or days on the queue's clock")
     return figure

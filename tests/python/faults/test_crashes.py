@@ -1,6 +1,6 @@
 """A server that crashes or restarts keeps exactly the committed work, and clients reconnect.
 
-`make lab ARGS=crashes` and `make lab ARGS=soak` are the long forms.
+`make lab ARGS=crashes` and `make lab ARGS=mixed` are the long forms.
 """
 
 import asyncio
@@ -12,7 +12,7 @@ from psycopg_pool import AsyncConnectionPool, ConnectionPool
 
 from harness.load.actors import create_queue, rows
 from harness.load.crashes import KINDS, Crashes, crash
-from harness.load.soak import Soak
+from harness.load.mixed import MixedLoad
 from pgq_sql import AsyncClient, Client
 from support.fixtures import dbname_of
 
@@ -99,7 +99,7 @@ def test_crashes_under_load(private, private_database):
 
 @pytest.mark.slow
 def test_a_crash_under_a_mixed_load(private, private_database):
-    totals = Soak(private, private_database, seed=1, duration=8).run(crashes=1)
+    totals = MixedLoad(private, private_database, seed=1, duration=8).run(crashes=1)
 
     assert totals.jobs > 1000
     assert totals.unrecorded > 3, "the schedule enqueued too few jobs"

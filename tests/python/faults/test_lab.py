@@ -4,7 +4,7 @@ import pytest
 
 from lab import page, records
 from lab.__main__ import main, runnable_experiments
-from lab.experiments import EXPERIMENTS, crashes
+from lab.experiments import EXPERIMENTS, crashes, soak
 
 
 def test_the_page_is_current():
@@ -34,3 +34,10 @@ def test_without_wine_only_an_explicit_run_fails(monkeypatch, tmp_path, capsys):
     assert "windows is skipped. Not installed: wine" in capsys.readouterr().out
     with pytest.raises(SystemExit, match="not installed: wine"):
         main(["windows"])
+
+
+def test_the_soak_tells_growth_from_filling_and_from_cycles():
+    days = [{"leaks": day, "fills": min(day, 15), "is truncated": day % 16} for day in range(60)]
+    samples = [{"tables": {name: mb * 1e6 for name, mb in day.items()}} for day in days]
+
+    assert soak.rising(samples, "tables") == {"leaks": "39.00 and 59.00 MB"}
