@@ -3,8 +3,12 @@
 Prometheus loads the [alerting rules](howto/alerts.md), with each minute shortened to two seconds.
 It scrapes a `pgq worker` that has the roles and the container's command line of the production
 guide. The experiment creates one situation after another, waits for exactly the expected alerts,
-removes the cause, and waits for silence. It has no router, so only promtool's unit tests cover
-`PgqShardDown`.
+removes the cause, and waits for silence. For the last situation, Prometheus scrapes the
+`QueueMetrics` of a router instead. Every alert of the rules file must have fired by the end.
+
+A death must fire `PgqJobsDied` even if the reported number of dead jobs does not rise. That is the
+case in a queue with 11,000 dead jobs, while older ones are purged, and if the dead letter is
+consumed at once.
 """
 
 import json
@@ -23,11 +27,18 @@ from functools import partial
 from pathlib import Path
 
 import psycopg
+from prometheus_client import CollectorRegistry, start_http_server
 
 from lab.environment import describe, installed_database, open_server
 from lab.records import Outcome
+from pgq_sql import Client
+from pgq_sql.metrics import QueueMetrics
+from pgq_sql.tasks import Tasks
+from support.fixtures import dbname_of
 from support.pages import code
+from support.postgres.cluster import routed_cluster, server_with_plproxy
 from support.postgres.servers import ROOT, wait_until
+from support.worker import workers
 
 GUIDE = "docs/howto/production.md"
 SECONDS_PER_MINUTE = 2
@@ -53,6 +64,8 @@ select pgq_sql.create_queue('letters');
 select pgq_sql.create_queue('routed', dead_letter_queue => 'letters');
 select pgq_sql.create_queue('consumed', dead_letter_queue => 'letters');
 select pgq_sql.create_queue(q) from unnest('{full,purged,expiring,unserved,paused}'::text[]) q;
+select pgq_sql.create_queue(q, max_attempts => 10) from unnest('{crashing,hanging,new}'::text[]) q;
+select pgq_sql.create_queue('grouped', options => '{"max_backlog": 2}');
 select pgq_sql.pause_queue('paused'), pgq_sql.enqueue('paused');
 select pgq_sql.enqueue('full') from generate_series(1, 11000);
 select pgq_sql.enqueue('purged') from generate_series(1, 50);
@@ -88,6 +101,7 @@ class Watch:
     def __init__(self, port):
         self.url = f"http://127.0.0.1:{port}/api/v1"
         self.figures, self.missed, self.unexpected = {}, [], set()
+        self.fired = set()
 
     def get(self, path):
         with urllib.request.urlopen(f"{self.url}/{path}", timeout=10) as response:
@@ -97,6 +111,9 @@ class Watch:
         with suppress(OSError):
             return [one["value"][1] for one in self.get("query?query=pgq_up")["result"]] == ["1"]
         return False
+
+    def rule_names(self):
+        return {rule["name"] for group in self.get("rules")["groups"] for rule in group["rules"]}
 
     def firing(self, allowed=None):
         labels = [one["labels"] for one in self.get("alerts")["alerts"] if one["state"] == "firing"]
@@ -113,7 +130,9 @@ class Watch:
             seen |= self.firing(expected)
             time.sleep(0.2)
         self.missed += expected - seen
-        self.figures[label] = ", ".join(sorted({name.split()[0] for name in seen})) or "no alert"
+        names = {name.split()[0] for name in seen}
+        self.fired |= names
+        self.figures[label] = ", ".join(sorted(names)) or "no alert"
         print(f"  {label}: {sorted(seen)}", flush=True)
 
     @contextmanager
@@ -130,7 +149,7 @@ def situations(watch, conn, worker, role):
     def enqueue(queue, payload):
         return sql("select job_id from pgq_sql.enqueue(%s, to_jsonb(%s::text))", queue, payload)
 
-    label = "jobs succeed, some after a retry; a paused queue; 11,000 old dead jobs"
+    label = "jobs succeed, some after a retry, beside a paused queue and old dead jobs"
     with watch.situation(label) as fired:
         for _ in range(20 * SECONDS_PER_MINUTE):
             enqueue("mails", "succeeds")
@@ -144,10 +163,7 @@ def situations(watch, conn, worker, role):
         fired()
         wait_until(lambda: sql("select pgq_sql.cancel(%s)", job_id) and not is_live(conn, job_id))
 
-    label = (
-        "SQL consumers fail one more than 11,000 dead jobs, one while 50 are purged, and one whose"
-        " dead letter is consumed at once; a job expires"
-    )
+    label = "a job dies in each of the three cases above, and another expires"
     queues = "full", "purged", "consumed", "expiring"
     with watch.situation(label, *(f"PgqJobsDied {name}" for name in queues)) as fired:
         with conn.transaction():
@@ -163,7 +179,7 @@ def situations(watch, conn, worker, role):
         sql("select pgq_sql.sweep()")
         fired()
 
-    label = "a queue has no worker, and an older dead letter waits in its queue"
+    label = "a queue has no worker, and nobody consumes the dead letter of another"
     alerts = "PgqBacklog unserved", "PgqDeadLetters routed", "PgqJobsDied routed"
     with watch.situation(label, *alerts) as fired:
         enqueue("routed", "dies")
@@ -185,6 +201,75 @@ def situations(watch, conn, worker, role):
         sql("select pgq_sql.revoke_access(%s, 'worker')", role)
         fired()
         sql("select pgq_sql.grant_access(%s, 'worker')", role)
+
+
+def stall_situations(watch, conn, client):
+    def claim(queue, lease="10 min"):
+        """Waits for a job, and holds it as a SQL consumer."""
+        query = "select from pgq_sql.claim(%s, 'sql', 10, visibility_timeout => %s)"
+        wait_until(lambda: conn.execute(query, [queue, lease]).rowcount, TIMEOUT)
+
+    def cancel_jobs(queue):
+        conn.execute("select pgq_sql.cancel(job_id) from pgq_sql.jobs where queue = %s", [queue])
+
+    label = "more jobs than `max_backlog` wait behind a running job of their group"
+    with watch.situation(label, "PgqGroupBacklog grouped") as fired:
+        for _ in range(5):
+            client.enqueue("grouped", group_key="tenant")
+        claim("grouped")
+        fired()
+        cancel_jobs("grouped")
+
+    with watch.situation("a job's lease expires three times", "PgqJobCrashing crashing") as fired:
+        client.enqueue("crashing")
+        for _ in range(3):
+            claim("crashing", lease="1 s")
+        claim("crashing")
+        fired()
+        cancel_jobs("crashing")
+
+    with watch.situation("a second worker lacks a job's task", "PgqUnknownTask new") as fired:
+        old_code, new_code = Tasks(client), Tasks(client)
+        old_code.task("old", queue="new")(lambda: None)
+        new_code.task("new", queue="new")(lambda: None).enqueue()
+        with workers.running(old_code.worker()):
+            fired()
+        cancel_jobs("new")
+
+    label = "a scheduled job that usually takes a second hangs, so its schedule skips ticks"
+    alerts = "PgqLongRunningJob hanging", "PgqScheduleSkipping hanging"
+    with watch.situation(label, *alerts) as fired:
+        counts = json.dumps({"hanging": {"completed": 3, "runs": 3, "run_seconds": 3}})
+        conn.execute("select pgq_sql.report_worker('sql', '{hanging}', counts => %s)", [counts])
+        conn.execute("select pgq_sql.schedule('tick', 'hanging', every => '1s', overlap => 'skip')")
+        claim("hanging")
+        # The database reports both stalls after a real minute.
+        for _ in range(63):
+            time.sleep(1)
+            conn.execute("select pgq_sql.sweep()")
+            watch.firing({*alerts})
+        fired()
+        client.unschedule("tick")
+        cancel_jobs("hanging")
+
+
+@contextmanager
+def exported_cluster(server, port):
+    """Yields a router with shards, and serves its metrics on the port."""
+    with (
+        installed_database(server) as template,
+        server_with_plproxy(server) as router_server,
+        routed_cluster(router_server, server, dbname_of(template)) as cluster,
+        Client(cluster.dsn) as client,
+    ):
+        registry = CollectorRegistry()
+        registry.register(QueueMetrics(client))
+        exporter, _ = start_http_server(port, "127.0.0.1", registry)
+        with exporter:
+            try:
+                yield cluster
+            finally:
+                exporter.shutdown()
 
 
 def is_live(conn, job_id):
@@ -232,6 +317,7 @@ def run(options):
         time.sleep(max(0, died + 11 * SECONDS_PER_MINUTE - time.monotonic()))
         wait_until(lambda: not watch.firing(), TIMEOUT, message="silence after the setup")
         role = roles["shop_worker"][0]
+        stall_situations(watch, conn, stack.enter_context(Client(dsn)))
         situations(watch, conn, worker, role)
         log = (folder / "worker").read_text()
         misreported = "database unavailable" in log or "lacks the observer capability" not in log
@@ -242,16 +328,24 @@ def run(options):
             server.execute(end, [role])
             fired()
             server.execute(f"alter role {role} login")
-        worker.kill()
-        watch.expect("the worker is killed", "PgqDown")
+        with watch.situation("the worker is killed", "PgqDown") as fired:
+            worker.kill()
+            fired()
+            cluster = stack.enter_context(exported_cluster(server, port))
+        with watch.situation("a shard is unreachable", "PgqShardDown") as fired, cluster.down(1):
+            fired()
 
         version = watch.get("status/buildinfo")["version"]
+        declared = watch.rule_names()
+        watch.figures["alerts in the rules file"] = len(declared)
         violations = {
-            "alerts that did not fire": len(watch.missed),
+            "alerts of the rules file that never fired": len(declared - watch.fired),
+            "alerts that did not fire in their situation": len(watch.missed),
             "unexpected alerts": len(watch.unexpected),
-            "missing grants that were not logged as such": int(misreported),
+            "revoked capabilities that the worker's log did not report correctly": int(misreported),
         }
-        details = [f"missed: {watch.missed}", f"unexpected: {watch.unexpected}", log[-3000:]]
+        details = [f"missed: {watch.missed}", f"unexpected: {watch.unexpected}"]
+        details += [f"never fired: {declared - watch.fired}", log[-3000:]]
         return Outcome(
             f"{describe(server)}, with Prometheus {version}", watch.figures, violations, details
         )
