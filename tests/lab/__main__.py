@@ -19,7 +19,7 @@ from lab.previous import command as previous
 from lab.records import Record
 from support.postgres.servers import ROOT
 
-ALIASES = {"histories": ["stress"], "models": ["model"]}
+ALIASES = {"histories": ["stress"], "models": ["model"], "sequences": ["steps"]}
 COMMON_OPTIONS = ("seed", "minutes", "pg", "save", "note")
 
 

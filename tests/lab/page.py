@@ -1,6 +1,7 @@
 """Generates docs/reliability.md from the experiments' methods and records."""
 
 from lab.experiments import EXPERIMENTS
+from lab.promises import PROMISES, TESTS
 from lab.records import Record
 from support.postgres.servers import ROOT
 
@@ -13,7 +14,9 @@ INTRODUCTION = """\
 These experiments test the numbered [promises](explanation/promises.md) under faults and random
 concurrent load. Each section names the schema release and the commit on which its figures were
 measured.
+"""
 
+READING_NOTES = """\
 `make lab` runs the slow tests and every experiment, and regenerates this page. Each section gives
 the command for one experiment; add `--no-save` to keep the recorded figures. A seed repeats the
 random choices but not the interleaving, so counts vary between runs. A `+` after a commit means
@@ -31,28 +34,33 @@ def write():
 
 def render():
     records = [record for name in EXPERIMENTS if (record := Record.load(name))]
-    parts = [INTRODUCTION, overview(records), *map(section, records)]
+    parts = [INTRODUCTION, evidence(records), READING_NOTES, *map(section, records)]
     return "\n".join(parts)
 
 
-def overview(records):
-    lines = ["| Experiment | Summary | Promises |", "|---|---|---|"]
-    for name in (record.experiment for record in records):
-        experiment = EXPERIMENTS[name]
-        promises = ", ".join(map(str, getattr(experiment, "PROMISES", ())))
-        lines.append(f"| [{name}](#{name}) | {experiment.__doc__.splitlines()[0]} | {promises} |")
-    return "\n".join(lines) + "\n"
+def evidence(records):
+    """Returns the table of promises, with the recorded experiments that test each."""
+    tested = {r.experiment: getattr(EXPERIMENTS[r.experiment], "PROMISES", ()) for r in records}
+    lines = ["| Promise | Evidence |", "|---|---|"]
+    for number, promise in PROMISES.items():
+        links = [f"[{name}](#{name})" for name, numbers in tested.items() if number in numbers]
+        if path := TESTS.get(number):
+            links.append(f"[tests in CI](../{path})")
+        lines.append(f"| {number}. {promise} | {', '.join(links) or 'none'} |")
+    others = ", ".join(f"[{name}](#{name})" for name, numbers in tested.items() if not numbers)
+    return "\n".join([*lines, "", f"The other experiments are {others}."]) + "\n"
 
 
 def section(record):
     experiment = EXPERIMENTS[record.experiment]
-    _, method = experiment.__doc__.split("\n\n", 1)
+    method = experiment.__doc__
     lines = [f"## {record.experiment.capitalize()}", "", method, "| Measure | Value |", "|---|---|"]
     for label, value in record.figures.items():
         lines.append(f"| {label} | {value if isinstance(value, str) else format(value, ',')} |")
     lines += [f"| **{label}** | **{count}** |" for label, count in record.violations.items()]
     if trials := record.figures.get(getattr(experiment, "TRIALS", None)):
-        lines.append(f"| upper bound on the rate (n = {experiment.TRIALS}) | {3 / trials:.2g} |")
+        label = f"upper bound on violations per trial (n = {experiment.TRIALS})"
+        lines.append(f"| {label} | {3 / trials:.2g} |")
     lines += [
         "",
         f"`{record.command}` took {record.seconds} s on {record.server}",

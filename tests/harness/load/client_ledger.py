@@ -49,7 +49,7 @@ class ClientLedger(Ledger):
             "rolled-back jobs that exist": len(self.rolled_back.keys() & {*stored, *effects}),
             "completed jobs still queued": len(set(stored) & set(effects)),
             "jobs completed twice": count_duplicates(effects),
-            "job ids issued twice": count_duplicates(self.committed.values()),
+            "ids shared by two committed jobs": count_duplicates(self.committed.values()),
             "leases issued twice": count_duplicates(claim[1:] for claim in self.claims),
         }
 

@@ -293,14 +293,15 @@ def replay(order, conn, rng):
         replayed = {old_ids[letter_id] for letter_id in letters & old_ids.keys()}
         order.history.redriven.update(replayed)
         order.history.renumbered.update(replayed - job_ids(conn, "job"))
-        order.history.returns["replayed"] += len(replayed)
+        order.history.returns["dead letters replayed"] += len(replayed)
 
 
 def resume_pipelines(order, conn, action, selection):
     """Redrives or replays up to three jobs with their dependents. Returns the replayed letters."""
     query = "select job_id, outcome from pgq_sql.change_jobs(%s, %s, n => 3, cascade => true)"
     changes = rows(conn, query, action, json.dumps(selection))
-    order.history.returns["restored by cascade"] += sum(o == "restored" for _, o in changes)
+    restored = sum(outcome == "restored" for _, outcome in changes)
+    order.history.returns["dependents restored by a cascade"] += restored
     return {job_id for job_id, outcome in changes if outcome == "replayed"}
 
 
@@ -309,7 +310,7 @@ def restore(order, conn, rng):
     if cancelled:
         with ignore_rejection():
             ((outcome,),) = rows(conn, "select pgq_sql.restore_job(%s)", *rng.choice(cancelled))
-            order.history.returns["restored"] += outcome in ("restored", "suspended")
+            order.history.returns["cancelled jobs restored"] += outcome in ("restored", "suspended")
 
 
 def resume_suspended(order, conn):

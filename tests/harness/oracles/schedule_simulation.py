@@ -83,11 +83,6 @@ class Ledger:
             "doubled": sorted(tick for tick, count in self.made.items() if count > 1),
         }
 
-    def __str__(self) -> str:
-        counts = {"ticks expected": len(self.expected), "made": self.made.total()}
-        counts |= {name: len(ticks) for name, ticks in self.faults.items()} | dict(self.events)
-        return ", ".join(f"{name} {count}" for name, count in counts.items())
-
 
 class ScheduleSimulation:
     """Simulates schedules from a start time. Installs the test clock in the database."""
@@ -111,7 +106,7 @@ class ScheduleSimulation:
             with self._session() as conn:
                 while self._now < tomorrow:
                     self._step(conn, tomorrow)
-            self._ledger.events["restarts"] += 1
+            self._ledger.events["sessions"] += 1
         for name, plan in self._schedules.items():
             self._ledger.expected.update((name, tick) for tick in plan.ticks(self._begin, end))
         return self._ledger
@@ -144,14 +139,14 @@ class ScheduleSimulation:
         """Moves the clock, sometimes sweeps, and then drains every queue."""
         if self._rng.random() < 0.05:
             self._now -= timedelta(minutes=self._rng.randint(1, 200))
-            self._ledger.events["steps back"] += 1
+            self._ledger.events["times the clock was set back"] += 1
         else:
             self._now = min(self._now + timedelta(minutes=self._rng.randint(1, 400)), until)
         self._set_clock(conn)
         if self._rng.random() < 0.1:
             with conn.transaction(force_rollback=True):
                 conn.execute("select pgq_sql.sweep()")
-            self._ledger.events["sweeps lost"] += 1
+            self._ledger.events["sweeps rolled back"] += 1
         if self._rng.random() < 0.5:
             conn.execute("select pgq_sql.sweep()")
         for queue in QUEUES:

@@ -22,7 +22,7 @@ NAMES = (
     "histories",
     "tenants",
     "signals",
-    "steps",
+    "sequences",
     "models",
     "mutants",
     "mixed",

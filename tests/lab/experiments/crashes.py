@@ -6,6 +6,10 @@ checkpoint. It compares the tables with the clients' records after each recovery
 has drained. Finally, `pg_amcheck` verifies every table against its indexes.
 
 This tests process crashes, not power loss: the operating system keeps what the server has written.
+
+A job counts as committed only if its producer received the response. A commit without a response
+may also have succeeded, so more jobs can be acked than are counted as committed. After a crash,
+PostgreSQL can reuse the id of a job that was never committed, which is no violation.
 """
 
 from harness.load.crashes import KINDS, Crashes
@@ -31,10 +35,10 @@ def run(options):
             "crashes": options.times,
             **{f"fault: {kind}": scenario.crashes[kind] for kind in KINDS},
             "jobs committed": len(ledger.committed),
-            "jobs acked": len(ledger.acked),
+            "jobs acked, including some whose commit got no response": len(ledger.acked),
             "jobs whose commit got no response": len(ledger.in_doubt),
             "jobs rolled back by a client or a crash": len(ledger.rolled_back),
-            "ids of rolled-back jobs reused": ledger.reused_ids,
+            "ids of rolled-back jobs that a later job received": ledger.reused_ids,
         }
         violations = scenario.violations | {"corruptions found by pg_amcheck": len(corruptions)}
         return Outcome(describe(private.server), figures, violations, corruptions[:20])

@@ -36,8 +36,8 @@ def run(options):
         "server crashes": len(load.crash_times),
         "jobs per second, first tenth": round(rate(samples[0], samples[tenth])),
         "jobs per second, last tenth": round(rate(samples[-1 - tenth], samples[-1])),
-        "table size after the first tenth, MB": round(samples[tenth].total_bytes / 1e6),
-        "table size at the end, MB": round(samples[-1].total_bytes / 1e6),
+        "all tables and indexes after the first tenth, MB": round(samples[tenth].total_bytes / 1e6),
+        "all tables and indexes at the end, MB": round(samples[-1].total_bytes / 1e6),
     }
     violations = {
         "jobs lost": totals.lost,

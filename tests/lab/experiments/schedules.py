@@ -21,7 +21,13 @@ def run(options):
     schedules, start = plans(options.schedules), datetime(options.year, 1, 1, tzinfo=UTC)
     with open_server(options.pg) as server, installed_database(server) as dsn:
         ledger = ScheduleSimulation(dsn, schedules, start, options.seed).play(options.days)
-        figures = {"schedules": len(schedules), "days": options.days, "events": str(ledger)}
+        figures = {
+            "schedules": len(schedules),
+            "days": options.days,
+            "ticks expected": len(ledger.expected),
+            "jobs created": ledger.made.total(),
+            **ledger.events,
+        }
         violations = {f"ticks {name}": len(ticks) for name, ticks in ledger.faults.items()}
         details = [f"{name}: {ticks[:10]}" for name, ticks in ledger.faults.items()]
         return Outcome(describe(server), figures, violations, details)

@@ -10,6 +10,8 @@ Each claim records its attempts in its own transaction. An attempt is checked ag
 limit if its claim began after that setting was committed and returned before the next change
 began. Order is checked in the groups that always had one slot. At the end, claims alone must empty
 the queue, without a call of `sweep`.
+
+A claim postpones a job if its group is paused or has reached its rate limit.
 """
 
 import time

@@ -1,6 +1,6 @@
 """Tests every supported major version of PostgreSQL.
 
-Each version runs the SQL tests, the installation tests, and short forms of the `steps` and
+Each version runs the SQL tests, the installation tests, and short forms of the `sequences` and
 `histories` experiments. A queue with jobs in progress is also dumped from each version and restored
 into every later one, where it must keep working.
 
@@ -17,7 +17,7 @@ from itertools import combinations
 from pathlib import Path
 
 from lab.environment import PytestRun, open_server
-from lab.experiments import histories, steps
+from lab.experiments import histories, sequences
 from lab.records import Outcome
 from support.install.restore import move
 from support.postgres.servers import ROOT, Choice
@@ -35,7 +35,7 @@ TESTS = (
 
 def add_options(add):
     add("--majors", nargs="+", type=int, default=MAJORS, help="default: %(default)s")
-    add("--runs", type=int, default=100, help="sequences of random steps (default: %(default)s)")
+    add("--runs", type=int, default=100, help="sequences of random calls (default: %(default)s)")
 
 
 def run(options):
@@ -93,12 +93,12 @@ def major_of(bindir):
 def check_version(bindir, options):
     tests = PytestRun(f"--pg={bindir}", *TESTS)
     with open_server(str(bindir)) as server:
-        model = steps.run_on(server, options.seed, options.runs)
+        model = sequences.run_on(server, options.seed, options.runs)
         runs = [histories.run_once(server, kind, options.seed, 5) for kind in histories.KINDS]
     figures = {
         "tests": tests.passed,
         "SQL assertions": tests.assertions,
-        "random steps": model.figures["calls"],
+        "random calls": model.figures["calls"],
         "jobs in random histories": sum(counts["jobs"] for counts, _ in runs),
     }
     violations = {

@@ -4,6 +4,9 @@ Threaded workers, asyncio workers and minimal workers without heartbeats run in 
 while producers enqueue. The experiment kills workers, suspends them until their leases expire,
 terminates sessions, and restarts the server with and without a checkpoint. After the last fault,
 every worker must resume and every job must finish.
+
+A job's effect is a row that its handler inserts. Effects and jobs differ in number, because some
+jobs are dead-lettered on purpose, and an effect outside the transaction of the ack can be repeated.
 """
 
 import tempfile

@@ -126,5 +126,5 @@ def test_days_with_restarts_and_a_clock_that_jumps(database):
     ledger = ScheduleSimulation(database, plans(12), begin, seed=4).play(days=10)
     assert ledger.faults == {"missing": [], "unexpected": [], "doubled": []}
     assert len(ledger.expected) > 1000
-    assert ledger.events["steps back"] > 0
-    assert ledger.events["sweeps lost"] > 0
+    assert ledger.events["times the clock was set back"] > 0
+    assert ledger.events["sweeps rolled back"] > 0

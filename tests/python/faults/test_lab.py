@@ -1,14 +1,23 @@
 """The lab's command line, records and generated page."""
 
+import re
+
 import pytest
 
-from lab import page, records
+from lab import page, promises, records
 from lab.__main__ import main, runnable_experiments
 from lab.experiments import EXPERIMENTS, crashes, soak
 
 
 def test_the_page_is_current():
     assert page.PATH.read_text() == page.render(), "run `make lab ARGS=page`"
+
+
+def test_the_page_has_evidence_for_every_promise():
+    text = (page.PATH.parent / "explanation" / "promises.md").read_text()
+
+    assert [*promises.PROMISES] == [int(number) for number in re.findall(r"(?m)^(\d+)\. ", text)]
+    assert "| none |" not in page.render()
 
 
 @pytest.mark.parametrize(

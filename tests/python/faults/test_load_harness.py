@@ -51,7 +51,7 @@ def test_the_client_ledger_counts_each_violation():
         "rolled-back jobs that exist": 1,  # 9
         "completed jobs still queued": 1,  # 2
         "jobs completed twice": 1,  # 5
-        "job ids issued twice": 1,  # 11
+        "ids shared by two committed jobs": 1,  # 11
         "leases issued twice": 2,  # 11, 16
     }
 

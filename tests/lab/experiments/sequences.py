@@ -1,8 +1,8 @@
 """Compares random call sequences with a reference model.
 
-Three sessions perform generated steps: enqueue, claim, heartbeat, settle with a current or a stale
+Three sessions perform generated calls: enqueue, claim, heartbeat, settle with a current or a stale
 token, cancel, suspend, resume, promote, redrive, replay, restore, begin, savepoint, commit, roll
-back, and termination before a commit. Every result, and the state visible after every step, must
+back, and termination before a commit. Every result, and the state visible after every call, must
 match a small Python model, in which a job never changes its id. At the end, every job that is
 neither dead nor cancelled must finish.
 """
@@ -47,7 +47,7 @@ def run_on(server, first_seed, runs_per_seed, seconds=0):
     figures = {
         "runs": runs_per_seed * (seed - first_seed + 1),
         "calls": results.total(),
-        "distinct results": len(results),
+        "distinct pairs of function and outcome": len(results),
     }
     violations = {"differences from the model": len(differences)}
     return Outcome(describe(server), figures, violations, differences)
