@@ -6,7 +6,7 @@ another transaction, and discards it at the close. This module only listens to p
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from typing import Any
 from weakref import WeakKeyDictionary
 
@@ -42,8 +42,11 @@ class _Uncommitted:
     def forget_all(self, *_: object) -> None:
         self._levels = [set()]
 
+    def descriptions(self) -> set[str]:
+        return {one for level in self._levels for one in level}
+
     def report(self, closed: str) -> None:
-        lost = sorted({one for level in self._levels for one in level})
+        lost = sorted(self.descriptions())
         self.forget_all()
         if lost:
             log.warning(
@@ -65,6 +68,18 @@ def note_jobs(
         return
     if (added := set(_added(function, arguments, rows))) and (jobs := _uncommitted_of(owner)):
         jobs.add(added)
+
+
+def remember_jobs(session: Any) -> Callable[[], None]:
+    """Return a function that moves the session's present jobs to its transaction at that time."""
+    jobs = _watched.get(session, _Uncommitted())
+    present = jobs.descriptions()
+
+    def restore() -> None:
+        if session.in_transaction():
+            jobs.add(present)
+
+    return restore
 
 
 def _added(function: str, arguments: Mapping[str, Any], rows: Sequence[Any]) -> Iterator[str]:

@@ -1,19 +1,46 @@
-"""Makes a wait without a timeout end in eager mode, where no worker runs a retry."""
+"""Finds and skips the retry that keeps a result waiting in eager mode, where no worker runs it."""
 
 from __future__ import annotations
 
-import time
-from datetime import UTC, datetime, timedelta
+from contextlib import suppress
 
-from ..models import JobState
-from ._asserts import every_job
-from ._calls import STALL_AFTER
+from ..client import AsyncClient, Client
+from ..errors import NotAllowed, VersionMismatch
+from ..models import JobState, WorkerState
 from ._inline import InlineWorker, Stalled
 
 MAX_RETRIES = 100
-"""The number of retries that one wait runs early. A job with `retry_for` may have no last one."""
-SOON = timedelta(minutes=1)
-"""A wait goes on while a job is due within this time."""
+"""The number of a job's retries that one wait runs early."""
+
+
+def unserved_failure(client: Client, job_id: int) -> JobState | None:
+    """Return the job, or one that it waits for, if that has failed and has no live worker."""
+    with suppress(NotAllowed, VersionMismatch):  # a wait itself requires only get_result
+        job = client.get_job(job_id)
+        while job and job.waits_for:
+            job = client.get_job(job.waits_for)
+        if job and _has_failed(job) and not _any_live(client.list_workers(job.queue)):
+            return job
+    return None
+
+
+async def async_unserved_failure(client: AsyncClient, job_id: int) -> JobState | None:
+    """The asyncio version of `unserved_failure`."""
+    with suppress(NotAllowed, VersionMismatch):
+        job = await client.get_job(job_id)
+        while job and job.waits_for:
+            job = await client.get_job(job.waits_for)
+        if job and _has_failed(job) and not _any_live(await client.list_workers(job.queue)):
+            return job
+    return None
+
+
+def _has_failed(job: JobState) -> bool:
+    return job.ended_at is None and job.last_error is not None
+
+
+def _any_live(workers: list[WorkerState]) -> bool:
+    return any(worker.state == "live" for worker in workers)
 
 
 class AwaitedJob:
@@ -21,35 +48,18 @@ class AwaitedJob:
 
     def __init__(self, job_id: int) -> None:
         self._job_id = job_id
-        self._retried: set[int] = set()
-        """The attempts whose retry delay was skipped."""
-        self._active_at = time.monotonic()
+        self._retried: set[tuple[int, int]] = set()
+        """The job ids and attempts whose retry delay was skipped."""
 
     def advance(self, worker: InlineWorker) -> bool:
-        """Make the job's retry ready and return whether it had one, or raise `Stalled`."""
-        job = worker.client.get_job(self._job_id)
-        if job is None or job.ended_at is not None:
+        """Make the next retry ready and return whether there was one, or raise `Stalled`."""
+        job = unserved_failure(worker.client, self._job_id)
+        if job is None or job.state != "scheduled" or (job.job_id, job.attempt) in self._retried:
             return False
-        if job.state == "scheduled" and job.last_error and job.attempt not in self._retried:
-            if len(self._retried) == MAX_RETRIES:
-                raise _stalled(job, [job], f"it still fails after {MAX_RETRIES} retries")
-            self._retried.add(job.attempt)
-            worker.client.promote(job.job_id)
-            return True
-        jobs = [one for name in worker.consumers for one in every_job(worker.client, queue=name)]
-        if worker.runs or any(map(_is_active, jobs)):
-            self._active_at = time.monotonic()
-        elif time.monotonic() - self._active_at >= STALL_AFTER:
-            advice = "send its signal first, or skip delays with eager(with_scheduled=True)"
-            raise _stalled(job, jobs, f"it is {job.state} in queue {job.queue}; {advice}")
-        return False
-
-
-def _is_active(job: JobState) -> bool:
-    is_due_soon = job.state == "scheduled" and job.run_at < datetime.now(UTC) + SOON
-    return is_due_soon or job.state == "running"
-
-
-def _stalled(job: JobState, related: list[JobState], reason: str) -> Stalled:
-    errors = (f"\njob {one.job_id} failed: {one.last_error}" for one in related if one.last_error)
-    return Stalled(f"the wait for job {job.job_id} cannot end: {reason}{''.join(errors)}")
+        if sum(job_id == job.job_id for job_id, _ in self._retried) == MAX_RETRIES:
+            raise Stalled(
+                f"job {job.job_id} still fails after {MAX_RETRIES} retries: {job.last_error}"
+            )
+        self._retried.add((job.job_id, job.attempt))
+        worker.client.promote(job.job_id)
+        return True

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import math
 import threading
 import time
 from collections.abc import AsyncIterator, Callable, Iterable, Iterator
@@ -11,7 +12,6 @@ from contextlib import (
     ExitStack,
     asynccontextmanager,
     contextmanager,
-    nullcontext,
     suppress,
 )
 from contextvars import ContextVar
@@ -22,10 +22,9 @@ from typing import Any, TypeAlias
 from .._addon_support._task_registry import Report, TaskRegistry, enqueue_hooks
 from ..client import AsyncClient, Client
 from ..client._internal import current_hook, wait_hook
-from ..errors import NotAllowed
 from ..models import JobState
 from ..worker._inline import consists_of
-from ._awaited_job import AwaitedJob
+from ._awaited_job import AwaitedJob, async_unserved_failure, unserved_failure
 from ._calls import STALL_AFTER
 from ._drain import _async_calls, _calls
 from ._inline import OUTCOMES, InlineWorker, Run, Stalled, log
@@ -109,22 +108,20 @@ class _Eager:
     def around_wait(
         self, tasks: TaskRegistry, queues: set[str], client: Client, job_id: int
     ) -> Iterator[None]:
-        job = None
-        if self._serves_waits():
-            with suppress(NotAllowed):  # a wait does not require the capability to read jobs
-                job = client.get_job(job_id)
-        with _Wait(self, tasks, queues, job).installed() if job else nullcontext():
+        with ExitStack() as stack:
+            if self._serves_waits():
+                failed = unserved_failure(client, job_id)
+                stack.enter_context(_Wait(self, tasks, queues, job_id, failed).installed())
             yield
 
     @asynccontextmanager
     async def async_around_wait(
         self, tasks: TaskRegistry, queues: set[str], client: AsyncClient, job_id: int
     ) -> AsyncIterator[None]:
-        job = None
-        if self._serves_waits():
-            with suppress(NotAllowed):
-                job = await client.get_job(job_id)
-        with _Wait(self, tasks, queues, job).installed() if job else nullcontext():
+        with ExitStack() as stack:
+            if self._serves_waits():
+                failed = await async_unserved_failure(client, job_id)
+                stack.enter_context(_Wait(self, tasks, queues, job_id, failed).installed())
             yield
 
     def run(self, drains: Drains, conn: object, goes_on: GoesOn) -> list[Run]:
@@ -203,18 +200,30 @@ def _borrow(worker: InlineWorker) -> Callable[[], None]:
 
 
 class _Wait:
-    """The `WaitHook` of one call of `result`, which drains after each poll."""
+    """The `WaitHook` of one call of `result`. If a job has `failed`, it drains after each poll.
 
-    def __init__(self, mode: _Eager, tasks: TaskRegistry, queues: set[str], job: JobState) -> None:
-        self._mode, self._tasks, self._queues = mode, tasks, {*queues, job.queue}
-        self._awaited = AwaitedJob(job.job_id)
-        # A test may expect the timeout of a job that has not failed, or the error for an
-        # uncommitted one.
-        self.runs_jobs = job.last_error is not None
-        self.timeout_hint = job.last_error and (
-            "Run retries at once with eager(with_scheduled=True). The job has failed with "
-            + job.last_error.partition("\n")[0]
-        )
+    Any other wait is left alone, because a test may end it through a worker or another thread.
+    """
+
+    def __init__(
+        self,
+        mode: _Eager,
+        tasks: TaskRegistry,
+        queues: set[str],
+        job_id: int,
+        failed: JobState | None,
+    ) -> None:
+        self._mode, self._tasks, self._queues = mode, tasks, set(queues)
+        self._awaited = AwaitedJob(job_id)
+        self._warns_at = time.monotonic() + STALL_AFTER
+        self.runs_jobs = failed is not None
+        if failed is not None:
+            self._queues.add(failed.queue)
+            error = (failed.last_error or "").partition("\n")[0]
+            self.timeout_hint = (
+                "Run retries at once with eager(with_scheduled=True)."
+                f" Job {failed.job_id} has failed with {error}"
+            )
 
     @contextmanager
     def installed(self) -> Iterator[None]:
@@ -225,21 +234,32 @@ class _Wait:
         finally:
             wait_hook.reset(token)
 
-    def polled(self, job_id: int, has_timeout: bool) -> bool:  # noqa: ARG002
-        if not self._takes_turn(has_timeout):
+    def polled(self, job_id: int, has_timeout: bool) -> bool:
+        self._warn_if_long(job_id)
+        if not self._takes_turn():
             return False
         with _turn.held({self._tasks: self._queues}) as drains:
             return bool(self._mode.run(drains, None, self._goes_on(has_timeout)))
 
-    async def async_polled(self, job_id: int, has_timeout: bool) -> bool:  # noqa: ARG002
-        if not self._takes_turn(has_timeout):
+    async def async_polled(self, job_id: int, has_timeout: bool) -> bool:
+        self._warn_if_long(job_id)
+        if not self._takes_turn():
             return False
         with _turn.held({self._tasks: self._queues}) as drains:
             return bool(await self._mode.async_run(drains, None, self._goes_on(has_timeout)))
 
-    def _takes_turn(self, has_timeout: bool) -> bool:
+    def _warn_if_long(self, job_id: int) -> None:
+        if time.monotonic() >= self._warns_at:
+            self._warns_at = math.inf
+            log.warning(
+                "result() is still waiting for job %d in eager mode; call drain after a signal, and"
+                " skip delays with eager(with_scheduled=True)",
+                job_id,
+            )
+
+    def _takes_turn(self) -> bool:
         with suppress(Stalled):  # the drain of another thread may be running the awaited job
-            return (self.runs_jobs or not has_timeout) and _turn.take()
+            return self.runs_jobs and _turn.take()
         return False
 
     def _goes_on(self, has_timeout: bool) -> GoesOn:

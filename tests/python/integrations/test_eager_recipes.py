@@ -18,7 +18,7 @@ from sqlalchemy.ext.asyncio import AsyncSession, create_async_engine
 
 from pgq_sql import AsyncClient, JobFailed, WaitTimeout
 from pgq_sql.tasks import Tasks, async_current_job, current_job
-from pgq_sql.testing import Stalled, _awaited_job, _other_workers, eager
+from pgq_sql.testing import Stalled, _awaited_job, _eager, _other_workers, eager
 from support.integrations.django_project import Project
 
 HOUR = timedelta(hours=1)
@@ -150,9 +150,11 @@ def reason(recipe, caller, task, mode):
     if source == "shared" and way in ("rollback", "close") and not drain_commits:
         return "undone the caller's work"
     if task_commits and caller in BLOCKS:
-        return "ended the caller's begin() block"
+        return "ended the transaction of the caller's begin()"
     if (task_commits or drain_commits) and caller == "rollback":
         return "this rollback keeps the work"
+    if task_commits and caller == "close" and mode == "committed":
+        return "closed without a commit"
     if (task_commits or drain_commits) and caller == "close":
         return "has committed the caller's session"
     if task == ("shared", "block"):
@@ -179,7 +181,21 @@ def test_sessions(client, engine, caplog, recipe, caller):
             if found != expected and not (why and why in caplog.text):
                 unexplained.append((task, mode, expected, found, why))
             assert why or "eager(False)" not in caplog.text, (task, mode)
+            assert caller != "commit" or why or "without a commit" not in caplog.text, (task, mode)
     assert not unexplained
+
+
+@pytest.mark.parametrize("way", ["commit", "rollback", "close"])
+def test_a_task_keeps_the_work_after_a_begin_without_a_block(client, engine, way):
+    with ExitStack() as stack, engine.connect() as conn, conn.begin(), eager(reraise=True):
+        app = Application("default connection", client, conn, stack)
+        with app.session() as session:
+            session.begin()
+            write(session, "before")
+            job = app.task.using(keep_done=HOUR).enqueue("shared", way)
+            assert job.status() == "done"
+            notes = sorted(session.scalars(sa.select(Note.text)))
+    assert notes == (["before", "task"] if way == "commit" else ["before"])
 
 
 @pytest.mark.parametrize("caller", ["commit", "block", "failed block"])
@@ -396,9 +412,27 @@ class TestResult:
         with pytest.raises(Stalled, match="no price list"):
             result(self.price(client).enqueue(3))
 
-    def test_a_failing_child(self, client, result, monkeypatch):
-        monkeypatch.setattr(_awaited_job, "STALL_AFTER", 0)
-        monkeypatch.setattr(_awaited_job, "SOON", timedelta())
+    def test_failing_children(self, client, result):
         price = self.price(client)
-        with pytest.raises(Stalled, match="no price list"):
-            result(price.using(children=[price.prepare(3)]).enqueue(0))
+        assert result(price.using(children=[price.prepare(2)] * 2).enqueue(1)) == 7
+        with pytest.raises(JobFailed, match="no price list"):
+            result(price.using(depends_on=[price.enqueue(1).job_id]).enqueue(3))
+
+    def test_it_leaves_a_job_to_a_later_worker(self, client, result, monkeypatch):
+        def work(_message, job_id):
+            (claimed,) = client.claim("q", "other")
+            client.ack(job_id, claimed.token, result=8)
+
+        monkeypatch.setattr(_eager, "STALL_AFTER", 0.1)
+        monkeypatch.setattr(_eager.log, "warning", work)
+        with eager(False):
+            job = self.price(client).enqueue(0)
+        assert result(job) == 8
+
+    def test_it_leaves_a_retry_to_a_live_worker(self, client, result):
+        job = self.price(client).enqueue(1)
+        client.promote(job.job_id)
+        client.report_worker("other", ["q"], every=HOUR)
+        with pytest.raises(WaitTimeout):
+            result(job, 0.05)
+        assert job.status() == "ready"

@@ -7,8 +7,9 @@ from contextlib import suppress
 
 from sqlalchemy import event, inspect
 from sqlalchemy.exc import InvalidRequestError
-from sqlalchemy.orm import Session, SessionTransaction
+from sqlalchemy.orm import Session, SessionTransaction, SessionTransactionOrigin
 
+from ..._db._uncommitted import remember_jobs
 from ..._text._loggers import safe_logger
 
 log = safe_logger("pgq_sql.testing")
@@ -16,15 +17,15 @@ log = safe_logger("pgq_sql.testing")
 REMEDY = "enqueue within eager(False), and call drain after the transaction"
 
 
-def in_begin_block(session: Session) -> bool:
-    """Return whether a `with` block owns the transaction. It permits no statement after its end."""
-    # The public `origin` is the same for a begin() without a block, which a drain may commit.
-    return getattr(session, "_trans_context_manager", None) is not None
+def is_explicit(transaction: SessionTransaction | None) -> bool:
+    """Return whether `begin()` has opened the transaction, so that a `with` block may own it."""
+    return transaction is not None and transaction.origin is SessionTransactionOrigin.BEGIN
 
 
 def watch_transaction(session: Session) -> Callable[[], None]:
     """Return a function that logs why it matters if the caller's transaction has ended since."""
     callers, committed = session.get_transaction(), False
+    restore_jobs = remember_jobs(session)
 
     def on_commit(_: Session) -> None:
         nonlocal committed
@@ -34,16 +35,18 @@ def watch_transaction(session: Session) -> Callable[[], None]:
         event.remove(session, "after_commit", on_commit)
         if callers is None or session.get_transaction() is callers:
             return
+        # In production, only the caller's own commit keeps its jobs.
+        restore_jobs()
         if not committed:
             log.warning(
-                "in eager mode, a task has rolled back or closed its caller's session, and so has"
+                "in eager mode, a task has rolled back or closed its caller's session, and may have"
                 " undone the caller's work; %s",
                 REMEDY,
             )
-        elif in_begin_block(session):
+        elif is_explicit(callers):
             log.warning(
                 "in eager mode, a task has committed its caller's session, and so has ended the"
-                " caller's begin() block; %s",
+                " transaction of the caller's begin(); %s",
                 REMEDY,
             )
         else:

@@ -5,18 +5,18 @@ A handler may commit or roll back a session, which ends that session's savepoint
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
-from contextlib import suppress
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import ExitStack, contextmanager, suppress
 from functools import partial
 from typing import Any
 
-from sqlalchemy import Connection
+from sqlalchemy import Connection, event
 from sqlalchemy.exc import UnboundExecutionError
 from sqlalchemy.orm import Session
 
 from ..._db._records import Texts
 from ._base import AsyncTransaction, EndHandler, T, Transaction
-from ._callers_session import in_begin_block, watch_attributes, watch_transaction
+from ._callers_session import is_explicit, watch_attributes, watch_transaction
 
 
 def outer_connection(session: Session) -> Connection | None:
@@ -68,37 +68,63 @@ class SessionTransaction(ConnectionTransaction):
         return watch_transaction(self._session)
 
     def begin_handler(self) -> EndHandler:
-        session, nested = self._session, None
-        if (
+        session, nested, cleanup = self._session, None, ExitStack()
+        is_savepoint = (
             self.conn is not session
             and session.join_transaction_mode == "create_savepoint"
             and not session.in_nested_transaction()
-            and not in_begin_block(session)
-        ):
+        )
+        # `with session.begin():` permits no statement after a commit.
+        if is_savepoint and not is_explicit(session.get_transaction()):
             # This only releases a savepoint. A rollback by the handler must not undo the claim.
             session.commit()
             outside = self._connection().get_nested_transaction()
         else:
             outside = session.connection().get_nested_transaction()
             nested = session.begin_nested()
+            if is_savepoint:
+                cleanup.enter_context(self._as_if_committed(outside))
         session.connection()  # sends SAVEPOINT
         enclosing, self._outside = self._outside, outside
 
         def end(raised: bool) -> None:
             self._outside = enclosing
-            failed = not session.is_active or self._has_failed()
-            if nested is not None and session.get_nested_transaction() is not nested:
-                if failed:
-                    session.rollback()
-                return
-            work = nested or session
-            try:
-                (work.rollback if raised or failed else work.commit)()
-            except BaseException:
-                work.rollback()
-                raise
+            with cleanup:
+                failed = not session.is_active or self._has_failed()
+                if nested is not None and session.get_nested_transaction() is not nested:
+                    if failed or (is_savepoint and raised):
+                        session.rollback()
+                    elif is_savepoint and session.in_transaction():
+                        session.commit()
+                    return
+                work = nested or session
+                try:
+                    (work.rollback if raised or failed else work.commit)()
+                except BaseException:
+                    work.rollback()
+                    raise
 
         return end
+
+    @contextmanager
+    def _as_if_committed(self, savepoint: object) -> Iterator[None]:
+        """Keep a handler's rollback from undoing the claim, and expire objects as a commit does."""
+
+        def before_rollback(conn: Connection, name: str, _context: object) -> None:
+            if conn.get_nested_transaction() is savepoint:
+                self.execute(f"savepoint {name}")  # hides the earlier one of the same name
+
+        def expire() -> None:
+            if self._session.expire_on_commit:
+                self._session.expire_all()
+
+        expire()
+        event.listen(self.conn, "rollback_savepoint", before_rollback)
+        try:
+            yield
+        finally:
+            event.remove(self.conn, "rollback_savepoint", before_rollback)
+            expire()
 
     def keep_writes(self) -> None:
         current = self._connection().get_nested_transaction()
