@@ -18,7 +18,10 @@ CREATE_HINT = (
     "Create the queues with Tasks.create_queues() or `pgq create`, or start the worker with"
     " --create-queues (create_queues=True in Python)."
 )
-SERVE_HINT = "If no task has the queue as its own, also name it in a worker's --queue."
+SERVE_HINT = (
+    "If no task has the queue as its own, also name it in a worker's --queue, together with that"
+    " worker's other queues."
+)
 
 
 @contextmanager

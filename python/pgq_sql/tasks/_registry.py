@@ -411,7 +411,9 @@ class Tasks(_Registry[S]):
 
         def failure_options(given: Mapping[str, Any]) -> FailureOptions:
             retry = [key for key in given if key.startswith("retry_") and given[key] is not None]
-            return FailureOptions(given.get("max_attempts"), "on_failure" in given, retry)
+            return FailureOptions(
+                given.get("max_attempts"), given.get("retry_for"), "on_failure" in given, retry
+            )
 
         named = self._application is not None
         tasks = TaskDeclarations(

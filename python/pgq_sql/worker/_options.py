@@ -68,9 +68,10 @@ class FailureOptions:
     """The enqueue options with which a task says what follows a failure."""
 
     max_attempts: int | None
+    retry_for: timedelta | None
     has_on_failure: bool
     others: Sequence[str]
-    """The names of the task's retry options, which a worker cannot compare with a job's."""
+    """The names of the task's retry options, which a claim does not return."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -48,6 +48,21 @@ def test_a_death_without_the_follow_up_job_is_reported(client, caplog, settings)
     assert lacking(caplog) == ["on_failure, and may lack retry_factor"]
 
 
+@pytest.mark.parametrize("options", [{"max_attempts": 3}, {"retry_for": timedelta(hours=1)}])
+def test_the_attempts_that_a_call_has_chosen_are_not_reported(client, caplog, options):
+    tasks, charge = failing_task(client, **options)
+    charge.using(max_attempts=1).enqueue()
+    assert tasks.worker().run(until_idle=True).dead == 1
+    assert lacking(caplog) == []
+
+
+def test_a_death_before_the_end_of_retry_for_is_reported(client, caplog):
+    client.alter_queue("q", max_attempts=1)
+    client.enqueue("q", headers={"task": "charge"})
+    failing_task(client, retry_for=timedelta(hours=1))[0].worker().run(until_idle=True)
+    assert lacking(caplog) == ["retry_for and on_failure"]
+
+
 def test_a_role_that_cannot_read_options_compares_the_attempts(client, as_role, caplog):
     client.enqueue("q", headers={"task": "charge"})
     info = as_role("worker", "producer").info

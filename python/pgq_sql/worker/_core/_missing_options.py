@@ -4,7 +4,9 @@ from __future__ import annotations
 
 import logging
 from collections.abc import Mapping, Sequence
+from datetime import UTC, datetime
 
+from ...client._internal import Row
 from .._job._held_job import HeldJob
 from .._options import FailureOptions
 from .._runtime._log import log, log_job
@@ -15,6 +17,7 @@ from ._features import Feature
 _STORED = """\
 select id, options is not null, coalesce(options ?| array['on_failure', 'follow_up'], false)
 from pg_catalog.unnest(%(ids)s::bigint[]) id, {schema}.get_job_options(id) options"""
+_QUEUE_ATTEMPTS = "select queue, max_attempts from {schema}.queues"
 
 
 class MissingOptions:
@@ -22,6 +25,7 @@ class MissingOptions:
 
     def __init__(self, access: DatabaseAccess, tasks: Mapping[str, FailureOptions]) -> None:
         self._access, self._unreported = access, dict(tasks)
+        self._queue_attempts: dict[str, int | None] = {}
 
     def check(self, failures: Sequence[tuple[HeldJob, str]]) -> None:
         """Compare these jobs, each of which has the outcome retried or dead."""
@@ -33,6 +37,9 @@ class MissingOptions:
             lacking, unknown = [], list(task.others)
             if self._attempts_differ(job):
                 lacking.append(f"max_attempts={task.max_attempts} (it has {job.max_attempts})")
+            if self._ended_early(job):
+                unknown.remove("retry_for")
+                lacking.append("retry_for")
             if task.has_on_failure and not has_hook.get(job.job_id):
                 (lacking if job.job_id in has_hook else unknown).append("on_failure")
             if lacking:
@@ -47,7 +54,25 @@ class MissingOptions:
                 )
 
     def _attempts_differ(self, job: HeldJob) -> bool:
-        return self._unreported[job._state.task].max_attempts not in (None, job.max_attempts)
+        declared = self._unreported[job._state.task].max_attempts
+        return declared not in (None, job.max_attempts) and self._may_inherit_attempts(job)
+
+    def _ended_early(self, job: HeldJob) -> bool:
+        """Return whether the job has used its queue's attempts within its task's `retry_for`."""
+        window = self._unreported[job._state.task].retry_for
+        return (
+            window is not None
+            and job.attempt >= job.max_attempts
+            and datetime.now(UTC) - job.enqueued_at < window
+            and self._may_inherit_attempts(job)
+        )
+
+    def _may_inherit_attempts(self, job: HeldJob) -> bool:
+        """Return False if `max_attempts` is not the queue's, so that the producer has chosen it."""
+        if job.queue not in self._queue_attempts:
+            found = {row[0]: row[1] for row in self._select(_QUEUE_ATTEMPTS)}
+            self._queue_attempts |= {job.queue: None, **found}
+        return self._queue_attempts[job.queue] in (None, job.max_attempts)
 
     def _read_hooks(self, failures: Sequence[tuple[HeldJob, str]]) -> dict[int, bool]:
         """Return by id whether a job has `on_failure`. Omit the jobs for which that is unknown."""
@@ -58,13 +83,17 @@ class MissingOptions:
             if self._unreported[job._state.task].has_on_failure
             and (outcome == "dead" or self._attempts_differ(job))
         }
-        if not outcomes or Feature.JOB_OPTIONS not in self._access.features:
-            return {}
-        try:
-            with self._access.session() as session:
-                rows = session.select(_STORED, ids=list(outcomes))
-        except Exception as error:  # a diagnosis must not stop the worker
-            log.debug("could not read the options of failed jobs: %s", one_line(error))
-            return {}
+        rows = self._select(_STORED, ids=list(outcomes)) if outcomes else []
         # A retried job may have finished since. A death with the option always leaves a record.
         return {one: has_hook for one, found, has_hook in rows if found or outcomes[one] == "dead"}
+
+    def _select(self, query: str, **values: object) -> list[Row]:
+        """Return no rows if the schema or the role does not let the worker read options."""
+        if Feature.JOB_OPTIONS not in self._access.features:
+            return []
+        try:
+            with self._access.session() as session:
+                return session.select(query, **values)
+        except Exception as error:  # a diagnosis must not stop the worker
+            log.debug("could not read the options of failed jobs: %s", one_line(error))
+            return []

@@ -48,6 +48,6 @@ def _log_unserved(tasks: TaskDeclarations, served: Collection[str]) -> None:
         log.log(
             logging.INFO if tasks.has_chosen_queues else logging.WARNING,
             "this worker does not serve these declared queues: %s. To run their jobs, name them in"
-            " a worker's --queue (queues= in Python)",
+            " a worker's --queue (queues= in Python), together with its other queues",
             ", ".join(unserved),
         )
