@@ -7,6 +7,7 @@ MODULES = (
     "pgq_sql.tasks",
     "pgq_sql.testing",
     "pgq_sql.alembic",
+    "pgq_sql.celery",
     "pgq_sql.health",
     "pgq_sql.metrics",
     "pgq_sql.outbox",

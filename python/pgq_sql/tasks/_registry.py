@@ -150,6 +150,10 @@ class Tasks(_Registry[S]):
         tasks += [hook for hook in hooks if hook and hook._registry is self]
         return sorted({one.queue for one in self._schedules.values()} | {t.queue for t in tasks})
 
+    def get_client(self) -> Client:
+        """Return the client of the tasks, or that of `bind`. It ignores the default connection."""
+        return self._clients.sync
+
     def state(self) -> S:
         """Return the value of the lifespan. Raises InvalidState if that is not running."""
         from ._lifespan import value_of

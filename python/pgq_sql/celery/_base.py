@@ -1,0 +1,178 @@
+"""The side of a task that runs: its options, its request, its hooks and its retries."""
+
+from __future__ import annotations
+
+import random
+from collections.abc import Callable, Mapping, Sequence
+from contextvars import ContextVar
+from dataclasses import dataclass
+from datetime import datetime
+from functools import cached_property
+from traceback import format_exception
+from typing import Any
+
+import pgq_sql  # its attributes import the worker on first use
+
+from . import _unsupported, exceptions
+from ._request import NextRun, Request, delay_until
+
+_requests: ContextVar[tuple[tuple[BaseTask, Request], ...]] = ContextVar(__name__, default=())
+"""The running tasks of this thread or coroutine. The last is the innermost."""
+
+
+@dataclass
+class ExceptionInfo:
+    """The argument `einfo` of a hook."""
+
+    exception: BaseException
+
+    def __post_init__(self) -> None:
+        self.type, self.tb = type(self.exception), self.exception.__traceback__
+        self.exc_info = self.type, self.exception, self.tb
+        self.traceback = "".join(format_exception(self.exception))
+
+    def __str__(self) -> str:
+        return self.traceback
+
+
+class Options:
+    """The options of a task, which its decorator or its base class may set."""
+
+    name: str = ""
+    queue: str | None = None
+    expires: float | datetime | None = None
+    time_limit: float | None = None
+    ignore_result: bool = False
+    max_retries: int | None = 3
+    default_retry_delay: float = 180
+    autoretry_for: Sequence[type[BaseException]] = ()
+    dont_autoretry_for: Sequence[type[BaseException]] = ()
+    retry_kwargs: Mapping[str, Any] = {}
+    retry_backoff: float = False
+    retry_backoff_max: float = 600
+    retry_jitter: bool = True
+
+
+class BaseTask(Options):
+    """Runs a function between hooks. It does not use the database."""
+
+    MaxRetriesExceededError = exceptions.MaxRetriesExceededError
+    _function: Callable[..., Any]
+
+    def __call__(self, /, *args: Any, **kwargs: Any) -> Any:
+        return self.run(*args, **kwargs)
+
+    def run(self, /, *args: Any, **kwargs: Any) -> Any:
+        """Call the function, and `retry` if it raises one of `autoretry_for`."""
+        try:
+            return self._function(*args, **kwargs)
+        except tuple(self.autoretry_for) as error:
+            outcomes = exceptions.Retry, pgq_sql.DeadLetter, *postponements()
+            if isinstance(error, (*outcomes, *self.dont_autoretry_for)):
+                raise
+            backoff = {"countdown": self._backoff()} if self.retry_backoff else {}
+            raise self.retry(exc=error, **{**self.retry_kwargs, **backoff}) from error
+
+    @property
+    def request(self) -> Request:
+        """The current run, with `id`, `args`, `kwargs`, `retries` and `headers`."""
+        own = [request for task, request in _requests.get() if task is self]
+        return own[-1] if own else self._direct_request
+
+    def retry(
+        self,
+        args: Sequence[Any] | None = None,
+        kwargs: Mapping[str, Any] | None = None,
+        exc: BaseException | None = None,
+        throw: bool = True,
+        eta: datetime | None = None,
+        countdown: float | None = None,
+        max_retries: int | None = None,
+        **options: object,
+    ) -> exceptions.Retry:
+        """Run the job again later, and raise `Retry`, or return it without `throw`.
+
+        If no retry is left, this raises `exc`, or else `MaxRetriesExceededError`.
+        """
+        _unsupported.reject_options(options)
+        request = self.request
+        if request.called_directly:
+            raise exc or exceptions.Retry(f"task {self.name} was called directly")
+        limit = self.max_retries if max_retries is None else max_retries
+        if limit is not None and request.retries >= limit:
+            raise exc or self.MaxRetriesExceededError(f"task {self.name} has used {limit} retries")
+        when = (eta or self.default_retry_delay) if countdown is None else countdown
+        delay = delay_until(when)
+        retry = exceptions.Retry(f"retry in {delay.total_seconds():g} s", exc, when)
+        request.next_run = NextRun(
+            retry,
+            delay,
+            request.args if args is None else args,
+            request.kwargs if kwargs is None else dict(kwargs),
+        )
+        if throw:
+            raise retry
+        return retry
+
+    def before_start(self, task_id: Any, args: Any, kwargs: Any) -> None:
+        """A hook that precedes each run."""
+
+    def on_success(self, retval: Any, task_id: Any, args: Any, kwargs: Any) -> None:
+        """A hook that follows a run that has returned."""
+
+    def on_retry(self, exc: Any, task_id: Any, args: Any, kwargs: Any, einfo: Any) -> None:
+        """A hook that follows a run that has called `retry`."""
+
+    def on_failure(self, exc: Any, task_id: Any, args: Any, kwargs: Any, einfo: Any) -> None:
+        """A hook that follows the final exception."""
+
+    def after_return(
+        self, status: str, retval: Any, task_id: Any, args: Any, kwargs: Any, einfo: Any
+    ) -> None:
+        """A hook that follows `on_success` and `on_failure`."""
+
+    @cached_property
+    def _direct_request(self) -> Request:
+        return Request()
+
+    def _backoff(self) -> float:
+        doubled = max(int(self.retry_backoff), 1) << self.request.retries
+        seconds = min(doubled, self.retry_backoff_max)
+        return random.randint(0, int(seconds)) if self.retry_jitter else seconds  # noqa: S311
+
+    def _run_once(
+        self, request: Request, convert: Callable[[Any], object], throw: bool = False
+    ) -> object:
+        """Run the task and its hooks. Return the converted result, or the `NextRun`.
+
+        With `throw`, no hook follows a failure.
+        """
+        call = request.id, request.args, request.kwargs
+        token = _requests.set((*_requests.get(), (self, request)))
+        try:
+            try:
+                self.before_start(*call)
+                value = self(*request.args, **request.kwargs)
+                result = convert(value)
+            except postponements():
+                raise
+            except Exception as error:
+                if request.next_run is None:
+                    if not throw:
+                        self.on_failure(error, *call, ExceptionInfo(error))
+                        self.after_return("FAILURE", error, *call, None)
+                    raise
+            # A call of retry counts even if the task has caught its exception.
+            if next_run := request.next_run:
+                self.on_retry(next_run.retry.exc, *call, ExceptionInfo(next_run.retry))
+                return next_run
+            self.on_success(value, *call)
+            self.after_return("SUCCESS", value, *call, None)
+            return result
+        finally:
+            _requests.reset(token)
+
+
+def postponements() -> tuple[type[Exception], ...]:
+    """Return the worker's own exceptions after which a job runs again."""
+    return pgq_sql.Retry, pgq_sql.Snooze, pgq_sql.AbandonLease

@@ -1,0 +1,78 @@
+"""Turns a function and its options into a task."""
+
+import inspect
+import sys
+from collections.abc import Callable
+from pathlib import Path
+from types import MethodType
+from typing import Any
+
+from . import _unsupported
+from ._base import Options
+from ._task import Task
+
+_RETRY_KEYWORDS = inspect.signature(Task.retry).parameters.keys() - {"self", "exc", "options"}
+
+
+def define(
+    function: Callable[..., Any], *, base: type[Task] = Task, bind: bool = False, **options: Any
+) -> Task:
+    """Return a task that no registry has yet. Raises TypeError for what is not supported."""
+    if not callable(function):
+        raise TypeError(f"a task must be a function, not {type(function).__name__}; pass name=")
+    if inspect.iscoroutinefunction(function) or inspect.isgeneratorfunction(function):
+        raise TypeError(_unsupported.message("coroutine functions and generators"))
+    if not (isinstance(base, type) and issubclass(base, Task)):
+        raise TypeError("base must be a subclass of pgq_sql.celery.Task")
+    # An option may also set a hook, or an attribute that the base class declares.
+    _unsupported.reject_options({key: options[key] for key in options if not hasattr(base, key)})
+
+    attributes = {
+        **options,
+        "name": options.get("name") or f"{_module_name(function)}.{function.__name__}",
+        "run": Task.run,  # the function replaces a `run` of the base class
+        "__module__": function.__module__,
+        "__doc__": function.__doc__,
+    }
+    task: Task = type(function.__name__, (base,), attributes)()
+    _check_options(task)
+    task._registered = {}
+    task._function = MethodType(function, task) if bind else function
+    vars(task).update(
+        __name__=function.__name__, __qualname__=function.__qualname__, __wrapped__=task._function
+    )
+    # A decorator may supply arguments, so only its own signature can reject a call.
+    task._signature = _signature(task._function, follow_wrapped=False)
+    task._positional = [
+        one.name
+        for one in _signature(task._function).parameters.values()
+        if one.kind in (one.POSITIONAL_ONLY, one.POSITIONAL_OR_KEYWORD)
+    ]
+    return task
+
+
+def _check_options(task: Options) -> None:
+    names = *_unsupported.ATTRIBUTES, *_unsupported.ALREADY_SO
+    _unsupported.reject_options({name: getattr(task, name, None) for name in names})
+    _unsupported.reject_options(
+        {key: one for key, one in task.retry_kwargs.items() if key not in _RETRY_KEYWORDS}
+    )
+    for name in ("autoretry_for", "dont_autoretry_for"):
+        if not isinstance(getattr(task, name), tuple | list | set):
+            raise TypeError(f"{name} must be a tuple of exception classes")
+
+
+def _module_name(function: Callable[..., Any]) -> str:
+    """Return the name under which a worker imports the module, even if it runs as a script."""
+    if function.__module__ not in ("__main__", "__mp_main__"):
+        return function.__module__
+    main = sys.modules[function.__module__]
+    return main.__spec__.name if main.__spec__ else Path(getattr(main, "__file__", "__main__")).stem
+
+
+def _signature(function: Callable[..., Any], **options: Any) -> inspect.Signature:
+    if sys.version_info >= (3, 14):
+        from annotationlib import Format
+
+        options["annotation_format"] = Format.FORWARDREF  # an annotation may be undefined
+    return inspect.signature(function, **options)

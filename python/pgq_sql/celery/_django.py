@@ -1,0 +1,73 @@
+"""What differs in a Django project. Other applications never import Django through this module."""
+
+import asyncio
+import os
+import sys
+from collections.abc import Callable, Mapping, Sequence
+from concurrent.futures import ThreadPoolExecutor
+from contextvars import copy_context
+from typing import Any
+
+from ..tasks import Task, TaskJob, Tasks
+
+_APP = "pgq_sql.django"
+
+
+def installed_tasks() -> Tasks | None:
+    """Return the project's tasks, if its settings install the app."""
+    if "django.conf" not in sys.modules:
+        return None
+    from django.conf import ENVIRONMENT_VARIABLE, settings
+
+    has_settings = settings.configured or ENVIRONMENT_VARIABLE in os.environ
+    if not (has_settings and any(app.startswith(_APP) for app in settings.INSTALLED_APPS)):
+        return None
+    from ..django import tasks
+
+    return tasks
+
+
+def owns(tasks: Tasks) -> bool:
+    """Return whether these are the tasks of the Django app."""
+    return tasks is getattr(sys.modules.get(_APP), "tasks", None)
+
+
+def is_lazy_string(value: object) -> bool:
+    """Return whether a value comes from a function such as `gettext_lazy`."""
+    return isinstance(value, getattr(sys.modules.get("django.utils.functional"), "Promise", ()))
+
+
+def on_commit(function: Callable[[], object]) -> None:
+    """Call a function after the default database's commit."""
+    from django.db import transaction
+
+    transaction.on_commit(function)
+
+
+def enqueue(
+    task: Task[..., Any, Any], args: Sequence[object], kwargs: Mapping[str, object]
+) -> TaskJob[Any]:
+    """Enqueue on Django's connection, except in a coroutine, where Django forbids its use."""
+    from asgiref.sync import ThreadSensitiveContext
+
+    if not _in_coroutine():
+        return task.enqueue(*args, **kwargs)
+
+    async def enqueue_alone() -> TaskJob[Any]:
+        # If Django needs a new thread, this context ends it, and so releases its connection.
+        async with ThreadSensitiveContext():
+            return await task.using(autocommit=True).async_enqueue(*args, **kwargs)
+
+    # The caller cannot await, so the call needs another event loop. The copied context leads it
+    # to the transaction of an async test.
+    context = copy_context()
+    with ThreadPoolExecutor(1) as thread:
+        return thread.submit(lambda: context.run(asyncio.run, enqueue_alone())).result()
+
+
+def _in_coroutine() -> bool:
+    try:
+        asyncio.get_running_loop()
+    except RuntimeError:
+        return False
+    return True

@@ -1,0 +1,105 @@
+"""Converts values to and from JSON without annotations.
+
+A value that JSON lacks is stored as a plain string, so that a search finds it. Its type is noted
+beside the values, where no dict of the application can be mistaken for the note:
+
+    {"lines": [{"price": "9.90"}], "$types": {"lines": {"0": {"price": "decimal"}}}}
+"""
+
+import json
+import re
+from base64 import b64decode, b64encode
+from collections.abc import Callable, Mapping
+from datetime import date, datetime, time
+from decimal import Decimal
+from typing import Any
+from uuid import UUID
+
+from . import _django
+from .exceptions import EncodeError
+
+TYPES = "$types"
+
+_KINDS: dict[str, tuple[type, Callable[[Any], str], Callable[[str], object]]] = {
+    "uuid": (UUID, str, UUID),
+    "decimal": (Decimal, str, Decimal),
+    "datetime": (datetime, datetime.isoformat, datetime.fromisoformat),  # before its base, date
+    "date": (date, date.isoformat, date.fromisoformat),
+    "time": (time, time.isoformat, time.fromisoformat),
+    "bytes": (bytes, lambda value: b64encode(value).decode(), b64decode),
+    "float": (float, json.dumps, float),
+    "str": (str, json.dumps, json.loads),
+}
+"""The class of each noted type, and its conversions to and from a string."""
+
+_REJECTED_BY_JSONB = re.compile("[\0\ud800-\udfff]")
+
+
+def encode(values: Mapping[str, object]) -> dict[str, Any]:
+    """Return named values as a JSON object. Raises EncodeError."""
+    if TYPES in values:
+        raise EncodeError(f"the name {TYPES} is reserved")
+    try:
+        plain, types = _split(dict(values))
+    except RecursionError:
+        raise EncodeError("a value contains itself, or is nested too deeply") from None
+    # The round trip turns subclasses, such as enums, into the plain types.
+    return dict(json.loads(json.dumps({**plain, TYPES: types} if types else plain)))
+
+
+def decode(stored: Mapping[str, Any]) -> dict[str, Any]:
+    """Return the values that `encode` was given."""
+    plain = dict(stored)
+    types = plain.pop(TYPES, None)
+    return dict(_join(plain, types))
+
+
+def _split(value: object) -> tuple[Any, Any]:
+    """Return the JSON form of a value and the note of its types, which may be empty."""
+    if isinstance(value, dict):
+        parts = {_key(key): _split(one) for key, one in value.items()}
+        notes = {key: types for key, (_, types) in parts.items() if types}
+        return {key: plain for key, (plain, _) in parts.items()}, notes
+    if isinstance(value, list | tuple):
+        by_index, notes = _split(dict(enumerate(value)))
+        return list(by_index.values()), notes
+    if _survives_jsonb(value):
+        return value, None
+    for name, (kind, to_text, _) in _KINDS.items():
+        if isinstance(value, kind):
+            return to_text(value), name
+    if _django.is_lazy_string(value):
+        return _split(str(value))
+    raise EncodeError(
+        f"a value of type {type(value).__name__} cannot be stored",
+        hint="Use JSON values, UUIDs, decimals, times or bytes.",
+    )
+
+
+def _join(plain: Any, types: Any) -> Any:
+    """Return a copy of a JSON value, with the noted types."""
+    types = types or {}
+    if isinstance(plain, dict):
+        return {key: _join(one, types.get(key)) for key, one in plain.items()}
+    if isinstance(plain, list):
+        return [_join(one, types.get(str(index))) for index, one in enumerate(plain)]
+    if not types:
+        return plain
+    _, _, from_text = _KINDS[types]
+    return from_text(plain)
+
+
+def _survives_jsonb(value: object) -> bool:
+    if isinstance(value, str):
+        return not _REJECTED_BY_JSONB.search(value)
+    if isinstance(value, float):
+        return abs(value) < 1e16  # jsonb returns a larger one as an integer, and has no NaN
+    return isinstance(value, int | None)
+
+
+def _key(key: object) -> str:
+    if isinstance(key, str):
+        return key
+    if isinstance(key, int | float | None):
+        return json.dumps(key)
+    raise EncodeError(f"a key of type {type(key).__name__} cannot be stored", hint="Use str().")

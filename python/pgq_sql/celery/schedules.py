@@ -1,0 +1,7 @@
+"""Celery's schedules are not supported. Importing one names its replacement."""
+
+from functools import partial
+
+from ._unsupported import reject_import
+
+__getattr__ = partial(reject_import, feature="schedules")
