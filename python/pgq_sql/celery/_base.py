@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import logging
 import random
 from collections.abc import Callable, Mapping, Sequence
 from contextvars import ContextVar
@@ -15,6 +16,8 @@ import pgq_sql  # its attributes import the worker on first use
 
 from . import _unsupported, exceptions
 from ._request import NextRun, Request, delay_until
+
+log = logging.getLogger("pgq_sql.celery")
 
 _requests: ContextVar[tuple[tuple[BaseTask, Request], ...]] = ContextVar(__name__, default=())
 """The running tasks of this thread or coroutine. The last is the innermost."""
@@ -162,6 +165,8 @@ class BaseTask(Options):
                         self.on_failure(error, *call, ExceptionInfo(error))
                         self.after_return("FAILURE", error, *call, None)
                     raise
+                if error is not request.next_run.retry:
+                    log.exception("task %s failed after it had asked for a retry", self.name)
             # A call of retry counts even if the task has caught its exception.
             if next_run := request.next_run:
                 self.on_retry(next_run.retry.exc, *call, ExceptionInfo(next_run.retry))

@@ -58,8 +58,8 @@ def enqueue(
         async with ThreadSensitiveContext():
             return await task.using(autocommit=True).async_enqueue(*args, **kwargs)
 
-    # The caller cannot await, so the call needs another event loop. The copied context leads it
-    # to the transaction of an async test.
+    # The caller cannot await, so the call needs another event loop. The copied context has the
+    # caller's trace and the state of eager mode.
     context = copy_context()
     with ThreadPoolExecutor(1) as thread:
         return thread.submit(lambda: context.run(asyncio.run, enqueue_alone())).result()

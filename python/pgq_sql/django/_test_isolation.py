@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 from collections.abc import Sequence
 from typing import Any
 from weakref import WeakSet
@@ -35,5 +36,12 @@ def autocommit_connection() -> Any:
     alias = _settings.alias()
     with _fork.lock:
         opened = [one for one in _opened if one.alias == alias]
-    in_test = any(is_test_block(one.atomic_blocks[:1]) for one in opened)
-    return ConnectionProxy(connections, alias) if in_test else None
+    in_test = [one for one in opened if is_test_block(one.atomic_blocks[:1])]
+    if not in_test:
+        return None
+    try:
+        asyncio.get_running_loop()
+    except RuntimeError:
+        return ConnectionProxy(connections, alias)
+    # In an event loop that the test runner has not started, Django would open another connection.
+    return in_test[0].connection

@@ -41,9 +41,12 @@ class Shared:
         echo.delay(1)
         self.assertEqual((await sync_to_async(drain)()).acked, 1)
 
-    async def test_eager_coroutine(self):
-        with eager():
-            self.assertTrue(await sync_to_async(echo.delay(1).successful)())
+    def test_own_loop(self):
+        async def search():
+            echo.delay(1)
+
+        asyncio.run(search())
+        self.assertEqual(drain().acked, 1)
 
 class RolledBack(Shared, TestCase):
     def test_on_commit(self):
@@ -51,13 +54,19 @@ class RolledBack(Shared, TestCase):
             echo.delay_on_commit(1)
         self.assertEqual(drain().acked, 1)
 
-class Flushed(Shared, TransactionTestCase):
-    def test_own_loop(self):
+    def test_coroutine_commits_nothing(self):
         async def search():
             echo.delay(1)
 
-        asyncio.run(search())
-        self.assertEqual(drain().acked, 1)
+        with transaction.atomic():
+            asyncio.run(search())
+            transaction.set_rollback(True)
+        self.assertEqual(drain().acked, 0)
+
+class Flushed(Shared, TransactionTestCase):
+    async def test_eager_coroutine(self):
+        with eager():
+            self.assertTrue(await sync_to_async(echo.delay(1).successful)())
 """
 
 
@@ -65,4 +74,4 @@ def test_djangos_runner(tmp_path, server, database):
     project = Project(tmp_path, server.dsn(conninfo_to_dict(database)["dbname"]))
     project.write("shop/tasks.py", TASKS)
     project.write("shop/tests.py", TESTS)
-    assert "Ran 10 tests" in project.manage("test", "shop.tests").stderr
+    assert "Ran 11 tests" in project.manage("test", "shop.tests").stderr

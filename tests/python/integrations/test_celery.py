@@ -115,6 +115,21 @@ def test_eager_mode_retries_and_reraises(app):
             app.task(retry_twice, bind=True, name="once", max_retries=1).delay()
 
 
+def test_redrive_restarts_the_count_and_keeps_changed_arguments(app, tasks, client):
+    runs = []
+
+    @app.task(bind=True, max_retries=1)
+    def page(self, n):
+        runs.append((self.request.retries, n))
+        self.retry(args=[n + 1], countdown=0, throw=False)
+
+    page.delay(0)
+    assert drain(client, tasks).dead == 1
+    client.redrive("default")
+    assert drain(client, tasks).dead == 1
+    assert runs == [(0, 0), (1, 1), (0, 1), (1, 2)]
+
+
 def test_reused_id(app):
     task = app.task(echo)
     task.apply_async([1], task_id="a")
