@@ -48,21 +48,20 @@ def enqueue(
     task: Task[..., Any, Any], args: Sequence[object], kwargs: Mapping[str, object]
 ) -> TaskJob[Any]:
     """Enqueue on Django's connection, except in a coroutine, where Django forbids its use."""
-    from asgiref.sync import ThreadSensitiveContext
+    from django.db import connections
 
     if not _in_coroutine():
         return task.enqueue(*args, **kwargs)
 
-    async def enqueue_alone() -> TaskJob[Any]:
-        # If Django needs a new thread, this context ends it, and so releases its connection.
-        async with ThreadSensitiveContext():
-            return await task.using(autocommit=True).async_enqueue(*args, **kwargs)
+    def enqueue_alone() -> TaskJob[Any]:
+        try:
+            return task.using(autocommit=True).enqueue(*args, **kwargs)
+        finally:
+            connections.close_all()  # those of this thread
 
-    # The caller cannot await, so the call needs another event loop. The copied context has the
-    # caller's trace and the state of eager mode.
-    context = copy_context()
+    # Eager mode runs the job during the enqueue, and its use of the ORM needs a thread too.
     with ThreadPoolExecutor(1) as thread:
-        return thread.submit(lambda: context.run(asyncio.run, enqueue_alone())).result()
+        return thread.submit(copy_context().run, enqueue_alone).result()
 
 
 def _in_coroutine() -> bool:

@@ -93,6 +93,7 @@ def method(name: str) -> Callable[..., NoReturn]:
     """Return a method that raises TypeError."""
 
     def reject(*_args: object, **_kwargs: object) -> NoReturn:
+        """Not supported. The error names the replacement."""
         raise TypeError(message(name))
 
     return reject

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import asyncio
 from collections.abc import Sequence
 from typing import Any
 from weakref import WeakSet
@@ -39,9 +38,7 @@ def autocommit_connection() -> Any:
     in_test = [one for one in opened if is_test_block(one.atomic_blocks[:1])]
     if not in_test:
         return None
-    try:
-        asyncio.get_running_loop()
-    except RuntimeError:
+    if connections[alias] in in_test:
         return ConnectionProxy(connections, alias)
-    # In an event loop that the test runner has not started, Django would open another connection.
+    # In another thread or event loop, Django would open a connection that commits.
     return in_test[0].connection

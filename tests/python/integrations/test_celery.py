@@ -125,7 +125,7 @@ def test_redrive_restarts_the_count_and_keeps_changed_arguments(app, tasks, clie
 
     page.delay(0)
     assert drain(client, tasks).dead == 1
-    client.redrive("default")
+    client.redrive(queue="default")
     assert drain(client, tasks).dead == 1
     assert runs == [(0, 0), (1, 1), (0, 1), (1, 2)]
 
