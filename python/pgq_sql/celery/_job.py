@@ -36,9 +36,6 @@ def register(task: BaseTask, tasks: Tasks) -> Task[..., Any, Any]:
 
 def _run(task: BaseTask, job: pgq_sql.RunningJob) -> object:
     header, saved = _stored.own_part(job.headers), _stored.own_part(job.get_progress())
-    if saved.pop("failed_with", None):  # the job was redriven
-        saved["retries"] = 0
-        job.set_progress({_stored.KEY: saved})
     if _has_expired(job, header.get("expires")):
         raise pgq_sql.DeadLetter(_stored.EXPIRED)
 

@@ -115,7 +115,7 @@ def test_eager_mode_retries_and_reraises(app):
             app.task(retry_twice, bind=True, name="once", max_retries=1).delay()
 
 
-def test_redrive_restarts_the_count_and_keeps_changed_arguments(app, tasks, client):
+def test_redrive_repeats_the_first_call_with_new_retries(app, tasks, client):
     runs = []
 
     @app.task(bind=True, max_retries=1)
@@ -127,7 +127,7 @@ def test_redrive_restarts_the_count_and_keeps_changed_arguments(app, tasks, clie
     assert drain(client, tasks).dead == 1
     client.redrive(queue="default")
     assert drain(client, tasks).dead == 1
-    assert runs == [(0, 0), (1, 1), (0, 1), (1, 2)]
+    assert runs == [(0, 0), (1, 1)] * 2
 
 
 def test_reused_id(app):
