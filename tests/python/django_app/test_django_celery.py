@@ -75,3 +75,16 @@ def test_djangos_runner(tmp_path, server, database):
     project.write("shop/tasks.py", TASKS)
     project.write("shop/tests.py", TESTS)
     assert "Ran 11 tests" in project.manage("test", "shop.tests").stderr
+
+
+def test_check_names_the_ignored_settings_once_the_adapter_is_used(tmp_path, database):
+    project = Project(tmp_path, database)
+    project.write("settings.py", "CELERY_BEAT_SCHEDULE = {'daily': {}}; CELERY_TASK_ROUTES = {}")
+    assert "W010" not in project.manage("check").stderr
+
+    project.write("shop/tasks.py", TASKS)
+    report = project.manage("check").stderr
+
+    assert "ignores CELERY_BEAT_SCHEDULE" in report
+    assert "tasks.schedule" in report
+    assert "CELERY_TASK_ROUTES" not in report
