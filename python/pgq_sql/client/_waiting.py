@@ -19,7 +19,7 @@ class EndObserver(Protocol):
     """Collects what the running handler has seen of the ends of other jobs."""
 
     ended_jobs: set[int]
-    ended_children: dict[int, int]
+    counted_parents: set[int]
 
 
 end_observer: ContextVar[EndObserver | None] = ContextVar("pgq_sql.end_observer", default=None)
@@ -34,7 +34,7 @@ def report_ended(job_ids: Iterable[int]) -> None:
 def report_child_counts(counts: Iterable[ChildCount]) -> None:
     """Tell the worker, if it has asked, which parents the caller knows to have no child left."""
     if observer := end_observer.get():
-        observer.ended_children |= {one.job_id: one.total for one in counts if not one.unfinished}
+        observer.counted_parents.update(one.job_id for one in counts if not one.unfinished)
 
 
 class WaitHook(Protocol):

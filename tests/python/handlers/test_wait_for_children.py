@@ -254,29 +254,21 @@ async def looks_up_its_child(job):
         if when != "before its end":
             finish_parts()
         LOOKUPS[lookup](client, job.job_id)
-    if when == "before another child":
-        add(job, [2])
     finish_parts()
     return "first run"
 
 
 @in_runners("threads", "loop", "processes", "drain")
-def test_only_a_count_after_the_last_end_prevents_the_second_part(mode, client):
-    expected = {
-        ("child_counts", "after its end"): "first run",
-        ("child_counts", "before its end"): "second run",
-        ("child_counts", "before another child"): "second run",
-        # The manual of 0.5 promises the second run after these calls.
-        ("find_jobs", "after its end"): "second run",
-        ("list_jobs", "after its end"): "second run",
-        ("external id", "after its end"): "second run",
-    }
-    jobs = {case: client.enqueue("q", list(case)).job_id for case in expected}
+def test_a_lookup_does_not_prevent_the_second_part(mode, client, caplog):
+    cases = [[lookup, "after its end"] for lookup in LOOKUPS] + [["child_counts", "before its end"]]
+    jobs = client.enqueue_many("q", cases)
     mode.run(client, looks_up_its_child)
-    assert {case: client.wait(job_id, 0) for case, job_id in jobs.items()} == expected
+    assert {client.wait(job.job_id, 0) for job in jobs} == {"second run"}
+    (warning,) = (one for one in caplog.messages if "child_counts showed" in one)
+    assert warning.startswith(f"job {jobs[0].job_id} ")
 
 
-def test_the_counts_of_another_parent_do_not_prevent_the_second_part(client):
+def test_the_counts_of_another_parent_cause_no_warning(client, caplog):
     client.create_queue("others")
     other = client.enqueue("others")
     add(other, [1])
@@ -289,6 +281,7 @@ def test_the_counts_of_another_parent_do_not_prevent_the_second_part(client):
 
     client.enqueue("q")
     assert outcomes(testing.drain(client, {"q": handle})) == {"acked": 2}
+    assert "child_counts" not in caplog.text
 
 
 @pytest.mark.parametrize("in_transaction", [False, True])

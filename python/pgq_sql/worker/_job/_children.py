@@ -2,10 +2,12 @@
 
 from __future__ import annotations
 
+import logging
 from collections.abc import Callable, Mapping
 from typing import Any
 
 from ..._sql_interface._catalog import FUNCTIONS
+from .._runtime._log import log_job
 from ._held_job import HeldJob
 from ._sync_and_async import resolved
 
@@ -21,7 +23,15 @@ async def acked_for_rerun(job: HeldJob, call: Callable[[str, Mapping[str, object
     if release < FUNCTIONS[FUNCTION].release:
         return False
     job_id, token = job.key
-    known = max(state.known_children, state.ended_children.get(job_id, 0))
-    arguments = {"job_id": job_id, "token": token, "known": known}
+    arguments = {"job_id": job_id, "token": token, "known": state.known_children}
     ((outcome,),) = await resolved(call(FUNCTION, arguments | {"seen": [*state.ended_jobs]}))
+    # A handler that waits through child_counts looks like one that only reports the counts. The
+    # latter needs its second run, so both get it.
+    if outcome == "acked" and job_id in state.counted_parents:
+        log_job(
+            logging.WARNING,
+            job,
+            "the job runs again for its children, although child_counts showed none as unfinished."
+            " If the handler needs no second run, call child_results after its wait",
+        )
     return bool(outcome == "acked")

@@ -141,8 +141,8 @@ class HandlerState:
     """`job.children` or 0, once the handler has read it."""
     ended_jobs: set[int] = field(default_factory=set)
     """The jobs whose end the handler has seen."""
-    ended_children: dict[int, int] = field(default_factory=dict)
-    """By parent, the number of its children when `child_counts` last showed none as unfinished."""
+    counted_parents: set[int] = field(default_factory=set)
+    """The jobs for which `child_counts` has shown no unfinished child."""
     restarted_attempts: bool = False
     ended: bool = False
     """Whether the handler has ended, although tasks or threads that it started may still run."""
