@@ -388,11 +388,11 @@ async def gives_a_reason(job):
 
 
 @in_runners("threads", "loop", "processes", "drain")
-def test_a_reason_after_a_replayed_failure_is_stored_unchanged(mode, client, caplog):
+def test_a_reason_after_a_replayed_failure_is_the_first_line(mode, client):
     jobs = client.enqueue_many("q", ["dead letter", "retry", "group"], max_attempts=2)
     mode.run(client, gives_a_reason)
-    assert [client.get_job(one.job_id).last_error for one in jobs] == ["unpaid"] * 3
-    assert sum("Step 'card' was not called again" in one for one in caplog.messages) == 3
+    for one in jobs:
+        assert client.get_job(one.job_id).last_error.startswith("unpaid\nStep 'card' was not")
 
 
 def test_a_step_with_conn_needs_no_other_connection(client, database):

@@ -25,8 +25,6 @@ def log_failures(settlements: Iterable[Settlement]) -> None:
         with suppress(BaseException):
             log_outcome(one, expected)
             one.logged = expected
-            if one.advice:
-                log_job(logging.WARNING, one.job, "%s", one.advice)
         one.failure = None
 
 

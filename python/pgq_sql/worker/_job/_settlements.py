@@ -67,8 +67,6 @@ class Settlement:
     """The pause of the job's group, until it has been sent."""
     failure: tuple[BaseException, Description] | None = None
     """The handler's exception, until it has been logged."""
-    advice: str | None = None
-    """A warning for the developer, which is logged with the failure and is not stored."""
     in_doubt: bool = False
     """True if it was sent without a response, so that it may have been committed."""
     rejections: int = 0
@@ -267,25 +265,11 @@ def _failed(
     delay: timedelta | None = None,
 ) -> Settlement:
     text, path, _ = description
-    settlement = Settlement(
-        job, verb, text, delay, exception_class=path, failure=(error, description)
-    )
     if job._state.steps is not None and (replayed := job._state.steps.replayed):
+        first, newline, rest = text.partition("\n")
         advice = NOT_CALLED_AGAIN.format(", ".join(map(repr, replayed[:5])))
-        if _is_own_reason(error, text):
-            # Applications compare their reasons, parse them and show them to users.
-            settlement.advice = advice
-        else:
-            first, newline, rest = text.partition("\n")
-            settlement.error = f"{first}\n{advice}{newline}{rest}"
-    return settlement
-
-
-def _is_own_reason(error: BaseException, text: str) -> bool:
-    """Return whether the error's text is only a reason that the handler has given."""
-    defaults = str(Retry()), str(DeadLetter())
-    is_reason = isinstance(error, Retry | DeadLetter) and error.__cause__ is None
-    return is_reason and text not in defaults
+        text = f"{first}\n{advice}{newline}{rest}"
+    return Settlement(job, verb, text, delay, exception_class=path, failure=(error, description))
 
 
 def _package_of(handler: object) -> str:

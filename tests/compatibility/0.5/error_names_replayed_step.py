@@ -1,4 +1,4 @@
-"""The reason of `DeadLetter` is the job's whole error, also after a step's replayed failure."""
+"""The error after a replayed failure names the step, also if the handler has given a reason."""
 
 from datetime import timedelta
 
@@ -23,4 +23,4 @@ client.create_queue("orders")
 job_id = client.enqueue("orders", {}).job_id
 drain(client, {"orders": collect}, with_scheduled=True)
 error = client.get_result(job_id).error
-assert error == "unpaid", error
+assert error.startswith("unpaid\nStep 'card' was not called again"), error
