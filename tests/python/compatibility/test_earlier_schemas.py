@@ -61,7 +61,7 @@ class Refused(Exception):
 
 
 class JobRefused(Refused):
-    """A job has died, so the tables have changed. Its steps have not been called."""
+    """A job has died, so the tables have changed."""
 
 
 def dsn_of(client):
@@ -142,7 +142,6 @@ def handlers(name, handler):
     def run(runner, client):
         job = run_job(client, handler, runner)
         if "VersionMismatch" in (job.last_error or ""):
-            assert not calls
             raise JobRefused(job.last_error)
         return job.state, job.attempt, job.result, calls.copy()
 
@@ -428,17 +427,10 @@ def test_a_saved_step_is_replayed_with_any_option(client_on):
         assert (run_job(client, handler).result, calls) == ("paid", ["pay"])
 
 
-@pytest.mark.parametrize(
-    ("release", "option"), [("0003", {"restart_attempts": True}), ("0004", {"max_attempts": 1})]
-)
-def test_a_refused_step_runs_after_the_migration(server, release, option):
-    def handler(job):
-        if job.attempt == 2:
-            _install.migrate(dsn_of(client))
-        return job.step("pay", lambda: job.attempt, **option)
-
-    with (
-        installed(server, release, SETUP) as name,
-        Client(server.dsn(name, server.owner)) as client,
-    ):
-        assert run_job(client, handler).result == 2
+@pytest.mark.parametrize("runner", ["threads", "loop", "drain"])
+@pytest.mark.parametrize("limit", [1, 2])
+def test_a_step_keeps_to_attempts_that_the_schema_cannot_count(client_on, runner, limit):
+    with client_on("0004") as client:
+        client.alter_queue("q", max_attempts=5)
+        job = run_job(client, lambda job: job.step("pay", time_out, max_attempts=limit), runner)
+    assert (job.state, calls) == ("dead", ["time out"] * limit)

@@ -64,7 +64,7 @@ class StepCalls:
     """The calls of one job through one client. JSON is passed and returned as text."""
 
     def __init__(self, job: HeldJob, state: StepState) -> None:
-        self._job, self._state = job, state
+        self._job = job
         self._context = context = context_of(job)
         self.blocking = isinstance(context.client, Client)
         if context.client not in state.databases:
@@ -90,12 +90,10 @@ class StepCalls:
         text, values = self._database.statements.call(function, arguments)
         return await self._run_alone(*with_lock_timeout(text, values, LOCK_TIMEOUT))
 
-    async def has_function(self, function: str, conn: object = None) -> bool:
+    async def has_function(self, function: str) -> bool:
         """Return whether the schema's release has this function."""
-        if self._state.release is None:
-            ((release,),) = await self.retrying(lambda _: self.call(conn, "schema_version"))
-            self._state.release = str(release)
-        return self._state.release >= FUNCTIONS[function].release
+        ((release,),) = await self.retrying(lambda _: self.call(None, "schema_version"))
+        return bool(release >= FUNCTIONS[function].release)
 
     async def transaction_id(self, conn: object) -> str:
         """Return the id of the transaction in which `conn` runs a statement."""

@@ -14,8 +14,6 @@ from functools import partial
 from typing import Any, cast
 
 from ..._db import _fork
-from ..._sql_interface._catalog import FUNCTIONS
-from ..._sql_interface._later_values import UPGRADE_HINT
 from ...errors import (
     InvalidArgument,
     InvalidState,
@@ -150,7 +148,6 @@ class Steps:
             stored = await self._stored(name, "step", conn)
             self._replay_failure(name)
             if stored is None:
-                await self._require_schema(name, conn)
                 await self._stop_for_shutdown(name, conn)
                 await self._follow_failures()
                 failure = None
@@ -174,22 +171,6 @@ class Steps:
             raise
         finally:
             state.running.discard(name)
-
-    async def _require_schema(self, name: str, conn: object) -> None:
-        """Reject an option that the schema lacks, before the step's function has any effect.
-
-        The error is not permanent, because a retry succeeds after the migration.
-        """
-        for option, value, function in (
-            ("max_attempts", self._max_attempts, "fail_step"),
-            ("restart_attempts", self._restart_attempts, "restart_attempts"),
-        ):
-            if value and not await self._calls.has_function(function, conn):
-                release = FUNCTIONS[function].release
-                raise VersionMismatch(
-                    f"step {name!r}: {option} requires schema release {release} or later",
-                    hint=UPGRADE_HINT,
-                )
 
     def _begin(self, name: str) -> bool:
         """Mark the step as running, unless a wait is being sent."""
@@ -236,12 +217,14 @@ class Steps:
         job = self._job
         if job.lost or not self._counts(error):
             return None
-        # A function can raise StepFailed on a schema that cannot store it. A retry of the job
-        # would then repeat a step that has failed for good.
-        with self._permanent(InvalidArgument, LimitExceeded, PayloadTooLarge, VersionMismatch):
-            outcome = await _step_attempts.record(
-                job, self._calls, name, self._max_attempts or 1, error
-            )
+        limit = self._max_attempts or 1
+        permanent: list[type[Exception]] = [InvalidArgument, LimitExceeded, PayloadTooLarge]
+        # A schema before 0005 cannot store the failure. The job's attempts then stand in for the
+        # step's, and a retry must not repeat a step that may have failed for good.
+        if isinstance(error, StepFailed) or job.attempt >= limit:
+            permanent.append(VersionMismatch)
+        with self._permanent(*permanent):
+            outcome = await _step_attempts.record(job, self._calls, name, limit, error)
         if conn is None:
             await self._keep_in_test()
         if isinstance(outcome, timedelta):
