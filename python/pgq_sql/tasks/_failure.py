@@ -7,6 +7,7 @@ from dataclasses import dataclass, replace
 from typing import Any
 
 from .._db._job_options import plain_tree, with_options
+from .._db._payload_with_defaults import PayloadWithDefaults
 from .._sql_interface._catalog import OPTIONS
 from ..errors import InvalidArgument
 from ._context_headers import Headers
@@ -36,22 +37,13 @@ class Failure:
     """The error of the last attempt, with its traceback."""
 
 
-class _Arguments(dict[str, object]):
-    """Equals a job's payload, but a subscript also finds the defaults that the payload omits."""
-
-    defaults: Mapping[str, object] = {}
-
-    def __missing__(self, name: str) -> object:
-        return self.defaults[name]
-
-
 def with_defaults(
     failure: Any, omitted: Callable[[str, Mapping[str, object]], Mapping[str, object]]
 ) -> object:
     """Return `failure` with the defaults that are `omitted` for its task and payload."""
 
     def completed(task: str, payload: dict[str, object]) -> dict[str, object]:
-        arguments = _Arguments(payload)
+        arguments = PayloadWithDefaults(payload)
         arguments.defaults = omitted(task, payload)
         return arguments if arguments.defaults else payload
 

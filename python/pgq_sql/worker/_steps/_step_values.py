@@ -9,6 +9,7 @@ from types import NoneType
 from typing import Any
 
 from ..._db import _json
+from ..._db._payload_with_defaults import PayloadWithDefaults
 from ...errors import InvalidArgument, InvalidJson
 
 _HINT = "Return a JSON value, or pass type= to store any type that pydantic can convert."
@@ -69,7 +70,7 @@ def _require_exact_types(value: object, path: str) -> None:
     if type(value) is list:
         for index, item in enumerate(value):
             _require_exact_types(item, f"{path}[{index}]")
-    elif type(value) is dict:
+    elif type(value) is dict or type(value) is PayloadWithDefaults:
         for key, item in value.items():
             _require_exact_types(key, f"{path}: a key")
             _require_exact_types(item, f"{path}.{key}")
