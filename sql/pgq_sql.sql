@@ -12705,7 +12705,7 @@ comment on function _reinsert_parents is 'Private: inserts running jobs that the
 -- for returning children in case it returns too. Returns false for any other parent.
 --
 -- Locks:  the links of the children, whose rows the caller has just inserted.
--- Raises: JQ003 if the parent is superseded.
+-- Raises: nothing.
 create or replace function _rejoin_absent_parent(ids bigint[], parent_id bigint)
 returns boolean
 language plpgsql
@@ -12722,12 +12722,6 @@ declare
 begin
   if exists (select from _stored_job(parent_id, _now()) s where s.state <> 'cancelled') then
     return false;
-  end if;
-  if _is_superseded(parent_id) then
-    raise exception 'cannot redrive a job whose tree was enqueued again'
-      using errcode = 'JQ003',
-        detail = format('job %s', ids[1]),
-        hint = 'A new job has taken the external id of its ancestor. Discard the dead job.';
   end if;
   update link l
   set outcome = null, error = null
@@ -24033,10 +24027,8 @@ begin
     return next;
   end loop;
   if dry_run then
-    -- The dead children of a superseded job would be rejected, so they repeat no work.
-    perform _warn_of_repeated_work(array(
-      select coalesce(_job_of_letter(u.id), u.id)
-      from unnest(_dead_tree_ids(ids, orphans => false)) u (id)));
+    perform _warn_of_repeated_work(
+      array(select coalesce(_job_of_letter(u.id), u.id) from unnest(ids) u (id)));
     return;
   end if;
 
@@ -29371,8 +29363,7 @@ comment on function _cancel_subtree is 'Private: cancels a job and its descendan
 --
 -- Locks:  as _lock_dead_members; unless it discards, the live parents, so that none ends; as
 --         _redrive_jobs and discard_dead. None in a dry run.
--- Raises: during the call, JQ001 if a queue is dropped, and JQ003 if a parent dies and is removed,
---         or is superseded.
+-- Raises: during the call, JQ001 if a queue is dropped, and JQ003 if a parent dies and is removed.
 -- Notes:  A tree that _redrive_jobs would reject gets an outcome instead, so that it cannot keep
 --         the caller from reaching later jobs.
 create or replace function _change_dead_batch(
@@ -29393,6 +29384,7 @@ as $$
 declare
   selected bigint[] := ids;
   members bigint[];
+  below_superseded bigint[];
   rejected bigint[];
 begin
   if action = 'replay' then
@@ -29417,6 +29409,17 @@ begin
       array(select d.parent_id from dead_job d where d.id = any (members)), descendants => false);
   end if;
   members := _dead_tree_ids(selected, orphans => false);
+  -- As in redrive, a caller that names the jobs also gets those of a superseded tree.
+  if action = 'redrive' and filter ? 'ids' then
+    below_superseded := array(
+      select d.id
+      from unnest(_dead_tree_ids(selected, orphans => true)) u (id),
+        lateral (select x.id, x.parent_id from dead_job x where x.id = u.id offset 0) d
+      where case when d.parent_id is not null then _is_superseded(_linked_parent(d.id)) end);
+    members := array(
+      select unnest(members) union select unnest(_dead_tree_ids(below_superseded, orphans => true))
+      order by 1);
+  end if;
   return query
   select o.id, 'parent ended' from (select unnest(selected) except select unnest(members)) o (id);
   members := _without_obstacles(members, case action when 'replay' then selected

@@ -1005,6 +1005,7 @@ as $$
 declare
   selected bigint[] := ids;
   members bigint[];
+  below_superseded bigint[];
   rejected bigint[];
 begin
   if action = 'replay' then
@@ -1029,6 +1030,17 @@ begin
       array(select d.parent_id from dead_job d where d.id = any (members)), descendants => false);
   end if;
   members := _dead_tree_ids(selected, orphans => false);
+  -- As in redrive, a caller that names the jobs also gets those of a superseded tree.
+  if action = 'redrive' and filter ? 'ids' then
+    below_superseded := array(
+      select d.id
+      from unnest(_dead_tree_ids(selected, orphans => true)) u (id),
+        lateral (select x.id, x.parent_id from dead_job x where x.id = u.id offset 0) d
+      where case when d.parent_id is not null then _is_superseded(_linked_parent(d.id)) end);
+    members := array(
+      select unnest(members) union select unnest(_dead_tree_ids(below_superseded, orphans => true))
+      order by 1);
+  end if;
   return query
   select o.id, 'parent ended' from (select unnest(selected) except select unnest(members)) o (id);
   members := _without_obstacles(members, case action when 'replay' then selected
@@ -6516,10 +6528,8 @@ begin
     return next;
   end loop;
   if dry_run then
-    -- The dead children of a superseded job would be rejected, so they repeat no work.
-    perform _warn_of_repeated_work(array(
-      select coalesce(_job_of_letter(u.id), u.id)
-      from unnest(_dead_tree_ids(ids, orphans => false)) u (id)));
+    perform _warn_of_repeated_work(
+      array(select coalesce(_job_of_letter(u.id), u.id) from unnest(ids) u (id)));
     return;
   end if;
 
@@ -6661,44 +6671,6 @@ stable
 return current_setting(_setting_name('lanes'), true);
 
 comment on function _registered_lanes is 'Private: returns the ids of the lanes for which this transaction is a producer, separated by commas. It returns null until the session first registers.';
-
-create or replace function _rejoin_absent_parent(ids bigint[], parent_id bigint)
-returns boolean
-language plpgsql
-volatile
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-#variable_conflict use_variable
-declare
-  root bigint := parent_id;
-begin
-  if exists (select from _stored_job(parent_id, _now()) s where s.state <> 'cancelled') then
-    return false;
-  end if;
-  if _is_superseded(parent_id) then
-    raise exception 'cannot redrive a job whose tree was enqueued again'
-      using errcode = 'JQ003',
-        detail = format('job %s', ids[1]),
-        hint = 'A new job has taken the external id of its ancestor. Discard the dead job.';
-  end if;
-  update link l
-  set outcome = null, error = null
-  where l.job_id = parent_id and -l.on_id = any (array(select -c from unnest(ids) c));
-  if not found then
-    return false;
-  end if;
-  -- A parent is older than its children, which also ends the loop for a damaged import.
-  while _linked_parent(root) < root loop
-    root := _linked_parent(root);
-  end loop;
-  update job j set tree_id = root where j.id = any (ids);
-  return true;
-end
-$$;
 
 create or replace function _release_suspects(job_ids bigint[], worker text)
 returns bigint[]

@@ -3,8 +3,7 @@
 --
 -- Locks:  as _lock_dead_members; unless it discards, the live parents, so that none ends; as
 --         _redrive_jobs and discard_dead. None in a dry run.
--- Raises: during the call, JQ001 if a queue is dropped, and JQ003 if a parent dies and is removed,
---         or is superseded.
+-- Raises: during the call, JQ001 if a queue is dropped, and JQ003 if a parent dies and is removed.
 -- Notes:  A tree that _redrive_jobs would reject gets an outcome instead, so that it cannot keep
 --         the caller from reaching later jobs.
 create or replace function _change_dead_batch(
@@ -25,6 +24,7 @@ as $$
 declare
   selected bigint[] := ids;
   members bigint[];
+  below_superseded bigint[];
   rejected bigint[];
 begin
   if action = 'replay' then
@@ -49,6 +49,17 @@ begin
       array(select d.parent_id from dead_job d where d.id = any (members)), descendants => false);
   end if;
   members := _dead_tree_ids(selected, orphans => false);
+  -- As in redrive, a caller that names the jobs also gets those of a superseded tree.
+  if action = 'redrive' and filter ? 'ids' then
+    below_superseded := array(
+      select d.id
+      from unnest(_dead_tree_ids(selected, orphans => true)) u (id),
+        lateral (select x.id, x.parent_id from dead_job x where x.id = u.id offset 0) d
+      where case when d.parent_id is not null then _is_superseded(_linked_parent(d.id)) end);
+    members := array(
+      select unnest(members) union select unnest(_dead_tree_ids(below_superseded, orphans => true))
+      order by 1);
+  end if;
   return query
   select o.id, 'parent ended' from (select unnest(selected) except select unnest(members)) o (id);
   members := _without_obstacles(members, case action when 'replay' then selected

@@ -66,10 +66,8 @@ begin
     return next;
   end loop;
   if dry_run then
-    -- The dead children of a superseded job would be rejected, so they repeat no work.
-    perform _warn_of_repeated_work(array(
-      select coalesce(_job_of_letter(u.id), u.id)
-      from unnest(_dead_tree_ids(ids, orphans => false)) u (id)));
+    perform _warn_of_repeated_work(
+      array(select coalesce(_job_of_letter(u.id), u.id) from unnest(ids) u (id)));
     return;
   end if;
 

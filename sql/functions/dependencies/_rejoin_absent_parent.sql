@@ -2,7 +2,7 @@
 -- for returning children in case it returns too. Returns false for any other parent.
 --
 -- Locks:  the links of the children, whose rows the caller has just inserted.
--- Raises: JQ003 if the parent is superseded.
+-- Raises: nothing.
 create or replace function _rejoin_absent_parent(ids bigint[], parent_id bigint)
 returns boolean
 language plpgsql
@@ -19,12 +19,6 @@ declare
 begin
   if exists (select from _stored_job(parent_id, _now()) s where s.state <> 'cancelled') then
     return false;
-  end if;
-  if _is_superseded(parent_id) then
-    raise exception 'cannot redrive a job whose tree was enqueued again'
-      using errcode = 'JQ003',
-        detail = format('job %s', ids[1]),
-        hint = 'A new job has taken the external id of its ancestor. Discard the dead job.';
   end if;
   update link l
   set outcome = null, error = null

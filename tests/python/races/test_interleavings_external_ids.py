@@ -28,7 +28,6 @@ DEAD_CHILD = [
     "count(*) from claim('q', 'w')",
 ]
 REDRIVE = "job_id from redrive('{2}')"
-SUPERSEDED = [(1, "cancelled", 0, 0), (2, "dead", 0, 0), (3, "ready", 0, 0)]
 REPEATED = [(1, "cancelled", 0, 0), (2, "ready", 0, 0), (3, "ready", 0, 0)]
 RESTORE, DISCARD = "restore_job(2)", "discard_done(2)"
 RESTORED, RESUBMITTED = [(2, "suspended", 0, 0)], [(2, "cancelled", 0, 0), (3, "ready", 0, 0)]
@@ -51,7 +50,7 @@ RESTORED, RESUBMITTED = [(2, "suspended", 0, 0)], [(2, "cancelled", 0, 0), (3, "
         Race(CANCELLED, RESTORE, PUT, 2, RESTORED, waits=True),
         Race(CANCELLED, RESTORE, PUT, "40001", RESTORED, waits=True, isolation="repeatable read"),
         Race(CANCELLED, DISCARD, PUT, 3, RESUBMITTED[1:], waits=True),
-        Race(DEAD_CHILD, PUT, REDRIVE, "JQ003", SUPERSEDED, waits=True),
+        Race(DEAD_CHILD, PUT, REDRIVE, 2, REPEATED, waits=True),
         Race(DEAD_CHILD, REDRIVE, PUT, 3, REPEATED),
         Race(
             [*WITH_DLQ, PUT, CLAIM],

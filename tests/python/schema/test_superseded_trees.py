@@ -5,7 +5,7 @@ from datetime import timedelta
 
 import pytest
 
-from pgq_sql import Client, PgqError
+from pgq_sql import Client
 from pgq_sql._db._server_warnings import collected_warnings
 from pgq_sql._schema import _install
 from support.postgres.servers import wait_for_lock
@@ -50,7 +50,7 @@ def assert_warned(warnings, detail):
 
 
 @pytest.mark.parametrize(("names", "dead"), [("ab", "a"), ("abcd", "a"), ("abcd", "ab")])
-def test_no_call_returns_a_member(client, warnings, names, dead):
+def test_no_bulk_call_returns_a_member(client, warnings, names, dead):
     ids = superseded(client, names, dies=dead[-1])
     for name in names.removeprefix(dead):
         assert client.restore_job(ids[name]) == "duplicate"
@@ -59,12 +59,24 @@ def test_no_call_returns_a_member(client, warnings, names, dead):
         assert client.redrive(queue="q", dry_run=dry_run) == []
         for cascade in (True, False):
             assert change(client, "redrive", dry_run=dry_run, cascade=cascade) == skipped
-    client.redrive([ids["a"]], dry_run=True)  # must not warn
-    with pytest.raises(PgqError, match="tree was enqueued again") as raised:
-        client.redrive([ids["a"]])
-    assert raised.value.sqlstate == "JQ003"
     assert (work(client), warnings) == ("", [])
     assert change(client, "discard") == dict.fromkeys(skipped, "discarded")
+
+
+@pytest.mark.parametrize("way", ["redrive", "filter", "cascade"])
+@pytest.mark.parametrize("dead", ["a", "ab"])
+def test_a_job_that_is_named_returns(client, warnings, way, dead):
+    ids = superseded(client, dies=dead[-1])
+    for dry_run in (True, False):
+        if way == "redrive":
+            rows = client.redrive([ids["a"]], dry_run=dry_run)
+        else:
+            rows = client.change_jobs(
+                "redrive", {"ids": [ids["a"]]}, dry_run=dry_run, cascade=way == "cascade"
+            )
+        assert {row.job_id for row in rows if row.outcome == "redriven"} == set(map(ids.get, dead))
+        assert f"job {ids['c']} waited for job {ids['a']}" in warnings.pop()
+    assert (work(client), warnings) == (dead, [])
 
 
 def test_only_the_latest_of_several_failed_trees_is_resumed(client, warnings):

@@ -76,7 +76,8 @@ REPEATED_WORK = "work may be done twice: job 5 waited for job 4"
 
 
 def test_the_command_reports_a_superseded_tree(database, superseded):
-    assert "(parent ended): 6" in pgq(database, "redrive", "6", fails=True).err
+    assert "(parent ended): 6" in pgq(database, "redrive", "--queue", "q", "--dry-run").err
+    assert pgq(database, "redrive", "6").err.count("job 5 waited for job 6") == 1
     assert pgq(database, "redrive", "4").err.count(REPEATED_WORK) == 1
 
 

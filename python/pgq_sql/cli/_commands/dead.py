@@ -79,8 +79,7 @@ def redrive(
         return change("redrive", job_filter)
     if queue is None:
         # The dry run of redrive does not examine parents, and its error names only the parent.
-        outcomes = skipped.predict_redrive(client, dead_ids or [])
-        left = {job_id: why for job_id, why in outcomes.items() if why == skipped.PARENT_ENDED}
+        left = dict.fromkeys(skipped.orphans(client, dead_ids or []), skipped.PARENT_ENDED)
         results = [] if left else client.redrive(dead_ids, dry_run=dry_run)
         failed = bool(left)
     else:

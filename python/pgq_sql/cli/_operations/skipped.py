@@ -82,6 +82,20 @@ def predict_redrive(client: Client, ids: Collection[int]) -> dict[int, str]:
     }
 
 
+def orphans(client: Client, ids: Collection[int]) -> list[int]:
+    """Return the dead jobs that even a redrive by id rejects, because their parents have ended."""
+    found = [job_id for job_id, why in predict_redrive(client, ids).items() if why == PARENT_ENDED]
+    if not found or client.schema_version() < "0006":
+        return found
+    # That outcome is also predicted in a superseded tree, whose jobs return if they are named.
+    return [
+        job_id
+        for job_id in found
+        for change in client.change_jobs("redrive", {"ids": [job_id]}, dry_run=True)
+        if change.outcome == PARENT_ENDED
+    ]
+
+
 def _ended(client: Client, job_id: int | None) -> bool:
     if job_id is None:
         return False
