@@ -85,6 +85,7 @@ def test_the_dashboard_reports_a_superseded_tree(database, superseded):
     with TestClient(create_app(database, auth=lambda _: True)) as web:
         assert "/jobs/6/redrive" not in web.get("/jobs/6").text
         assert "the parent has ended" in web.get("/jobs/6/redrive").text
+        assert "job 5 waited for job 6" in web.get("/selected/redrive?selected=6").text
         assert 'href="/jobs/4/redrive"' in web.get("/jobs/4").text
         page = web.get("/jobs/4/redrive").text
     assert REPEATED_WORK in page
