@@ -64,8 +64,10 @@ select pgq_sql.create_queue('letters');
 select pgq_sql.create_queue('routed', dead_letter_queue => 'letters');
 select pgq_sql.create_queue('consumed', dead_letter_queue => 'letters');
 select pgq_sql.create_queue(q) from unnest('{full,purged,expiring,unserved,paused}'::text[]) q;
-select pgq_sql.create_queue(q, max_attempts => 10) from unnest('{crashing,hanging,new}'::text[]) q;
-select pgq_sql.create_queue('grouped', options => '{"max_backlog": 2}');
+select pgq_sql.create_queue(q, max_attempts => 10, visibility_timeout => '10 min')
+from unnest('{crashing,hanging,new}'::text[]) q;
+select pgq_sql.create_queue('grouped', visibility_timeout => '10 min',
+  options => '{"max_backlog": 2}');
 select pgq_sql.pause_queue('paused'), pgq_sql.enqueue('paused');
 select pgq_sql.enqueue('full') from generate_series(1, 11000);
 select pgq_sql.enqueue('purged') from generate_series(1, 50);
@@ -204,7 +206,7 @@ def situations(watch, conn, worker, role):
 
 
 def stall_situations(watch, conn, client):
-    def claim(queue, lease="10 min"):
+    def claim(queue, lease=None):
         """Waits for a job, and holds it as a SQL consumer."""
         query = "select from pgq_sql.claim(%s, 'sql', 10, visibility_timeout => %s)"
         wait_until(lambda: conn.execute(query, [queue, lease]).rowcount, TIMEOUT)
