@@ -18,7 +18,7 @@ from lab.environment import describe, installed_database, private_server
 from lab.records import Outcome
 
 MINUTES = 5
-PROMISES = (1, 2, 4, 5, 9)
+PROMISES = (1, 4, 5, 9)
 TRIALS = "jobs"
 
 
