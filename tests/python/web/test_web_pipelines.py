@@ -23,7 +23,8 @@ def states(client):
 
 @pytest.mark.parametrize("restore", [False, True])
 @pytest.mark.parametrize(
-    "path", ["/jobs/1/redrive", "/matching/redrive?state=dead", "/jobs/selected/redrive?selected=1"]
+    "path",
+    ["/jobs/1/redrive", "/matching/redrive?state=dead", "/jobs/jobs/selected/redrive?selected=1"],
 )
 def test_the_confirmation_offers_to_restore_the_dependents(database, client, path, restore):
     with TestClient(create_app(database, auth=lambda _: True)) as web:
@@ -85,7 +86,7 @@ def test_the_dashboard_reports_a_superseded_tree(database, superseded):
     with TestClient(create_app(database, auth=lambda _: True)) as web:
         assert "/jobs/6/redrive" not in web.get("/jobs/6").text
         assert "the parent has ended" in web.get("/jobs/6/redrive").text
-        assert "job 5 waited for job 6" in web.get("/selected/redrive?selected=6").text
+        assert "job 5 waited for job 6" in web.get("/jobs/selected/redrive?selected=6").text
         assert 'href="/jobs/4/redrive"' in web.get("/jobs/4").text
         page = web.get("/jobs/4/redrive").text
     assert REPEATED_WORK in page
