@@ -18,6 +18,7 @@ from ._app import App, shared_task
 from ._task import Task
 from .exceptions import (
     EncodeError,
+    Ignore,
     MaxRetriesExceededError,
     Retry,
     TaskRevokedError,
@@ -29,6 +30,7 @@ __all__ = [
     "App",
     "AsyncResult",
     "EncodeError",
+    "Ignore",
     "MaxRetriesExceededError",
     "Retry",
     "Task",

@@ -15,7 +15,7 @@ from typing import Any
 import pgq_sql  # its attributes import the worker on first use
 
 from . import _unsupported, exceptions
-from ._request import NextRun, Request, delay_until
+from ._request import NextRun, Request, aware, delay_until
 
 log = logging.getLogger("pgq_sql.celery")
 
@@ -70,11 +70,16 @@ class BaseTask(Options):
         try:
             return self._function(*args, **kwargs)
         except tuple(self.autoretry_for) as error:
-            outcomes = exceptions.Retry, pgq_sql.DeadLetter, *postponements()
+            outcomes = exceptions.Retry, exceptions.Ignore, pgq_sql.DeadLetter, *postponements()
             if isinstance(error, (*outcomes, *self.dont_autoretry_for)):
                 raise
-            backoff = {"countdown": self._backoff()} if self.retry_backoff else {}
-            raise self.retry(exc=error, **{**self.retry_kwargs, **backoff}) from error
+            options = dict(self.retry_kwargs)
+            if self.retry_backoff:
+                options["countdown"] = self._backoff()
+            if self.request.retry_limit is not None:
+                # The error may be the one that `retry` has raised at this limit.
+                options["max_retries"] = self.request.retry_limit
+            raise self.retry(exc=error, **options) from error
 
     @property
     def request(self) -> Request:
@@ -82,13 +87,24 @@ class BaseTask(Options):
         own = [request for task, request in _requests.get() if task is self]
         return own[-1] if own else self._direct_request
 
+    def push_request(self, **attributes: Any) -> None:
+        """In a test, give direct calls a request with these attributes, until `pop_request`."""
+        request = Request()
+        vars(request).update(attributes)
+        _requests.set((*_requests.get(), (self, request)))
+
+    def pop_request(self) -> None:
+        """Undo the task's latest `push_request`."""
+        latest = self.request
+        _requests.set(tuple((task, one) for task, one in _requests.get() if one is not latest))
+
     def retry(
         self,
         args: Sequence[Any] | None = None,
         kwargs: Mapping[str, Any] | None = None,
         exc: BaseException | None = None,
         throw: bool = True,
-        eta: datetime | None = None,
+        eta: datetime | str | None = None,
         countdown: float | None = None,
         max_retries: int | None = None,
         **options: object,
@@ -101,10 +117,12 @@ class BaseTask(Options):
         request = self.request
         if request.called_directly:
             raise exc or exceptions.Retry(f"task {self.name} was called directly")
+        request.retry_limit = max_retries
         limit = self.max_retries if max_retries is None else max_retries
         if limit is not None and request.retries >= limit:
             raise exc or self.MaxRetriesExceededError(f"task {self.name} has used {limit} retries")
-        when = (eta or self.default_retry_delay) if countdown is None else countdown
+        without_countdown = aware(eta) if eta else self.default_retry_delay
+        when = without_countdown if countdown is None else countdown
         delay = delay_until(when)
         retry = exceptions.Retry(f"retry in {delay.total_seconds():g} s", exc, when)
         request.next_run = NextRun(
@@ -161,7 +179,7 @@ class BaseTask(Options):
                 raise
             except Exception as error:
                 if request.next_run is None:
-                    if not throw:
+                    if not (throw or isinstance(error, exceptions.Ignore)):
                         self.on_failure(error, *call, ExceptionInfo(error))
                         self.after_return("FAILURE", error, *call, None)
                     raise

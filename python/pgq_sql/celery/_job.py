@@ -3,6 +3,9 @@
 from __future__ import annotations
 
 import logging
+from collections.abc import Iterator
+from contextlib import contextmanager
+from contextvars import ContextVar
 from datetime import datetime, timedelta
 from typing import Any
 
@@ -12,8 +15,24 @@ from ..tasks import Task, Tasks, current_job
 from . import _json, _stored
 from ._base import BaseTask, postponements
 from ._request import NextRun, Request
+from .exceptions import Ignore
 
 log = logging.getLogger("pgq_sql.celery")
+
+Outcomes = dict[int, tuple[object, str]]
+"""The result or exception and the state of each job that has ended, by job id."""
+
+_eager_outcomes: ContextVar[Outcomes] = ContextVar(__name__)
+
+
+@contextmanager
+def eager_outcomes() -> Iterator[Outcomes]:
+    """Collect the outcomes of the jobs that eager mode runs during an enqueue."""
+    token = _eager_outcomes.set({})
+    try:
+        yield _eager_outcomes.get()
+    finally:
+        _eager_outcomes.reset(token)
 
 
 def register(task: BaseTask, tasks: Tasks) -> Task[..., Any, Any]:
@@ -39,7 +58,10 @@ def _run(task: BaseTask, job: pgq_sql.RunningJob) -> object:
     if _has_expired(job, header.get("expires")):
         raise pgq_sql.DeadLetter(_stored.EXPIRED)
 
+    outcomes = _eager_outcomes.get({})
+
     def encode_result(value: object) -> object:
+        outcomes[job.job_id] = value, "SUCCESS"
         is_ignored = header.get("ignore_result", task.ignore_result)
         return None if is_ignored else _json.encode({"result": value})
 
@@ -48,12 +70,17 @@ def _run(task: BaseTask, job: pgq_sql.RunningJob) -> object:
         outcome = task._run_once(request, encode_result)
     except postponements():
         raise
+    except Ignore:
+        outcomes[job.job_id] = None, "IGNORED"
+        return _stored.IGNORED
     except Exception as error:
+        outcomes[job.job_id] = error, "FAILURE"
         job.set_progress({_stored.KEY: {**saved, "failed_with": _stored.encode_exception(error)}})
         raise
     if not isinstance(outcome, NextRun):
         return outcome
 
+    outcomes.pop(job.job_id, None)  # the task may have returned after its call of `retry`
     job.set_progress({_stored.KEY: _for_retry(job, request, outcome)})
     log.warning("job %d (%s): %s", job.job_id, task.name, outcome.retry, exc_info=outcome.retry.exc)
     # A snooze uses no attempt, so the queue's max_attempts limits only the crashes.

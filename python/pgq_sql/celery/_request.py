@@ -33,14 +33,26 @@ class Request:
     called_directly: bool = True
     is_eager: bool = False
     next_run: NextRun | None = None
+    retry_limit: int | None = None
+    """The `max_retries` that this run has passed to `Task.retry`."""
+
+    def __getattr__(self, name: str) -> Any:
+        if self.headers and name in self.headers:
+            return self.headers[name]
+        raise AttributeError(
+            f"the request has no attribute or header {name};"
+            " pass it in headers=, or use pgq_sql.tasks.current_job()"
+        )
 
     def get(self, name: str, default: object = None) -> Any:
         """Return an attribute or a header."""
-        return getattr(self, name, (self.headers or {}).get(name, default))
+        return getattr(self, name, default)
 
 
-def aware(time: datetime) -> datetime:
-    """Return a time with a zone, by default UTC."""
+def aware(time: datetime | str) -> datetime:
+    """Return a time with a zone, by default UTC. A string is in ISO 8601 format."""
+    if isinstance(time, str):
+        time = datetime.fromisoformat(time)
     if not isinstance(time, datetime):
         raise TypeError(f"a time must be datetime, not {type(time).__name__}")
     return time if time.tzinfo else time.replace(tzinfo=UTC)

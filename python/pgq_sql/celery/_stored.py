@@ -19,6 +19,8 @@ REST = "*"
 """The payload's key for the positional arguments that have no name."""
 JOB_PREFIX = "job-"
 """With the job id, this is the id of a job that was not enqueued by `apply_async`."""
+IGNORED = {"ignored": True}
+"""The stored result of a task that has raised `Ignore`."""
 EXPIRED = "the task has expired"
 """The error of a job that did not start before `expires`."""
 

@@ -15,6 +15,7 @@ from .. import tasks as typed
 from . import _current, _django, _job, _json, _stored, _unsupported, result
 from ._base import BaseTask
 from ._request import NextRun, Request, aware, delay_until
+from .exceptions import Ignore
 
 KEEP_RESULT = timedelta(days=1)
 
@@ -51,17 +52,21 @@ class Task(BaseTask):
         """
         handle = self.AsyncResult(task_id or uuid4())
         task, rest, named = self._call(args or (), kwargs or {}, handle.id, **options)
-        if _django.owns(self._tasks()):
-            handle._job = _django.enqueue(task, rest, named)
-        else:
-            # The caller may never commit the default connection again.
-            handle._job = task.using(autocommit=True).enqueue(*rest, **named)
+        with _job.eager_outcomes() as outcomes:
+            if _django.owns(self._tasks()):
+                handle._job = _django.enqueue(task, rest, named)
+            else:
+                # The caller may never commit the default connection again.
+                handle._job = task.using(autocommit=True).enqueue(*rest, **named)
         if handle._job.outcome != "inserted":
             raise InvalidArgument(
                 f"task_id {handle.id} already belongs to job {handle._job.job_id}",
                 hint="Use a new id. To skip duplicates, use a typed task's dedup_key.",
             )
         handle._is_ignored = self._ignores(options.get("ignore_result"))
+        if handle._is_ignored and handle._job.job_id in outcomes:
+            # Tests read the outcome of an eager call even if the job does not store it.
+            return result.EagerResult(handle.id, *outcomes[handle._job.job_id])
         return handle
 
     def delay_on_commit(self, /, *args: Any, **kwargs: Any) -> None:
@@ -100,6 +105,9 @@ class Task(BaseTask):
             while isinstance(outcome := self._run_once(request, lambda one: one, throw), NextRun):
                 request = replace(request, args=outcome.args, kwargs=outcome.kwargs, next_run=None)
                 request.retries += 1
+                request.retry_limit = None
+        except Ignore:
+            return result.EagerResult(task_id, None, "IGNORED")
         except Exception as error:
             if throw:
                 raise
@@ -129,8 +137,8 @@ class Task(BaseTask):
         task_id: str | None,
         *,
         countdown: float | None = None,
-        eta: datetime | None = None,
-        expires: float | datetime | None = None,
+        eta: datetime | str | None = None,
+        expires: float | datetime | str | None = None,
         queue: str | None = None,
         headers: Mapping[str, Any] | None = None,
         ignore_result: bool | None = None,
@@ -144,7 +152,7 @@ class Task(BaseTask):
             raise InvalidArgument(f"the header {_stored.KEY} is reserved")
         self._signature.bind(*args, **kwargs)
         tasks = self._tasks()
-        if queue is not None and queue not in tasks.queues:
+        if queue and queue not in tasks.queues:
             warnings.warn(
                 f"no task has the queue {queue}, so workers do not create or serve it by default;"
                 f" write App(tasks, queues=[{queue!r}])",

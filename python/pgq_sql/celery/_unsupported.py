@@ -16,7 +16,7 @@ _REPLACED = {
         "schedules crontab add_periodic_task on_after_configure on_after_finalize"
     ),
     "give options to each task, and replace beat entries with tasks.schedule(...)": (
-        "conf config_from_object"
+        "conf config_from_object config_from_envvar"
     ),
     "create App(tasks), and import that object": "Celery current_app",
     "import the modules of the tasks; in Django, the worker finds tasks.py": "autodiscover_tasks",
@@ -32,7 +32,15 @@ _REPLACED = {
     "use time_limit, which raises nothing in the task": (
         "soft_time_limit SoftTimeLimitExceeded TimeLimitExceeded"
     ),
-    "return from the task, or raise pgq_sql.DeadLetter or pgq_sql.Snooze": "Ignore Reject",
+    "raise pgq_sql.DeadLetter or pgq_sql.Snooze": "Reject",
+    "catch the OperationalError of psycopg, or of django.db in Django, around the call": (
+        "OperationalError retry retry_policy"
+    ),
+    "only apply_async() chooses a queue, and a retry stays in it": "queue",
+    "remove the call, because a result is deleted after a day": "forget",
+    "remove it, because get() chooses its own intervals": "interval",
+    "remove it, because a task may wait for another": "disable_sync_subtasks",
+    "remove it, because terminate=True kills a child process": "signal",
     "use queue=": "exchange routing_key",
     "pass JSON values, UUIDs, decimals, times or bytes": "serializer compression",
     "a job runs again after a crash, unless a typed task sets max_attempts=1": (
@@ -62,6 +70,7 @@ ATTRIBUTES = (
 ALREADY_SO = {
     "acks_late": True,
     "acks_on_failure_or_timeout": True,
+    "disable_sync_subtasks": False,
     "reject_on_worker_lost": True,
     "serializer": "json",
     "track_started": True,

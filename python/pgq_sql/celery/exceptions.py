@@ -20,6 +20,10 @@ class Retry(Exception):
         self.exc, self.when = exc, when
 
 
+class Ignore(Exception):
+    """Raise in a task to end its job without a result, a retry or further hooks."""
+
+
 class MaxRetriesExceededError(Exception):
     """`Task.retry` was called without `exc`, and no retry is left."""
 

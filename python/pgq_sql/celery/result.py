@@ -5,6 +5,7 @@ from __future__ import annotations
 import logging
 import re
 from contextlib import suppress
+from traceback import format_exception
 from typing import TYPE_CHECKING, Any
 from uuid import UUID
 
@@ -36,9 +37,16 @@ class AsyncResult:
     def __hash__(self) -> int:
         return hash(self.id)
 
+    def __getstate__(self) -> dict[str, Any]:
+        # A handle in a cache or a session finds its job again by the id.
+        return {**vars(self), "_tasks": None, "_job": None}
+
     @property
     def state(self) -> str:
-        """PENDING, STARTED, RETRY, SUCCESS, FAILURE or REVOKED. An unknown id is PENDING."""
+        """PENDING, STARTED, RETRY, SUCCESS, FAILURE, IGNORED or REVOKED.
+
+        An unknown id is PENDING.
+        """
         return self._read()[0]
 
     @property
@@ -46,12 +54,23 @@ class AsyncResult:
         """The task's result or exception, or None if it has neither yet."""
         return self._read()[1]
 
+    @property
+    def traceback(self) -> str | None:
+        """The traceback of a task that has failed, or None."""
+        state, error = self._read()
+        if state != "FAILURE":
+            return None
+        for one in (error.__cause__, error):
+            if isinstance(one, JobFailed) and one.error:
+                return one.error  # from the worker
+        return "".join(format_exception(error))
+
     status = state
     info = result
 
     def ready(self) -> bool:
         """Return whether the job has ended."""
-        return self.state in ("SUCCESS", "FAILURE", "REVOKED")
+        return self.state in ("SUCCESS", "FAILURE", "IGNORED", "REVOKED")
 
     def successful(self) -> bool:
         """Return whether the state is SUCCESS."""
@@ -61,20 +80,25 @@ class AsyncResult:
         """Return whether the state is FAILURE."""
         return self.state == "FAILURE"
 
-    def get(self, timeout: float | None = None, propagate: bool = True) -> Any:
+    def get(self, timeout: float | None = None, propagate: bool = True, **options: object) -> Any:
         """Wait for the result. Raises the task's exception, or returns it without `propagate`.
 
         The exception is `JobFailed` if this process has not imported the original's class.
         """
+        _unsupported.reject_options(options)
         if self._is_ignored:
             return None
         state, value = self._wait(timeout)
-        if propagate and state != "SUCCESS":
+        if propagate and state == "FAILURE":
             raise value
         return value
 
-    def revoke(self, *, terminate: bool = False) -> None:
+    wait = get
+    forget = _unsupported.method("forget")
+
+    def revoke(self, *, terminate: bool = False, **options: object) -> None:
         """Cancel the job. Cancelling a running job requires `terminate`."""
+        _unsupported.reject_options(options)
         if (job_id := self._job_id()) is None:
             log.warning("task %s is not revoked, because no job has that id", self.id)
         elif not terminate and self.state == "STARTED":
@@ -102,7 +126,7 @@ class AsyncResult:
         if job_id is None or (found := client.get_result(job_id)) is None:
             return "PENDING", None
         if found.state == "done":
-            return "SUCCESS", _decoded(found.result)
+            return _decoded(found.result)
         if found.state == "cancelled" or found.error == _stored.EXPIRED:
             return "REVOKED", exceptions.TaskRevokedError(f"task {self} is revoked", job_id=job_id)
         job = client.get_job(job_id)
@@ -137,11 +161,11 @@ class AsyncResult:
             raise exceptions.TimeoutError(str(error), hint=error.hint) from None
         except JobFailed as error:
             return "FAILURE", self.result if self.ready() else error
-        return "SUCCESS", _decoded(value)
+        return _decoded(value)
 
 
 class EagerResult(AsyncResult):
-    """The outcome of `Task.apply`, which has no job."""
+    """The outcome of `Task.apply`, or of an eager call with `ignore_result`."""
 
     def __init__(self, task_id: str, value: object, state: str) -> None:
         super().__init__(task_id)
@@ -157,8 +181,11 @@ class EagerResult(AsyncResult):
         return self._outcome
 
 
-def _decoded(stored: Any) -> Any:
-    return None if stored is None else _json.decode(stored)["result"]
+def _decoded(stored: Any) -> tuple[str, Any]:
+    """Return the state and the result of a job that is done."""
+    if stored == _stored.IGNORED:
+        return "IGNORED", None
+    return "SUCCESS", None if stored is None else _json.decode(stored)["result"]
 
 
 if not TYPE_CHECKING:

@@ -190,6 +190,39 @@ def test_ignored_result_may_have_any_type(app, tasks, client):
     assert drain(client, tasks).acked == 1
 
 
+def test_eager_call_has_the_outcome_that_is_not_stored(app):
+    task = app.task(lambda n: 6 // n, ignore_result=True)
+    later = app.task(
+        lambda self: self.retry(throw=False), name="later", bind=True, ignore_result=True
+    )
+    with eager():
+        assert (task.delay(2).state, task.delay(2).get()) == ("SUCCESS", 3)
+        failed = task.delay(0)
+        assert later.delay().state == "RETRY"
+    with pytest.raises(ZeroDivisionError):
+        failed.get()
+
+
+@pytest.mark.parametrize("ignore_result", [False, True])
+def test_ignore(app, conn, ignore_result):
+    @app.task(autoretry_for=(Exception,), ignore_result=ignore_result)
+    def skip():
+        raise celery.Ignore
+
+    with eager(reraise=True):
+        handle = skip.delay()
+    assert (handle.state, handle.ready(), handle.get()) == ("IGNORED", True, None)
+    assert conn.execute("select from pgq_sql.jobs").fetchall() == []
+
+
+def test_traceback(app):
+    task = app.task(lambda n: 6 // n)
+    with eager():
+        assert "6 // n" in AsyncResult(task.delay(0).id).traceback
+        handle = task.delay(2)
+    assert (handle.wait(disable_sync_subtasks=False), handle.traceback) == (3, None)
+
+
 def test_mocks(app):
     task = app.task(retry_twice, bind=True)
     with mock.patch.object(task, "apply_async") as patched:
@@ -207,6 +240,14 @@ def test_mocks(app):
         ("from pgq_sql.celery.signals import task_prerun", "middleware="),
         ("from pgq_sql.celery.schedules import crontab", "tasks.schedule"),
         ("from pgq_sql.celery.exceptions import Reject", "DeadLetter"),
+        ("from pgq_sql.celery.exceptions import OperationalError", "psycopg"),
+        ("app.config_from_envvar('A')", "options to each task"),
+        ("app.task(echo).apply_async([1], retry_policy={})", "OperationalError"),
+        ("app.task(echo).retry(queue='slow')", "a retry stays"),
+        ("app.task(echo).request.root_id", "headers="),
+        ("app.AsyncResult('a').forget()", "after a day"),
+        ("app.AsyncResult('a').get(interval=1)", "remove it"),
+        ("app.AsyncResult('a').revoke(terminate=True, signal=9)", "remove it"),
         ("app.conf.beat_schedule = {}", "tasks.schedule"),
         ("app.task(echo, acks_late=False)", "max_attempts=1"),
         ("app.task(echo, base=type('B', (Task,), {'rate_limit': '1/s'}))", "queue of its own"),

@@ -1,7 +1,8 @@
 """Tasks and calls whose observed behaviour must be the same on Celery and on the adapter."""
 
 import json
-from datetime import UTC, date, datetime, time, timedelta
+import pickle
+from datetime import UTC, date, datetime, time, timedelta, timezone
 from decimal import Decimal
 from enum import IntEnum
 from types import SimpleNamespace
@@ -104,6 +105,18 @@ def define(app, library, log):
             return n
         raise self.retry()
 
+    @app.task(bind=True, base=Hooks, autoretry_for=(Exception,), default_retry_delay=0.1)
+    def automatic(self, how):
+        if how == "ignore":
+            raise library.exceptions.Ignore
+        if how == "lower limit":
+            self.retry(exc=Declined("no"), max_retries=1)
+        if how == "arguments":
+            self.retry(args=["changed"])
+        if how == "eta":
+            self.retry(args=["due"], eta=datetime(2020, 1, 1, tzinfo=timezone(timedelta(hours=8))))
+        return [how, getattr(self.request, "tenant", None)]
+
     def failing(name, base=Hooks, **options):
         @app.task(name=name, base=base, **options)
         def fail():
@@ -123,7 +136,16 @@ def define(app, library, log):
         failing("options of the base", Wrapping),
         failing("failing before_start", BadStart),
     ]
-    return SimpleNamespace(echo=echo, add=add, describe=describe, again=again, failures=failures)
+    return SimpleNamespace(
+        echo=echo, add=add, describe=describe, again=again, automatic=automatic, failures=failures
+    )
+
+
+def with_request(task, **attributes):
+    task.push_request(**attributes)
+    during = task.run(), task()
+    task.pop_request()
+    return during, task()
 
 
 def calls(tasks):
@@ -153,6 +175,18 @@ def calls(tasks):
         "apply request": describe.apply,
         "apply retry": lambda: again.apply(["exc"]),
         "apply throw": lambda: tasks.failures[0].apply(throw=True),
+        "apply ignore": lambda: tasks.automatic.apply(["ignore"], throw=True),
+        "apply traceback": lambda: "down" in tasks.failures[0].apply().traceback,
+        **{
+            f"autoretry and {how}": lambda how=how: tasks.automatic.delay(how)
+            for how in ("lower limit", "arguments", "eta")
+        },
+        "header as attribute": lambda: tasks.automatic.apply_async([""], headers={"tenant": 7}),
+        "times as text": lambda: add.apply_async(
+            [1], eta="2020-01-01T00:00:00+08:00", expires="2090-01-01T00:00:00+00:00"
+        ),
+        "pushed request": lambda: with_request(describe, id="mine", retries=2),
+        "pickled handle": lambda: pickle.loads(pickle.dumps(add.delay(1))),
     }
 
 
