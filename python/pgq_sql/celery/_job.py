@@ -9,6 +9,8 @@ from contextvars import ContextVar
 from datetime import datetime, timedelta
 from typing import Any
 
+import psycopg
+
 import pgq_sql  # its attributes import the worker on first use
 
 from ..tasks import Task, Tasks, current_job
@@ -54,7 +56,7 @@ def register(task: BaseTask, tasks: Tasks) -> Task[..., Any, Any]:
 
 
 def _run(task: BaseTask, job: pgq_sql.RunningJob) -> object:
-    header, saved = _stored.own_part(job.headers), _stored.own_part(job.get_progress())
+    header, saved = _stored.own_part(job.headers), _read_saved(job)
     if _has_expired(job, header.get("expires")):
         raise pgq_sql.DeadLetter(_stored.EXPIRED)
 
@@ -85,6 +87,16 @@ def _run(task: BaseTask, job: pgq_sql.RunningJob) -> object:
     log.warning("job %d (%s): %s", job.job_id, task.name, outcome.retry, exc_info=outcome.retry.exc)
     # A snooze uses no attempt, so the queue's max_attempts limits only the crashes.
     raise pgq_sql.Snooze(outcome.delay)
+
+
+def _read_saved(job: pgq_sql.RunningJob) -> dict[str, Any]:
+    """Return what the previous run has left."""
+    try:
+        return _stored.own_part(job.get_progress())
+    except psycopg.OperationalError as error:
+        # This exception would make the job dead, although its task has not started.
+        log.warning("job %d is snoozed, because its progress cannot be read: %s", job.job_id, error)
+        raise pgq_sql.Snooze(timedelta(seconds=1)) from error
 
 
 def _has_expired(job: pgq_sql.RunningJob, expires: str | float | None) -> bool:
