@@ -3209,7 +3209,7 @@ begin
         select array_to_string(o.applies_to, ' and ') || ', as in '
         from _option_keys() o where o.name = setting), '')
       || array_to_string(option_of, ' and ') || '.',
-    'It is an argument of ' || array_to_string(argument_of[:max_names], ', ')
+    'It is an argument of ' || array_to_string(argument_of[1 : max_names], ', ')
       || case when cardinality(argument_of) > max_names then ' and others.' else '.' end), '');
 end
 $$;
