@@ -59,6 +59,7 @@ def test_a_wrong_search_keeps_its_text_and_says_why(web):
     for text, message in [
         ("qeue:mails", "Cannot filter by qeue. Did you mean queue? The keys are queue, task"),
         ("error:timed out", "out has no key"),
+        (":x", ":x has no key"),
         ("order 123", "123 has no key. Name an argument, as in order_id:123"),
         ('{"a": 1}', "To search by JSON"),
         ('queue:mails ""', "without a value"),

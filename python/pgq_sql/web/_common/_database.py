@@ -105,8 +105,9 @@ def describe(error: errors.PgqError | psycopg.Error, queues: Iterable[str] = ())
         hint = error.hint or ""
         if isinstance(error, errors.QueueNotFound):
             hint = suggest_queue(error.detail, queues) or hint
-        if isinstance(error, errors.NotAllowed) and not hint:
-            hint = "The database role needs the observer or admin capability; see `pgq grant`."
+        if isinstance(error, errors.NotAllowed):
+            needed = "The dashboard's role needs the observer or admin capability; see `pgq grant`."
+            hint = f"{needed} {hint}"
         return status, f"{text[:1].upper()}{text[1:]}. {hint}".rstrip()
     # The driver's message can contain addresses, role names and row values.
     log.warning("database error: %s", error)

@@ -91,7 +91,7 @@ def _check_bare_value(text: str, keys: Collection[str], continues_value: bool) -
         advice = f"This dashboard hides arguments. Write key:value, as in {_EXAMPLE}."
     elif text.startswith("{"):
         advice = 'To search by JSON, write payload:{"order_id": 123}.'
-    elif continues_value:
+    elif continues_value or text.startswith(":"):
         advice = (
             "Name an argument, as in order_id:123, and put a value that has spaces in quotes,"
             f" as in {_EXAMPLE}."
