@@ -34,6 +34,7 @@ def test_a_repeated_warning_is_logged_once(client, logged):
 def test_connection_of_the_caller(client, database, logged, driver):
     with KINDS[driver](database) as app:
         app.call("enqueue", "q", **CONFLICT)
+        app.commit()
     other_driver = any(name in driver for name in ("psycopg2", "asyncpg", "pg8000"))
     assert logged() == ([] if other_driver else [CAPPED])
 

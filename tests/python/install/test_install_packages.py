@@ -211,9 +211,14 @@ def test_core_needs_psycopg_alone(packages: Packages, tmp_path: Path, empty_data
     unimportable = alone.run("python", "-c", CORE, dsn=empty_database).out.split()
     assert "pgq_sql.demo" in unimportable
     # The test helpers import these only for a connection of that library.
-    adapters = {f"pgq_sql.testing._transactions.{name}" for name in ("_django", "_sqlalchemy")}
+    adapters = {
+        f"pgq_sql.testing._transactions.{name}"
+        for name in ("_callers_session", "_django", "_sqlalchemy")
+    }
     unimportable = [name for name in unimportable if name not in adapters]
-    of_extras = re.compile(r"pgq_sql\.((cli|django|tasks|_values|web)\b.*|demo|metrics|tracing)")
+    of_extras = re.compile(
+        r"pgq_sql\.((celery|cli|django|tasks|_values|web)\b.*|demo|metrics|tracing)"
+    )
     assert [name for name in unimportable if not of_extras.fullmatch(name)] == []
     rejected = alone.run("pgq", "version", fails=True)
     assert rejected.err == "pgq needs typer: pip install 'pgq_sql[cli]'\n"
