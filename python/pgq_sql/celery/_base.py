@@ -17,7 +17,7 @@ import pgq_sql  # its attributes import the worker on first use
 from . import _unsupported, exceptions
 from ._request import NextRun, Request, aware, delay_until
 
-log = logging.getLogger("pgq_sql.celery")
+log = logging.getLogger("pgq_sql.worker")
 
 _requests: ContextVar[tuple[tuple[BaseTask, Request], ...]] = ContextVar(__name__, default=())
 """The running tasks of this thread or coroutine. The last is the innermost."""

@@ -19,7 +19,7 @@ from ._base import BaseTask, postponements
 from ._request import NextRun, Request
 from .exceptions import Ignore
 
-log = logging.getLogger("pgq_sql.celery")
+log = logging.getLogger("pgq_sql.worker")
 
 Outcomes = dict[int, tuple[object, str]]
 """The result or exception and the state of each job that has ended, by job id."""

@@ -13,7 +13,7 @@ from .. import Client, JobFailed, QueueNotFound, ResultNotKept, WaitTimeout
 from ..tasks import TaskJob, Tasks
 from . import _current, _json, _stored, _unsupported, exceptions
 
-log = logging.getLogger("pgq_sql.celery")
+log = logging.getLogger("pgq_sql.client")
 
 
 class AsyncResult:
