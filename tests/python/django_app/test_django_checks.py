@@ -8,7 +8,17 @@ from pathlib import Path
 
 import pgq_sql
 
-FAILING = {"E001": 2, "E002": 1, "E003": 1, "E004": 1, "W001": 2, "W002": 1, "W003": 1, "W004": 1}
+FAILING = {
+    "E001": 2,
+    "E002": 1,
+    "E003": 1,
+    "E004": 1,
+    "W001": 2,
+    "W002": 1,
+    "W003": 1,
+    "W004": 1,
+    "W010": 1,
+}
 """How many places report each id above the level Info. None applies to a project that worked."""
 
 WRONG = [

@@ -388,7 +388,7 @@ def test_the_guides_example(client, database, tmp_path):
     assert (working.returncode, out, err) == (0, "ada\n", "")
     names = {re.sub(r"_(count|sum)(?=\{)", "", name) for name in exported}
     listed = re.findall(r"(?m)^\| `(pgq_[^`]*)` \|(?!.*Only on a \[router)", REFERENCE.read_text())
-    # This metric has a series only while a job crashes; see test_crashes.py.
+    # This metric has a series only while a job crashes; see test_max_crashes.py.
     assert names | {"pgq_crashing_jobs{queue,task}"} == set(listed)
 
 

@@ -42,7 +42,7 @@ PROVOKED_BY = {
     "python/schema/test_failed_pipelines.py": ("child behind its parent",),
     "python/schema/test_unswept_history.py": ("unswept history",),
     "python/schema/test_retry_for.py": ("short retry window",),
-    "python/schema/test_crashes.py": ("job keeps crashing",),
+    "python/schema/test_max_crashes.py": ("job keeps crashing",),
     "python/schema/test_visible_options.py": ("lost follow-up jobs", "missing follow-up queue"),
     "python/schema/test_excess_privileges.py": ("excess privileges",),
     "python/worker/test_declarations.py": (
