@@ -24,7 +24,7 @@ def states(client):
 @pytest.mark.parametrize("restore", [False, True])
 @pytest.mark.parametrize(
     "path",
-    ["/jobs/1/redrive", "/matching/redrive?state=dead", "/jobs/jobs/selected/redrive?selected=1"],
+    ["/jobs/1/redrive", "/matching/redrive?state=dead", "/jobs/selected/redrive?selected=1"],
 )
 def test_the_confirmation_offers_to_restore_the_dependents(database, client, path, restore):
     with TestClient(create_app(database, auth=lambda _: True)) as web:
