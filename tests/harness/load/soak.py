@@ -139,7 +139,7 @@ class Soak:
             "tables": {name: size for name, is_table, size in relations if is_table},
             "indexes": {name: size for name, is_table, size in relations if not is_table},
             "rows": {name: count_rows(conn, name) for name, is_table, _ in relations if is_table},
-            "memory": {name: private_memory(each.pid) for name, each in self._workers.items()},
+            "memory": private_memory(self._workers),
             "latency": percentiles(self._read_events()),
         }
         self.samples.append(sample)
@@ -189,17 +189,26 @@ def percentiles(waits):
     return {"median": cuts[49], "95th percentile": cuts[94]}
 
 
-def private_memory(worker_pid):
-    """Returns the bytes of anonymous memory, resident or swapped, of a worker and its children."""
+def private_memory(workers):
+    """Returns the anonymous memory, resident or swapped, of each worker and its largest child."""
     statuses = {}
     for path in Path("/proc").glob("[0-9]*/status"):
         with suppress(OSError):  # The process has ended.
             fields = (line.split(":", 1) for line in path.read_text().splitlines())
             statuses[int(path.parent.name)] = dict(fields)
 
-    def kilobytes(pid):
-        own = sum(int(statuses[pid].get(key, "0").split()[0]) for key in ("RssAnon", "VmSwap"))
-        children = (child for child, status in statuses.items() if int(status["PPid"]) == pid)
-        return own + sum(map(kilobytes, children))
+    def size(pid):
+        return 1024 * sum(int(statuses[pid].get(k, "0").split()[0]) for k in ("RssAnon", "VmSwap"))
 
-    return 1024 * kilobytes(worker_pid)
+    def descendants(pid):
+        for child, status in statuses.items():
+            if int(status["PPid"]) == pid:
+                yield child
+                yield from descendants(child)
+
+    sizes = {}
+    for name, worker in workers.items():
+        sizes[name] = size(worker.pid)
+        if children := list(descendants(worker.pid)):
+            sizes[f"{name}, largest child"] = max(map(size, children))
+    return sizes

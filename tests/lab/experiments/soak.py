@@ -20,11 +20,12 @@ it rises by no more than this from the middle third of the run to the last:
 |---|---|---|
 | Size of each table and each index | Maximum | 25% plus 64 kB |
 | Rows of each table | Maximum | 20% plus 100 rows |
-| Private memory of each permanent worker, with its children | Maximum | 2 MB |
+| Private memory of each permanent worker, and of the largest child | Maximum | 2 MB |
 | Median and 95th percentile of the time from enqueue to start | Lower quartile | 50% plus 5 ms |
 
 A figure that grows steadily from zero rises by 50%. A run much shorter than an hour fails, because
-the tables are still filling.
+the tables are still filling. The limit on memory applies to each process, because a process can
+grow by 1 MB at once when Python reallocates its table of interned strings.
 
 ![Sizes, rows, memory and latency over time](soak.png)
 """
