@@ -33,6 +33,8 @@ from ._skipping import Skipping
 from ._transactions import run_in
 
 POLL_INTERVAL = 0.005
+RETRIES_AFTER = 6.0
+"""The seconds before `result(timeout)` runs retries. A test may expect a shorter wait to fail."""
 
 Pending: TypeAlias = dict[TaskRegistry, set[str]]
 """The queues to which the tasks of each registry have added jobs."""
@@ -215,7 +217,8 @@ class _Wait:
     ) -> None:
         self._mode, self._tasks, self._queues = mode, tasks, set(queues)
         self._awaited = AwaitedJob(job_id)
-        self._warns_at = time.monotonic() + STALL_AFTER
+        self._began_at = time.monotonic()
+        self._warns_at = self._began_at + STALL_AFTER
         self.runs_jobs = failed is not None
         if failed is not None:
             self._queues.add(failed.queue)
@@ -236,14 +239,14 @@ class _Wait:
 
     def polled(self, job_id: int, has_timeout: bool) -> bool:
         self._warn_if_long(job_id)
-        if not self._takes_turn():
+        if not self._takes_turn(has_timeout):
             return False
         with _turn.held({self._tasks: self._queues}) as drains:
             return bool(self._mode.run(drains, None, self._goes_on(has_timeout)))
 
     async def async_polled(self, job_id: int, has_timeout: bool) -> bool:
         self._warn_if_long(job_id)
-        if not self._takes_turn():
+        if not self._takes_turn(has_timeout):
             return False
         with _turn.held({self._tasks: self._queues}) as drains:
             return bool(await self._mode.async_run(drains, None, self._goes_on(has_timeout)))
@@ -257,7 +260,9 @@ class _Wait:
                 job_id,
             )
 
-    def _takes_turn(self) -> bool:
+    def _takes_turn(self, has_timeout: bool) -> bool:
+        if has_timeout and time.monotonic() < self._began_at + RETRIES_AFTER:
+            return False
         with suppress(Stalled):  # the drain of another thread may be running the awaited job
             return self.runs_jobs and _turn.take()
         return False

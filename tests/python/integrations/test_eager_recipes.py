@@ -400,7 +400,15 @@ class TestResult:
             with pytest.raises(JobFailed, match="no price list"):
                 result(price.enqueue(3))
 
-    def test_with_a_timeout_it_runs_only_due_retries(self, client, result):
+    def test_a_short_wait_runs_no_retry(self, client, result):
+        job = self.price(client).enqueue(1)
+        client.promote(job.job_id)
+        with pytest.raises(WaitTimeout, match="no price list"):
+            result(job, 0.05)
+        assert job.status() == "ready"
+
+    def test_a_long_wait_runs_only_due_retries(self, client, result, monkeypatch):
+        monkeypatch.setattr(_eager, "RETRIES_AFTER", 0)
         job = self.price(client).enqueue(1)
         with pytest.raises(WaitTimeout, match="no price list"):
             result(job, 0.01)
@@ -429,7 +437,8 @@ class TestResult:
             job = self.price(client).enqueue(0)
         assert result(job) == 8
 
-    def test_it_leaves_a_retry_to_a_live_worker(self, client, result):
+    def test_it_leaves_a_retry_to_a_live_worker(self, client, result, monkeypatch):
+        monkeypatch.setattr(_eager, "RETRIES_AFTER", 0)
         job = self.price(client).enqueue(1)
         client.promote(job.job_id)
         client.report_worker("other", ["q"], every=HOUR)
