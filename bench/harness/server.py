@@ -22,7 +22,7 @@ ROOT = Path(__file__).resolve().parents[2]
 CONNECTIONS = 220
 """max_connections, for two contenders with 100 clients each. Other settings keep their defaults."""
 
-TIMEOUT = 60
+TIMEOUT = 120
 """Seconds to wait for a contender to make progress."""
 
 Connection = psycopg.Connection[tuple[Any, ...]]

@@ -42,9 +42,12 @@ class TaskLibrary:
     """True if Redis syncs each write to disk, as PostgreSQL does for each commit."""
     root: Path = ROOT
     """The source tree from which pgq_sql takes its package and schema."""
+    has_options: bool = False
+    """True if pgq_sql's task has the recommended options."""
 
 
 OURS = TaskLibrary("pgq_sql", "pgq_sql", "pgq_app", 25_000)
+RECOMMENDED = replace(OURS, name="recommended", backlog=15_000, has_options=True)
 OURS_ASYNC = replace(OURS, name="AsyncWorker", app="pgq_async_app")
 LOOP = replace(OURS, name="a psycopg loop", app="loop_app")
 CELERY = TaskLibrary("Celery", "celery", "celery_app", 2500, on_redis=True)
@@ -116,6 +119,7 @@ class TaskQueue:
             "BENCH_STARTS": str(path),
             "BENCH_SLEEP": str(sleep),
             "BENCH_PROCESSES": str(workers),
+            "BENCH_OPTIONS": str(int(library.has_options)),
         }
         self.producer = self.start()
 

@@ -26,19 +26,41 @@ class Line:
 Measured = dict[Line, list[Comparison]]
 """The lines of a table that have stored values."""
 
-STEADY = Line("CPU time per job at 5 jobs/s ↓", "steady", "Worker, 5 jobs/s: CPU time per job")
+LIGHT = Line("CPU time per job at 5 jobs/s ↓", "light", "Worker, 5 jobs/s: CPU time per job")
+LIGHT_WITH_OPTIONS = Line(
+    "The same with the recommended options ↓",
+    "light",
+    "recommended options, 5 jobs/s: CPU time per job",
+)
 NO_OP_TASKS = Line("Empty a backlog of no-op tasks", "task-worker", "no-op tasks")
 TASK_ENQUEUE = Line("Enqueue one task", "task-enqueue", "enqueue of a task")
+NO_OP_WITH_OPTIONS = Line(
+    "Empty a backlog, recommended options", "task-worker", "no-op tasks, recommended options"
+)
+ENQUEUE_WITH_OPTIONS = Line(
+    "Enqueue one task, recommended options",
+    "task-enqueue",
+    "enqueue of a task, recommended options",
+)
 LIFE = Line("Enqueue, claim and ack 1 job", "life-1", "enqueue, claim and ack of 1")
 
 TASK_PEERS = ["procrastinate", "Celery", "synced Celery", "Dramatiq", "synced Dramatiq"]
-HEADLINES = {STEADY: TASK_PEERS, NO_OP_TASKS: TASK_PEERS, TASK_ENQUEUE: TASK_PEERS, LIFE: ["pgmq"]}
+HEADLINES = {
+    LIGHT: TASK_PEERS,
+    LIGHT_WITH_OPTIONS: TASK_PEERS,
+    NO_OP_TASKS: TASK_PEERS,
+    NO_OP_WITH_OPTIONS: TASK_PEERS,
+    TASK_ENQUEUE: TASK_PEERS,
+    LIFE: ["pgmq"],
+}
 """The README's lines, and the libraries that it compares with."""
 
 TABLES = {
     "tasks": [
         NO_OP_TASKS,
+        NO_OP_WITH_OPTIONS,
         TASK_ENQUEUE,
+        ENQUEUE_WITH_OPTIONS,
         *(
             Line(f"Under load: {work}", "task-latency", f"1,000 tasks/s offered: {work}")
             for work in ("achieved rate", "latency p50", "latency p99", "CPU time per job")
@@ -50,13 +72,16 @@ TABLES = {
     ],
     "steady": [
         Line(f"{label}, {rate} jobs/s: {work}", scenario, f"{worker}, {rate} jobs/s: {work}")
-        for label, scenario, worker in (
-            ("`Worker`", "steady", "Worker"),
-            ("`AsyncWorker`", "steady", "AsyncWorker"),
-            ("8 workers", "steady-8", "Worker"),
+        for label, scenario, worker, rates in (
+            ("`Worker`", "light", "Worker", [5]),
+            ("Recommended options", "light", "recommended options", [5]),
+            ("`AsyncWorker`", "light", "AsyncWorker", [5]),
+            ("`Worker`", "steady", "Worker", [50, 200]),
+            ("`AsyncWorker`", "steady", "AsyncWorker", [50, 200]),
+            ("8 workers", "steady-8", "Worker", [5, 50, 200]),
         )
         for work in ("CPU time per job", "latency p50")
-        for rate in (5, 50, 200)
+        for rate in rates
     ],
     "pgmq": [
         LIFE,

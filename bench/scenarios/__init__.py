@@ -11,6 +11,7 @@ from bench.scenarios import (
     handlers,
     libraries,
     life,
+    light,
     processes,
     resources,
     router,
@@ -29,6 +30,7 @@ from bench.scenarios import (
 
 SCENARIOS = [
     *tasks.SCENARIOS,
+    *light.SCENARIOS,
     *steady.SCENARIOS,
     *life.SCENARIOS,
     *calls.SCENARIOS,

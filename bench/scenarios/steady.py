@@ -4,6 +4,7 @@ One producer enqueues typed tasks at random times, the same for all contenders. 
 slots, and a handler sleeps for 5 ms. CPU time includes the producer, the workers and PostgreSQL or
 Redis, which syncs each write. Latency runs from the intended time of the enqueue to the start of
 the handler. `steady` has one worker, and `steady-8` has eight. The loop is that of loop_app.py.
+The scenario `light` has one worker at 5 jobs/s, which needs a longer run.
 """
 
 from __future__ import annotations
@@ -33,19 +34,25 @@ WARM_UP = 100
 FIRST_MEASURED = 1 + WARM_UP
 WARM_UP_SECONDS = 6
 """This includes a worker's first sweep. The next follows a minute later, after the measurement."""
+FIGURES = {"CPU": "CPU time per job", "p50": "latency p50"}
 PEERS = ("procrastinate", "synced Dramatiq")
 
 
-def measure(workers: int, server: Server, scale: float) -> Round:
+def libraries() -> list[TaskLibrary]:
+    """Return the contenders that can run on this machine."""
+    return [OURS, OURS_ASYNC, LOOP, *(one for one in available() if one.name in PEERS)]
+
+
+def measure(workers: int, rates: list[int], server: Server, scale: float) -> Round:
     """Return each contender's CPU time per job and median latency at each rate."""
     offsets = {
         rate: random_times(max(2, round(rate * seconds * scale)), seconds * scale)
         for rate, seconds in SECONDS.items()
+        if rate in rates
     }
-    libraries = [OURS, OURS_ASYNC, LOOP, *(one for one in available() if one.name in PEERS)]
     return {
         f"{library.name}, {figure}": value
-        for library in shuffled(libraries)
+        for library in shuffled(libraries())
         for figure, value in figures(
             server, library, workers, offsets, WARM_UP_SECONDS * scale
         ).items()
@@ -112,20 +119,30 @@ def _target(figure: str, rate: int, other: str) -> float | None:
     return 1.0 if (figure, other) == ("CPU", "procrastinate") else None
 
 
-ROWS = [
-    Row(
-        f"{worker}, {rate} jobs/s: {work}",
-        f"{ours.name}, {figure} at {rate}",
-        f"{other}, {figure} at {rate}",
-        _target(figure, rate, other),
-    )
-    for worker, ours in (("Worker", OURS), ("AsyncWorker", OURS_ASYNC))
-    for figure, work in (("CPU", "CPU time per job"), ("p50", "latency p50"))
-    for rate in SECONDS
-    for other in (LOOP.name, *PEERS)
-]
+def rows(rates: list[int]) -> list[Row]:
+    """Return the comparisons of both workers with the other contenders."""
+    return [
+        Row(
+            f"{worker}, {rate} jobs/s: {work}",
+            f"{ours.name}, {figure} at {rate}",
+            f"{other}, {figure} at {rate}",
+            _target(figure, rate, other),
+        )
+        for worker, ours in (("Worker", OURS), ("AsyncWorker", OURS_ASYNC))
+        for figure, work in FIGURES.items()
+        for rate in rates
+        for other in (LOOP.name, *PEERS)
+    ]
+
 
 SCENARIOS = [
-    Scenario("steady", partial(measure, 1), ROWS, unit="ms", lower_is_better=True, long=True),
-    Scenario("steady-8", partial(measure, 8), ROWS, unit="ms", lower_is_better=True, long=True),
+    Scenario(
+        name,
+        partial(measure, workers, rates),
+        rows(rates),
+        unit="ms",
+        lower_is_better=True,
+        long=True,
+    )
+    for name, workers, rates in (("steady", 1, [50, 200]), ("steady-8", 8, [5, 50, 200]))
 ]

@@ -9,6 +9,7 @@
   while 300 jobs wait, so an overloaded library achieves a lower rate, and its latency would keep
   growing in a longer run.
 
+In the first two, pgq_sql runs twice: with a bare task, and with the recommended options.
 Celery and Dramatiq run twice: with Redis's defaults, and with Redis syncing each write.
 docs/performance.md lists each library's settings, which its module in harness/task_apps applies.
 """
@@ -22,7 +23,15 @@ from statistics import quantiles
 
 from bench.harness.scenario import Round, Row, Scenario, shuffled
 from bench.harness.server import Server
-from bench.harness.task_queues import OURS, PEERS, TaskLibrary, TaskQueue, available, send
+from bench.harness.task_queues import (
+    OURS,
+    PEERS,
+    RECOMMENDED,
+    TaskLibrary,
+    TaskQueue,
+    available,
+    send,
+)
 
 SLICE = 50
 SLICES = 20
@@ -40,7 +49,9 @@ def enqueue(server: Server, scale: float) -> Round:
     slices = max(1, round(SLICES * scale))
     seconds = defaultdict[str, float](float)
     with ExitStack() as stack:
-        queues = [TaskQueue(stack, server, library, SLICE) for library in available()]
+        queues = [
+            TaskQueue(stack, server, library, SLICE) for library in (*available(), RECOMMENDED)
+        ]
         for queue in queues:
             queue.ask("install")
             queue.ask("enqueue", SLICE)
@@ -55,7 +66,9 @@ def enqueue(server: Server, scale: float) -> Round:
 
 def drain(server: Server, scale: float) -> Round:
     """Return the no-op jobs per second of one worker process of each library."""
-    return {each.name: _drain(server, each, scale) for each in shuffled(available())}
+    return {
+        each.name: _drain(server, each, scale) for each in shuffled([*available(), RECOMMENDED])
+    }
 
 
 def _drain(server: Server, library: TaskLibrary, scale: float) -> float:
@@ -112,7 +125,8 @@ def _latency(server: Server, library: TaskLibrary, scale: float) -> Round:
 
 
 def _rows(work: str) -> list[Row]:
-    return [Row(work, OURS.name, peer.name) for peer in PEERS]
+    variants = {work: OURS, f"{work}, recommended options": RECOMMENDED}
+    return [Row(label, ours.name, peer.name) for label, ours in variants.items() for peer in PEERS]
 
 
 SCENARIOS = [

@@ -16,6 +16,7 @@ STARTS = open_starts(Path(os.environ["BENCH_STARTS"]))
 ADDRESS = "customer@example.com"
 """The second argument of every call."""
 PROCESSES = int(os.environ["BENCH_PROCESSES"])
+HAS_OPTIONS = bool(int(os.environ["BENCH_OPTIONS"]))
 SLOTS = 16
 """The concurrency of each worker process, if the handler sleeps."""
 

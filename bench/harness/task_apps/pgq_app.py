@@ -1,12 +1,28 @@
-"""Typed tasks of pgq_sql, with default settings except for the concurrency of sleeping handlers."""
+"""A typed task of pgq_sql, which is bare or has the recommended options.
+
+The worker has default settings, except for the concurrency of sleeping handlers.
+"""
+
+from datetime import timedelta
 
 from bench.harness.task_apps import job
 from pgq_sql import Client
-from pgq_sql.tasks import Tasks
+from pgq_sql.tasks import Failure, Tasks
 
 PROCESSES = job.PROCESSES
+DAY = timedelta(days=1)
 tasks = Tasks(Client(job.URL))
-task = tasks.task(queue="bench")(job.handle)
+
+
+@tasks.task(queue="bench")
+def give_up(failure: Failure) -> None:
+    """The follow-up task, which never runs."""
+
+
+if job.HAS_OPTIONS:
+    task = tasks.task(queue="bench", retry_for=DAY, keep_done=DAY, on_failure=give_up)(job.handle)
+else:
+    task = tasks.task(queue="bench")(job.handle)
 
 
 def install() -> None:
