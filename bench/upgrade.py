@@ -150,12 +150,11 @@ def filled_database(server: Server, release: str, jobs: int, history: int) -> Ge
             admin.execute(f"drop database {server.name} with (force)".encode())
 
 
-def measure(server: Server, old_package: Path, options: argparse.Namespace) -> bool:
+def measure(server: Server, packages: dict[str, Path], options: argparse.Namespace) -> bool:
     """Run one migration and print its results. Return true if every fault count is zero."""
     jobs, history, seconds = options.jobs, options.history, options.seconds
     first, last = ("head", options.release) if options.downgrade else (options.release, "head")
     load = Load(jobs + history)
-    packages = {"released": old_package, "current": ROOT / "python"}
     with ExitStack() as stack:
         conn = stack.enter_context(filled_database(server, first, jobs, history))
         log = stack.enter_context(tempfile.TemporaryFile("a+"))
@@ -247,14 +246,16 @@ def main() -> int:
         parser.error("a downgrade to 0001 requires stopped producers and workers")
     passed = True
     with ExitStack() as stack:
-        folder = Path(stack.enter_context(tempfile.TemporaryDirectory()))
-        old_package = extract_old_package(folder, options.release)
+        packages = {"current": ROOT / "python"}
+        for release in {options.release, max(COMMITS)}:
+            folder = Path(stack.enter_context(tempfile.TemporaryDirectory()))
+            packages[release] = extract_old_package(folder, release)
         uri = options.server or stack.enter_context(Server.temporary()).uri
         server = Server(uri, programs=Path(), name=f"pgq_upgrade_{os.getpid()}")
         print(", ".join(f"{name} {setting}" for name, setting in server.about().items()))
         for run in range(1, options.runs + 1):
             print(f"run {run}: {options.jobs:,} queued jobs, {options.history:,} history rows")
-            passed &= measure(server, old_package, options)
+            passed &= measure(server, packages, options)
     return 0 if passed else 1
 
 
