@@ -111,6 +111,10 @@ JOBS = r"""
       begin_step(job_id, token), fail_step(job_id, token, 'refund', 3), release(job_id, token)
     from claim('sagas', 'w');
 
+    -- A queue with a crash limit.
+    select create_queue('images', options => '{"max_crashes": 6}');
+    select enqueue('images', '"image"');
+
     -- Through the public functions, only a race leaves a pending unpark.
     insert into passed_over (queue_id, group_key)
     select id, 'g' from queue where name = 'groups' and current"""

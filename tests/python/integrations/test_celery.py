@@ -8,7 +8,8 @@ import shutil
 import subprocess
 import sys
 from concurrent.futures import ThreadPoolExecutor
-from datetime import timedelta
+from datetime import UTC, date, datetime, time, timedelta
+from decimal import Decimal
 from pathlib import Path
 from unittest import mock
 from uuid import UUID, uuid4
@@ -106,6 +107,40 @@ def test_retries_and_attempts_are_separate(app, tasks, client):
     assert client.get_job(job.job_id).progress["celery"]["retries"] == 1
     drain(client, tasks, with_scheduled=True)
     assert handle.get() == 2
+
+
+def test_a_job_that_release_0_6_has_stored_runs(app, tasks, client):
+    values = {
+        "uuid": ("00000000-0000-0000-0000-000000000007", UUID(int=7)),
+        "decimal": ("9.90", Decimal("9.90")),
+        "datetime": ("2027-01-02T00:00:00+00:00", datetime(2027, 1, 2, tzinfo=UTC)),
+        "date": ("2027-01-02", date(2027, 1, 2)),
+        "time": ("03:04:00", time(3, 4)),
+        "bytes": ("/w==", b"\xff"),
+        "float": ("1e+20", 1e20),
+        "str": ('"\\u0000"', "\0"),
+    }
+    texts = [text for text, _ in values.values()]
+    types = {str(index): kind for index, kind in enumerate(values)}
+    seen = []
+
+    @app.task(name="stored", bind=True)
+    def stored(self, value):
+        seen.append((self.request.id, self.request.retries, self.request.args))
+        return value
+
+    client.enqueue(
+        "default",
+        {"value": texts, "$types": {"value": types}},
+        headers={"task": "stored", "celery": {"id": "order-7", "positional": ["value"]}},
+        keep_done=timedelta(hours=1),
+    )
+    (job,) = client.claim("default", "earlier")
+    client.heartbeat(job.job_id, job.token, progress={"celery": {"retries": 2}})
+    client.release(job.job_id, job.token)
+    drain(client, tasks, reraise=True)
+    assert seen == [("order-7", 2, [[value for _, value in values.values()]])]
+    assert client.get_result(job.job_id).result == {"result": texts, "$types": {"result": types}}
 
 
 def test_eager_mode_retries_and_reraises(app):
