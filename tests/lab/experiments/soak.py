@@ -8,10 +8,13 @@ Another 1.6% die and run `on_failure`: at once, at the end of `retry_for`, or at
 
 The queue's clock advances a day in each minute, so the longest retention, 7 days, passes eight
 times in an hour. Unlike in the guide, `keep_dead` is 7 days, a lease lasts 15 real seconds, and
-workers sweep every 20 real seconds. The fast clock makes claims run maintenance more often, so the
-latencies are not a benchmark. `synchronous_commit` is off, so that other programs' disk writes do
-not determine them. Autovacuum has its defaults and runs in real time. The workload has no groups,
-dedup keys, trees or steps, so their tables stay empty.
+workers sweep every 20 real seconds. Autovacuum has its defaults and runs in real time. The workload
+has no groups, dedup keys, trees or steps, so their tables stay empty.
+
+The latencies are not a benchmark. On the fast clock, claims run maintenance more often, and each
+transaction of the producer [commits late](explanation/engine.md#producers-that-commit-late), so
+some jobs wait about a second. `synchronous_commit` is off, so that other programs' disk writes do
+not determine the latencies.
 
 The experiment takes a sample every 10 seconds and writes it to `build/soak`. A figure levels off if
 it rises by no more than this from the middle third of the run to the last:
