@@ -33,8 +33,6 @@ from ._skipping import Skipping
 from ._transactions import run_in
 
 POLL_INTERVAL = 0.005
-RETRIES_AFTER = 6.0
-"""The seconds before `result(timeout)` runs retries. A test may expect a shorter wait to fail."""
 
 Pending: TypeAlias = dict[TaskRegistry, set[str]]
 """The queues to which the tasks of each registry have added jobs."""
@@ -204,6 +202,7 @@ def _borrow(worker: InlineWorker) -> Callable[[], None]:
 class _Wait:
     """The `WaitHook` of one call of `result`. If a job has `failed`, it drains after each poll.
 
+    A wait with a timeout only names the error, because its caller may expect `WaitTimeout`.
     Any other wait is left alone, because a test may end it through a worker or another thread.
     """
 
@@ -217,8 +216,7 @@ class _Wait:
     ) -> None:
         self._mode, self._tasks, self._queues = mode, tasks, set(queues)
         self._awaited = AwaitedJob(job_id)
-        self._began_at = time.monotonic()
-        self._warns_at = self._began_at + STALL_AFTER
+        self._warns_at = time.monotonic() + STALL_AFTER
         self.runs_jobs = failed is not None
         if failed is not None:
             self._queues.add(failed.queue)
@@ -239,17 +237,17 @@ class _Wait:
 
     def polled(self, job_id: int, has_timeout: bool) -> bool:
         self._warn_if_long(job_id)
-        if not self._takes_turn(has_timeout):
+        if has_timeout or not self._takes_turn():
             return False
         with _turn.held({self._tasks: self._queues}) as drains:
-            return bool(self._mode.run(drains, None, self._goes_on(has_timeout)))
+            return bool(self._mode.run(drains, None, self._awaited.advance))
 
     async def async_polled(self, job_id: int, has_timeout: bool) -> bool:
         self._warn_if_long(job_id)
-        if not self._takes_turn(has_timeout):
+        if has_timeout or not self._takes_turn():
             return False
         with _turn.held({self._tasks: self._queues}) as drains:
-            return bool(await self._mode.async_run(drains, None, self._goes_on(has_timeout)))
+            return bool(await self._mode.async_run(drains, None, self._awaited.advance))
 
     def _warn_if_long(self, job_id: int) -> None:
         if time.monotonic() >= self._warns_at:
@@ -260,15 +258,10 @@ class _Wait:
                 job_id,
             )
 
-    def _takes_turn(self, has_timeout: bool) -> bool:
-        if has_timeout and time.monotonic() < self._began_at + RETRIES_AFTER:
-            return False
+    def _takes_turn(self) -> bool:
         with suppress(Stalled):  # the drain of another thread may be running the awaited job
             return self.runs_jobs and _turn.take()
         return False
-
-    def _goes_on(self, has_timeout: bool) -> GoesOn:
-        return (lambda _worker: False) if has_timeout else self._awaited.advance
 
 
 class _Turn:

@@ -400,20 +400,12 @@ class TestResult:
             with pytest.raises(JobFailed, match="no price list"):
                 result(price.enqueue(3))
 
-    def test_a_short_wait_runs_no_retry(self, client, result):
+    def test_a_wait_with_a_timeout_runs_no_retry(self, client, result):
         job = self.price(client).enqueue(1)
         client.promote(job.job_id)
         with pytest.raises(WaitTimeout, match="no price list"):
             result(job, 0.05)
         assert job.status() == "ready"
-
-    def test_a_long_wait_runs_only_due_retries(self, client, result, monkeypatch):
-        monkeypatch.setattr(_eager, "RETRIES_AFTER", 0)
-        job = self.price(client).enqueue(1)
-        with pytest.raises(WaitTimeout, match="no price list"):
-            result(job, 0.01)
-        client.promote(job.job_id)
-        assert result(job, 60) == 7
 
     def test_endless_retries(self, client, result, monkeypatch):
         monkeypatch.setattr(_awaited_job, "MAX_RETRIES", 1)
@@ -426,22 +418,25 @@ class TestResult:
         with pytest.raises(JobFailed, match="no price list"):
             result(price.using(depends_on=[price.enqueue(1).job_id]).enqueue(3))
 
-    def test_it_leaves_a_job_to_a_later_worker(self, client, result, monkeypatch):
+    def finish_at_the_warning(self, client, monkeypatch):
+        """Another worker acks the job with the result 8, once the wait has lasted a while."""
+
         def work(_message, job_id):
             (claimed,) = client.claim("q", "other")
             client.ack(job_id, claimed.token, result=8)
 
         monkeypatch.setattr(_eager, "STALL_AFTER", 0.1)
         monkeypatch.setattr(_eager.log, "warning", work)
+
+    def test_it_leaves_a_job_to_a_later_worker(self, client, result, monkeypatch):
+        self.finish_at_the_warning(client, monkeypatch)
         with eager(False):
             job = self.price(client).enqueue(0)
         assert result(job) == 8
 
     def test_it_leaves_a_retry_to_a_live_worker(self, client, result, monkeypatch):
-        monkeypatch.setattr(_eager, "RETRIES_AFTER", 0)
         job = self.price(client).enqueue(1)
         client.promote(job.job_id)
         client.report_worker("other", ["q"], every=HOUR)
-        with pytest.raises(WaitTimeout):
-            result(job, 0.05)
-        assert job.status() == "ready"
+        self.finish_at_the_warning(client, monkeypatch)
+        assert result(job) == 8
