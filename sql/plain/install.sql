@@ -1,7 +1,7 @@
--- Installs release 0005 of the job queue pgq_sql. Requires PostgreSQL 15 or later.
+-- Installs release 0006 of the job queue pgq_sql. Requires PostgreSQL 15 or later.
 --
 -- This is one statement. It runs in the caller's transaction if there is one, and changes no
--- setting. It does nothing if the schema is already at 0005 or a later release.
+-- setting. It does nothing if the schema is already at 0006 or a later release.
 do $pgq_sql$
 declare
   schema_name constant text := 'pgq_sql';
@@ -303,6 +303,17 @@ create table suspect (
 
 create index suspect_holder on suspect (holder) where holder is not null;
 
+create table crash_count (
+  job_id bigint not null,
+  token bigint not null,
+  crashed_at timestamptz not null,
+  attempt integer not null,
+  crashes integer not null,
+  primary key (job_id, token)
+);
+
+create index crash_count_highest on crash_count (crashes);
+
 create table run_limit (
   job_id bigint not null,
   token bigint not null,
@@ -600,6 +611,22 @@ create table failure_hook (
 
 create index failure_hook_sweep on failure_hook (sweep_at);
 
+create table follow_up (
+  job_id bigint not null,
+  died_at timestamptz not null,
+  sweep_at timestamptz not null,
+  letter_id bigint,
+  follow_up_id bigint,
+  queue text collate "C" not null,
+  primary key (job_id, died_at)
+);
+
+create index follow_up_sweep on follow_up (sweep_at);
+
+create index follow_up_letter on follow_up (letter_id) where letter_id is not null;
+
+create index follow_up_lost on follow_up (died_at) where follow_up_id is null;
+
 create table dead_purge (
   job_id bigint not null,
   redrives integer not null,
@@ -728,6 +755,26 @@ create table schedule (
 );
 
 create index schedule_due on schedule (queue, due_at);
+
+create function _schedule_edited()
+returns trigger
+language plpgsql
+volatile
+security definer
+set search_path from current
+as $$
+begin
+  return _apply_schedule_edit(old, new);
+end
+$$;
+
+create trigger schedule_edited
+before update of name, cron, every, timezone, misfire, misfire_window, priority, max_attempts,
+  visibility_timeout, expires_in, retry_backoff, retry_factor, retry_delay, retry_max_delay,
+  retry_jitter, group_key, dedup_key, headers, payload, paused
+on schedule
+for each row when (new.tick_at = old.tick_at)
+execute function _schedule_edited();
 
 create table schedule_option (
   schedule text collate "C" primary key,
@@ -1175,10 +1222,14 @@ declare
 begin
   while pg_sequence_last_value('timeline') is distinct from here loop
     if pg_try_advisory_xact_lock(_epoch_lock_key()) then
+      -- Another session may have started the epoch since the loop's test.
       previous := pg_sequence_last_value('timeline');
       if previous is null then
         perform setval('epoch', greatest(pg_sequence_last_value('epoch'), here));
       elsif previous <> here then
+        -- The epoch rises by one for each timeline that has passed, because each may have used an
+        -- epoch that this server never received. A lower timeline means that pg_upgrade or a
+        -- restore has restarted the count.
         perform _start_epoch(
           step => case when here > previous then here - previous else here + 1 end,
           at_least => here);
@@ -1188,16 +1239,19 @@ begin
       perform pg_sleep(0.001);
     end if;
   end loop;
+  -- A commit that wrote only unlogged tables does not wait for the WAL. A crash can therefore undo
+  -- the advance of job_id_seq for committed jobs.
   while _is_unlogged() and pg_sequence_last_value('lost_ids') is null loop
     if not pg_try_advisory_xact_lock(_epoch_lock_key()) then
       perform pg_sleep(0.001);
     elsif pg_sequence_last_value('lost_ids') is null then
       perform _start_epoch(step => 1, at_least => here);
+      -- A second crash must not undo the new epoch after a session has used it.
       perform _flush_wal();
       perform setval('lost_ids', pg_sequence_last_value('job_id_seq'));
     end if;
   end loop;
-  perform set_config(_setting_name('timeline'), here::text, false);
+  perform _record_failover_check(here);
 end
 $$;
 
@@ -1324,7 +1378,7 @@ stable
 set search_path from current
 as $$
 begin
-  if current_setting('transaction_isolation') <> 'read committed' then
+  if not _is_read_committed() then
     raise exception '% requires a READ COMMITTED transaction', what
       using errcode = '25001',
         hint = 'At higher isolation levels, the snapshot can miss concurrent changes.';
@@ -1430,42 +1484,47 @@ stable
 set search_path from current
 as $$
 declare
-  unknown constant jsonb :=
-    case jsonb_typeof(options) when 'object' then options - _job_option_names() else options end;
+  on_failure constant jsonb := nullif(options -> 'on_failure', 'null');
+  retry_for interval;
 begin
-  if unknown <> '{}' then
-    perform _check_options(unknown);
+  -- Most jobs have only the options that this function checks itself.
+  if _without_keys(options, '{keep_done,retry_for,on_failure,external_id}') <> '{}' then
+    perform _check_other_job_options(options);
+  elsif options <question mark> 'external_id' then
+    if not _is_valid_external_id(options -> 'external_id') then
+      perform _check_other_job_options(options); -- Raises the error, unless the id is null.
+    end if;
   end if;
+
   if options <question mark> 'keep_done' then
+    -- A duration of zero turns off the queue's history for this job.
     target.keep_done := nullif(
       coalesce(_duration_option(options, 'keep_done', forever => true), target.keep_done), '0');
   end if;
-  if options <question mark> 'keep_dead' then
-    perform _duration_option(options, 'keep_dead', forever => true);
+  retry_for := case when options <question mark> 'retry_for' then _duration_option(options, 'retry_for') end;
+  if not _is_valid_retry_for(retry_for) then
+    perform _retry_for_option(options); -- Raises the error.
   end if;
-  if options <question mark> 'max_run_time' then
-    perform _check_lease('max_run_time', _duration_option(options, 'max_run_time'));
-  end if;
-  -- A valid external id is common enough to skip the statement below.
-  if options - '{keep_done,external_id}'::text[] <> '{}'
-    or not _is_valid_external_id(options -> 'external_id')
-  then
-    perform _check_job_option(o.key, o.value) from jsonb_each(options) o where o.value <> 'null';
-    if options <question mark> 'retry_for' then
-      perform _retry_for_option(options);
+
+  if on_failure is not null then
+    if not _is_plain_follow_up(on_failure) then
+      perform _follow_up_request(on_failure);
     end if;
-    if options -> 'on_failure' <> 'null' then
-      perform _follow_up_request(options -> 'on_failure');
-      perform _find_queue(options #>> '{on_failure,queue}') where target.id is not null;
-    end if;
-    if options -> 'child_results' <> 'null' then
-      perform from jsonb_array_elements(options -> 'child_results') c
-      where octet_length((c -> 'result')::text) > target.max_payload;
-      if found then
-        raise exception 'a result in child_results is too large'
-          using errcode = 'JQ007',
-            hint = 'The limit is the queue''s max_payload. Store large results elsewhere.';
+    -- A caller that passes no target checks only the form. The job's own queue exists.
+    if on_failure ->> 'queue' <> target.name then
+      perform from queue q where q.name = (on_failure ->> 'queue') collate "C" and q.current;
+      if not found then
+        perform _find_queue(on_failure ->> 'queue'); -- Raises the error.
       end if;
+    end if;
+  end if;
+  if options -> 'child_results' <> 'null' then
+    perform from jsonb_array_elements(options -> 'child_results') c
+    where octet_length((c -> 'result')::text) > target.max_payload;
+    if found then
+      raise exception 'a result in child_results is too large'
+        using errcode = 'JQ007',
+          hint = 'The limit is the queue''s max_payload. Store large results elsewhere.';
     end if;
   end if;
   return target;
@@ -1498,6 +1557,7 @@ begin
       raise exception 'dedup_aligned requires a dedup window that is longer than dedup_offset'
         using errcode = '22023', hint = 'Set dedup_for, with dedup_mode "ignore" or "replace".';
     end if;
+    perform _warn_of_months('dedup_for', dedup_for, 'Put the month or year into dedup_key.');
   elsif shift is not null then
     raise exception 'dedup_offset requires dedup_aligned' using errcode = '22023';
   end if;
@@ -1791,19 +1851,22 @@ declare
     "queue": ["string"],
     "state": ["string", "array"],
     "payload_has": ["object", "array", "string", "number", "boolean"],
+    "arguments": ["object"],
+    "any_argument": ["string", "number", "boolean"],
     "headers_has": ["object"],
     "error_has": ["string"],
     "error_pattern": ["string"],
     "reason": ["string"],
     "ids": ["array"],
-    "parent_id": ["number"],
+    "parent_id": ["number", "string"],
     "external_id": ["string"],
     "dedup_key": ["string"],
     "task": ["string"],
     "group_key": ["string"],
     "worker": ["string"],
     "older_than": ["string"],
-    "newer_than": ["string"]
+    "newer_than": ["string"],
+    "ended_within": ["string"]
   }'::jsonb;
   key text;
   value jsonb;
@@ -1822,26 +1885,37 @@ begin
     elsif not types -> key <question mark> jsonb_typeof(value) then
       raise exception 'filter key % must not be a JSON %', key, jsonb_typeof(value)
         using errcode = '22023', hint = format('Valid types are: %s.', types -> key);
-    elsif key in ('dedup_key', 'error_has', 'state', 'task') and value in ('""', '[]') then
+    elsif key in ('any_argument', 'arguments', 'dedup_key', 'error_has', 'state', 'task')
+      and value in ('""', '[]', '{}')
+    then
       raise exception 'filter key % must not be empty', key using errcode = '22023';
     elsif key = 'ids' and jsonb_array_length(value) > 1000 then
       raise exception 'filter key ids must not have more than 1000 elements'
         using errcode = '22023', detail = format('%s elements', jsonb_array_length(value));
     elsif key in ('ids', 'parent_id') then
       if exists (
-        select from jsonb_array_elements('[]' || value) e
-        where case when e::text ~ '^-<question mark>[0-9]+$' then abs(e::numeric) > 9223372036854775807
+        select from jsonb_array_elements('[]' || value) e, _id_as_number(e) id
+        where case when id::text ~ '^-<question mark>[0-9]+$' then abs(id::numeric) > 9223372036854775807
           else true end)
       then
         raise exception 'filter key % accepts only job ids', key
           using errcode = '22023', detail = format('%s = %s', key, left(value::text, 200));
+      end if;
+    elsif key = 'arguments' then
+      if exists (
+        select from jsonb_each(value) a (name, wanted)
+        where a.name = '' or not types -> 'any_argument' <question mark> jsonb_typeof(a.wanted))
+      then
+        raise exception 'filter key arguments must map names to strings, numbers or booleans'
+          using errcode = '22023', detail = format('%s = %s', key, left(value::text, 200)),
+            hint = 'To match an object, an array or null, use payload_has.';
       end if;
     elsif key = 'queue' then
       perform _check_filter(filter ->> key, null);
     elsif key = 'state' then
       perform _check_choice('state', coalesce(s, 'null'), _state_names() || _substate_names())
       from jsonb_array_elements_text('[]' || value) s;
-    elsif key in ('older_than', 'newer_than') then
+    elsif key in ('older_than', 'newer_than', 'ended_within') then
       begin
         age := (filter ->> key)::interval;
       exception when data_exception then
@@ -2009,7 +2083,7 @@ $$;
 create or replace function _check_node(node jsonb, depth integer, max_depth integer)
 returns void
 language plpgsql
-immutable
+stable
 set search_path from current
 as $$
 declare
@@ -2038,8 +2112,8 @@ begin
     raise exception 'unknown option'
       using errcode = 'JQ005',
         detail = format('option "%s"', left(key, 200)),
-        hint =
-          'A node accepts children and the arguments of enqueue. Only the root accepts parent_id.';
+        hint = concat_ws(' ', _setting_hint(key),
+          'A node accepts children and the arguments of enqueue. Only the root accepts parent_id.');
   end if;
 end
 $$;
@@ -2047,7 +2121,7 @@ $$;
 create or replace function _check_options(options jsonb)
 returns void
 language plpgsql
-immutable
+stable
 set search_path from current
 as $$
 declare
@@ -2064,7 +2138,7 @@ begin
     raise exception 'unknown option'
       using errcode = 'JQ005',
         detail = format('option "%s"', left(key, 200)),
-        hint = 'Check its spelling and the version of the schema.';
+        hint = coalesce(_setting_hint(key), 'Check its spelling and the version of the schema.');
   end if;
 end
 $$;
@@ -2237,7 +2311,9 @@ begin
     raise exception '% is not a valid interval: "%"', key, left(options ->> key, 50)
       using errcode = '22023', hint = 'For example "1 hour". "infinity" requires PostgreSQL 17.';
   end;
-  perform _check_duration(key, duration, forever);
+  if not _is_valid_duration(duration) then
+    perform _check_duration(key, duration, forever);
+  end if;
   return _fixed_interval_or_inf(duration);
 end
 $$;
@@ -2282,12 +2358,41 @@ language sql
 immutable
 return octet_length(key) between 1 and 1000;
 
+create or replace function _option_keys()
+returns table (name text, type text, release text, applies_to text[], in_follow_up boolean)
+language sql
+immutable
+set search_path from current
+as $$
+  select v.name, v.type, v.release, v.applies_to::text[], v.in_follow_up
+  from (
+    values
+      ('attempt', 'integer', '0002', '{jobs}', false),
+      ('child_results', 'jsonb', '0002', '{jobs}', false),
+      ('dedup_aligned', 'boolean', '0002', '{jobs}', false),
+      ('dedup_offset', 'interval', '0002', '{jobs}', false),
+      ('external_id', 'text', '0002', '{jobs}', false),
+      ('group_order', 'text', '0002', '{queues}', false),
+      ('group_rate_interval', 'interval', '0003', '{queues}', false),
+      ('group_rate_limit', 'integer', '0003', '{queues}', false),
+      ('items', 'jsonb', '0002', '{batches}', false),
+      ('keep_dead', 'interval', '0003', '{jobs}', true),
+      ('keep_done', 'interval', '0002', '{jobs}', true),
+      ('last_error', 'text', '0002', '{jobs}', false),
+      ('max_backlog', 'integer', '0002', '{queues}', false),
+      ('max_crashes', 'integer', '0006', '{queues}', false),
+      ('max_run_time', 'interval', '0002', '{queues,jobs}', true),
+      ('on_failure', 'jsonb', '0005', '{jobs}', false),
+      ('retry_for', 'interval', '0005', '{queues,jobs}', true),
+      ('suspended', 'boolean', '0002', '{jobs}', false)
+  ) v (name, type, release, applies_to, in_follow_up)
+$$;
+
 create or replace function _job_option_names()
 returns text[]
 language sql
 immutable
-return '{attempt, child_results, dedup_aligned, dedup_offset, external_id, keep_dead, keep_done,
-  last_error, max_run_time, on_failure, retry_for, suspended}'::text[];
+return array(select o.name from _option_keys() o where 'jobs' = any (o.applies_to));
 
 create or replace function _policy_frees_key_on_claim(policy text)
 returns boolean
@@ -2323,6 +2428,25 @@ language sql
 immutable
 return jsonb_typeof(headers) = 'object' and _fits(headers, max_bytes);
 
+create or replace function _is_valid_content(payload jsonb, headers jsonb, max_payload integer)
+returns boolean
+language sql
+immutable
+return _fits(payload, max_payload) is true and _is_valid_headers(headers, max_payload) is not false;
+
+create or replace function _is_valid_position(
+  priority integer,
+  delay interval,
+  run_at timestamptz,
+  clock timestamptz
+)
+returns boolean
+language sql
+stable
+return (priority is null or _is_valid_priority(priority))
+  and (delay is null or _is_valid_duration(delay))
+  and (run_at is null or _is_valid_run_at(run_at, clock));
+
 create or replace function _is_valid_job(
   payload jsonb,
   headers jsonb,
@@ -2335,11 +2459,8 @@ create or replace function _is_valid_job(
 returns boolean
 language sql
 stable
-return coalesce(_fits(payload, max_payload), false)
-  and (headers is null or _is_valid_headers(headers, max_payload))
-  and (priority is null or _is_valid_priority(priority))
-  and (delay is null or _is_valid_duration(delay))
-  and (run_at is null or _is_valid_run_at(run_at, clock));
+return _is_valid_content(payload, headers, max_payload)
+  and _is_valid_position(priority, delay, run_at, clock);
 
 create or replace function _add_lane(
   lane_id bigint,
@@ -2386,6 +2507,7 @@ declare
   oldest timestamptz;
   oldest_id bigint;
 begin
+  -- The tail advances to the oldest live job, but not past the head.
   select j.run_at, j.id into oldest, oldest_id
   from job j
   where j.lane_id = _advance_tail.lane_id
@@ -2400,8 +2522,11 @@ begin
   end if;
   insert into mark (lane_id, head, head_id, tail, tail_id, made_at, sweep_at, busy)
   values (
+    -- An open producer can still commit jobs from the horizon on.
     lane_id, last.head, last.head_id, least(oldest, horizon),
     case when oldest <= horizon then oldest_id else 0 end, clock,
+    -- Sweeps become slow while a producer stays open, or while a long job runs under a held
+    -- snapshot. The pause limits them to about a twentieth of the time.
     case when unfinished then '-infinity'
       else _now() + greatest(interval '1 second', 20 * (_now() - clock)) end,
     coalesce(last.busy, false)
@@ -2416,94 +2541,6 @@ begin
     limit 1000
     for update skip locked
   ));
-end
-$$;
-
-create or replace function _advance_watermarks(queue_id bigint)
-returns void
-language plpgsql
-volatile
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-#variable_conflict use_column
-declare
-  clock constant timestamptz := _now();
-  lane record;
-  horizon timestamptz;
-  first_ready record;
-  behind boolean;
-begin
-  for lane in
-    select l.id, m.sweep_at, coalesce(first_job.passed, false) as passed,
-      coalesce(m.head, '-infinity') as head,
-      coalesce(m.head_id, 0) as head_id,
-      coalesce(m.tail,
-        (select case when min(v.created_at) <= clock then min(v.created_at) else '-infinity' end
-         from queue v where v.id = _advance_watermarks.queue_id)) as tail,
-      coalesce(m.tail_id, 0) as tail_id
-    from (
-      select distinct i.id from lane i
-      where i.id between _first_lane(_advance_watermarks.queue_id)
-        and _last_lane(_advance_watermarks.queue_id)
-    ) l
-    left join _watermark(l.id) m on m.head <= clock + interval '1 second'
-    left join lateral (
-      select j.lease_until is not null
-        or j.expires_at <= clock
-        or (j.run_at, j.id) > (coalesce(m.head, '-infinity'), coalesce(m.head_id, 0)) as passed
-      from job j
-      where j.lane_id = l.id
-        and j.lane_id > 0
-        and (j.run_at, j.id) >= (coalesce(m.head, '-infinity'), coalesce(m.head_id, 0))
-        and j.run_at <= clock
-      order by j.run_at, j.id
-      limit 1
-    ) first_job on true
-    where (m.made_at is null or not m.made_at between clock - interval '50 ms' and clock)
-      and (first_job.passed or m.busy)
-  loop
-    exit when not _lock_is_free(_import_lock_key(_advance_watermarks.queue_id));
-    horizon := _producer_horizon(lane.id, greatest(lane.head, clock - interval '2 seconds'));
-    select j.run_at, j.id, j.expires_at <= clock as expired into first_ready
-    from job j
-    where j.lane_id = lane.id
-      and j.lane_id > 0
-      and (j.run_at, j.id) >= (lane.head, lane.head_id)
-      and j.run_at < horizon
-      and j.lease_until is null
-    order by j.run_at, j.id
-    -- test point: watermark limit
-    limit 1;
-    if first_ready.expired then
-      select x.run_at, x.id, x.expired into first_ready
-      from (
-        select e.run_at, e.id, e.expires_at <= clock as expired,
-          e.lease_until is null and (e.expires_at is null or e.expires_at > clock) as ready,
-          row_number() over (order by e.run_at, e.id rows unbounded preceding) as position
-        from job e
-        where e.lane_id = lane.id
-          and e.lane_id > 0
-          and (e.run_at, e.id) >= (first_ready.run_at, first_ready.id)
-          and e.run_at < horizon
-      ) x
-      where x.ready or x.expired and x.position > _max_expired_run()
-      limit 1;
-    end if;
-    behind := coalesce(first_ready.expired, false);
-    if behind then
-      perform set_config(_setting_name('behind'), 'on', true);
-    end if;
-    insert into mark (lane_id, head, head_id, tail, tail_id, made_at, sweep_at, busy)
-    values (
-      lane.id, coalesce(first_ready.run_at, horizon), coalesce(first_ready.id, 0), lane.tail,
-      lane.tail_id, case when behind then clock - interval '100 ms' else clock end,
-      coalesce(lane.sweep_at, clock), lane.passed
-    );
-  end loop;
 end
 $$;
 
@@ -2539,7 +2576,7 @@ language sql
 volatile
 as $$
 select case
-  when current_setting(_setting_name('timeline'), true) <> '' then nextval('job_id_seq')
+  when _failover_is_checked() then nextval('job_id_seq')
   when _handle_failover() is not null then nextval('job_id_seq')
 end
 $$;
@@ -2551,15 +2588,19 @@ volatile
 set search_path from current
 as $$
 declare
-  known constant text[] := string_to_array(current_setting(_setting_name('lanes'), true), ',');
-  lane constant bigint := case when cardinality(known) >= 16 then 0 else lane_id end;
+  known constant text[] := string_to_array(_registered_lanes(), ',');
+  -- Registering for all lanes bounds the locks of a large transaction. A smaller one delays only
+  -- the watermarks of its own lanes.
+  lane constant bigint := case when cardinality(known) >= 16 then _all_lanes() else lane_id end;
   clock timestamptz := _now();
   bucket timestamptz;
 begin
-  if known && array[lane_id::text, '0'] then
+  -- The lock on the transaction's first bucket in a lane also protects its later jobs.
+  if known && array[lane_id::text, _all_lanes()::text] then
     return clock;
   end if;
-  if coalesce(current_setting(_setting_name('timeline'), true), '') = '' then
+  -- After a failover, the server could issue the job ids of lost commits again.
+  if not _failover_is_checked() then
     perform _handle_failover();
   end if;
   loop
@@ -2568,7 +2609,8 @@ begin
     perform
       pg_advisory_xact_lock_shared(_lane_lock_key(lane)),
       pg_advisory_xact_lock_shared(_bucket_lock_key(lane, bucket)),
-      set_config(_setting_name('lanes'), array_to_string(known || lane::text, ','), true);
+      _set_registered_lanes(array_to_string(known || lane::text, ','));
+    -- If the bucket ended before it was locked, a watermark may have passed it.
     clock := _now();
     exit when _time_bucket(clock) = bucket;
   end loop;
@@ -2589,10 +2631,13 @@ begin
   if _no_open_producer(lane_id) then
     return greatest(since, current_bucket);
   end if;
+  -- One call tests the buckets of at most ten minutes, and the next continues from there.
   for i in 1..6000 loop
     exit when bucket >= current_bucket;
+    -- A past bucket whose lock is free is final: its producers have ended, and _register_producer
+    -- admits no new ones.
     exit when not (_lock_is_free(_bucket_lock_key(lane_id, bucket))
-      and _lock_is_free(_bucket_lock_key(0, bucket)));
+      and _lock_is_free(_bucket_lock_key(_all_lanes(), bucket)));
     bucket := bucket + interval '100 ms';
   end loop;
   return greatest(since, bucket);
@@ -2668,8 +2713,10 @@ begin
         and j.lane_id > 0
         and (j.run_at, j.id) >= (coalesce(m.tail, '-infinity'), coalesce(m.tail_id, 0))
       offset 0));
-  if cardinality(ids) <= 8 then
+  -- A queue with a few priorities keeps its lanes, so that it never adds one twice.
+  if cardinality(ids) <= _max_drained_lanes() then
     return 0;
+  -- While an old snapshot is held, claims would still read every deleted row.
   elsif exists (
     select from pg_stat_activity a
     where age(a.backend_xmin) > 10000 and (a.datname = current_database() or a.datid is null))
@@ -2679,16 +2726,22 @@ begin
 
   -- Testing for producers here too spares them the duplicate row that a needless lock causes.
   ids := array(select u.id from unnest(ids) u (id) where _no_open_producer(u.id));
+  -- A producer that registers after this lock adds its own row (_kept_lane). The second test finds
+  -- those that registered before it.
   -- test point: lane lock
   select array_agg(distinct x.id), array_agg(x.ctid) into ids, locked
   from (select l.id, l.ctid from lane l where l.id = any (ids) limit n for update skip locked) x;
   ids := array(select u.id from unnest(ids) u (id) where _no_open_producer(u.id));
+  -- The lane of priority 0 receives the flags. A producer can link a job that has just moved to
+  -- another priority, and flag its former lane. If that were the queue's only flag, claims would
+  -- ignore the link once the lane is removed.
   perform _add_lane(_lane_id(queue_id), l.ordered, l.linked)
   from lane l where l.ctid = any (locked) and (l.ordered or l.linked);
   with removed as (
     delete from lane l
     where l.ctid = any (locked)
       and l.id = any (ids)
+      -- This new snapshot sees the jobs of a producer that has just committed.
       and not exists (select from job j where j.lane_id = l.id and j.lane_id > 0 offset 0)
     returning l.id
   )
@@ -2720,11 +2773,17 @@ language sql
 stable
 return hashfloat8extended(date_part('epoch', _time_bucket(instant)), _lane_lock_key(lane_id));
 
+create or replace function _all_lanes()
+returns bigint
+language sql
+immutable
+return 0::bigint;
+
 create or replace function _no_open_producer(lane_id bigint)
 returns boolean
 language sql
 volatile
-return _lock_is_free(_lane_lock_key(lane_id)) and _lock_is_free(_lane_lock_key(0));
+return _lock_is_free(_lane_lock_key(lane_id)) and _lock_is_free(_lane_lock_key(_all_lanes()));
 
 create or replace function _producer_clock(lane_id bigint)
 returns timestamptz
@@ -2732,16 +2791,21 @@ language sql
 volatile
 as $$
 select case
-  when case current_setting(_setting_name('lanes'), true)
+  when case _registered_lanes()
+    -- The transaction has not registered yet. An expression has no variable in which to keep the
+    -- clock, so it locks the bucket in which the statement began.
     when '' then true
       -- test point: enqueue lock
       and pg_try_advisory_xact_lock_shared(_lane_lock_key(lane_id))
       and pg_try_advisory_xact_lock_shared(_bucket_lock_key(lane_id, statement_timestamp()))
+      -- If that bucket has ended, a watermark may have passed it.
       -- test point: enqueue bucket check
       and _time_bucket(_now()) = _time_bucket(statement_timestamp())
-      and set_config(_setting_name('lanes'), lane_id::text, true) is not null
+      and _set_registered_lanes(lane_id::text) is not null
+    -- The transaction has registered for this lane only.
     when lane_id::text then true
   end then _now()
+  -- This includes a session's first enqueue, which must check for a failover.
   else _register_producer(lane_id)
 end
 $$;
@@ -3077,13 +3141,7 @@ set lock_timeout = '20 ms'
 as $$
 declare
   today constant date := (_now() at time zone 'UTC')::date;
-  expired regclass[] := array(
-    select c.oid::regclass
-    from pg_inherits i
-    join pg_class c on c.oid = i.inhrelid
-    where i.inhparent = 'done_job_legacy'::regclass
-      and c.relname ~ '^done_job_[0-9]{8}$'
-      and c.relname < 'done_job_' || to_char(today, 'YYYYMMDD'));
+  expired regclass[] := _expired_legacy_tables(today);
   part regclass;
   days daterange;
   removed bigint := 0::bigint;
@@ -3454,58 +3512,6 @@ begin
 end
 $$;
 
-create or replace function _start_deadline(
-  job_id bigint,
-  old_token bigint,
-  queue_limit interval,
-  clock timestamptz
-)
-returns timestamptz
-language plpgsql
-volatile
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-declare
-  duration constant interval := coalesce(
-    (select r.max_run_time from run_limit r
-      where r.job_id = _start_deadline.job_id and r.token = 0),
-    queue_limit);
-begin
-  if duration is null or current_setting(_setting_name('popping'), true) = 'on' then
-    return null;
-  end if;
-  insert into run_limit (job_id, token, max_run_time, deadline, sweep_at)
-  values (job_id, greatest(old_token, pg_sequence_last_value('epoch') << 32) + 1, duration,
-    clock + duration, clock + interval '1 minute')
-  on conflict do nothing;
-  return clock + duration;
-end
-$$;
-
-create or replace function _store_run_limit(job_ids bigint[], duration interval)
-returns void
-language plpgsql
-volatile
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-begin
-  perform _flag_side_rows(job_ids);
-  insert into run_limit (job_id, token, max_run_time, sweep_at)
-  select u.id, 0, duration, _now() + interval '1 minute'
-  from unnest(job_ids) u (id)
-  group by u.id
-  on conflict (job_id, token) do update set max_run_time = excluded.max_run_time;
-end
-$$;
-
 create or replace function _sweep_run_limits(n integer)
 returns boolean
 language plpgsql
@@ -3610,7 +3616,7 @@ begin
         and w.group_key = g.key
         and w.turn = _turn_parked_group()
       offset 0)
-  limit 250;
+  limit _max_groups_per_scan();
 end
 $$;
 
@@ -3759,8 +3765,11 @@ set enable_bitmapscan = off
 set jit = off
 as $$
 declare
+  max_unparked constant bigint := 250::bigint;
   clock constant timestamptz := _now();
   limits record;
+  vacant bigint;
+  unparked bigint;
 begin
   select l.slots, l.allowance into limits from _group_limits(target, group_key, clock) l;
   if limits.allowance = 0 or exists (
@@ -3769,30 +3778,42 @@ begin
   then
     return 0::bigint;
   end if;
-  return least(limits.allowance, case limits.slots when unlimited() then 250 else limits.slots - (
-    select count(*)
+
+  if limits.slots = unlimited() then
+    -- Each call counts the unparked jobs, so their number needs a bound.
+    vacant := max_unparked;
+  else
+    select limits.slots - count(*) into vacant
     from job j
     where _queue_of(j.lane_id) = target.id
       and j.group_key = _free_slots.group_key
       and j.turn = _turn_holds_slot()
-      and j.run_at >= _queue_tail(target.id, clock)
-  ) end) - (
-    select count(*)
-    from job j
-    where _queue_of(j.lane_id) = target.id
-      and j.group_key = _free_slots.group_key
-      and j.turn = _turn_unparked()
-      and j.run_at <= clock
-      and ((coalesce(j.resume_at, j.run_at), j.id) > (
-        select coalesce(p.resume_at, p.run_at), p.id
-        from job p
-        where _queue_of(p.lane_id) = target.id
-          and p.group_key = _free_slots.group_key
-          and p.turn = _turn_parked_group()
-          and (p.expires_at is null or p.expires_at > clock)
-        order by coalesce(p.resume_at, p.run_at), p.id
-        limit 1)) is not true
-  );
+      and j.run_at >= _queue_tail(target.id, clock);
+  end if;
+
+  with first_parked as (
+    select coalesce(p.resume_at, p.run_at) as due, p.id
+    from job p
+    where _queue_of(p.lane_id) = target.id
+      and p.group_key = _free_slots.group_key
+      and p.turn = _turn_parked_group()
+      and (p.expires_at is null or p.expires_at > clock)
+    order by coalesce(p.resume_at, p.run_at), p.id
+    limit 1
+  )
+  select count(*) into unparked
+  from job j
+  where _queue_of(j.lane_id) = target.id
+    and j.group_key = _free_slots.group_key
+    and j.turn = _turn_unparked()
+    and j.run_at <= clock
+    -- A job that follows a parked one takes no slot, because it cannot start first. That happens
+    -- when _hold_group parks a retried job after it has postponed a later one.
+    and ((coalesce(j.resume_at, j.run_at), j.id) > (select f.due, f.id from first_parked f))
+      is not true;
+
+  -- The allowance is the number of starts that the group's rate permits, or null without a rate.
+  return least(vacant, limits.allowance) - unparked;
 end
 $$;
 
@@ -4090,6 +4111,7 @@ set enable_hashagg = off
 set jit = off
 as $$
 declare
+  max_skipped constant integer := 500;
   origin group_cursor;
   bound text collate "C";
   wrapped boolean := false;
@@ -4114,7 +4136,7 @@ begin
         exit search when cardinality(groups) = n;
       else
         skipped := skipped + 1;
-        exit search when skipped = 500;
+        exit search when skipped = max_skipped;
       end if;
     end loop;
     continue when found;
@@ -4138,7 +4160,7 @@ begin
       limit 1
     )) || '+';
   end loop;
-  bound := case when skipped = 500 then bound else groups[cardinality(groups)] end;
+  bound := case when skipped = max_skipped then bound else groups[cardinality(groups)] end;
   if bound is not null then
     perform _move_group_cursor(lane, coalesce(origin.step + 1, 0), bound);
   end if;
@@ -5034,6 +5056,7 @@ set jit = off
 as $$
 #variable_conflict use_column
 declare
+  -- The path of a tree's root is 'tree'. Every other node has a parent from the same call.
   in_new_tree constant boolean := coalesce(_tree_node() <> 'tree', false);
   parent record;
 begin
@@ -5075,13 +5098,12 @@ volatile
 set search_path from current
 as $$
 declare
-  before constant bigint[] :=
-    string_to_array(current_setting(_setting_name('links'), true), ',')::bigint[];
+  before constant bigint[] := _deferred_link_flags();
 begin
   if job_id = any (before) then
     return false;
   end if;
-  perform set_config(_setting_name('links'), array_to_string(before || job_id, ','), true);
+  perform _set_deferred_link_flags(before || job_id);
   return true;
 end
 $$;
@@ -5331,11 +5353,17 @@ begin
 end
 $$;
 
+create or replace function _deferred_link_flags()
+returns bigint[]
+language sql
+stable
+return string_to_array(nullif(current_setting(_setting_name('links'), true), ''), ',')::bigint[];
+
 create or replace function _pending_link_flags()
 returns bigint[]
 language sql
 stable
-return string_to_array(nullif(current_setting(_setting_name('links'), true), ''), ',')::bigint[]
+return _deferred_link_flags()
   || string_to_array(nullif(current_setting('pgq_sql.links', true), ''), ',')::bigint[];
 
 create or replace function _record_link_outcome(
@@ -5364,6 +5392,8 @@ begin
       error = left(errors[width_bucket(l.on_id, ids)], 8192)
     where l.on_id = any (ids)
       and l.on_id > 0
+      -- For a dependency that has ended, a missing outcome means success. An ack therefore never
+      -- waits for a producer that is replacing a dependent.
       and (l.child or _record_link_outcome.outcome <> 'acked')
     returning l.job_id
   ), dependents as (
@@ -5376,6 +5406,7 @@ begin
   cross join lateral (
     select from job j
     where j.id = w.job_id
+      -- A dependent that is parked on some other job is left alone.
       and (j.waits_for = ids[width_bucket(j.waits_for, ids)]
         or j.run_at < 'infinity' and j.lease_until is null)
     offset 0
@@ -5383,8 +5414,12 @@ begin
   if affected > 0 then
     perform _unpark_dependents(ids);
   end if;
+
+  -- A producer that this transaction cannot see may depend on a failed job. The failure is then
+  -- also recorded in a tombstone, which _flag_linked reads when that producer commits. At READ
+  -- COMMITTED, a free link lock shows that there is no such producer.
   if _record_link_outcome.outcome <> 'acked'
-    and not (current_setting('transaction_isolation') = 'read committed'
+    and not (_is_read_committed()
       and pg_try_advisory_lock(_link_lock_key()) and pg_advisory_unlock(_link_lock_key()))
   then
     insert into link (job_id, on_id, child, outcome, error)
@@ -5413,6 +5448,8 @@ declare
       and l.child
       and l.outcome is null
     union
+    -- A parent that a wait woke early (children = 0) runs again even if its children have ended
+    -- during that run.
     select a.id
     from unnest(acked) a
     where case
@@ -5424,6 +5461,7 @@ declare
     from unnest(acked) a
     where case when a.children is null and a.id <> all (parents) then
       exists (select from link l where l.job_id = a.id and l.child offset 0)
+        -- A new dependent also resets job.children, so a job that has dependents gets no warning.
         and not exists (
           select from link l where l.on_id = a.id and l.on_id > 0 and not l.child offset 0)
     end);
@@ -5658,9 +5696,11 @@ volatile
 set search_path from current
 as $$
 begin
+  -- linked_ids has only jobs that cannot be redriven, because a redrive needs the links.
   if linked_ids is not null then
     perform _delete_links(linked_ids);
   end if;
+  -- This can wait for a producer, so it comes before any dedup row is locked.
   if ids is not null then
     perform _record_link_outcome(ids, outcome, results, errors);
   end if;
@@ -5686,6 +5726,8 @@ declare
   dlq_id bigint;
   moved bigint := 0::bigint;
 begin
+  -- Register as a producer of each dead-letter queue. A queue's current dead-letter queue applies,
+  -- not the one at enqueue.
   for dlq_id in
     select distinct x.dlq_id
     from (
@@ -5698,15 +5740,19 @@ begin
     order by 1
   loop
     perform _register_producer(_lane_id(dlq_id));
+    -- Under such a policy, dead letters join a group, and claims must learn that the lane has one.
     perform _add_lane(_lane_id(dlq_id), ordered => true)
     from queue q where q.id = dlq_id and q.current and _policy_serializes(q.policy);
     dlq_ids := dlq_ids || dlq_id;
   end loop;
+
+  -- Without a dead-letter queue, all jobs go to dead_job, which no job is too large for.
   if cardinality(dlq_ids) = 0 then
     return _move_to_dead(ids, reason, errors, dlq_ids);
   end if;
 
-  -- An exception block uses a subtransaction, so ordinary jobs avoid it.
+  -- Move the jobs. Only a large job can exceed the limits of jsonb as a dead letter. The others
+  -- avoid the exception block, which uses a subtransaction.
   if not exists (
     select from job j
     where j.id = any (ids) and not (_is_small_json(j.payload) and _is_small_json(j.headers)))
@@ -5716,16 +5762,19 @@ begin
     begin
       moved := _move_to_dead(ids, reason, errors, dlq_ids);
     exception when program_limit_exceeded then
-      -- The error does not identify the oversized job, so retry each job separately.
+      -- This job does not fit in a dead letter, so it goes to dead_job.
       if cardinality(ids) = 1 then
         return _move_to_dead(ids, reason, errors, array[]::bigint[]);
       end if;
+      -- The error does not identify the oversized job, so retry each job separately.
       for i in 1..cardinality(ids) loop
         moved := moved + _dead_letter_jobs(ids[i:i], reason, errors[i:i]);
       end loop;
       return moved;
     end;
   end if;
+
+  -- Notify the idle consumers of the dead-letter queues.
   foreach dlq_id in array dlq_ids loop
     perform _notify_if_idle(dlq_id);
   end loop;
@@ -5757,10 +5806,8 @@ declare
   linked_ids bigint[];
   ended_ids bigint[];
   ended_results jsonb[];
-  cancelled job;
-  due timestamptz;
-  began timestamptz;
 begin
+  -- Find out which stages the jobs need.
   select
     array_agg(_cleanup_item(e.id, e.lane_id, e.dedup_key, e.group_key, e.awaited))
       filter (where e.dedup_key is not null or e.awaited),
@@ -5768,13 +5815,18 @@ begin
     bool_or(e.keep_done is not null)
   into items, linked, keeps_history
   from unnest(ended) e;
-  if linked or outcome = 'cancelled' or _pending_link_flags() is not null then
+
+  -- Collect the outcomes for parents and dependents. A cancellation is always recorded, because an
+  -- uncommitted producer may depend on the job without having flagged it yet.
+  if linked or outcome = 'cancelled' or _has_pending_link_flags() then
     pending := _pending_link_flags();
+    -- An acked job with unfinished children does not end. It runs again after them.
     if outcome = 'acked'
       and exists (select from unnest(ended) e where e.linked or e.id = any (pending))
     then
       ended := _requeue_parents(ended);
     end if;
+    -- The items are collected again, without the requeued parents.
     select
       array_agg(_cleanup_item(e.id, e.lane_id, e.dedup_key, e.group_key, e.awaited))
         filter (where e.dedup_key is not null or e.awaited),
@@ -5787,27 +5839,20 @@ begin
     into items, linked_ids, ended_ids, ended_results
     from unnest(ended) e;
   end if;
+
+  -- Update the links, and release the dedup keys and group slots.
   if num_nonnulls(items, ended_ids) > 0 then
     perform _clean_up_jobs(outcome, items, linked_ids, ended_ids, ended_results);
   end if;
+
+  -- Write the history.
   if not keeps_history then
     return;
   end if;
-
   if outcome = 'cancelled' then
-    for i in 1..cardinality(ended) loop
-      cancelled := ended[i];
-      due := coalesce(nullif(cancelled.run_at, 'infinity'), cancelled.resume_at);
-      continue when cancelled.keep_done is null or due <= clock;
-      began := _due_before_wait(cancelled.id, due);
-      if began < due then
-        cancelled.run_at := began;
-        cancelled.resume_at := least(cancelled.resume_at, began);
-        ended[i] := cancelled;
-      end if;
-    end loop;
+    -- A restored job must not stay scheduled until the deadline of a wait.
+    ended := _undo_wait_times(ended, clock);
   end if;
-
   insert into done_job
   select h.*
   from unnest(ended) e
@@ -5838,31 +5883,39 @@ declare
   gone bigint[];
   versions bigint[];
   last_errors text[];
-  flagged bigint[];
+  with_side_rows bigint[];
   hooked job[];
   letter_ids bigint[];
   old_ids bigint[];
   items loose_end[];
 begin
+  -- The start of an attempt is calculated from its lease, which a dead job does not keep.
   perform _record_start(j.id, j.token, s.started_at)
   from job j, _attempt_start(j) s
   where j.id = any (ids) and j.lease_until is not null;
   -- With these reasons, the job's own worker has ended it, or it is not running.
   perform _notify_running(ids) where reason not in ('failed', 'max attempts exceeded');
+
+  -- Delete each job, and insert either its dead letter or its row of dead_job.
   with removed as (
     delete from job j where j.id = any (ids)
     returning j.*, j as whole,
-      coalesce(left(errors[width_bucket(j.id, ids)], 8192), j.last_error) as error, (
-      select q.dead_letter_queue_id
-      from queue q
-      where q.id = _queue_of(j.lane_id)
-        and q.current
-        and q.dead_letter_queue_id = any (dlq_ids)
-        and exists (select from queue b where b.id = q.dead_letter_queue_id and b.current)
-    ) as dlq_id, j.group_key is not null and exists (
-      select from queue q where q.id = _queue_of(j.lane_id) and q.current and q.dead_group = 'block'
-      offset 0
-    ) as blocks
+      coalesce(left(errors[width_bucket(j.id, ids)], 8192), j.last_error) as error,
+      (
+        select q.dead_letter_queue_id
+        from queue q
+        where q.id = _queue_of(j.lane_id)
+          and q.current
+          and q.dead_letter_queue_id = any (dlq_ids)
+          -- drop_queue rejects a dead-letter queue that is in use. If it is missing nevertheless,
+          -- the job goes to dead_job.
+          and exists (select from queue b where b.id = q.dead_letter_queue_id and b.current)
+      ) as dlq_id,
+      j.group_key is not null and exists (
+        select from queue q
+        where q.id = _queue_of(j.lane_id) and q.current and q.dead_group = 'block'
+        offset 0
+      ) as blocks
   ), letters as (
     insert into job (
       lane_id, run_at, enqueued_at, settings, turn, group_key, expires_at, keep_done, payload
@@ -5885,6 +5938,7 @@ begin
     )
     select
       r.id, _queue_of(r.lane_id), _priority_of(r.lane_id),
+      -- A future run time can be the deadline of a wait, which must not outlast the job.
       case when coalesce(r.resume_at, r.run_at) > clock
         then _due_before_wait(r.id, coalesce(r.resume_at, r.run_at))
         else coalesce(r.resume_at, r.run_at) end,
@@ -5900,34 +5954,49 @@ begin
     array_agg(r.id order by r.id),
     array_agg(r.settings),
     array_agg(r.error order by r.id),
+    -- redrives is also the flag for side rows; see _has_side_rows.
     array_agg(r.id) filter (where r.dlq_id is null and r.redrives is not null),
     array_agg(r.whole order by r.id) filter (where _failure_hook(r.id, r.redrives) is not null),
     array_agg(_cleanup_item(
         r.id, r.lane_id, r.dedup_key,
+        -- A dead job that blocks its group must not unpark the next job.
         case when r.dlq_id is not null or not r.blocks then r.group_key end, r.awaited))
       filter (where r.dedup_key is not null or r.awaited),
     array(select l.id from letters l order by l.id),
     array(select l.old_id from letters l order by l.id)
-  into gone, versions, last_errors, flagged, hooked, items, letter_ids, old_ids
+  into gone, versions, last_errors, with_side_rows, hooked, items, letter_ids, old_ids
   from removed r;
+
+  -- Enqueue the on_failure jobs. A job of a dropped queue gets none, like the jobs that drop_queue
+  -- deletes itself.
   if hooked is not null and reason <> 'queue dropped' then
-    perform _enqueue_follow_up(h, reason, last_errors[width_bucket(h.id, gone)])
+    perform _start_follow_up(h, reason, last_errors[width_bucket(h.id, gone)],
+      letter_ids[array_position(old_ids, h.id)])
     from unnest(hooked) h;
   end if;
+
+  -- Count the deaths, and schedule the deletion of the jobs that have their own keep_dead.
   perform _count_deaths((select q.name from queue q where q.version = v.version), count(*), clock)
   from unnest(versions) v (version)
   group by v.version;
-  if flagged is not null then
-    perform _schedule_dead_purges(flagged);
+  if with_side_rows is not null then
+    perform _schedule_dead_purges(with_side_rows);
   end if;
+
+  -- A dead letter has a new id, and takes over the errors, external ids and steps of its job.
   for i in 1..cardinality(letter_ids) loop
     perform _forward_side_rows(old_ids[i], letter_ids[i], replay => false);
     perform _link_dead_letter(old_ids[i], letter_ids[i], reason);
   end loop;
+
+  -- Report to parents and dependents, and release keys and slots. The links stay for a redrive.
   perform _clean_up_jobs('dead', items, null, gone, errors => last_errors);
   if letter_ids <> '{}' then
     perform _keep_links_for_replay(letter_ids, old_ids);
   end if;
+
+  -- Dead-letter the descendants. One that is locked may still finish; otherwise _repair_job_links
+  -- dead-letters it.
   if cardinality(subtree) > cardinality(gone) then
     perform _dead_letter_jobs(array(
       select j.id from job j where j.id = any (subtree) order by j.id for update skip locked
@@ -6063,7 +6132,7 @@ begin
   select * into target from queue q where q.version = c.settings;
   target.keep_done := c.keep_done;
   -- A call that began under release 0002 has stored its intervals as they were given.
-  perform _insert_job(target, row(
+  perform _add_job(target, row(
     c.payload, c.priority, c.delay, c.run_at, c.max_attempts, _fixed_interval(c.visibility_timeout),
     _fixed_interval(c.expires_in), c.retry_backoff, c.retry_factor, _fixed_interval(c.retry_delay),
     _fixed_interval(c.retry_max_delay), c.retry_jitter, c.group_key, c.key, c.dedup_mode,
@@ -6117,48 +6186,7 @@ create or replace function _run_time(clock timestamptz, delay interval, run_at t
 returns timestamptz
 language sql
 stable
-return case when delay is null then greatest(clock, run_at) else clock + _fixed_interval(delay) end;
-
-create or replace function _store_job_options(job_ids bigint[], options jsonb)
-returns void
-language plpgsql
-volatile
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-begin
-  if options <question mark>| '{attempt,last_error,child_results,suspended}' then
-    perform _apply_job_replacement(id) from unnest(job_ids) id;
-    if options -> 'child_results' not in ('null', '[]') then
-      perform _add_ended_children(job_ids, options -> 'child_results');
-    end if;
-    if options -> 'suspended' = 'true' then
-      perform _suspend_job(id) from unnest(job_ids) id;
-    end if;
-  end if;
-  if options <question mark>| '{attempt,last_error}' then
-    update job j
-    set attempt = coalesce((options ->> 'attempt')::numeric::integer, 0),
-      last_error = left(options ->> 'last_error', 8192)
-    where j.id = any (job_ids);
-  end if;
-  if options ->> 'keep_dead' is not null then
-    perform _apply_job_replacement(id) from unnest(job_ids) id;
-    perform _store_keep_dead(job_ids, _duration_option(options, 'keep_dead', forever => true));
-  end if;
-  if options ->> 'max_run_time' is not null then
-    perform _apply_job_replacement(id) from unnest(job_ids) id;
-    perform _store_run_limit(job_ids, _duration_option(options, 'max_run_time'));
-  end if;
-  if options -> 'on_failure' <> 'null' then
-    perform _apply_job_replacement(id) from unnest(job_ids) id;
-    perform _store_failure_hook(job_ids, options -> 'on_failure');
-  end if;
-end
-$$;
+return coalesce(clock + _fixed_interval(delay), greatest(clock, run_at));
 
 create or replace function _tree_nodes(tree jsonb, max_jobs integer, max_depth integer)
 returns table (depth integer, place text, node jsonb)
@@ -6278,114 +6306,54 @@ volatile
 security definer
 set search_path from current
 as $$
-#variable_conflict use_variable
 declare
+  request job_request := row(
+    payload, coalesce(priority, 0), delay, run_at, max_attempts, visibility_timeout, expires_in,
+    retry_backoff, retry_factor, retry_delay, retry_max_delay, retry_jitter, group_key, dedup_key,
+    dedup_mode, dedup_for, dedup_max_wait, parent_id, depends_on, on_dead, headers,
+    nullif(options, '{}'))::job_request;
   target queue;
-  valid boolean; -- False if an optional argument is invalid, otherwise true or null.
-  request job_request; -- Stays null for a job without further arguments.
   keys record;
-  plain boolean; -- False if the job needs _insert_job, otherwise true or null.
-  lane bigint;
-  clock timestamptz;
-  result record;
 begin
+  -- Check. The inlined tests are cheap, and _check_job raises the specific error.
   select * into target from queue q where q.name = enqueue.queue collate "C" and q.current;
-  if headers is not null then
-    valid := _is_valid_headers(headers, target.max_payload);
-  end if;
-  if priority is distinct from 0 then
-    priority := coalesce(priority, 0);
-    valid := valid and _is_valid_priority(priority);
-  end if;
-  if delay is not null then
-    valid := valid and _is_valid_duration(delay);
-  end if;
-  if run_at is not null then
-    valid := valid and _is_valid_run_at(run_at, _now());
-  end if;
-  if not valid or _fits(payload, target.max_payload) is not true then
+  if not _is_valid_content(payload, headers, target.max_payload) then
+    -- A missing queue has no max_payload, so it also fails this test.
     target := _find_queue(queue);
     perform _check_job(target, payload, headers, priority, delay, run_at);
+  elsif priority <> 0 or delay is not null or run_at is not null then
+    if not _is_valid_position(priority, delay, run_at, _now()) then
+      perform _check_job(target, payload, headers, priority, delay, run_at);
+    end if;
   end if;
 
-  if target.policy <> 'standard' or options <> '{}'
+  -- A plain job has no settings and no keys. A queue's policy gives every job a key.
+  -- parent_id is not listed, because the insert checks the parent when it links the job.
+  if target.policy <> 'standard'
     or num_nonnulls(max_attempts, visibility_timeout, expires_in, retry_backoff, retry_factor,
       retry_delay, retry_max_delay, retry_jitter, group_key, dedup_key, dedup_mode, dedup_for,
-      dedup_max_wait, parent_id, depends_on, on_dead) > 0
+      dedup_max_wait, depends_on, on_dead, request.options) > 0
   then
-    request := row(
-      payload, priority, delay, run_at, max_attempts, visibility_timeout, expires_in, retry_backoff,
-      retry_factor, retry_delay, retry_max_delay, retry_jitter, group_key, dedup_key, dedup_mode,
-      dedup_for, dedup_max_wait, parent_id, depends_on, on_dead, headers, options)::job_request;
-    if options <> '{}' then
-      target := _apply_job_options(target, options);
-      plain := options - '{keep_done,external_id}'::text[] = '{}';
+    -- Resolve the settings.
+    if request.options is not null then
+      target := _apply_job_options(target, request.options);
     end if;
-    if not (plain and max_attempts > 0 and _is_valid_key(dedup_key) and _is_valid_key(group_key))
-      or num_nonnulls(visibility_timeout, expires_in, retry_backoff, retry_factor, retry_delay,
-        retry_max_delay, retry_jitter, dedup_mode, dedup_for, dedup_max_wait, depends_on,
-        on_dead) > 0
-    then
-      request := _checked_request(request);
-      if num_nonnulls(retry_delay, retry_max_delay, options ->> 'retry_for') > 0 then
-        if options ->> 'retry_for' is null then
-          perform _warn_of_capped_delay(target, retry_delay, retry_max_delay);
-        else
-          request := _apply_retry_for(target, request);
-        end if;
+    request := _resolve_request(target, request);
+
+    -- Take the keys. A job that holds one of them is returned or replaced, so none is added.
+    if request.dedup_key is not null or request.options <question mark> 'external_id' then
+      keys := _take_job_keys(target, request);
+      job_id := keys.job_id;
+      if keys.outcome <> 'inserted' then
+        outcome := keys.outcome;
+        return;
       end if;
-    end if;
-    if target.policy <> 'standard' then
-      keys := _apply_policy(target, dedup_mode, dedup_for, dedup_key, group_key);
-      request.dedup_key := keys.dedup_key;
-      request.group_key := keys.group_key;
-    end if;
-    plain := (plain and dedup_mode <> 'replace') is not false
-      and num_nonnulls(request.group_key, dedup_for, parent_id, depends_on, on_dead) = 0;
-    if plain and options ->> 'external_id' is not null then
-      job_id := case when request.dedup_key is null
-        then _take_new_external_id(target.id, options ->> 'external_id') end;
-      plain := job_id is not null;
-    elsif plain and request.dedup_key is not null then
-      job_id := _take_free_key(target.id, request.dedup_key);
-      plain := job_id is not null;
-    end if;
-    if not plain then
-      if options - 'keep_done' <> '{}' then
-        result := _insert_job_with_options(target, request);
-      else
-        result := _insert_job(target, request);
-      end if;
-      job_id := result.job_id;
-      outcome := result.outcome;
-      return;
     end if;
   end if;
 
-  lane := _lane_id(target.id, priority);
-  clock := _producer_clock(lane);
-  if priority <> 0 then
-    perform _add_lane(lane);
-  end if;
-  run_at := _run_time(clock, delay, run_at);
-  insert into job (
-    id, lane_id, run_at, enqueued_at, settings, expires_at, expires_in, keep_done, dedup_key,
-    max_attempts, visibility_timeout, retry_backoff, retry_factor, retry_delay, retry_max_delay,
-    retry_jitter, headers, payload
-  )
-  overriding system value
-  values (
-    coalesce(job_id, nextval('job_id_seq')), lane, run_at, clock, target.version,
-    run_at + coalesce(request.expires_in, target.expires_in), request.expires_in, target.keep_done,
-    request.dedup_key, max_attempts, request.visibility_timeout, retry_backoff, retry_factor,
-    request.retry_delay, request.retry_max_delay, retry_jitter, headers, payload
-  )
-  returning id, 'inserted' into job_id, outcome;
-  if not _no_idle_consumer(target.id) then
-    if run_at < clock + interval '1 minute' then
-      perform _notify_if_idle(target.id);
-    end if;
-  end if;
+  -- Insert the job with its links, and notify idle consumers.
+  job_id := _insert_new_job(target, request, job_id);
+  outcome := 'inserted';
 end
 $$;
 
@@ -6548,13 +6516,14 @@ begin
         shared := _apply_retry_for(target, shared);
       end if;
     end if;
-    ids := _insert_batch(target, shared, payloads, priorities, delays, run_ats, headers, groups);
+    ids := _insert_new_batch(
+      target, shared, payloads, priorities, delays, run_ats, headers, groups);
     if num_nonnulls(parent_id, depends_on, on_dead) > 0 then
-      perform _apply_job_replacement(parent_id) where parent_id is not null;
-      perform _link_new_jobs(ids, parent_id, depends_on, on_dead);
+      perform _link_request(ids, shared);
     end if;
     if options <> '{}' then
-      perform _store_job_options(ids, options);
+      perform _set_initial_state(ids, options);
+      perform _store_side_options(ids, options);
     end if;
   end if;
   if new_items is null then
@@ -6612,7 +6581,7 @@ begin
     headers => jsonb_build_object('queue', queue),
     group_key => queue || ' ' || hashtextextended(
       coalesce(a.group_key, case when a.dedup_mode <> 'ignore' then a.dedup_key end), 0),
-    max_attempts => 2147483647,
+    max_attempts => _outbox_attempts(),
     retry_max_delay => least(
       _max_retry_delay(null, null, source),
       greatest(source.retry_delay, '1 minute')))).job_id;
@@ -6663,7 +6632,7 @@ begin
       if request.options <> '{}' then
         target := _apply_job_options(target, request.options);
       end if;
-      request := _prepare_request(target, request);
+      request := _complete_request(target, request);
     exception when data_exception then
       get stacked diagnostics detail = pg_exception_detail, hint = pg_exception_hint;
       raise exception '%', sqlerrm
@@ -6676,8 +6645,8 @@ begin
           detail = concat_ws(': ', item.place, nullif(detail, ''));
     end;
     parent_id := request.parent_id;
-    perform set_config(_setting_name('node'), item.place, true);
-    result := _insert_job_with_options(target, request);
+    perform _set_tree_node(item.place);
+    result := _add_job(target, request);
     lineage[item.depth + 1] := case when result.outcome <> 'existing' then result.job_id end;
     if item.depth > 0 then
       parents := parents || lineage[item.depth];
@@ -6687,7 +6656,7 @@ begin
     outcome := result.outcome;
     return next;
   end loop;
-  perform set_config(_setting_name('node'), '', true);
+  perform _set_tree_node(null);
   -- The parents are new, so flagging them before the commit blocks no other transaction.
   perform _flag_linked(array(select distinct p from unnest(parents) p order by p));
 end
@@ -6745,7 +6714,7 @@ begin
   perform
   from job j
   where j.id = any (batch.ids)
-    and j.token = tokens[batch.indexes[width_bucket(j.id, batch.ids)]]
+    and j.token = tokens[_input_index(j.id, batch.ids, batch.indexes)]
     and j.lease_until > _now()
   order by j.id
   for update;
@@ -6844,7 +6813,11 @@ begin
     array[_array_bounds(actions), _array_bounds(results), _array_bounds(errors),
       _array_bounds(delays), _array_bounds(resent), _array_bounds(error_details)],
     '{actions,results,errors,delays,resent,error_details}');
+  -- A job whose result is too large is acked without it, because its work is done.
   oversized := case when results is not null then _oversized_results(job_ids, results) end;
+
+  -- Each action locks its own jobs in id order, but two actions together could deadlock with
+  -- heartbeat_many. With several actions, all jobs are therefore locked first.
   if (select count(distinct coalesce(a, 'ack')) from unnest(actions) a) > 1 then
     select array_agg(u.id order by u.id, u.token) as ids,
       array_agg(u.token order by u.id, u.token) as tokens
@@ -6856,9 +6829,11 @@ begin
       and j.token = sorted.tokens[width_bucket(j.id, sorted.ids)]
       and j.lease_until > _now()
     order by j.id
+    -- Unlike FOR UPDATE, this does not wait for require_lease.
     for no key update;
   end if;
 
+  -- Settle the jobs of each action as one batch.
   for batch in
     select coalesce(u.action, 'ack') as action, array_agg(u.ordinal) as positions,
       array_agg(u.id) as ids, array_agg(u.token) as tokens,
@@ -6867,6 +6842,7 @@ begin
     from unnest(job_ids, tokens, actions, results, errors, delays)
       with ordinality u (id, token, action, result, error, delay, ordinal)
     group by 1
+    -- Acks come last, so that a failure is recorded before the next job of its group is unparked.
     order by 1 desc
   loop
     perform _check_choice('action', batch.action, '{ack,retry,release,dead_letter}');
@@ -6883,8 +6859,9 @@ begin
       else array(select outcome from dead_letter_many(batch.ids, batch.tokens, batch.errors))
     end;
   end loop;
-
   outcomes := array(select u.outcome from unnest(positions, outcomes) u (i, outcome) order by u.i);
+
+  -- Record what the batch functions have no argument for.
   if 'unknown task' = any (errors) then
     perform _record_unknown_task(u.id, u.token)
     from unnest(job_ids, tokens, errors, outcomes) u (id, token, error, outcome)
@@ -6895,6 +6872,8 @@ begin
     from unnest(job_ids, error_details, outcomes) u (id, details, outcome)
     where u.details is not null and u.outcome in ('retried', 'dead');
   end if;
+
+  -- Report the outcomes. A resent item finds its lease stale if the first call has committed.
   return array(
     select case
       when u.outcome = 'acked' and u.id = any (oversized) then 'acked without result'
@@ -6903,6 +6882,7 @@ begin
       when u.action = 'release' then 'released'
       when u.action = 'retry' then
         coalesce((select 'dead' from dead_job d where d.id = u.id), 'retried')
+      -- The job is still live, so the first call has not ended it.
       when u.outcome = 'lost' then 'lost'
       when u.action = 'dead_letter' then 'dead'
       else 'acked'
@@ -6928,7 +6908,11 @@ begin
     return;
   end if;
   select array_agg(x.id order by x.id), array_agg(x.idx::integer order by x.id),
-    case when count(distinct x.id) < count(*) then 1 when count(*) > 1000 then 1000 end
+    case
+      -- Each item with a repeated id must see the effect of the one before it.
+      when count(distinct x.id) < count(*) then 1
+      when count(*) > _slice_size() then _slice_size()
+    end
   into ids, indexes, slice
   from unnest(job_ids) with ordinality x(id, idx);
 end
@@ -6951,42 +6935,49 @@ declare
   acked job;
   clock timestamptz;
 begin
-  if result is not null then
-    if cardinality(_oversized_results(array[job_id], array[result])) > 0 then
-      raise exception 'result is too large: % bytes', octet_length(result::text)
-        using errcode = 'JQ007',
-          detail = format('job %s', job_id),
-          hint = 'The limit is the queue''s max_payload. Store large results elsewhere.';
-    end if;
+  -- Check the result.
+  if result is not null and _oversized_results(array[job_id], array[result]) <> '{}' then
+    raise exception 'result is too large: % bytes', octet_length(result::text)
+      using errcode = 'JQ007',
+        detail = format('job %s', job_id),
+        hint = 'The limit is the queue''s max_payload. Store large results elsewhere.';
   end if;
+
+  -- Delete the job if its lease is valid. Returning the whole row reads the payload, so only a job
+  -- with history, a dedup key, jobs waiting for its slot, or links does that. Links that this
+  -- transaction has added set `linked` only at commit, so until then any job may have one.
   delete from job j
   where j.id = ack.job_id and j.token = ack.token and j.lease_until > _now()
   returning j.parent_id, case
-    when num_nonnulls(j.keep_done, j.dedup_key, j.awaited, j.linked,
-      nullif(current_setting(_setting_name('links'), true), ''),
-      nullif(current_setting('pgq_sql.links', true), '')) > 0 then array[j]
-    end
+    when num_nonnulls(j.keep_done, j.dedup_key, j.awaited, j.linked) > 0
+      or _has_pending_link_flags()
+    then array[j] end
   into parent, ended;
-  if found then
-    if num_nonnulls(parent, ended) > 0 then
-      acked := ended[1];
-      if ended is null then
-        perform _record_link_outcome(array[job_id], 'acked', array[result]);
-      elsif num_nonnulls(
-        parent, acked.dedup_key, acked.awaited, acked.linked, _pending_link_flags()) = 0
-      then
-        clock := _now();
-        insert into done_job select * from _history_row(acked, 'acked', result, clock);
-      else
-        perform _finish_jobs(ended, 'acked', array[job_id], array[result]);
-      end if;
+  if not found then
+    -- A null argument matches no row, so a successful ack need not test for one.
+    if job_id is null or token is null then
+      raise exception 'job_id and token must not be null' using errcode = '22023';
     end if;
-    return 'acked';
+    return _lost_or_gone(job_id);
   end if;
-  if job_id is null or token is null then
-    raise exception 'job_id and token must not be null' using errcode = '22023';
+
+  -- Finish the job. A plain job takes neither branch.
+  if ended is not null then
+    acked := ended[1];
+    if num_nonnulls(parent, acked.dedup_key, acked.awaited, acked.linked) > 0
+      or _has_pending_link_flags()
+    then
+      perform _finish_jobs(ended, 'acked', array[job_id], array[result]);
+    else
+      -- The job needs only its history. A volatile argument would prevent inlining _history_row.
+      clock := _now();
+      insert into done_job select * from _history_row(acked, 'acked', result, clock);
+    end if;
+  elsif parent is not null then
+    -- An otherwise plain child only reports to its parent.
+    perform _record_link_outcome(array[job_id], 'acked', array[result]);
   end if;
-  return _lost_or_gone(job_id);
+  return 'acked';
 end
 $$;
 
@@ -7028,53 +7019,35 @@ declare
   ids bigint[] := job_ids;
   sorted_tokens bigint[] := tokens;
   sorted_results jsonb[] := results;
-  previous_id bigint;
+  may_have_new_links constant boolean := _has_pending_link_flags();
   too_large bigint[];
-  linking constant text := coalesce(
-    nullif(current_setting(_setting_name('links'), true), ''),
-    nullif(current_setting('pgq_sql.links', true), ''));
   removed record;
-  done bigint[];
+  deleted bigint[];
   ended job[];
   items loose_end[];
   children bigint[];
-  child_results jsonb[];
-  idx integer;
 begin
-  if not coalesce(
-    (array_dims(ids) = array_dims(sorted_tokens)) is true
-    and array_ndims(ids) = 1
-    and array_lower(ids, 1) = 1
-    and num_nonnulls(array_position(ids, null), array_position(sorted_tokens, null), results) = 0,
-    false)
-  then
+  -- Check. The inlined test is cheap, and _check_settle_arrays raises the specific error.
+  if results is not null or not _is_valid_batch(job_ids, tokens) then
     perform _check_settle_arrays(job_ids, tokens, array[_array_bounds(results)], '{results}');
-  end if;
-  if results is not null and cardinality(ids) > 1000 then
-    -- _sort_batch explains why large batches are sliced.
-    perform _lock_batch(job_ids, tokens);
-    for i in 1..cardinality(ids) by 1000 loop
-      return query
-      select x.ordinal + i - 1, x.job_id, x.outcome
-      from ack_many(job_ids[i:i + 999], tokens[i:i + 999], results[i:i + 999]) x;
-    end loop;
-    return;
-  end if;
-
-  foreach job_id in array job_ids loop
-    if job_id < previous_id then
-      select array_agg(s.id), array_agg(s.token),
-        array_agg(s.result) filter (where results is not null)
-      into ids, sorted_tokens, sorted_results
-      from (
-        select unnest(job_ids) as id, unnest(tokens) as token, unnest(results) as result
-        order by 1, 2
-      ) s;
-      exit;
+    if cardinality(results) > _slice_size() then
+      return query select * from _ack_in_slices(job_ids, tokens, results);
+      return;
     end if;
-    previous_id := job_id;
-  end loop;
+  end if;
 
+  -- Sort by id, so that width_bucket, a binary search, finds the token and result of a job.
+  if cardinality(job_ids) > 1 and not _is_ascending(job_ids) then
+    select array_agg(s.id), array_agg(s.token),
+      array_agg(s.result) filter (where results is not null)
+    into ids, sorted_tokens, sorted_results
+    from (
+      select unnest(job_ids) as id, unnest(tokens) as token, unnest(results) as result
+      order by 1, 2
+    ) s;
+  end if;
+
+  -- Exclude the jobs whose result is too large. A null token matches no row.
   if sorted_results is not null then
     too_large := _oversized_results(ids, sorted_results);
     sorted_tokens := array(
@@ -7082,62 +7055,51 @@ begin
       from unnest(ids, sorted_tokens) with ordinality u (id, token, idx) order by u.idx);
   end if;
 
+  -- Delete the jobs with a valid lease. Locking them first would write another WAL record for each,
+  -- and a DELETE for each kind of job would lock out of id order and deadlock with heartbeats.
+  -- The loop is faster for a small batch than aggregates, which are slow to initialize.
   for removed in
     delete from job j
     where j.id = any (ids)
+      -- Without the subquery, width_bucket would copy the array for each row.
       and sorted_tokens[width_bucket(j.id, (select ids))] = j.token
       and j.lease_until > _now()
     returning j.id, j.parent_id,
-      case when num_nonnulls(j.keep_done, j.linked, linking) > 0 then j end as whole_row,
+      -- Returning the whole row reads the payload. Only history and links need it.
+      case when num_nonnulls(j.keep_done, j.linked) > 0 or may_have_new_links then j end as whole,
       _cleanup_item(j.id, j.lane_id, j.dedup_key, j.group_key, j.awaited) as item
   loop
-    done := done || removed.id;
-    continue when num_nonnulls(removed.whole_row, removed.item, removed.parent_id) = 0;
-    if removed.whole_row is distinct from null then
-      ended := ended || removed.whole_row;
-      continue;
-    end if;
-    if removed.item is distinct from null then
-      items := items || removed.item;
-    end if;
-    if removed.parent_id is not null then
-      children := children || removed.id;
+    deleted := deleted || removed.id;
+    -- A plain job needs nothing more.
+    continue when num_nonnulls(removed.whole, removed.item, removed.parent_id) = 0;
+    -- IS NOT NULL would be false for a row with any null column.
+    if removed.whole is distinct from null then
+      ended := ended || removed.whole;
+    else
+      if removed.item is distinct from null then
+        items := items || removed.item;
+      end if;
+      if removed.parent_id is not null then
+        children := children || removed.id;
+      end if;
     end if;
   end loop;
-  if num_nonnulls(items, children, ended) > 0 then
-    if children is not null then
-      select array_agg(c.id order by c.id),
-        array_agg(sorted_results[width_bucket(c.id, ids)] order by c.id)
-      into children, child_results
-      from unnest(children) c (id);
-    end if;
-    if num_nonnulls(items, children) > 0 then
-      perform _clean_up_jobs('acked', items, null, children, child_results);
-    end if;
-    if ended is not null then
-      perform _finish_jobs(ended, 'acked', ids, sorted_results);
-    end if;
+
+  -- Finish the jobs that have only a key, a slot or a parent, and then those with history or links.
+  if items is not null or children is not null then
+    perform _clean_up_acks(items, children, ids, sorted_results);
   end if;
-  if cardinality(done) = cardinality(job_ids) then
-    return query select generate_series(1, cardinality(job_ids)::bigint), unnest(job_ids), 'acked';
-    return;
+  if ended is not null then
+    perform _finish_jobs(ended, 'acked', ids, sorted_results);
   end if;
 
-  done := array(select unnest(done) order by 1);
-  for i in 1..cardinality(job_ids) loop
-    ordinal := i::bigint;
-    job_id := job_ids[i];
-    idx := width_bucket(job_id, ids);
-    if done[width_bucket(job_id, done)] = job_id and sorted_tokens[idx] = tokens[i] then
-      sorted_tokens[idx] := null;
-      outcome := 'acked';
-    elsif job_id = any (too_large) then
-      outcome := 'result too large';
-    else
-      outcome := ack(job_id, tokens[i], results[i]);
-    end if;
-    return next;
-  end loop;
+  -- Report the outcomes in input order.
+  if cardinality(deleted) = cardinality(job_ids) then
+    return query select generate_series(1, cardinality(job_ids)::bigint), unnest(job_ids), 'acked';
+  else
+    return query
+    select * from _ack_remaining(job_ids, tokens, results, ids, sorted_tokens, deleted, too_large);
+  end if;
 end
 $$;
 
@@ -7195,11 +7157,15 @@ declare
   clock constant timestamptz := _now();
   batch record;
   last integer;
-  done bigint[];
+  failed bigint[];
   last_errors text[];
 begin
+  -- Check and sort the batch.
   perform _check_settle_arrays(job_ids, tokens, array[_array_bounds(errors)], '{errors}');
   batch := _sort_batch(job_ids);
+
+  -- A batch that is large or repeats an id is settled in slices. They follow the input order, so
+  -- all jobs are first locked in id order.
   if batch.slice is not null then
     perform _lock_batch(job_ids, tokens);
     for i in 1..cardinality(job_ids) by batch.slice loop
@@ -7211,24 +7177,27 @@ begin
     return;
   end if;
 
+  -- Lock the jobs that have a valid lease.
   select coalesce(array_agg(x.id order by x.id), '{}'), array_agg(x.error order by x.id)
-  into done, last_errors
+  into failed, last_errors
   from (
-    select j.id, coalesce(errors[batch.indexes[width_bucket(j.id, batch.ids)]], 'failed') as error
+    select j.id, coalesce(errors[_input_index(j.id, batch.ids, batch.indexes)], 'failed') as error
     from job j
     where j.id = any (batch.ids)
-      and j.token = tokens[batch.indexes[width_bucket(j.id, batch.ids)]]
+      and j.token = tokens[_input_index(j.id, batch.ids, batch.indexes)]
       and j.lease_until > clock
     order by j.id
     for update of j
   ) x;
-  perform _record_errors(done, last_errors);
-  perform _dead_letter_jobs(done, 'failed', last_errors);
 
+  -- Record the errors while the jobs still have their rows, and then dead-letter the jobs.
+  perform _record_errors(failed, last_errors);
+  perform _dead_letter_jobs(failed, 'failed', last_errors);
+
+  -- Report the outcomes in input order.
   return query
   select u.ordinal, u.job_id,
-    case when done[width_bucket(u.job_id, done)] = u.job_id then 'dead'
-      else _lost_or_gone(u.job_id) end
+    case when _is_in_sorted(u.job_id, failed) then 'dead' else _lost_or_gone(u.job_id) end
   from unnest(job_ids) with ordinality u(job_id, ordinal);
 end
 $$;
@@ -7300,6 +7269,8 @@ begin
     select u.id from unnest(job_ids, progresses) u (id, progress)
     where octet_length(u.progress::text) > 65536);
   batch := _sort_batch(job_ids);
+  -- A batch that is large or repeats an id is settled in slices. They follow the input order, so
+  -- all jobs are first locked in id order.
   if batch.slice is not null then
     perform _lock_batch(job_ids, tokens);
     for i in 1..cardinality(job_ids) by batch.slice loop
@@ -7315,14 +7286,14 @@ begin
     update job j
     set lease_until = least(
         clock + coalesce(
-          _fixed_interval(extends[batch.indexes[width_bucket(j.id, batch.ids)]]),
+          _fixed_interval(extends[_input_index(j.id, batch.ids, batch.indexes)]),
           j.visibility_timeout,
           (select q.visibility_timeout from queue q where q.version = j.settings)),
         (select r.deadline from run_limit r where r.job_id = j.id and r.token = j.token)),
       progress = coalesce(
-        progresses[batch.indexes[width_bucket(j.id, batch.ids)]], j.progress)
+        progresses[_input_index(j.id, batch.ids, batch.indexes)], j.progress)
     where j.id = any (batch.ids)
-      and j.token = tokens[batch.indexes[width_bucket(j.id, batch.ids)]]
+      and j.token = tokens[_input_index(j.id, batch.ids, batch.indexes)]
       and j.lease_until > clock
       and j.id <> all (too_large)
     returning j.id, j.lease_until, (
@@ -7339,10 +7310,10 @@ begin
 
   return query
   select u.ordinal, u.job_id,
-    case when done[width_bucket(u.job_id, done)] = u.job_id then 'extended'
+    case when _is_in_sorted(u.job_id, done) then 'extended'
       when u.job_id = any (too_large) then 'progress too large'
       else _lost_or_gone(u.job_id) end,
-    case when done[width_bucket(u.job_id, done)] = u.job_id
+    case when _is_in_sorted(u.job_id, done)
       then deadlines[width_bucket(u.job_id, done)] end,
     clock
   from unnest(job_ids) with ordinality u(job_id, ordinal);
@@ -7387,6 +7358,8 @@ begin
   perform _check_settle_arrays(job_ids, tokens, array[_array_bounds(delays)], '{delays}');
   perform _check_duration('delay', d) from unnest(delays) d;
   batch := _sort_batch(job_ids);
+  -- A batch that is large or repeats an id is settled in slices. They follow the input order, so
+  -- all jobs are first locked in id order.
   if batch.slice is not null then
     perform _lock_batch(job_ids, tokens);
     for i in 1..cardinality(job_ids) by batch.slice loop
@@ -7402,17 +7375,21 @@ begin
   with updated as (
     update job j
     set run_at = stamp
-        + coalesce(_fixed_interval(delays[batch.indexes[width_bucket(j.id, batch.ids)]]), '0'),
+        + coalesce(_fixed_interval(delays[_input_index(j.id, batch.ids, batch.indexes)]), '0'),
       attempt = j.attempt - 1,
       lease_until = null,
+      -- A job in a group keeps its position and its slot.
       resume_at = case when j.group_key is not null then coalesce(j.resume_at, j.run_at) end,
-      turn = case when j.turn is not null then _turn_holds_slot()
+      turn = case
+        when j.turn is not null then _turn_holds_slot()
+        -- A parent that a wait woke early has children = 0. If its children have ended since, the
+        -- next claim must evaluate it again, so that its handler learns of them.
         when j.children = 0 and _has_outlasted_children(j.id) then _turn_queued() end,
       children = case when j.children = 0 and _has_outlasted_children(j.id) then null
         else j.children end,
       worker = null
     where j.id = any (batch.ids)
-      and j.token = tokens[batch.indexes[width_bucket(j.id, batch.ids)]]
+      and j.token = tokens[_input_index(j.id, batch.ids, batch.indexes)]
       and j.lease_until > clock
     returning j.id
   )
@@ -7421,7 +7398,7 @@ begin
 
   return query
   select u.ordinal, u.job_id,
-    case when done[width_bucket(u.job_id, done)] = u.job_id then 'released'
+    case when _is_in_sorted(u.job_id, done) then 'released'
       else _lost_or_gone(u.job_id) end
   from unnest(job_ids) with ordinality u(job_id, ordinal);
 end
@@ -7505,18 +7482,17 @@ declare
   clock constant timestamptz := _now();
   batch record;
   last integer;
-  failed bigint[];
-  failed_errors text[];
-  out_of_attempts bigint[];
-  last_errors text[];
-  stamp timestamptz;
-  done bigint[];
-  ambiguous bigint[];
+  failed record;
+  retried bigint[];
 begin
+  -- Check and sort the batch.
   perform _check_settle_arrays(
     job_ids, tokens, array[_array_bounds(errors), _array_bounds(delays)], '{errors,delays}');
   perform _check_duration('delay', d) from unnest(delays) d;
   batch := _sort_batch(job_ids);
+
+  -- A batch that is large or repeats an id is settled in slices. They follow the input order, so
+  -- all jobs are first locked in id order.
   if batch.slice is not null then
     perform _lock_batch(job_ids, tokens);
     for i in 1..cardinality(job_ids) by batch.slice loop
@@ -7528,71 +7504,26 @@ begin
     return;
   end if;
 
-  select
-    array_agg(x.id order by x.id),
-    array_agg(x.error order by x.id),
-    array_agg(x.id order by x.id) filter (where x.out_of_attempts),
-    array_agg(x.error order by x.id) filter (where x.out_of_attempts)
-  into failed, failed_errors, out_of_attempts, last_errors
-  from (
-    select j.id, errors[batch.indexes[width_bucket(j.id, batch.ids)]] as error,
-      j.attempt >= coalesce(
-        j.max_attempts,
-        (select q.max_attempts from queue q where q.version = j.settings)) as out_of_attempts
-    from job j
-    where j.id = any (batch.ids)
-      and j.token = tokens[batch.indexes[width_bucket(j.id, batch.ids)]]
-      and j.lease_until > clock
-    order by j.id
-    for update of j
-  ) x;
-  perform _record_errors(failed, failed_errors);
-  if out_of_attempts is not null then
-    perform _dead_letter_jobs(out_of_attempts, 'max attempts exceeded', last_errors);
+  -- Lock all jobs and record their errors. If the next two stages each locked their own jobs, they
+  -- could deadlock with heartbeat_many.
+  failed := _record_failed_attempts(batch.ids, batch.indexes, tokens, errors, clock);
+
+  -- Dead-letter the jobs that have used their last attempt.
+  if failed.exhausted_ids is not null then
+    perform _dead_letter_jobs(
+      failed.exhausted_ids, 'max attempts exceeded', failed.exhausted_errors);
   end if;
 
-  stamp := _register_job_lanes(batch.ids);
-  with updated as (
-    update job j
-    set run_at = stamp + coalesce(
-        _fixed_interval(delays[batch.indexes[width_bucket(j.id, batch.ids)]]),
-        _backoff(
-          j.attempt,
-          coalesce(j.retry_backoff, q.retry_backoff),
-          coalesce(j.retry_factor, q.retry_factor),
-          coalesce(j.retry_delay, q.retry_delay),
-          _max_retry_delay(j.retry_delay, j.retry_max_delay, q),
-          coalesce(j.retry_jitter, q.retry_jitter))),
-      lease_until = null,
-      resume_at = case when j.group_key is not null then coalesce(j.resume_at, j.run_at) end,
-      turn = case when j.turn is not null then _turn_holds_slot()
-        when j.children = 0 and _has_outlasted_children(j.id) then _turn_queued() end,
-      children = case when j.children = 0 and _has_outlasted_children(j.id) then null
-        else j.children end,
-      worker = null,
-      last_error = coalesce(
-        left(errors[batch.indexes[width_bucket(j.id, batch.ids)]], 8192), j.last_error)
-    from queue q
-    where q.version = j.settings
-      and j.id = any (batch.ids)
-      and j.token = tokens[batch.indexes[width_bucket(j.id, batch.ids)]]
-      and j.lease_until > clock
-    returning j.id, j.last_error
-  )
-  select coalesce(array_agg(u.id order by u.id), '{}'),
-    array_agg(u.id) filter (where _may_be_suspect(u.last_error))
-  into done, ambiguous
-  from updated u;
-  if ambiguous is not null then
-    perform _record_reported_failures(ambiguous);
-  end if;
-  perform _notify_job_queues(done);
+  -- Schedule the jobs that remain, and notify idle consumers.
+  retried := _schedule_retries(batch.ids, batch.indexes, tokens, errors, delays, clock);
+  perform _notify_job_queues(retried);
 
+  -- Report the outcomes in input order.
   return query
   select u.ordinal, u.job_id,
     case
-      when done[width_bucket(u.job_id, done)] = u.job_id then 'retried'
-      when u.job_id = any (out_of_attempts) then 'dead'
+      when _is_in_sorted(u.job_id, retried) then 'retried'
+      when u.job_id = any (failed.exhausted_ids) then 'dead'
       else _lost_or_gone(u.job_id)
     end
   from unnest(job_ids) with ordinality u(job_id, ordinal);
@@ -7923,6 +7854,7 @@ begin
       using errcode = '22023', detail = format('every = %s', every);
   end if;
   perform _check_duration('every', every);
+  perform _warn_of_months('every', every, 'Use a cron expression, such as @monthly or @yearly.');
   if timezone is null then
     return;
   end if;
@@ -8291,7 +8223,8 @@ begin
   perform _check_caller('pause_schedule');
   update schedule s
   set paused = true, tick_at = 'infinity', due_at = 'infinity', last_error = null
-  where s.name = target.name and not s.paused;
+  -- Before release 0006, an UPDATE of the view schedules changed paused without tick_at.
+  where s.name = target.name and not (s.paused and s.tick_at = 'infinity');
   return found;
 end
 $$;
@@ -8308,7 +8241,8 @@ declare
   tick timestamptz;
 begin
   perform _check_caller('resume_schedule');
-  if not target.paused then
+  -- Before release 0006, an UPDATE of the view schedules changed paused without tick_at.
+  if not target.paused and target.tick_at < 'infinity' then
     return false;
   end if;
   tick := _next_tick(target.times, target.every, target.timezone,
@@ -8391,8 +8325,7 @@ begin
   updated.every := _fixed_interval(every);
   updated.timezone := case when cron is not null then coalesce(timezone, 'UTC') end;
   updated.misfire := coalesce(misfire, 'one');
-  updated.misfire_window := coalesce(
-    _fixed_interval(misfire_window), case when misfire = 'skip' then interval '2 minutes' end);
+  updated.misfire_window := _misfire_window(misfire, _fixed_interval(misfire_window));
   updated.overlap := coalesce(overlap, 'allow');
   updated.priority := coalesce(priority, 0);
   updated.max_attempts := max_attempts;
@@ -8412,12 +8345,7 @@ begin
   then
     return false;
   end if;
-  if _next_tick(updated.times, updated.every, updated.timezone, clock) = 'infinity' then
-    raise exception 'the schedule would never run'
-      using errcode = '22023',
-        detail = format('cron "%s"', left(cron, 200)),
-        hint = 'The selected days do not occur in the selected months.';
-  end if;
+  perform _check_schedule_runs(updated, clock);
 
   loop
     delete from schedule s where s.name = schedule.name collate "C" returning s.* into before;
@@ -8434,12 +8362,10 @@ begin
     updated.last_skip_at := before.last_skip_at;
     updated.tick_at := case
       when updated.paused
-        or (before.cron, before.every, before.timezone)
-          is not distinct from (updated.cron, updated.every, updated.timezone)
+        or (before.cron, before.times, before.every, before.timezone)
+          is not distinct from (updated.cron, updated.times, updated.every, updated.timezone)
         then before.tick_at
-      else _next_tick(updated.times, updated.every, updated.timezone, greatest(
-        before.last_run_at, before.last_skip_at,
-        least(clock, before.tick_at - interval '1 microsecond')))
+      else _tick_after_change(before, updated, clock)
     end;
     updated.due_at := updated.tick_at;
     updated.last_error := null;
@@ -8720,7 +8646,7 @@ begin
       where u.id in (select unnest(letter_jobs))
         or not exists (select from _dead_member(u.parent_id))
           and (orphans or u.parent_id is null or u.stored_id <> u.id
-            or _linked_parent(u.id) is not null
+            or _linked_parent(u.id) is not null and not _is_superseded(u.parent_id)
             or exists (select from job j where j.id = u.parent_id offset 0))
       union
       select l.on_id, m.stored_id
@@ -8778,6 +8704,15 @@ begin
       limit n
       for update skip locked
     ) x;
+    -- Dead letters are live jobs, so a caller that means them gets nothing.
+    if ids = '{}' and n is distinct from 0 then
+      perform _warn_of_dead_letters(target);
+      if exists (select from _scan_dead_letters(target, 1) l where l.origin is not null) then
+        raise warning 'queue "%" holds dead letters, which are not dead jobs', queue
+          using errcode = '01JQ1',
+            hint = 'Call redrive_queue to replay them, or change_jobs to cancel them.';
+      end if;
+    end if;
     return ids;
   end if;
   select coalesce(array_agg(x.id), '{}') into ids
@@ -8975,6 +8910,17 @@ begin
       for update skip locked
     ) x
     limit n);
+  -- The function's name suggests passing the queue in which the jobs died.
+  if selected = '{}' and n is distinct from 0 then
+    perform _warn_of_dead_letters(target.id);
+    perform from dead_job d where d.queue_id = target.id order by d.dead_at limit 1;
+    if found then
+      raise warning 'the dead jobs of queue "%" stay dead', target.name
+        using errcode = '01JQ1',
+          detail = 'redrive_queue replays only dead letters',
+          hint = format('Call redrive(queue => %L).', target.name);
+    end if;
+  end if;
   members := _without_obstacles(_lock_dead_trees(selected), selected);
   return query
   select row_number() over (order by s.place, r.letter_id), r.letter_id, r.queue,
@@ -9095,6 +9041,15 @@ begin
   then
     raise exception 'max_backlog is % but must be an integer from 0 to 1000000000',
       left(options['max_backlog']::text, 50) using errcode = '22023';
+  end if;
+  if options['max_crashes'] <> 'null' and not _is_number_between(
+    options['max_crashes'], _crashes_until_isolated() + 1, 1e6, whole => true)
+  then
+    raise exception 'max_crashes is % but must be an integer from % to 1000000',
+      left(options['max_crashes']::text, 50), _crashes_until_isolated() + 1
+      using errcode = '22023', hint = format(
+        'A healthy job can share %s crashes with the job that causes them.',
+        _crashes_until_isolated());
   end if;
 end
 $$;
@@ -9225,8 +9180,9 @@ create or replace function _queue_option_names()
 returns text[]
 language sql
 immutable
-return array[
-  'group_order', 'group_rate_interval', 'group_rate_limit', 'max_backlog', 'max_run_time'];
+return array(
+  select o.name from _option_keys() o
+  where 'queues' = any (o.applies_to) and o.name <> 'retry_for');
 
 create or replace function _remove_jobs(queue_id bigint, running boolean)
 returns bigint
@@ -9296,7 +9252,7 @@ declare
     "notify": true,
     "max_payload": 1048576
   }'::jsonb;
-  unknown text;
+  unknown text collate "default";
 begin
   select r into unknown
   from unnest(reset) r
@@ -9306,7 +9262,7 @@ begin
     raise exception 'no such setting'
       using errcode = '22023',
         detail = format('reset names "%s"', left(unknown, 200)),
-        hint = 'Use the names of alter_queue''s arguments.';
+        hint = concat_ws(' ', _setting_hint(unknown), 'Use the names of alter_queue''s arguments.');
   end if;
   if 'dead_letter_queue' = any (reset) then
     settings := jsonb_populate_record(settings, '{"dead_letter_queue_id": null}');
@@ -9671,6 +9627,9 @@ begin
     select o.ctid from queue_minute o
     where o.minute > '-infinity' and o.queue_id = target.id
     for update skip locked));
+  perform _warn_of_follow_up_queue(m.queue, m.named_by)
+  from _missing_follow_up_queues(10000) m
+  where m.queue = target.name;
   return dropped;
 end
 $$;
@@ -9880,7 +9839,7 @@ begin
     return _live_dead_or_gone(job_id);
   elsif ended.outcome = 'acked' then
     return 'done';
-  elsif ended.restore_data <question mark> 'resubmitted' then
+  elsif _is_superseded(job_id) then
     return 'duplicate';
   end if;
 
@@ -9896,6 +9855,10 @@ begin
       return 'duplicate';
     end if;
     perform _assign_key(target.id, ended.dedup_key, job_id, _now(), null);
+  end if;
+  -- A job that on_dead has cancelled waits for the failed job, whose return gives the warning.
+  if _cancelled_by(ended.restore_data) is null then
+    perform _warn_of_repeated_work(array[job_id]);
   end if;
   perform _delete_done_job(job_id);
   return _insert_restored_job(ended);
@@ -10075,7 +10038,9 @@ declare
   sources text[] := _filter_sources(filter);
   direction constant integer := _filter_direction(filter);
   last_id bigint := coalesce(after, 0);
-  step integer := 250;
+  first_step constant integer := 250;
+  max_step constant integer := 1000000;
+  step integer := first_step;
   whole_queue boolean := filter ->> 'queue' is not null;
   wanted integer := n;
   scan record;
@@ -10154,7 +10119,7 @@ begin
       end loop;
       sources := array_remove(sources, source);
     end loop;
-    step := least(2 * step, 1000000);
+    step := least(2 * step, max_step);
     whole_queue := filter ->> 'queue' is not null;
   end loop;
 end
@@ -10273,6 +10238,10 @@ declare
   also_states constant jsonb := nullif(filter -> 'also_state', 'null');
   by_substate constant boolean := states <question mark>| _substate_names();
   payload_has constant jsonb := filter -> 'payload_has';
+  argument_paths constant jsonpath[] := case when filter <question mark> 'arguments' then array(
+    select _argument_path(a.key, a.value) from jsonb_each_text(filter -> 'arguments') a) end;
+  any_argument constant jsonb := case when filter <question mark> 'any_argument'
+    then jsonb_build_object('forms', _argument_forms(filter ->> 'any_argument')) end;
   headers_has constant jsonb := filter -> 'headers_has';
   error_has constant text := filter ->> 'error_has';
   only_ids constant bigint[] := _jobs_with_external_id(filter ->> 'external_id');
@@ -10291,6 +10260,7 @@ declare
   only_worker constant text := filter ->> 'worker';
   older_than constant interval := _fixed_interval((filter ->> 'older_than')::interval);
   newer_than constant interval := _fixed_interval((filter ->> 'newer_than')::interval);
+  ended_within constant interval := _fixed_interval((filter ->> 'ended_within')::interval);
 begin
   return query
   with stored as not materialized (
@@ -10298,18 +10268,18 @@ begin
       _live_state(j, clock) as state,
       j.worker, j.payload, j.headers, j.last_error, j.group_key, j.enqueued_at, j.parent_id,
       null as reason, j.lease_until, _may_have_substate(j, clock) as may_have_substate,
-      j.dedup_key, j.settings, j.attempt
+      j.dedup_key, j.settings, j.attempt, null::timestamptz as ended_at
     from job j
     union all
     select 'dead_job', d.id, d.queue_id, null, true, 'dead',
       d.worker, d.payload, d.headers, d.error, d.group_key, d.enqueued_at, d.parent_id, d.reason,
-      null, false, d.dedup_key, d.settings, null
+      null, false, d.dedup_key, d.settings, null, d.dead_at
     from dead_job d
     union all
     select d.source, d.id, d.queue_id, null, d.keep_until > clock,
       case d.outcome when 'acked' then 'done' else d.outcome end,
       d.worker, d.payload, d.headers, d.last_error, d.group_key, d.enqueued_at, d.parent_id, null,
-      null, false, d.dedup_key, d.settings, null
+      null, false, d.dedup_key, d.settings, null, d.done_at
     from (
       select 'done_job' as source, * from done_job
       union all
@@ -10351,6 +10321,9 @@ begin
       and (only_group is null or s.group_key = only_group collate "C")
       and (older_than is null or clock - s.enqueued_at >= older_than)
       and (newer_than is null or clock - s.enqueued_at < newer_than)
+      -- A dead letter was enqueued when its job died. Other live jobs have not ended.
+      and (ended_within is null or ended_within
+        > clock - coalesce(s.ended_at, case when _is_dead_letter(s.payload) then s.enqueued_at end))
       and (error_has is null or strpos(s.last_error, error_has) > 0
         or s.payload ->> 'schema' = 'pgq_sql.dead-letter.v1'
           and strpos(s.payload ->> 'error', error_has) > 0)
@@ -10370,12 +10343,17 @@ begin
         else s.reason
       end)
       -- These come last, because they cost the most.
+      and (argument_paths is null or a.arguments @<question mark> all (argument_paths))
+      -- The depth is that of _argument_path. One comparison of two sequences takes half the time
+      -- of a filter expression for each value.
+      and (any_argument is null
+        or jsonb_path_match(a.arguments, 'lax $.**{0 to 32} == $forms', any_argument))
       and (outdated is null or s.settings = any (outdated)
         or s.source = 'job' and _is_dead_letter(s.payload)
           and _reconfigured_letter(s.payload) is not null)
       and (only_pattern is null or (
-        select only_pattern = coalesce(
-          case when by_address then _error_group(e.error) else _error_pattern(e.error) end, '')
+        -- The second form is that of package 0.4, and the third that of _unambiguous_pattern.
+        select only_pattern in (p.pattern, _without_causes(p.pattern), p.pattern || ': <0 causes>')
         from (
           select case
             when s.source = 'dead_job' then coalesce(s.last_error, '')
@@ -10386,8 +10364,17 @@ begin
           end
           offset 0
         ) e (error)
+        cross join lateral (
+          select coalesce(
+            case when by_address then _error_group(e.error) else _error_pattern(e.error) end, '')
+          offset 0
+        ) p (pattern)
         where e.error is not null) is true)
   from scanned s
+  -- The other fields of a dead letter, such as job_id and attempt, are not arguments.
+  cross join lateral (
+    select case when _is_dead_letter(s.payload) then s.payload -> 'payload' else s.payload end
+  ) a (arguments)
   -- The common case avoids the call, as in _scan_substates.
   cross join lateral (
     select case when s.attempt > 0 and s.lease_until is null
@@ -10924,7 +10911,7 @@ security definer
 set search_path from current
 as $$
 begin
-  return '0005';
+  return '0006';
 end
 $$;
 
@@ -11681,6 +11668,7 @@ as $$
 declare
   selected bigint[] := ids;
   members bigint[];
+  below_superseded bigint[];
   rejected bigint[];
 begin
   if action = 'replay' then
@@ -11705,6 +11693,17 @@ begin
       array(select d.parent_id from dead_job d where d.id = any (members)), descendants => false);
   end if;
   members := _dead_tree_ids(selected, orphans => false);
+  -- As in redrive, a caller that names the jobs also gets those of a superseded tree.
+  if action = 'redrive' and filter <question mark> 'ids' then
+    below_superseded := array(
+      select d.id
+      from unnest(_dead_tree_ids(selected, orphans => true)) u (id),
+        lateral (select x.id, x.parent_id from dead_job x where x.id = u.id offset 0) d
+      where case when d.parent_id is not null then _is_superseded(_linked_parent(d.id)) end);
+    members := array(
+      select unnest(members) union select unnest(_dead_tree_ids(below_superseded, orphans => true))
+      order by 1);
+  end if;
   return query
   select o.id, 'parent ended' from (select unnest(selected) except select unnest(members)) o (id);
   members := _without_obstacles(members, case action when 'replay' then selected
@@ -11721,7 +11720,10 @@ begin
     members := array(select unnest(members) except select unnest(rejected) order by 1);
     return query select unnest(rejected), outcome;
   end loop;
-  if not dry_run then
+  if dry_run then
+    perform _warn_of_repeated_work(
+      array(select coalesce(_job_of_letter(u.id), u.id) from unnest(members) u (id)));
+  else
     members := _lock_dead_members(members);
     perform _redrive_jobs(members, dry_run => false);
   end if;
@@ -12171,7 +12173,9 @@ begin
   select 'no live worker', format('no live worker reports that it serves queue "%s"', target.name),
     null::bigint, null::timestamptz
   where target.id is not null and not exists (
-    select from workers w where w.state = 'live' and _serves_queue(w.queues, target.name));
+    -- A stalled worker can still run jobs in its other slots. doctor applies the same rule.
+    select from workers w
+    where w.state in ('live', 'stalled') and _serves_queue(w.queues, target.name));
 
   if blocked then
     return;
@@ -12322,6 +12326,12 @@ begin
   if _is_unlogged() then
     perform _apply_storage(true);
   end if;
+  -- Only the comment of prelude.sql is extended. One that the owner has written stays.
+  if obj_description(quote_ident(current_schema())::regnamespace, 'pg_namespace')
+    = split_part(_schema_comment(), E'\n', 1)
+  then
+    execute format('comment on schema %I is %L', current_schema(), _schema_comment());
+  end if;
   perform _sync_access_grants();
   perform _apply_grants();
   if not _is_subscriber() then
@@ -12423,7 +12433,7 @@ as $$
         ('jobs', array[
           'job', 'dead_job', 'done_job', 'done_job_legacy', 'dedup', 'link', 'job_error',
           'job_external_id', 'run_limit', 'suspect', 'passed_over', 'group_cursor', 'lost_ids',
-          'job_retention', 'dead_purge', 'dead_scan', 'failure_hook',
+          'job_retention', 'dead_purge', 'dead_scan', 'failure_hook', 'follow_up', 'crash_count',
           'mark', 'mark_seq_seq', 'throttle', 'throttle_seq_seq', 'replacement',
           'replacement_seq_seq', 'attempt_start', 'custom_lease', 'group_throttle',
           'postponed_job', 'job_step', 'job_wait', 'step_failure']),
@@ -12666,15 +12676,21 @@ begin
 
   released := _import_live_jobs(existing);
   perform _import_expired_leases();
-  perform _store_run_limit(array[_imported_id(r.job_id)], _fixed_interval(r.max_run_time))
-  from import_line l, jsonb_populate_record(null::run_limit, l.fields) r
-  where l.type = 'run_limit';
-  perform _store_keep_dead(array[_imported_id(r.job_id)], _fixed_interval_or_inf(r.keep_dead))
-  from import_line l, jsonb_populate_record(null::job_retention, l.fields) r
-  where l.type = 'retention';
-  perform _store_failure_hook(array[_imported_id(r.job_id)], r.on_failure)
-  from import_line l, jsonb_populate_record(null::failure_hook, l.fields) r
-  where l.type = 'failure_hook';
+  perform _flag_side_rows(array[o.job_id]), _store_side_options(array[o.job_id], o.options)
+  from (
+    select _imported_id((l.fields ->> 'job_id')::bigint),
+      jsonb_build_object(t.key, l.fields -> t.key)
+    from import_line l
+    join (
+      values ('run_limit', 'max_run_time'), ('retention', 'keep_dead'),
+        ('failure_hook', 'on_failure')
+    ) t (type, key) on t.type = l.type
+  ) o (job_id, options);
+  perform _warn_of_follow_up_queue(h.name, 'an imported job')
+  from (
+    select distinct l.fields #>> '{on_failure,queue}'
+    from import_line l where l.type = 'failure_hook'
+  ) h (name);
   perform _start_dead_retention(
     array(select _imported_id(l.id) from import_line l where l.type = 'dead_job'));
   -- The existing queue may have a higher group_limit.
@@ -13477,8 +13493,7 @@ set enable_seqscan = off
 set jit = off
 as $$
 declare
-  counter constant text := _setting_name('import');
-  number bigint := coalesce(nullif(current_setting(counter, true), '')::bigint, 0);
+  number bigint := _import_lines_read();
   kind text := (select l.type from import_line l where l.type = 'header');
   line text;
   parsed jsonb;
@@ -13523,7 +13538,7 @@ begin
   end;
   set constraints import_committed deferred;
   insert into import_line select * from unnest(batch);
-  perform set_config(counter, case when kind = 'end' then '' else number::text end, true);
+  perform _set_import_lines_read(case when kind = 'end' then 0 else number end);
   if kind = 'end' then
     select string_agg(format('%s: %s', k.name, o.value), ', ' order by k.name) into omitted
     from import_line l, unnest('{schedules,subscriptions}'::text[]) k (name),
@@ -13546,14 +13561,16 @@ language plpgsql
 volatile
 set search_path from current
 as $$
+declare
+  bytes_per_row constant bigint := 64::bigint * 1024;
 begin
   if n is null or n < 0 then
     raise exception 'n is % but must be at least 0', coalesce(n::text, 'null')
       using errcode = '22023';
   end if;
   perform _require_read_committed(caller);
-  perform set_config(_setting_name('budget'),
-    jsonb_build_object('rows', n, 'bytes', 65536::bigint * greatest(n, 32))::text, true);
+  perform _set_budget(
+    jsonb_build_object('rows', n, 'bytes', greatest(n * bytes_per_row, _claim_budget_bytes())));
   perform _forget_lost_jobs();
 end
 $$;
@@ -13575,6 +13592,8 @@ set jit = off
 as $$
 declare
   clock constant timestamptz := _now();
+  -- The head stops at the first unclaimed job. While an open transaction locks that row, claims
+  -- skip it, so their jobs lie just above the head.
   near constant bigint[] := array(
     select x.id
     from (
@@ -13590,6 +13609,8 @@ declare
     ) x
     where x.lease_until <= clock);
 begin
+  -- Round robin claims jobs at any distance from the head. In a lane that has used it, the index of
+  -- slot holders finds their leases.
   perform from group_cursor c
   where c.lane_id = _expired_leases_past_head.lane_id order by c.step desc limit 1;
   if not found then
@@ -13609,62 +13630,12 @@ begin
 end
 $$;
 
-create or replace function _maintain_queue(queue_id bigint)
-returns void
-language plpgsql
-volatile
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-set extra_float_digits = 1
-as $$
-declare
-  before constant double precision := _next_maintenance_at(queue_id);
-  clock constant double precision := date_part('epoch', _now());
-  this_second constant double precision := floor(clock + 0.05);
-  sweep_due constant boolean := floor(before) <> this_second;
-  next_at double precision := clock + 0.05;
-  lanes_idle boolean;
-begin
-  perform set_config(_setting_name('behind'), '', true) where _head_is_behind();
-  perform
-  from lane l
-  cross join _watermark(l.id) m
-  where l.id between _first_lane(queue_id) and _last_lane(queue_id)
-    and date_part('epoch', m.made_at) between greatest(clock, this_second) - 0.05 and next_at;
-  if before = 0 or not found then
-    -- More than nine lanes may include some for _remove_drained_lanes.
-    select count(*) <= 9 and not bool_or(
-      (m.busy or (m.tail, m.tail_id) < (m.head, m.head_id)) is true or exists (
-        select from job j
-        where j.lane_id = l.id
-          and j.lane_id > 0
-          and (j.run_at, j.id) >= (coalesce(m.tail, '-infinity'), coalesce(m.tail_id, 0))
-          and j.run_at <= to_timestamp(clock)
-        offset 0))
-    into lanes_idle
-    from lane l
-    left join _watermark(l.id) m on m.head <= to_timestamp(clock)
-    where l.id between _first_lane(queue_id) and _last_lane(queue_id);
-    if (sweep_due or not lanes_idle) and _run_maintenance(queue_id, sweep_due, lanes_idle) then
-      next_at := 0;
-    elsif date_part('epoch', _now()) > clock + 0.025 then
-      -- A single consumer needs time to work between long sweeps.
-      next_at := date_part('epoch', _now()) + 0.05;
-    end if;
-  end if;
-  perform set_config(_setting_name('tended') || '_' || queue_id, next_at::text, false);
-end
-$$;
-
 create or replace function _next_maintenance_at(queue_id bigint)
 returns double precision
 language sql
 stable
 return coalesce(nullif(
-  current_setting(concat('pgq_sql.tended_', 'queue'::regclass::oid, '_', queue_id), true),
+  current_setting(_setting_name('tended') || '_' || queue_id::text, true),
   ''), '0')::double precision;
 
 create or replace function _nothing_to_sweep(queue_id bigint, clock timestamptz)
@@ -13678,23 +13649,25 @@ set enable_bitmapscan = off
 set jit = off
 as $$
 declare
-  since constant timestamptz := _expiry_checked_at(queue_id, clock) - interval '3 seconds';
+  since constant timestamptz := _expiry_checked_at(queue_id, clock) - _expiry_overlap();
 begin
   return exists (
     select
     from queue q
     where q.id = _nothing_to_sweep.queue_id
       and q.current
-      and current_setting(_setting_name('errors_swept'), true)
-        = floor(date_part('epoch', clock) / 60)::bigint::text
+      and _side_rows_are_swept(clock)
       and not exists (
+        -- The jobs of every queue count, because a claim also expires those of other queues.
         select from job j where j.expires_at between since and clock
         union all
+        -- _fire_due_schedules also fires the ticks that are about to become due.
         select from schedule s where s.queue = q.name and s.due_at <= clock + interval '100 ms'
         union all
         select from dead_job d
         where d.queue_id = q.id
           and d.dead_at > (select s.dead_after from _dead_scan_start(q.id, clock) s)
+          -- The limit keeps the result within the range of timestamps.
           and d.dead_at < clock - least(q.keep_dead, '2000 years')
         union all
         select from dead_purge p where p.queue_id = q.id and p.purge_at < clock
@@ -13872,86 +13845,6 @@ begin
 end
 $$;
 
-create or replace function _run_maintenance(queue_id bigint, sweep_due boolean, lanes_idle boolean)
-returns boolean
-language plpgsql
-volatile
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-set lock_timeout = '100 ms'
-as $$
-declare
-  clock constant timestamptz := _now();
-  until constant double precision := date_part('epoch', clock) + 0.05;
-  failed_at constant text := _setting_name(concat('failed_', queue_id));
-  unfinished boolean := false;
-  failure text;
-begin
-  if coalesce(current_setting(_setting_name('timeline'), true), '') = '' then
-    perform _handle_failover();
-  end if;
-  -- test point: maintenance isolation check
-  if current_setting('transaction_isolation') <> 'read committed'
-    or until - nullif(current_setting(failed_at, true), '')::double precision between 0 and 1
-  then
-    return false;
-  end if;
-  begin
-    if lanes_idle and _nothing_to_sweep(queue_id, clock) then
-      perform _record_expiry_check(queue_id, clock);
-      return false;
-    end if;
-  exception when others then
-    failure := sqlerrm;
-  end;
-  begin
-    perform _advance_watermarks(queue_id);
-    if _head_is_behind() then
-      return true;
-    end if;
-  exception when others then
-    failure := sqlerrm;
-  end;
-  if (sweep_due or exists (
-      select
-      from lane l
-      cross join _watermark(l.id) m
-      where l.id between _first_lane(queue_id) and _last_lane(queue_id)
-        and (m.tail, m.tail_id) < (m.head, m.head_id)
-        and not m.sweep_at between clock and clock + interval '1 hour'))
-    and _try_sweep_lock(queue_id, floor(until))
-  then
-    perform _open_claim_budget();
-    begin
-      unfinished := _sweep_batch(queue_id, 1000);
-    exception when others then
-      failure := sqlerrm;
-      begin
-        perform _sweep_lanes(queue_id, 1000);
-      exception when others then
-        null;
-      end;
-    end;
-    begin
-      if (_fire_due_schedules(100, queue_id)).unfinished then
-        unfinished := true;
-      end if;
-    exception when others then
-      failure := sqlerrm;
-    end;
-  end if;
-  if failure is not null then
-    perform set_config(failed_at, until::text, false);
-    raise warning 'queue maintenance failed: %', failure
-      using errcode = 'JQ004', hint = 'Call sweep() to see the whole error.';
-  end if;
-  return unfinished;
-end
-$$;
-
 create or replace function _snapshot_findings()
 returns table (severity text, finding text, subject text, detail text, hint text)
 language plpgsql
@@ -14041,11 +13934,11 @@ as $$
 declare
   most_counted constant bigint := 10::bigint * n;
   deferred constant bigint := _count_deferred_unparks(queue_id, most_counted);
-  errors_swept constant text := _setting_name('errors_swept');
-  this_minute constant text := floor(date_part('epoch', _now()) / 60)::bigint::text;
+  clock constant timestamptz := _now();
+  max_side_rows constant integer := least(n, 100);
   target queue;
-  batch constant integer := least(n, 100);
 begin
+  -- A group's backlog that stalls the head would hide the expired leases behind it.
   if _head_is_stalled(queue_id, _now()) then
     select * into target from queue q where q.id = _sweep_batch.queue_id and q.current;
     perform _park_group_backlog(target, 100);
@@ -14053,16 +13946,22 @@ begin
   perform _spend_budget('lanes', _remove_drained_lanes(queue_id, (_budget_left('lanes')).n));
   -- test point: maintenance sweep
   perform _sweep_queue(queue_id, n);
-  if current_setting(errors_swept, true) is distinct from this_minute then
+
+  -- Side rows are not indexed by queue. A session checks them only once a minute, because the scan
+  -- passes all deleted rows that a held snapshot can see.
+  if not _side_rows_are_swept(clock) then
     if (_budget_left('shared')).n = 0 then
       return true;
     end if;
-    perform _spend_budget('shared', batch);
-    if _sweep_side_rows(batch) then
+    perform _spend_budget('shared', max_side_rows);
+    if _sweep_side_rows(max_side_rows) then
       return true;
     end if;
-    perform set_config(errors_swept, this_minute, false);
+    perform _record_side_row_sweep(clock);
   end if;
+
+  -- The unpark of a locked job is deferred again. That task therefore continues only if it has too
+  -- many rows to count, or if their number has fallen.
   if deferred > n then
     if deferred = most_counted or deferred > _count_deferred_unparks(queue_id, deferred) then
       return true;
@@ -14096,6 +13995,7 @@ begin
     for update skip locked
   ) x;
   ids := _jobs_within_budget('dropped', ids);
+  -- This deletes the lanes too. If jobs remain, a later sweep restores them (_restore_queue_lanes).
   perform _delete_queue_rows(queue_id, n);
   return case when ids is null then 0 else _dead_letter_jobs(ids, 'queue dropped') end;
 end
@@ -14117,124 +14017,54 @@ set enable_seqscan = off
 set enable_bitmapscan = off
 set jit = off
 as $$
-#variable_conflict use_column
 declare
   clock constant timestamptz := _now();
-  last mark;
+  n_past_head constant integer := case when whole then n else _jobs_checked_past_head() end;
+  bounds mark := _sweep_bounds(lane_id, clock);
+  horizon timestamptz;
+  locked record;
   failed bigint[];
   errors text[];
-  overdue bigint[];
-  out_of_attempts bigint[];
-  lost bigint[];
-  late_ids bigint[];
-  horizon timestamptz;
 begin
-  select m.busy, coalesce(m.head, q.created_at) as head, coalesce(m.head_id, 0) as head_id,
-    coalesce(m.tail, q.created_at) as tail, coalesce(m.tail_id, 0) as tail_id
-  into last.busy, last.head, last.head_id, last.tail, last.tail_id
-  from (
-    select case when min(v.created_at) <= clock then min(v.created_at) else '-infinity' end
-      as created_at
-    from queue v where v.id = _queue_of(_sweep_lane.lane_id)
-  ) q
-  left join _watermark(_sweep_lane.lane_id) m on m.head <= clock + interval '1 second';
-  horizon := _producer_horizon(lane_id, last.tail);
+  -- Choose the range. No open producer can add a job before the horizon. It is read first, so that
+  -- later statements see all jobs before it.
+  horizon := _producer_horizon(lane_id, bounds.tail);
   if whole then
-    last.tail := '-infinity';
+    -- Jobs lie below the tail if they were enqueued after the clock was set back.
+    bounds.tail := '-infinity';
   end if;
 
-  select
-    array_agg(x.id order by x.id) filter (where x.claimed),
-    array_agg(x.id order by x.id) filter (where x.out_of_attempts),
-    array_agg(x.id) filter (where x.claimed and not x.out_of_attempts),
-    array_agg(x.id) filter (where not x.claimed)
-  into failed, out_of_attempts, lost, late_ids
-  from (
-    select l.id, l.lease_until is not null as claimed,
-      l.lease_until is not null and l.attempt >= coalesce(
-        l.max_attempts,
-        (select q.max_attempts from queue q where q.version = l.settings)) as out_of_attempts
-    from (
-      select * from (
-        select locked.*
-        from (
-          select j.id, j.run_at, j.expires_at
-          from job j
-          where j.lane_id = _sweep_lane.lane_id
-            and j.lane_id > 0
-            and (j.run_at, j.id) >= (last.tail, last.tail_id)
-            and (j.run_at, j.id) < (last.head, last.head_id)
-            and (j.lease_until is null or j.lease_until <= clock)
-          order by j.run_at, j.id
-          limit n::bigint + _max_expired_run()
-        ) seen
-        cross join lateral (
-          select j.id, j.lease_until, j.attempt, j.max_attempts, j.settings
-          from job j
-          where j.id = seen.id
-            and j.run_at = seen.run_at
-            and (j.lease_until is null or j.lease_until <= clock)
-          for update of j skip locked
-        ) locked
-        where seen.expires_at is null or seen.expires_at > clock
-        limit n
-      ) below
-      union all
-      select * from (
-        select j.id, j.lease_until, j.attempt, j.max_attempts, j.settings
-        from job j
-        where j.id = any (_expired_leases_past_head(
-            _sweep_lane.lane_id, last.head, last.head_id, case when whole then n else 100 end))
-          and j.lease_until <= clock
-        for update of j skip locked
-      ) above
-    ) l
-  ) x;
-
-  if out_of_attempts is not null then
-    out_of_attempts := _jobs_within_budget('leases', out_of_attempts);
-    failed := nullif(array(select unnest(lost || out_of_attempts) order by 1), '{}');
+  -- Lock the jobs. An expired lease makes a job `retryable`, or `exhausted` at max_attempts or
+  -- max_crashes. A `late` job was committed after the head had passed it.
+  locked := _lock_jobs_to_recover(lane_id, bounds, n, n_past_head, clock);
+  if locked.exhausted is not null then
+    -- Dead-lettering copies a job and its descendants. The budget limits the rows and bytes of a
+    -- call, and the jobs beyond it stay as they are.
+    locked.exhausted := _jobs_within_budget('leases', locked.exhausted);
   end if;
-  if failed is not null then
+
+  -- Each expired lease is a failed attempt. _expiry_errors returns the errors in id order.
+  if locked.retryable is not null or locked.exhausted is not null then
+    failed := array(select unnest(locked.retryable || locked.exhausted) order by 1);
     errors := _expiry_errors(failed);
-    overdue := array(
-      select u.id from unnest(failed, errors) u (id, error) where u.error <> _expiry_error());
     perform _record_errors(failed, errors);
   end if;
-  exhausted := case when out_of_attempts is null then 0 else _dead_letter_jobs(
-    out_of_attempts, 'max attempts exceeded', _expiry_errors(out_of_attempts)
-  ) end;
-  recovered := coalesce(cardinality(lost), 0)::bigint;
-  late := coalesce(cardinality(late_ids), 0)::bigint;
-  if recovered > 0 then
-    perform _record_suspects(array(select unnest(lost) except select unnest(overdue)));
-  end if;
+
+  -- Dead-letter the exhausted jobs. Both limits have the same reason, and the error differs.
+  exhausted := case when locked.exhausted is null then 0 else _dead_letter_jobs(
+    locked.exhausted, 'max attempts exceeded', _exhaustion_errors(locked.exhausted)) end;
+
+  -- Give the others a run time after the head, and no lease.
+  recovered := coalesce(cardinality(locked.retryable), 0)::bigint;
+  late := coalesce(cardinality(locked.late), 0)::bigint;
   if recovered + late > 0 then
-    perform _register_producer(lane_id);
-    update job j
-    set run_at = _now() + case when j.id = any (overdue) then (
-        select _backoff(
-          j.attempt, coalesce(j.retry_backoff, q.retry_backoff),
-          coalesce(j.retry_factor, q.retry_factor), coalesce(j.retry_delay, q.retry_delay),
-          _max_retry_delay(j.retry_delay, j.retry_max_delay, q),
-          coalesce(j.retry_jitter, q.retry_jitter))
-        from queue q where q.version = j.settings) else '0' end,
-      lease_until = null, worker = null,
-      turn = case when j.turn is null then null
-        when j.turn = _turn_holds_slot() or j.lease_until is not null then _turn_holds_slot()
-        else _turn_unparked() end,
-      resume_at = case when j.group_key is not null
-          or j.turn <> _turn_holds_slot() and j.lease_until is null
-        then coalesce(j.resume_at, j.run_at) end,
-      awaited = j.awaited or j.turn is not null,
-      last_error = case when j.lease_until is null then j.last_error
-        else errors[width_bucket(j.id, failed)] end
-    where j.id = any (lost || late_ids);
+    perform _requeue_swept_jobs(lane_id, locked.retryable, locked.late, failed, errors);
   end if;
 
+  -- Move the tail up to the oldest job that remains. If a limit was reached, sweep again soon.
   -- test point: sweep tail
-  perform _advance_tail(lane_id, last, horizon, clock,
-    exhausted + recovered + late >= n or (_budget_left('leases')).n = 0);
+  perform _advance_tail(lane_id, bounds, horizon, clock,
+    unfinished => exhausted + recovered + late >= n or (_budget_left('leases')).n = 0);
 end
 $$;
 
@@ -14271,14 +14101,16 @@ begin
     ) l
     left join _watermark(l.id) m on true
     where whole
-      or ((m.tail, m.tail_id) < (m.head, m.head_id)
-        and not m.sweep_at between clock and clock + interval '1 hour')
-      or cardinality(_expired_leases_past_head(l.id, m.head, m.head_id, 100)) > 0
+      or _lane_sweep_is_due(m, clock)
+      -- The watermark does not show leases past the head.
+      or cardinality(_expired_leases_past_head(
+        l.id, m.head, m.head_id, _jobs_checked_past_head())) > 0
     order by l.id desc
   loop
     n := least(n, (_budget_left('leases')).n);
     exit when n = 0;
     swept := _sweep_lane(lane, n, whole);
+    -- _jobs_within_budget has already charged the exhausted jobs.
     perform _spend_budget('leases', swept.recovered + swept.late);
     recovered := recovered + swept.recovered;
     exhausted := exhausted + swept.exhausted;
@@ -14315,13 +14147,16 @@ declare
   keys bigint;
 begin
   select * into recovered, exhausted, late from _sweep_lanes(queue_id, n, whole);
+  -- No worker reports the end of these attempts.
   if recovered + exhausted > 0 then
     perform _add_to_series(
       queue_id, _now(), jsonb_build_object('retried', recovered, 'dead', exhausted));
   end if;
+  -- sweep and sweep_queue choose the jobs to expire themselves.
   expired := case when whole then 0::bigint
     else _expire_in_queue(queue_id, least(n, (_budget_left('expiry')).n), whole) end;
 
+  -- A dropped queue has no current version, so its last one decides how long dead jobs stay.
   select * into target
   from queue q where q.id = _sweep_queue.queue_id order by q.current desc, q.version desc limit 1;
   keys := _sweep_keys(queue_id, least(n, (_budget_left('keys')).n), whole);
@@ -14329,6 +14164,7 @@ begin
   purged := _purge_dead_jobs(target, n) + keys;
 
   n := least(n, (_budget_left('unparks')).n);
+  -- As a safeguard, a whole sweep looks for groups that have parked jobs and an unused slot.
   if whole and target.current and exists (
     select from lane l
     where l.id between _first_lane(target.id) and _last_lane(target.id) and l.ordered)
@@ -14349,12 +14185,13 @@ as $$
 declare
   key constant bigint :=
     hashfloat8extended(unix_second, queue_id # ('mark'::regclass::bigint << 31));
-  tally constant text := current_setting(_setting_name('sweeps'), true);
+  max_kept constant integer := 16;
 begin
-  if length(tally) >= 16 then
+  -- A transaction that claims for a long time, or from many queues, must not fill the lock table.
+  if _sweep_locks_tried() >= max_kept then
     return _lock_is_free(key);
   end if;
-  perform set_config(_setting_name('sweeps'), concat(tally, '|'), true);
+  perform _count_sweep_lock();
   return pg_try_advisory_xact_lock(key);
 end
 $$;
@@ -14458,8 +14295,11 @@ begin
   return query select * from _group_findings();
   return query select * from _waiting_parent_findings();
   return query select * from _stall_findings();
+  return query select * from _crash_findings();
   return query select * from _worker_findings();
   return query select * from _schedule_findings();
+  return query select * from _follow_up_findings();
+  return query select * from _history_findings();
 
   return query
   select 'warning', 'dead rows pile up', t.relname::text,
@@ -14520,80 +14360,49 @@ set enable_bitmapscan = off
 set jit = off
 as $$
 declare
-  per_queue constant boolean := n >= 1000;
-  max_queues constant integer := greatest(n, case when per_queue then 10000 else 100 end);
-  extra_rows constant bigint := case when per_queue then 100000::bigint - n else 0::bigint end;
-  renewed bigint := 0::bigint;
-  start bigint;
-  queue_ids bigint[];
-  covers_all boolean;
-  target_id bigint;
-  stopped_at bigint;
+  selected record;
   swept record;
-  recovered bigint := 0::bigint;
-  exhausted bigint := 0::bigint;
-  late bigint := 0::bigint;
-  purged bigint := 0::bigint;
-  stranded bigint := 0::bigint;
-  dropped bigint := 0::bigint;
-  expired bigint := 0::bigint;
+  expired bigint;
+  repaired bigint;
   fired record;
   history bigint;
-  next_start bigint;
+  budget_spent boolean;
+  side_rows_left boolean;
+  queues_left boolean;
   unfinished boolean;
 begin
   perform _begin_sweep('sweep', n);
   perform _record_sweep();
-  select c.last_value into start from sweep_cursor c;
-  queue_ids := _next_queues(abs(start), max_queues + 1::bigint);
-  covers_all := cardinality(queue_ids) <= max_queues;
-  queue_ids := queue_ids[1:max_queues];
-  foreach target_id in array queue_ids loop
-    swept := _sweep_whole_queue(target_id, n);
-    recovered := recovered + swept.recovered;
-    exhausted := exhausted + swept.exhausted;
-    late := late + swept.late;
-    purged := purged + swept.purged;
-    stranded := stranded + swept.stranded;
-    if not exists (select from queue q where q.id = target_id and q.current) then
-      dropped := dropped + _sweep_dropped_queue(target_id, (_budget_left('dropped')).n);
-    end if;
-    if stopped_at is null and _budget_is_spent() then
-      stopped_at := target_id;
-    end if;
-    if renewed < extra_rows then
-      renewed := renewed + _renew_budget();
-    end if;
-  end loop;
-  next_start := case
-    when stopped_at is not null then -stopped_at
-    when covers_all or target_id <= abs(start) then 0
-    when start < 0 then -target_id
-    else target_id end;
 
+  selected := _select_queues_to_sweep(n);
+  swept := _sweep_queues(selected.ids, n);
   -- All queues share the index of expiry times, so each queue adds one batch of the oldest jobs.
-  renewed := 0::bigint;
-  for queues_left in reverse greatest(cardinality(queue_ids) - 1, 0)..0 loop
-    expired := expired + _expire_oldest_jobs(n);
-    exit when queues_left = 0 or renewed >= extra_rows or (_budget_left('expiry')).n > 0;
-    renewed := renewed + _renew_budget('expiry');
-    exit when (_budget_left('expiry')).n = 0;
-  end loop;
-  unfinished := true = any (array[
-    next_start <> 0, start < 0 and not covers_all, _budget_is_spent(), _sweep_side_rows(n)]);
-  stranded := stranded + _repair_job_links(queue_ids, n);
+  expired := _expire_in_batches(n, max_batches => cardinality(selected.ids));
+  -- This covers the tasks above. Those below report their own remaining work.
+  budget_spent := _budget_is_spent();
+
+  side_rows_left := _sweep_side_rows(n);
+  repaired := _repair_job_links(selected.ids, n);
   perform _sample_queues();
   fired := _fire_due_schedules(n);
+  -- History comes last, because its readers wait from a truncation until the transaction ends.
   history := _sweep_history();
-  unfinished := unfinished or fired.unfinished or (_budget_left('history')).bytes <= 0;
-  perform setval('sweep_cursor', next_start);
+
+  queues_left := _advance_sweep_cursor(
+    selected.ids, selected.ends_pass, selected.earlier_work_left, swept.first_at_limit);
+  -- Stranded jobs are no sign of remaining work, because each sweep can count the same job again.
+  unfinished := queues_left or budget_spent or side_rows_left or fired.unfinished
+    or (_budget_left('history')).bytes <= 0;
   if unfinished then
+    -- reserve_sweep then gives the next turn at once.
     perform _record_sweep(unfinished => true);
   end if;
+
   return query values
-    ('recovered', recovered), ('exhausted', exhausted), ('late', late), ('expired', expired),
-    ('purged', purged), ('stranded', stranded), ('dropped', dropped), ('fired', fired.enqueued),
-    ('history', history);
+    ('recovered', swept.recovered), ('exhausted', swept.exhausted), ('late', swept.late),
+    ('expired', expired), ('purged', swept.purged), ('stranded', swept.stranded + repaired),
+    ('dropped', swept.dropped), ('fired', fired.enqueued), ('history', history);
+  -- The count is n, because older callers repeat while any count reaches n.
   return query select 'unfinished', n::bigint where unfinished and n > 0;
 end
 $$;
@@ -14653,274 +14462,6 @@ begin
     return _order_candidates(ungrouped, '{}', true);
   end if;
   return _lock_group_batch(target, key, tail, n);
-end
-$$;
-
-create or replace function _claim_grouped(
-  queue text,
-  worker text,
-  n integer,
-  visibility_timeout interval,
-  linked boolean,
-  together boolean default false,
-  round integer default 1
-)
-returns setof claimed_job
-language plpgsql
-volatile
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-declare
-  target constant queue := _find_queue(queue);
-  run_time constant interval := case when linked then _queue_run_limit(target.id) end;
-  chosen record;
-  taken integer;
-  too_few_jobs boolean;
-  parking_moved_jobs boolean;
-  use_round_robin boolean := false;
-  applied record;
-begin
-  if target.paused or n is null or n < 1 then
-    return;
-  end if;
-  perform _require_read_committed('claiming from a queue with groups or limits');
-
-  loop
-    chosen := _select_for_round(target, n, linked, together, round, use_round_robin);
-    -- test point: grouped claim update
-    return query
-    with claimed as (
-      update job j
-      set token = greatest(j.token, (select pg_sequence_last_value('epoch')) << 32) + 1,
-        attempt = j.attempt + 1,
-        turn = case when j.group_key is not null then _turn_holds_slot() else j.turn end,
-        awaited = case when target.max_running is null then j.awaited else true end,
-        worker = _claim_grouped.worker,
-        lease_until = least(chosen.clock + coalesce(
-          (select _note_custom_lease(
-            _claim_grouped.visibility_timeout, target.id, _claim_grouped.worker, chosen.clock)),
-          _start_custom_lease(_claim_grouped.visibility_timeout, j.id, j.token, chosen.clock),
-          j.visibility_timeout,
-          case when j.settings = target.version then target.visibility_timeout
-            else _version_timeout(j.settings) end),
-          case when _has_side_rows(j) or run_time is not null
-            then _start_deadline(j.id, j.token, run_time, chosen.clock) end)
-      where j.ctid = any (array(
-          select x.ctid
-          from job x
-          where x.id = any (chosen.free)
-            and x.group_key is null
-            and x.run_at <= chosen.clock
-            and x.lease_until is null
-            and (x.expires_at is null or x.expires_at > chosen.clock)
-          for update skip locked
-        ) || array(
-          select x.ctid
-          from unnest(chosen.candidates) u (ctid)
-          cross join lateral (
-            select y.ctid
-            from job y
-            where y.ctid = u.ctid
-              and y.run_at <= chosen.clock
-              and y.lease_until is null
-              and (y.expires_at is null or y.expires_at > chosen.clock)
-            for update skip locked
-          ) x
-          limit n - cardinality(chosen.free)
-        ))
-      returning j.id, j.token, j.payload, j.headers, j.attempt, j.max_attempts, j.settings,
-        j.lane_id, j.group_key, j.run_at, j.resume_at, j.enqueued_at, j.lease_until, j.last_error,
-        j.parent_id, j.children
-    )
-    select
-      c.id, c.token, _claim_grouped.queue, c.payload, c.headers, c.attempt,
-      coalesce(
-        c.max_attempts,
-        case when c.settings = target.version then target.max_attempts
-          else (select q.max_attempts from queue q where q.version = c.settings) end),
-      _priority_of(c.lane_id), c.group_key,
-      case when c.attempt > 1 then c.run_at else coalesce(c.resume_at, c.run_at) end,
-      c.enqueued_at, c.lease_until, chosen.clock, c.last_error, c.parent_id,
-      nullif(c.children, 0)
-    from claimed c
-    where not exists (select from claimed a where _may_be_suspect(a.last_error)) or c.id <> all ((
-      select _defer_suspects(array(select a.id from claimed a), _claim_grouped.worker))::bigint[])
-    order by case when together then coalesce(c.resume_at, c.run_at) end,
-      case when not together then -c.lane_id end, case when not together then c.run_at end, c.id;
-
-    get diagnostics taken = row_count;
-    if chosen.states is not null then
-      if taken < cardinality(chosen.free) + cardinality(chosen.candidates) then
-        -- No other claim can have leased a candidate of a locked group.
-        chosen.keys := array(
-          select j.group_key from job j
-          where j.id = any (chosen.ids) and j.lease_until is not null);
-      end if;
-      applied := _enforce_group_limits(target, chosen.states, chosen.keys, chosen.clock);
-      if applied.limits_moved_jobs then
-        chosen.reached_target := false;
-        chosen.jobs_may_remain := true;
-      end if;
-      -- A backlog that is not yet parked would hide the other groups from a scan.
-      use_round_robin := applied.backlog_hides_groups
-        or chosen.use_round_robin and applied.limits_moved_jobs;
-    end if;
-    -- A concurrent claim may have taken the next job of a group that the scan counted.
-    too_few_jobs := taken < case when together or chosen.reached_target then 1 else n end;
-    exit when not too_few_jobs and chosen.skipped_jobs <= 200;
-    parking_moved_jobs := false;
-    if round > 3 or not chosen.jobs_may_remain or chosen.skipped_jobs > 200 then
-      parking_moved_jobs := _park_group_backlog(target, 1000);
-    end if;
-    exit when not (too_few_jobs and (chosen.jobs_may_remain or parking_moved_jobs) and round < 6);
-    -- Another round would receive all of max_bytes again.
-    exit when taken > 0 and _max_bytes() is not null;
-    n := n - taken;
-    round := round + 1;
-  end loop;
-end
-$$;
-
-create or replace function _claim_limited(
-  queue text,
-  worker text,
-  n integer,
-  visibility_timeout interval,
-  linked boolean,
-  together boolean default false
-)
-returns setof claimed_job
-language plpgsql
-volatile
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-declare
-  target constant queue := _find_queue(queue);
-  state throttle;
-begin
-  if target.paused or n is null or n < 1 then
-    return;
-  end if;
-  perform _require_read_committed('claiming from a queue with groups or limits');
-  if _locks_left() < 400 then
-    if (next_run_at(queue) <= _now()) is not true or _limited_until(target) > _now() then
-      return;
-    end if;
-  end if;
-  perform _spend_locks(1);
-  state := _lock_limit_usage(target);
-  n := least(
-    n,
-    target.max_running - cardinality(state.job_ids),
-    target.rate_limit - (select coalesce(sum(c), 0)::integer from unnest(state.counted) c));
-  if n < 1 or state.queue_id is null then
-    return;
-  end if;
-  return query
-  with claimed as materialized (
-    select * from _claim_grouped(queue, worker, n, visibility_timeout, linked, together)
-  ), recorded as (
-    insert into throttle (queue_id, job_ids, tokens, counted_until, counted)
-    select target.id, state.job_ids || array_agg(c.job_id), state.tokens || array_agg(c.token),
-      state.counted_until || date_bin(
-          target.rate_interval / 100, max(c.observed_at), timestamptz '2000-01-01 00:00:00+00')
-        + target.rate_interval * 1.01,
-      state.counted || count(*)::integer
-    from claimed c
-    having count(*) > 0
-  ), superseded as (
-    delete from throttle t
-    where t.queue_id = target.id and t.seq = state.seq and exists (select from claimed)
-  )
-  select * from claimed;
-end
-$$;
-
-create or replace function _defer_suspects(job_ids bigint[], worker text)
-returns bigint[]
-language plpgsql
-volatile
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-declare
-  clock constant timestamptz := _now();
-  held bigint;
-  max_held integer := 0;
-  claimed record;
-  in_group integer;
-  ids bigint[];
-  tokens bigint[];
-  groups text[];
-  delays interval[];
-begin
-  if current_setting(_setting_name('popping'), true) = 'on'
-    or not exists (select from suspect s where s.job_id = any (job_ids))
-  then
-    return array[]::bigint[];
-  end if;
-  if pg_try_advisory_xact_lock(hashtextextended(worker, 'suspect'::regclass::bigint)) then
-    -- Otherwise each claim would read every suspect that the worker has completed.
-    delete from suspect s
-    where s.job_id = any (array(
-      select e.job_id
-      from suspect e
-      where e.holder = _defer_suspects.worker collate "C"
-        and not exists (select from job j where j.id = e.job_id offset 0)
-      for update skip locked));
-
-    select count(*), min(s.max_held) into held, max_held
-    from suspect s
-    where s.holder = _defer_suspects.worker collate "C"
-      and s.job_id <> all (job_ids)
-      and exists (
-        select from job j
-        where j.id = s.job_id and j.attempt = s.attempt and j.lease_until > clock
-        offset 0);
-  end if;
-
-  for claimed in
-    select j.id, j.token, j.group_key, s.max_held, s.since
-    from job j
-    left join lateral (
-      select * from suspect i where i.job_id = j.id and i.attempt = j.attempt offset 0
-    ) s on true
-    where j.id = any (job_ids)
-    order by case when j.group_key is null then j.lane_id end desc,
-      coalesce(j.resume_at, j.run_at), j.id
-  loop
-    in_group := case when claimed.group_key is not null
-      then array_position(groups, claimed.group_key) end;
-    continue when in_group is null and claimed.max_held is null;
-    if in_group is null and held < least(max_held, claimed.max_held) then
-      update suspect s set holder = _defer_suspects.worker where s.job_id = claimed.id;
-      held := held + 1;
-      max_held := least(max_held, claimed.max_held);
-    else
-      ids := ids || claimed.id;
-      tokens := tokens || claimed.token;
-      groups := groups || claimed.group_key;
-      delays := delays || coalesce(delays[in_group], _suspect_delay(clock - claimed.since));
-    end if;
-  end loop;
-  if ids is null then
-    return array[]::bigint[];
-  end if;
-  perform set_config(_setting_name('held'),
-    case when held is null or held >= max_held then 2147483647 else held end::text, true);
-  return array(
-    select r.job_id from release_many(ids, tokens, delays) r where r.outcome = 'released');
 end
 $$;
 
@@ -15033,6 +14574,7 @@ set enable_mergejoin = off
 set jit = off
 as $$
 declare
+  max_reach constant integer := 1000;
   clock timestamptz := _now();
   reach bigint := n::bigint + 10;
   candidates bigint[];
@@ -15069,9 +14611,13 @@ begin
       ready := ready + _evaluate_deps(candidates);
     end if;
     exit when ready >= n;
-    if candidates is not null and reach < 1000 then
-      reach := least(10 * reach, 1000);
+    if candidates is not null and reach < max_reach then
+      -- Widen the scan. One failure can cancel thousands of dependents, and an empty claim would
+      -- make the worker sleep.
+      reach := least(10 * reach, max_reach);
     else
+      -- Unpark deferred dependents, once. They become due after the call began, so the next scan
+      -- needs a new time.
       exit when unparked or not _unpark_for_claim(queue_id);
       unparked := true;
       clock := _now();
@@ -15298,6 +14844,8 @@ begin
   clock := _now();
   select * into state
   from throttle t where t.queue_id = target.id order by t.seq desc limit 1;
+  -- A queue has no throttle row after a limit is set, so its jobs are scanned once. The scan misses
+  -- a claim that began before the limit and is still uncommitted.
   if not found then
     select coalesce(array_agg(j.id), '{}'), coalesce(array_agg(j.token), '{}')
     into state.job_ids, state.tokens
@@ -15315,6 +14863,9 @@ begin
     ) j;
   end if;
 
+  -- A job with an expired lease gets a new token before its capacity is reused, so that no
+  -- heartbeat can renew the lease, whatever time it has read. The attempt's deadline, its start and
+  -- the count of crashes pass to the new token.
   -- test point: limit usage read
   with revoked as (
     update job j
@@ -15326,7 +14877,7 @@ begin
         and x.lease_until <= clock
         and x.token = state.tokens[array_position(state.job_ids, x.id)]
       for update skip locked))
-    returning j.id, j.token, (
+    returning j.id, j.token, _carry_crash_count(j.id, j.token - 1), (
       select _record_start(j.id, j.token, s.started_at)
       from attempt_start s where s.job_id = j.id and s.token = j.token - 1)
   )
@@ -15395,7 +14946,7 @@ declare
             and (j.lease_until is null or target.group_limit < unlimited())
           order by j.run_at
           limit case target.group_limit
-            when unlimited() then coalesce(run, g.share) + 250::bigint end
+            when unlimited() then coalesce(run, g.share) + _holder_lookahead()::bigint end
         )
         union all
         select null, false, target.group_limit
@@ -15565,140 +15116,9 @@ language plpgsql
 volatile
 security definer
 set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
 as $$
-declare
-  clock timestamptz := _now();
-  target record;
-  ordered boolean;
-  linked boolean;
-  run_time interval;
-  taken integer;
 begin
-  select q.id, q.version, q.visibility_timeout, q.max_attempts,
-    q.paused and _pause_end(q.id) > clock as paused,
-    coalesce(q.max_running, q.rate_limit) is not null as limited,
-    exists (
-      select from lane l
-      where l.id between _first_lane(q.id) and _last_lane(q.id)
-        and (l.ordered or _lane_has_side_rows(l))) as waits
-  into target
-  from queue q
-  where q.name = claim.queue collate "C" and q.current;
-
-  if not coalesce(target.id > 0 and octet_length(worker) between 1 and 200
-    and visibility_timeout is null, false)
-  then
-    if target.id is null then
-      -- test point: claim missing queue
-      perform _find_queue(queue);
-      -- The queue was created after the first statement.
-      return query select * from claim(queue, worker, n, visibility_timeout);
-      return;
-    end if;
-    perform _check_lease('visibility_timeout', visibility_timeout);
-    visibility_timeout := _fixed_interval(visibility_timeout);
-    if not coalesce(octet_length(worker) between 1 and 200, false) then
-      raise exception 'worker must be a label of 1 to 200 bytes'
-        using errcode = '22023',
-          detail = coalesce('worker has ' || octet_length(worker) || ' bytes', 'worker is null'),
-          hint = 'Use the host name and process id, for example.';
-    end if;
-  end if;
-
-  if n > 0
-    and not _next_maintenance_at(target.id) - date_part('epoch', clock) between 0 and 0.05
-  then
-    perform _maintain_queue(target.id);
-    if _head_is_behind() then
-      return;
-    end if;
-    clock := _now();
-    -- Maintenance may have added jobs, such as the queue's first one with a group.
-    target.waits := true;
-  end if;
-
-  if target.waits then
-    select bool_or(l.ordered), bool_or(_lane_has_side_rows(l)) into ordered, linked
-    from lane l where l.id between _first_lane(target.id) and _last_lane(target.id);
-    if linked then
-      perform _evaluate_lane_heads(target.id, n);
-      clock := _now();
-      run_time := _queue_run_limit(target.id);
-    end if;
-    if _max_bytes() is not null then
-      n := _plain_jobs_within_bytes(target.id, n);
-    end if;
-  end if;
-  if target.limited then
-    return query select * from _claim_limited(queue, worker, n, visibility_timeout, linked);
-  elsif ordered then
-    return query select * from _claim_grouped(queue, worker, n, visibility_timeout, linked);
-  else
-    -- test point: claim update
-    return query
-    with claimed as (
-      update job j
-      set token = greatest(j.token, (select pg_sequence_last_value('epoch')) << 32) + 1,
-        attempt = j.attempt + 1,
-        worker = claim.worker,
-        lease_until = least(clock + coalesce(
-          (select _note_custom_lease(claim.visibility_timeout, target.id, claim.worker, clock)),
-          _start_custom_lease(claim.visibility_timeout, j.id, j.token, clock),
-          j.visibility_timeout,
-          case when j.settings = target.version then target.visibility_timeout
-            else _version_timeout(j.settings) end),
-          case when _has_side_rows(j) or run_time is not null
-            then _start_deadline(j.id, j.token, run_time, clock) end)
-      where j.ctid = any (array(
-        select ready.ctid
-        from (
-          select distinct l.id
-          from lane l
-          where l.id between _first_lane(target.id) and _last_lane(target.id)
-          order by l.id desc
-        ) lane
-        left join _watermark(lane.id) m on m.head <= clock
-        cross join lateral (
-          select r.ctid
-          from job r
-          where r.lane_id = lane.id
-            and r.lane_id > 0
-            and (r.run_at, r.id) >= (coalesce(m.head, '-infinity'), coalesce(m.head_id, 0))
-            and r.run_at <= clock
-            -- test point: claim lease check
-            and r.lease_until is null
-            and r.turn is null
-            and (r.expires_at is null or r.expires_at > clock)
-          order by r.run_at, r.id
-          limit n
-          for update skip locked
-        ) ready
-        limit case when target.paused then 0 else greatest(n, 0) end
-      ))
-      returning j.id, j.token, claim.queue, j.payload, j.headers, j.attempt,
-        coalesce(
-          j.max_attempts,
-          case when j.settings = target.version then target.max_attempts
-            else (select q.max_attempts from queue q where q.version = j.settings) end),
-        _priority_of(j.lane_id) as priority, null::text, j.run_at, j.enqueued_at, j.lease_until,
-        clock, j.last_error, j.parent_id, nullif(j.children, 0)
-    )
-    select *
-    from claimed c
-    where not _may_be_suspect(c.last_error) or c.id <> all ((
-      select _defer_suspects(array(select a.id from claimed a), claim.worker))::bigint[])
-    order by c.priority desc, c.run_at, c.id;
-  end if;
-
-  if current_setting(_setting_name('held'), true) <> '' then
-    get diagnostics taken = row_count;
-    return query
-    select * from _claim_past_suspects(queue, worker, n, taken, visibility_timeout, false);
-  end if;
+  return query select * from _claim_jobs(queue, worker, n, visibility_timeout);
 end
 $$;
 
@@ -15745,43 +15165,8 @@ volatile
 security definer
 set search_path from current
 as $$
-declare
-  target constant queue := _find_queue(queue);
-  linked boolean;
-  taken integer;
 begin
-  -- Claims nothing, but checks the arguments.
-  perform claim(queue, worker, 0, visibility_timeout);
-  visibility_timeout := _fixed_interval(visibility_timeout);
-  if n > 0 then
-    if not _next_maintenance_at(target.id) - date_part('epoch', _now()) between 0 and 0.05 then
-      perform _maintain_queue(target.id);
-      if _head_is_behind() then
-        return;
-      end if;
-    end if;
-    linked := exists (
-      select from lane l
-      where l.id between _first_lane(target.id) and _last_lane(target.id)
-        and _lane_has_side_rows(l));
-    if linked then
-      perform _evaluate_lane_heads(target.id, n);
-    end if;
-    if num_nonnulls(target.max_running, target.rate_limit) > 0 then
-      return query
-      select *
-      from _claim_limited(queue, worker, n, visibility_timeout, linked, together => true);
-    else
-      return query
-      select *
-      from _claim_grouped(queue, worker, n, visibility_timeout, linked, together => true);
-    end if;
-    if current_setting(_setting_name('held'), true) <> '' then
-      get diagnostics taken = row_count;
-      return query
-      select * from _claim_past_suspects(queue, worker, n, taken, visibility_timeout, true);
-    end if;
-  end if;
+  return query select * from _claim_jobs(queue, worker, n, visibility_timeout, together => true);
 end
 $$;
 
@@ -15915,13 +15300,12 @@ declare
   job_ids bigint[] := array[]::bigint[];
   tokens bigint[] := array[]::bigint[];
 begin
-  perform set_config(_setting_name('popping'), 'on', true);
-  for taken in select * from claim(queue, 'pop', n, interval '1 hour') loop
+  -- The lease is fixed, because the queue's own could expire during this call.
+  for taken in select * from _claim_jobs(queue, 'pop', n, interval '1 hour', popping => true) loop
     job_ids := job_ids || taken.job_id;
     tokens := tokens || taken.token;
     return next taken;
   end loop;
-  perform set_config(_setting_name('popping'), '', true);
   if cardinality(job_ids) > 0 then
     perform ack_many(job_ids, tokens);
   end if;
@@ -15974,17 +15358,10 @@ set search_path from current
 as $$
 declare
   outcomes text[];
-  names text[];
-  listed text;
-  wanted integer;
-  is_pattern boolean;
-  several boolean;
-  size integer;
-  taken integer;
-  max_updates bigint;
-  with_next_claim boolean;
+  with_next_claim boolean := false;
   next_claim record;
 begin
+  -- 1. Read the options. Any key that remains is rejected in stage 3.
   if options -> 'next_claim' is not null then
     if jsonb_typeof(options -> 'next_claim') <> 'boolean' then
       raise exception 'next_claim must be true or false' using errcode = '22023';
@@ -15992,17 +15369,10 @@ begin
     with_next_claim := options -> 'next_claim' = 'true';
     options := options - 'next_claim';
   end if;
-  if num_nonnulls(actions, results, errors, delays, resent, error_details, keep_dones) > 0 then
-    if keep_dones is not null then
-      perform _set_keep_done(job_ids, tokens, keep_dones, actions);
-    end if;
-    outcomes := _settle_mixed(
-      job_ids, tokens, actions, results, errors, delays, resent, error_details);
-  elsif job_ids = array[job_ids[1]] and tokens = array[tokens[1]] then
-    outcomes := array[ack(job_ids[1], tokens[1])];
-  elsif num_nonnulls(job_ids, tokens) > 0 then
-    outcomes := array(select a.outcome from ack_many(job_ids, tokens) a);
-  end if;
+
+  -- 2. Settle. This comes first, so that the claim can use the slots that the jobs held.
+  outcomes := _settle_before_claim(
+    job_ids, tokens, actions, results, errors, delays, resent, error_details, keep_dones);
   ordinal := 0::bigint;
   foreach outcome in array coalesce(outcomes, '{}') loop
     ordinal := ordinal + 1;
@@ -16010,85 +15380,28 @@ begin
     return next;
   end loop;
 
-  if queues = array[queues[1]] and strpos(queues[1] collate "C", '*') = 0
-    and num_nonnulls(limits, by_group, max_bytes) = 0 and options = '{}'
+  -- 3. Claim. A single named queue has no list to check and no limits to share.
+  if queues = array[queues[1]] and not _is_queue_pattern(queues[1])
+    and num_nonnulls(limits, by_group) = 0 and options = '{}'
+    -- If n is 0, only this branch rejects a missing queue. Released versions do not reject it in a
+    -- call with max_bytes.
+    and (n > 0 or max_bytes is null)
   then
     return query
-    select 'claimed', 1::bigint, c.* from claim(queues[1], worker, n, visibility_timeout) c;
-  elsif queues = array[queues[1]] and strpos(queues[1] collate "C", '*') = 0
-    and num_nonnulls(limits, by_group) = 0 and options = '{}' and n > 0
-  then
-    perform set_config(_setting_name('max_bytes'), greatest(max_bytes, 0)::text, true);
-    n := _plain_jobs_within_bytes((_find_queue(queues[1])).id, n);
-    return query
-    select 'claimed', 1::bigint, c.* from claim(queues[1], worker, n, visibility_timeout) c;
-    perform set_config(_setting_name('max_bytes'), '', true);
+    select 'claimed', 1::bigint, c.*
+    from _claim_jobs(queues[1], worker, n, visibility_timeout, max_bytes) c;
   else
     perform _check_queue_list(queues, limits, by_group), _check_options(options);
-    several := cardinality(queues) > 1 or strpos(queues[1] collate "C", '*') > 0;
-    if several then
-      perform set_config(_setting_name('locks_left'), '500', true);
-      max_updates := pg_stat_get_xact_tuples_updated('job'::regclass) + 5000;
-    end if;
-    for i in 1..cardinality(queues) loop
-      wanted := greatest(least(coalesce(n, 0), limits[i]), 0);
-      continue when wanted = 0;
-      if max_bytes is not null and (limits is not null or i = 1) then
-        perform set_config(_setting_name('max_bytes'), greatest(max_bytes, 0)::text, true);
-      end if;
-      is_pattern := strpos(queues[i] collate "C", '*') > 0;
-      names := array[queues[i]];
-      if is_pattern then
-        names := array(
-          select p.queue from poll_queues(names) p where p.due_in = '0' order by random());
-      end if;
-      foreach listed in array names loop
-        exit when wanted = 0 or _max_bytes() < 0;
-        size := wanted;
-        if several then
-          if _locks_left() <= 0 or pg_stat_get_xact_tuples_updated('job'::regclass) > max_updates
-          then
-            perform _record_progress(q.id)
-            from queue q where q.name = listed collate "C" and q.current;
-            continue;
-          end if;
-          if limits is not null and by_group[i] is not true then
-            size := _within_lock_share(listed, wanted, cardinality(queues) - i + 1);
-          end if;
-        end if;
-        taken := 0;
-        if is_pattern then
-          begin
-            -- test point: claim matched queue
-            return query
-            select 'claimed', i::bigint, c.*
-            from _claim_within_bytes(
-              listed, worker, size, visibility_timeout, by_group[i], max_bytes is not null) c;
-            get diagnostics taken = row_count;
-          exception when sqlstate 'JQ001' then
-            null;
-          end;
-        else
-          return query
-          select 'claimed', i::bigint, c.*
-          from _claim_within_bytes(listed, worker, size, visibility_timeout, by_group[i],
-            max_bytes is not null and limits is null and i < cardinality(queues)) c;
-          get diagnostics taken = row_count;
-        end if;
-        n := n - taken;
-        max_updates := max_updates + taken;
-        wanted := case when by_group[i] and taken > 0 then 0 else wanted - taken end;
-      end loop;
-    end loop;
-    perform set_config(_setting_name('max_bytes'), '', true),
-      set_config(_setting_name('locks_left'), '', true);
+    return query select * from _claim_from_queues(
+      queues, worker, n, visibility_timeout, max_bytes, limits, by_group);
   end if;
 
+  -- 4. Report when to claim again, once for each named queue.
   if with_next_claim then
     job_id := null;
     for i in 1..cardinality(queues) loop
       queue := queues[i];
-      continue when strpos(queue collate "C", '*') > 0 or array_position(queues, queue) < i;
+      continue when _is_queue_pattern(queue) or array_position(queues, queue) < i;
       next_claim := _next_claim(_find_queue(queue));
       outcome := next_claim.outcome;
       ordinal := i::bigint;
@@ -16188,9 +15501,10 @@ begin
   r.options := r.options
     || options - array(select o.key from jsonb_each(options) o where o.value = 'null');
   if item -> 'max_attempts' <> 'null'
-      and not _is_number_between(item -> 'max_attempts', 1, 2147483647, whole => true)
+      and not _is_number_between(item -> 'max_attempts', 1, _max_integer(), whole => true)
     or item -> 'parent_id' <> 'null'
-      and not _is_number_between(item -> 'parent_id', 1, 9223372036854775807, whole => true)
+      and not _is_number_between(
+        _id_as_number(item -> 'parent_id'), 1, 9223372036854775807, whole => true)
   then
     raise exception 'max_attempts and parent_id must be positive integers' using errcode = '22023';
   end if;
@@ -16333,7 +15647,14 @@ as $$
     when exists (select from queue q where q.dead_letter_queue_id = queue_id and q.current)
     then 'This is a dead-letter queue. Fix the cause of the failures, then call redrive_queue or '
       'purge_queue.'
+    when _is_paused(target.id, target.paused) then 'The queue is paused. Call resume_queue.'
+    when coalesce(target.max_running, target.rate_limit) is not null
+      and exists (select from _explain_limits(target, _now()))
+    then 'The queue has reached its max_running or rate_limit, so more workers do not help. Raise '
+      'the limit with alter_queue, or enqueue fewer jobs.'
     else usual end
+  from queue target
+  where target.id = queue_id and target.current
 $$;
 
 create or replace function _batch_requests(
@@ -16470,10 +15791,12 @@ stable
 set search_path from current
 as $$
 declare
+  all_rows constant integer := 2147483647;
+  all_bytes constant bigint := 9223372036854775807;
   budget constant jsonb := coalesce(_budget() -> task, _budget());
 begin
-  bytes := coalesce(budget['bytes']::bigint, 9223372036854775807);
-  n := case when bytes > 0 then coalesce(budget['rows']::integer, 2147483647) else 0 end;
+  bytes := coalesce(budget['bytes']::bigint, all_bytes);
+  n := case when bytes > 0 then coalesce(budget['rows']::integer, all_rows) else 0 end;
 end
 $$;
 
@@ -16496,32 +15819,6 @@ declare
 begin
   job_id := result.job_id;
   outcome := result.outcome;
-end
-$$;
-
-create or replace function _candidates_within_bytes(ctids tid[])
-returns tid[]
-language plpgsql
-volatile
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-declare
-  max_bytes constant bigint := _max_bytes();
-begin
-  return ctids[1:coalesce((
-    select x.idx
-    from (
-      select u.idx,
-        sum((select _payload_bytes(j.payload, j.headers) from job j where j.ctid = u.ctid))
-          over (order by u.idx rows unbounded preceding) as bytes
-      from unnest(ctids) with ordinality u (ctid, idx)
-    ) x
-    where x.bytes > max_bytes
-    limit 1), cardinality(ctids))];
 end
 $$;
 
@@ -16681,73 +15978,6 @@ begin
     perform _check_alignment(r.options, r.dedup_mode, r.dedup_for);
   end if;
   return r;
-end
-$$;
-
-create or replace function _claim_past_suspects(
-  queue text,
-  worker text,
-  n integer,
-  taken integer,
-  visibility_timeout interval,
-  together boolean
-)
-returns setof claimed_job
-language plpgsql
-volatile
-set search_path from current
-as $$
-declare
-  target constant queue := _find_queue(queue);
-  held integer;
-  more integer;
-begin
-  if current_setting(_setting_name('continuing'), true) = 'on' then
-    return;
-  end if;
-  perform set_config(_setting_name('continuing'), 'on', true);
-  for round in 1..3 loop
-    held := nullif(current_setting(_setting_name('held')), '')::integer;
-    exit when held is null or taken >= n or taken > 0 and (together or _max_bytes() is not null);
-    perform set_config(_setting_name('held'), '', true);
-    exit when not _postpone_suspects(target.id, n - taken, held);
-    return query
-    select *
-    from _claim_within_bytes(queue, worker, n - taken, visibility_timeout, together, false);
-    get diagnostics more = row_count;
-    taken := taken + more;
-  end loop;
-  perform set_config(_setting_name('continuing'), '', true),
-    set_config(_setting_name('held'), '', true);
-end
-$$;
-
-create or replace function _claim_within_bytes(
-  queue text,
-  worker text,
-  n integer,
-  visibility_timeout interval,
-  together boolean,
-  spend boolean
-)
-returns setof claimed_job
-language plpgsql
-volatile
-set search_path from current
-as $$
-begin
-  if n > 1 and _max_bytes() is not null then
-    n := _plain_jobs_within_bytes((_find_queue(queue)).id, n);
-  end if;
-  if together then
-    return query
-    select * from claim_group(queue, worker, n, visibility_timeout) c
-    where not spend or _spend_bytes(c.payload, c.headers);
-  else
-    return query
-    select * from claim(queue, worker, n, visibility_timeout) c
-    where not spend or _spend_bytes(c.payload, c.headers);
-  end if;
 end
 $$;
 
@@ -17224,6 +16454,10 @@ as $$
       '(job_id, token)'),
     ('attempt_start_sweep', 'attempt_start', 'plain',
       '(sweep_at)'),
+    ('crash_count_pkey', 'crash_count', 'primary',
+      '(job_id, token)'),
+    ('crash_count_highest', 'crash_count', 'plain',
+      '(crashes)'),
     ('custom_lease_queue', 'custom_lease', 'plain',
       '(queue_id)'),
     ('dead_job_pkey', 'dead_job', 'primary',
@@ -17258,6 +16492,14 @@ as $$
       '(job_id)'),
     ('failure_hook_sweep', 'failure_hook', 'plain',
       '(sweep_at)'),
+    ('follow_up_pkey', 'follow_up', 'primary',
+      '(job_id, died_at)'),
+    ('follow_up_sweep', 'follow_up', 'plain',
+      '(sweep_at)'),
+    ('follow_up_letter', 'follow_up', 'plain',
+      '(letter_id) where letter_id is not null'),
+    ('follow_up_lost', 'follow_up', 'plain',
+      '(died_at) where follow_up_id is null'),
     ('given_retry_limit_pkey', 'given_retry_limit', 'primary',
       '(version)'),
     ('group_cursor_pkey', 'group_cursor', 'primary',
@@ -17407,6 +16649,7 @@ declare
   crowded boolean;
   expired bigint := 0::bigint;
 begin
+  -- All queues share the index job_expires, so the search reads only its latest entries.
   select coalesce(array_agg(x.id) filter (where x.own), '{}'),
     array_agg(x.id) filter (where not x.own and not whole), count(*) > entries
   into ids, others, crowded
@@ -17414,10 +16657,12 @@ begin
     select j.id, case when whole then _queue_of(j.lane_id) = queue_id
       else _expires_for(queue_id, j.lane_id) end as own
     from job j
-    where j.expires_at between checked_at - interval '3 seconds' and clock
+    where j.expires_at between checked_at - _expiry_overlap() and clock
     order by j.expires_at desc
     limit entries + 1
   ) x;
+  -- If the index has more entries, the queue's lanes are searched too. A claim also does so once a
+  -- minute, for jobs that had expired before they were committed.
   if cardinality(ids) < n and (crowded or isfinite(checked_at)
     and date_bin('1 minute', clock, 'epoch') > checked_at)
   then
@@ -17428,6 +16673,7 @@ begin
         select distinct i.id from lane i
         where i.id between _first_lane(queue_id) and _last_lane(queue_id)
       ) l
+      -- A claim searches between tail and head, where _advance_heads leaves expired jobs.
       left join _watermark(l.id) m on not whole
       cross join lateral (
         select j.id from job j
@@ -17456,6 +16702,7 @@ begin
     perform _spend_budget('expiry', n);
     return expired;
   end if;
+  -- The rest of the budget goes to the other entries, because their queues may have no consumer.
   if others is not null and (_budget_left('expiry')).n > 0 then
     expired_others := _dead_letter_expired(array(
       select j.id from job j
@@ -17464,6 +16711,7 @@ begin
       limit n - expired
       for update skip locked));
   end if;
+  -- The next search starts from the recorded time, so it stays while this one may have left jobs.
   if (_budget_left('expiry')).n > 0 and not (crowded and expired_others > 0) then
     perform _record_expiry_check(queue_id, clock);
   end if;
@@ -17678,7 +16926,7 @@ begin
   on conflict do nothing;
   if not exists (select from job_step s where s.job_id = old_id) then
     return;
-  elsif current_setting('transaction_isolation') <> 'read committed' then
+  elsif not _is_read_committed() then
     raise warning 'signals sent to job % since this transaction began are not passed to job %',
       old_id, new_id
       using errcode = '01JQ1', hint = 'Create and replay dead letters at READ COMMITTED.';
@@ -17970,7 +17218,15 @@ as $$
     select from mark m
     where m.lane_id between _first_lane(target.id) and _last_lane(target.id)
       and m.made_at > since
-      and (m.busy or target.rate_limit is not null)
+      and m.busy
+  ) or exists (
+    select
+    from (
+      select t.counted_until from throttle t where t.queue_id = target.id
+      order by t.seq desc limit 1
+    ) latest
+    where target.rate_limit is not null
+      and since + target.rate_interval < any (latest.counted_until)
   ) or exists (
     select
     from lane l
@@ -17996,12 +17252,6 @@ returns boolean
 language sql
 immutable
 return token & 1048575 <> 0;
-
-create or replace function _head_is_behind()
-returns boolean
-language sql
-stable
-return current_setting(_setting_name('behind'), true) is not distinct from 'on';
 
 create or replace function _hold_group(target queue, key text, n integer)
 returns boolean
@@ -18203,6 +17453,8 @@ begin
         hint = 'Remove one of the two with unschedule on its shard.';
   end if;
   insert into schedule select * from unnest(moved);
+  -- A DELETE on the view schedules leaves the options behind.
+  delete from schedule_option o where o.schedule = any (names);
   insert into schedule_option
   select (r::schedule_option).* from jsonb_array_elements_text(exported -> 'schedule_option') r;
   -- This shard may remember a pruned schedule of the same name.
@@ -18312,282 +17564,6 @@ begin
       from pg_attribute a
       where a.attrelid = c.oid and a.atttypid = 'text'::regtype))
   order by c.relname;
-end
-$$;
-
-create or replace function _insert_batch(
-  target queue,
-  shared job_request,
-  payloads jsonb[],
-  priorities integer[],
-  delays interval[],
-  run_ats timestamptz[],
-  headers jsonb[],
-  group_keys text[]
-)
-returns bigint[]
-language plpgsql
-volatile
-set search_path from current
-as $$
-#variable_conflict use_variable
-declare
-  visibility_timeout constant interval := _fixed_interval(shared.visibility_timeout);
-  expires_in constant interval := _fixed_interval(shared.expires_in);
-  retry_delay constant interval := _fixed_interval(shared.retry_delay);
-  retry_max_delay constant interval := _fixed_interval(shared.retry_max_delay);
-  used integer[] := array[0];
-  priority integer;
-  lane bigint;
-  clock timestamptz;
-  clocks timestamptz[];
-  ids bigint[];
-  first_due timestamptz;
-begin
-  if priorities is not null then
-    used := array(select distinct coalesce(p, 0) from unnest(priorities) p order by 1);
-  end if;
-  foreach priority in array used loop
-    lane := _lane_id(target.id, priority);
-    clock := _producer_clock(lane);
-    if priority <> 0 or group_keys is not null then
-      perform _add_lane(lane, ordered => group_keys is not null);
-    end if;
-  end loop;
-  if cardinality(group_keys) > 100 then
-    clocks := _spread_clock(clock, cardinality(group_keys));
-  end if;
-
-  with inserted as (
-    insert into job (
-      lane_id, run_at, enqueued_at, settings, turn, expires_at, expires_in, keep_done, group_key,
-      max_attempts, visibility_timeout, retry_backoff, retry_factor, retry_delay, retry_max_delay,
-      retry_jitter, headers, payload
-    )
-    select _lane_id(target.id, coalesce(u.priority, 0)),
-      _run_time(coalesce(u.clock, clock), u.delay, u.run_at), clock,
-      target.version, case when u.group_key is not null then _turn_queued() end,
-      _run_time(coalesce(u.clock, clock), u.delay, u.run_at)
-        + coalesce(expires_in, target.expires_in),
-      expires_in, target.keep_done, u.group_key, shared.max_attempts, visibility_timeout,
-      shared.retry_backoff, shared.retry_factor, retry_delay, retry_max_delay, shared.retry_jitter,
-      u.headers, u.payload
-    from (
-      select unnest(payloads), unnest(headers), unnest(priorities), unnest(group_keys),
-        unnest(delays), unnest(run_ats), unnest(clocks)
-    ) u (payload, headers, priority, group_key, delay, run_at, clock)
-    where _is_valid_job(
-      u.payload, u.headers, u.priority, u.delay, u.run_at, target.max_payload, clock)
-    returning id, run_at
-  )
-  select array_agg(i.id), min(i.run_at) into ids, first_due from inserted i;
-  if cardinality(ids) is distinct from cardinality(payloads) then
-    perform _check_jobs(target, payloads, headers, priorities, delays, run_ats);
-  end if;
-  if first_due < clock + interval '1 minute' and not _no_idle_consumer(target.id) then
-    perform _notify_if_idle(target.id);
-  end if;
-  return ids;
-end
-$$;
-
-create or replace function _insert_job(
-  target queue,
-  r job_request,
-  out job_id bigint,
-  out outcome text
-)
-language plpgsql
-volatile
-set search_path from current
-as $$
-#variable_conflict use_variable
-declare
-  window_for interval;
-  timing text;
-  previous record;
-  replacements bigint;
-  resolved record;
-  taken_id bigint;
-  lane bigint;
-  clock timestamptz;
-  since timestamptz;
-  run_at timestamptz;
-  replaced job;
-  waited boolean;
-  suspended boolean;
-begin
-  outcome := 'inserted';
-  if r.dedup_key is not null then
-    window_for := case when r.dedup_mode = 'debounce' then null else r.dedup_for end;
-    if r.dedup_mode <> 'ignore' then
-      if pg_trigger_depth() > 0 and num_nonnulls(r.parent_id, r.depends_on, window_for) = 0 then
-        timing := case when r.dedup_mode = 'debounce' then 'debounce'
-          when num_nonnulls(r.delay, r.run_at) > 0 then 'explicit' else 'priority ' || r.priority
-          end || coalesce(' keep ' || target.keep_done, '');
-      end if;
-      previous := _last_replacement(target.id, r.dedup_key);
-      replacements := coalesce(previous.calls, 0) + 1;
-      if previous.calls >= 100 and previous.timing = timing then
-        job_id := previous.job_id;
-        outcome := 'replaced';
-        insert into replacement (
-          queue_id, key, calls, job_id, job_row, timing, settings, payload, priority, delay, run_at,
-          max_attempts, visibility_timeout, expires_in, retry_backoff, retry_factor, retry_delay,
-          retry_max_delay, retry_jitter, group_key, dedup_mode, dedup_for, dedup_max_wait, on_dead,
-          headers, keep_done)
-        values (
-          target.id, r.dedup_key, replacements, job_id, previous.job_row, timing,
-          target.version, r.payload, r.priority, r.delay, r.run_at, r.max_attempts,
-          r.visibility_timeout, r.expires_in, r.retry_backoff, r.retry_factor, r.retry_delay,
-          r.retry_max_delay, r.retry_jitter, r.group_key, r.dedup_mode, r.dedup_for,
-          r.dedup_max_wait, r.on_dead, r.headers, target.keep_done);
-        return;
-      elsif previous.deferred then
-        perform _apply_replacement(target.id, r.dedup_key);
-      end if;
-    end if;
-
-    if window_for is null then
-      taken_id := _take_free_key(target.id, r.dedup_key);
-    end if;
-    if taken_id is null then
-      resolved := _resolve_key(target, r.dedup_key, coalesce(r.dedup_mode <> 'ignore', false),
-        windowed => window_for is not null);
-      outcome := resolved.outcome;
-      if outcome = 'existing' then
-        job_id := resolved.holder;
-        if r.depends_on is not null then
-          perform _warn_of_failed_dependency(job_id);
-        end if;
-        return;
-      end if;
-      replaced := resolved.replaced;
-      -- The earlier producer may be waiting for the result, so the job's own retention stays.
-      if replaced.keep_done > coalesce(target.keep_done, '0') then
-        target.keep_done := coalesce(
-          nullif(replaced.keep_done,
-            (select q.keep_done from queue q where q.version = replaced.settings)),
-          target.keep_done);
-      end if;
-    end if;
-  end if;
-
-  lane := _lane_id(target.id, r.priority);
-  clock := _producer_clock(lane);
-  if r.priority <> 0 or r.group_key is not null then
-    perform _add_lane(lane, ordered => r.group_key is not null);
-  end if;
-  since := clock;
-  if outcome = 'replaced' then
-    -- A job that was parked or claimed keeps its group position in resume_at, but needs a run_at
-    -- that is not behind the watermark.
-    waited := replaced.turn <> _turn_queued();
-    suspended := replaced.run_at = 'infinity' and waited is not true;
-    if r.dedup_mode = 'debounce' and replaced.attempt = 0 then
-      since := replaced.enqueued_at;
-    end if;
-  end if;
-  if r.dedup_mode = 'debounce' then
-    run_at := _debounce_run_at(
-      clock, _fixed_interval(r.dedup_for), since + _fixed_interval(r.dedup_max_wait),
-      case when replaced.lane_id = lane then coalesce(replaced.resume_at, replaced.run_at) end);
-  elsif replaced.lane_id = lane and num_nonnulls(r.delay, r.run_at) = 0
-    and (replaced.expires_at <= clock) is not true
-  then
-    run_at := coalesce(replaced.resume_at, replaced.run_at);
-  else
-    run_at := _run_time(clock, r.delay, r.run_at);
-  end if;
-  if replaced.token > 0 then
-    -- A job that has started goes first in its group, which is right only at its old position.
-    if r.group_key is not null and (r.group_key, run_at)
-      is distinct from (replaced.group_key, coalesce(replaced.resume_at, replaced.run_at))
-    then
-      replaced.token := _set_started(replaced.token, false);
-    end if;
-  end if;
-  insert into job (
-    id, lane_id, run_at, resume_at, enqueued_at, settings, turn, token, expires_at, expires_in,
-    keep_done, dedup_key, group_key, max_attempts, visibility_timeout, retry_backoff,
-    retry_factor, retry_delay, retry_max_delay, retry_jitter, headers, payload
-  )
-  overriding system value
-  values (
-    coalesce(taken_id, replaced.id, nextval('job_id_seq')), lane,
-    case when suspended then 'infinity' when waited then greatest(run_at, clock) else run_at end,
-    case when suspended or waited and r.group_key is not null then run_at end,
-    since, target.version,
-    case when r.group_key is null then null when waited then _turn_unparked() else _turn_queued()
-    end,
-    coalesce(replaced.token, 0),
-    greatest(run_at, clock) + coalesce(r.expires_in, target.expires_in), r.expires_in,
-    target.keep_done, r.dedup_key, r.group_key, r.max_attempts, r.visibility_timeout,
-    r.retry_backoff, r.retry_factor, r.retry_delay, r.retry_max_delay, r.retry_jitter, r.headers,
-    r.payload
-  )
-  returning id into job_id;
-  if r.dedup_key is not null and taken_id is null then
-    perform _assign_key(target.id, r.dedup_key, job_id, since, window_for);
-    if replaced.turn = _turn_holds_slot() and replaced.lane_id = lane
-      and r.dedup_mode = 'replace' and num_nonnulls(r.delay, r.run_at) = 0
-      and (replaced.expires_at <= clock) is not true
-    then
-      perform _inherit_delay(replaced, coalesce(r.expires_in, target.expires_in), clock);
-    end if;
-  end if;
-  if num_nonnulls(replaced.linked, replaced.parent_id, r.parent_id, r.depends_on, r.on_dead) > 0
-  then
-    perform _apply_job_replacement(r.parent_id) where r.parent_id is not null;
-    perform _link_new_jobs(array[job_id], r.parent_id, r.depends_on, r.on_dead, replaced);
-  end if;
-  if replaced.awaited then
-    perform _unpark_group_jobs(array[
-      _cleanup_item(replaced.id, lane, null, replaced.group_key, true)]);
-  end if;
-  if timing is not null and outcome = 'replaced' then
-    perform _record_replacement(job_id, replacements, timing);
-  end if;
-  if run_at < clock + interval '1 minute' and not _no_idle_consumer(target.id) then
-    perform _notify_if_idle(target.id);
-  end if;
-end
-$$;
-
-create or replace function _insert_job_with_options(
-  target queue,
-  request job_request,
-  out job_id bigint,
-  out outcome text
-)
-language plpgsql
-volatile
-set search_path from current
-as $$
-declare
-  external_id constant text := request.options ->> 'external_id';
-  result record;
-begin
-  if external_id is not null then
-    job_id := _obtain_external_id(target.id, external_id, request.depends_on);
-    outcome := 'existing';
-    if job_id is not null then
-      return;
-    end if;
-  end if;
-  result := _insert_job(target, request);
-  job_id := result.job_id;
-  outcome := result.outcome;
-  if external_id is not null then
-    perform _assign_external_id(target.id, external_id, job_id);
-  end if;
-  if request.options - '{keep_done,external_id}'::text[] <> '{}' and outcome <> 'existing' then
-    perform _store_job_options(array[job_id], request.options);
-    if request.options -> 'dedup_aligned' = 'true' then
-      perform _align_window(job_id, _fixed_interval(request.dedup_for),
-        coalesce(_duration_option(request.options, 'dedup_offset'), '0'));
-    end if;
-  end if;
 end
 $$;
 
@@ -18756,6 +17732,7 @@ as $$
       ('sweep_queue', 'function', '{worker,admin}', '0002', 'queue'),
       ('reserve_sweep', 'function', '{worker,admin}', '0003', 'worker'),
       ('raise_epoch', 'function', '{admin}', '0002', 'shard'),
+      ('crashing_jobs', 'function', '{worker,observer,admin}', '0006', 'custom'),
       ('create_queue', 'function', '{admin}', '0001', 'custom'),
       ('alter_queue', 'function', '{admin}', '0001', 'custom'),
       ('pause_queue', 'function', '{control,admin}', '0001', 'queue'),
@@ -18801,6 +17778,7 @@ as $$
       ('get_job', 'function', '{observer,admin}', '0001', 'job'),
       ('get_result', 'function', '{observer,admin}', '0002', 'job'),
       ('get_started_at', 'function', '{observer,admin}', '0003', 'job'),
+      ('get_job_options', 'function', '{observer,admin}', '0006', 'job'),
       ('get_keep_dead', 'function', '{observer,admin}', '0003', 'job'),
       ('explain_job', 'function', '{observer,admin}', '0002', 'job'),
       ('job_links', 'function', '{observer,admin}', '0002', 'job'),
@@ -18838,6 +17816,7 @@ as $$
       ('subscriptions', 'view', '{observer,admin}', '0001', 'all'),
       ('remote_subscriptions', 'view', '{observer,admin}', '0003', 'custom'),
       ('dedup_keys', 'view', '{observer,admin}', '0001', 'all'),
+      ('schedule_options', 'view', '{observer,admin}', '0006', 'all'),
       ('schedules', 'view', '{observer,admin}', '0001', 'all'),
       ('jobs', 'view', '{observer,admin}', '0001', 'all'),
       ('dead_jobs', 'view', '{observer,admin}', '0001', 'all'),
@@ -18968,14 +17947,13 @@ begin
         and (select * from _has_unknown_task(j.id, j.token, j.last_error, j.run_at, clock))
         then left(j.headers ->> 'task', 200)
       end as task,
-      -- enqueue_outbox sets this header and the largest max_attempts.
-      j.max_attempts = 2147483647 and j.attempt >= 3 and j.headers <question mark> 'queue' as undelivered
+      _is_outbox_job(j.max_attempts, j.headers) and j.attempt >= _failure_threshold() as undelivered
     from queue q
     cross join _queue_lanes(q.id, clock) l
     cross join lateral (
       values (l.tail, clock), (clock + interval '1 microsecond', '294276-01-01Z')
     ) r (earliest, latest)
-    cross join _first_jobs(l.id, r.earliest, r.latest, 250) j
+    cross join _first_jobs(l.id, r.earliest, r.latest, _lane_sample_size()) j
     where q.current
   ), attempted as (
     select s.lane_id, s.id, s.attempt, s.lease_until from seen s where s.attempt > 0
@@ -18983,7 +17961,7 @@ begin
     select backlog.lane_id, j.*
     from (
       select s.lane_id, max(s.run_at) as run_at from seen s where s.run_at <= clock
-      group by s.lane_id having count(*) = 250
+      group by s.lane_id having count(*) = _lane_sample_size()
     ) backlog
     cross join lateral (
       select r.id, r.attempt, r.lease_until
@@ -19014,7 +17992,7 @@ begin
   order by s.name, s.task)
   union all
   select * from _retry_findings(array(
-    select a.id from attempted a where a.attempt >= 3
+    select a.id from attempted a where a.attempt >= _failure_threshold()
     union all
     -- For jobs with fewer attempts, the finding needs only an example. A job that has failed can
     -- have reached a wait since then.
@@ -19091,9 +18069,11 @@ declare
   tree_bytes bigint;
 begin
   foreach root in array coalesce(ids, '{}') loop
+    -- The job that exceeds the budget is included, so that every call makes progress.
     exit when spent_rows >= allowed.n or spent_bytes >= allowed.bytes;
     tree_bytes := 0::bigint;
     descendants := '{}';
+    -- A job's descendants die with it and are charged too.
     if exists (select from job j where j.id = root and j.linked) then
       continue when skips_trees;
       descendants := array(
@@ -19113,6 +18093,8 @@ begin
         tree_bytes := tree_bytes + _job_bytes(member);
         exit when tree_bytes > budget['bytes']::bigint;
       end loop;
+      -- Only the budget of a claim has `statement`. A claim leaves a tree that alone exceeds its
+      -- budget to sweep, and then measures no further tree.
       skips_trees := budget <question mark> 'statement' and (
         cardinality(descendants) > budget['rows']::bigint or tree_bytes > budget['bytes']::bigint);
       continue when skips_trees;
@@ -19227,12 +18209,6 @@ returns interval
 language sql
 immutable
 return interval '9007199254740 ms';
-
-create or replace function _max_bytes()
-returns bigint
-language sql
-volatile
-return nullif(current_setting(_setting_name('max_bytes'), true), '')::bigint;
 
 create or replace function _max_expired_run()
 returns integer
@@ -19437,11 +18413,14 @@ as $$
 declare
   statement constant jsonb := extract(epoch from statement_timestamp())::text::jsonb;
 begin
+  -- All claims of one statement share a budget, so that a call that claims from many queues is
+  -- bounded too.
   if (_budget() -> 'statement' = statement
+    -- A statement can also be a consumer's loop, which needs a new budget after a second.
     and abs(date_part('epoch', _now()) - (_budget() -> 'spent_at')::double precision) < 1
   ) is not true then
-    perform set_config(_setting_name('budget'),
-      jsonb_build_object('rows', 1000, 'bytes', 2097152, 'statement', statement)::text, true);
+    perform _set_budget(jsonb_build_object(
+      'rows', _claim_budget_rows(), 'bytes', _claim_budget_bytes(), 'statement', statement));
   end if;
 end
 $$;
@@ -19565,53 +18544,6 @@ begin
 end
 $$;
 
-create or replace function _plain_jobs_within_bytes(queue_id bigint, n integer)
-returns integer
-language plpgsql
-volatile
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-declare
-  clock constant timestamptz := _now();
-  max_bytes constant bigint := _max_bytes();
-begin
-  return coalesce((
-    select x.jobs
-    from (
-      select row_number() over w as jobs, sum(ready.bytes) over w as bytes
-      from (
-        select distinct l.id, bool_or(l.ordered) over () as ordered
-        from lane l
-        where l.id between _first_lane(queue_id) and _last_lane(queue_id)
-        order by l.id desc
-      ) lane
-      left join _watermark(lane.id) m on m.head <= clock
-      cross join lateral (
-        select _payload_bytes(j.payload, j.headers) as bytes
-        from job j
-        where j.lane_id = lane.id
-          and j.lane_id > 0
-          and (j.run_at, j.id) >= (coalesce(m.head, '-infinity'), coalesce(m.head_id, 0))
-          and j.run_at <= clock
-          and j.lease_until is null
-          and j.turn is null
-          and (j.expires_at is null or j.expires_at > clock)
-          and not lane.ordered
-        order by j.run_at, j.id
-        limit n
-      ) ready
-      window w as (rows unbounded preceding)
-      limit n
-    ) x
-    where x.bytes > max_bytes
-    limit 1)::integer, n);
-end
-$$;
-
 create or replace function _postpone_suspects(queue_id bigint, n integer, held integer)
 returns boolean
 language plpgsql
@@ -19623,6 +18555,7 @@ set enable_bitmapscan = off
 set jit = off
 as $$
 declare
+  max_scanned constant integer := 1000;
   clock constant timestamptz := _now();
   ready record;
   scanned integer := 0;
@@ -19674,12 +18607,14 @@ begin
       groups := groups || ready.group_key;
     else
       in_front := cardinality(ids);
+      -- A grouped suspect keeps its slot, so the later jobs of its group still wait for it.
       others := others + case when ready.group_key = any (groups) then 0 else 1 end;
     end if;
     scanned := scanned + 1;
-    exit when others >= n or scanned = 1000;
+    exit when others >= n or scanned = max_scanned;
   end loop;
-  if scanned = 1000 then
+  -- Suspects that precede no other job stay ready for other workers, unless they fill the scan.
+  if scanned = max_scanned then
     in_front := cardinality(ids);
   end if;
 
@@ -20031,7 +18966,7 @@ set jit = off
 as $$
 begin
   insert into suspect (job_id, attempt, max_held, since)
-  select j.id, j.attempt, 2147483647, _now() from job j where j.id = any (job_ids)
+  select j.id, j.attempt, _max_integer(), _now() from job j where j.id = any (job_ids)
   on conflict (job_id) do update
   set attempt = excluded.attempt, max_held = excluded.max_held, holder = null;
 end
@@ -20054,7 +18989,7 @@ begin
     select from attempt_start s
     where s.job_id = _record_start.job_id and s.token = _record_start.token)
   on conflict do nothing;
-  if found and current_setting('transaction_isolation') = 'read committed' then
+  if found and _is_read_committed() then
     perform _sweep_attempt_starts(2);
   end if;
 end
@@ -20246,12 +19181,14 @@ declare
   gone bigint[];
   awaited bigint[];
 begin
+  -- A tombstone is needed only while a transaction that used depends_on is open.
   if cardinality(tombstones) > 0
     and pg_try_advisory_lock(_link_lock_key()) and pg_advisory_unlock(_link_lock_key())
   then
     delete from link l where l.job_id = _tombstone() and l.on_id = any (tombstones);
   end if;
 
+  -- Check the oldest links, and others from a random position so that all are checked in time.
   with recursive waiting (id) as (
     select x.job_id
     from unnest(array[0::bigint, start]) s (id)
@@ -20275,6 +19212,8 @@ begin
   left join lateral (select x.id, x.dead_at from dead_job x where x.id = w.id offset 0) d on true
   left join lateral (select x.id from job x where x.id = j.waits_for offset 0) o on true;
 
+  -- A child outlives its parent if it was locked when the parent died. The search adds about 10 * n
+  -- jobs that died in the last day, the latest of each queue.
   parents := parents || array(
     select d.id
     from unnest(with_dead_jobs) q (id)
@@ -20299,6 +19238,7 @@ begin
   if orphans is not null then
     perform _dead_letter_jobs(orphans, 'parent died');
   end if;
+  -- Links can outlast their job, such as a cancelled one whose history has expired.
   if gone is not null then
     -- A separate statement, so that most sweeps take no lock on history.
     perform _delete_links(array(
@@ -20310,6 +19250,7 @@ begin
           where l.on_id = g.id and l.on_id > 0 and _is_letter_link(l.child, l.outcome)
           offset 0)));
   end if;
+  -- As a safeguard, unpark the jobs that wait for a missing job, unless their unpark is deferred.
   if awaited is not null then
     awaited := array(
       select a.id from unnest(awaited) a (id)
@@ -20526,7 +19467,9 @@ begin
   select min(k) into unknown from jsonb_object_keys(definition) k where not to_jsonb(given) <question mark> k;
   if unknown is not null then
     raise exception 'unknown argument of a schedule'
-      using errcode = 'JQ005', detail = format('key "%s"', left(unknown, 200));
+      using errcode = 'JQ005',
+        detail = format('key "%s"', left(unknown, 200)),
+        hint = concat_ws(' ', _setting_hint(unknown), 'Use the arguments of schedule.');
   end if;
   return schedule(
     given.name, given.queue, given.cron, given.every, coalesce(definition -> 'payload', '{}'),
@@ -20726,26 +19669,24 @@ declare
 begin
   if n > 0 and _budget() is not null then
     before := _budget_left(task);
-    perform set_config(_setting_name('budget'), (_budget() || jsonb_build_object(
+    perform _set_budget(_budget() || jsonb_build_object(
       task, jsonb_build_object('rows', greatest(before.n - n, 0), 'bytes', before.bytes - bytes),
-      'spent_at', date_part('epoch', _now())))::text, true);
+      'spent_at', date_part('epoch', _now())));
   end if;
 end
 $$;
 
-create or replace function _spend_bytes(payload jsonb, headers jsonb)
-returns boolean
+create or replace function _set_locks_left(n integer)
+returns text
 language sql
 volatile
-return set_config(_setting_name('max_bytes'),
-  (_max_bytes() - _payload_bytes(payload, headers))::text, true) is not null;
+return set_config(_setting_name('locks_left'), coalesce(n::text, ''), true);
 
 create or replace function _spend_locks(n integer)
 returns text
 language sql
 volatile
-return case when _locks_left() is not null
-  then set_config(_setting_name('locks_left'), (_locks_left() - n)::text, true) end;
+return case when _locks_left() is not null then _set_locks_left(_locks_left() - n) end;
 
 create or replace function _spread_clock(clock timestamptz, n integer)
 returns timestamptz[]
@@ -20768,7 +19709,7 @@ set search_path from current
 as $$
 begin
   perform _record_start(
-    job_id, greatest(old_token, pg_sequence_last_value('epoch') << 32) + 1, clock);
+    job_id, _next_token(old_token, pg_sequence_last_value('epoch')), clock);
   return visibility_timeout;
 end
 $$;
@@ -20843,26 +19784,6 @@ begin
       concat_ws(' ', f.depth, f.attempts, f.is_followed, f.name), 1)), 0)
     from step_failure f
     where f.job_id = _steps_digest.job_id);
-end
-$$;
-
-create or replace function _store_keep_dead(job_ids bigint[], duration interval)
-returns void
-language plpgsql
-volatile
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-begin
-  perform _flag_side_rows(job_ids);
-  insert into job_retention (job_id, keep_dead, sweep_at)
-  select u.id, least(duration, _longest_duration()), _now() + interval '1 minute'
-  from unnest(job_ids) u (id)
-  group by u.id
-  on conflict (job_id) do update set keep_dead = excluded.keep_dead;
 end
 $$;
 
@@ -20991,8 +19912,10 @@ as $$
 declare
   clock constant timestamptz := _now();
   until constant timestamptz := clock - interval '1 minute';
-  setting constant text := _setting_name('group_limits_swept');
-  stored constant timestamptz := to_timestamp(nullif(current_setting(setting, true), '')::bigint);
+  stored constant timestamptz := _group_limits_swept_until();
+  -- A session continues where its last call ended, so that it does not pass the deleted rows that a
+  -- held snapshot can see. It starts again in each hour, which finds the rows that were locked or
+  -- committed late.
   since constant timestamptz := case
     when stored between date_trunc('hour', until, 'UTC') and until then stored
     else '-infinity' end;
@@ -21021,7 +19944,7 @@ begin
   if greatest(throttles, postponed, settings) = n then
     return true;
   end if;
-  perform set_config(setting, floor(date_part('epoch', until))::bigint::text, false);
+  perform _record_group_limit_sweep(until);
   return false;
 end
 $$;
@@ -21066,7 +19989,8 @@ begin
   return true = any (array[
     _sweep_errors(n), _sweep_run_limits(n), _sweep_external_ids(n), _sweep_suspects(n),
     _sweep_attempt_starts(n), _sweep_job_retentions(n), _sweep_group_limits(n), _sweep_steps(n),
-    _sweep_failure_hooks(n), _sweep_step_failures(n)]);
+    _sweep_failure_hooks(n), _sweep_follow_ups(n), _sweep_step_failures(n),
+    _sweep_crash_counts(n)]);
 end
 $$;
 
@@ -21156,6 +20080,7 @@ set jit = off
 as $$
 begin
   if _pause_end(queue_id) <= _now() then
+    -- A sweep does not wait for a change of queues. A later one removes the ended pause.
     if _try_lock_queue_table() then
       with ended as (
         delete from queue_pause p
@@ -21167,7 +20092,8 @@ begin
   end if;
   perform _restore_queue_lanes(queue_id);
   perform _spend_budget('lanes', _remove_drained_lanes(queue_id, (_budget_left('lanes')).n));
-  perform _advance_watermarks(queue_id);
+  -- The heads move first, because the sweep scans below them.
+  perform _advance_heads(queue_id);
   select s.recovered, s.exhausted, s.late, s.purged, s.stranded
   into recovered, exhausted, late, purged, stranded
   from _sweep_queue(queue_id, n, whole => true) s;
@@ -21487,13 +20413,16 @@ begin
     cross join _scan_dead_letters(q.id, bound) l
     where l.origin is not null and coalesce(target.name, q.name) in (l.origin, q.name)
   )
-  select d.name, d.letters_in, d.reason, _error_group(d.error), count(*), min(d.dead_at),
-    max(d.dead_at), max(d.id), bool_and(d.exact)
+  select d.name, d.letters_in, d.reason,
+    _unambiguous_pattern(
+      g.pattern, max(length(g.pattern)) over (partition by _without_causes(g.pattern))),
+    count(*), min(d.dead_at), max(d.dead_at), max(d.id), bool_and(d.exact)
   from dead d
+  cross join lateral (select _error_group(d.error)) g (pattern)
   where filter - 'queue' = '{}' or d.id in (
     select s.job_id from _scan_jobs(filter - 'queue', array(select x.id from dead x)) s
     where s.matches)
-  group by 1, 2, 3, 4
+  group by 1, 2, 3, g.pattern
   order by 5 desc, 8 desc;
 end
 $$;
@@ -21513,119 +20442,69 @@ set search_path from current
 as $$
 #variable_conflict use_variable
 declare
-  by_default boolean := starts_with(application collate "C", 'default:');
-  earlier_digest bytea;
-  own text[];
-  names text[];
-  digest bytea;
-  outline bytea;
-  in_force boolean;
+  -- Unrelated services may use the same default name.
+  name_is_shared boolean := starts_with(application collate "C", 'default:');
+  list schedule_declaration;
   clock timestamptz;
-  replaced_at timestamptz;
+  status record;
   refused boolean;
-  changed text[] := array[]::text[];
+  earlier_digest bytea;
+  own_schedules text[];
   item record;
-  pruned schedule;
+  changed text[] := array[]::text[];
 begin
+  -- Check the list. A default name is stored without its prefix, as earlier releases stored it.
   perform _check_caller('declare_schedules');
   perform _require_read_committed('declare_schedules');
-  if by_default then
+  if name_is_shared then
     application := substr(application, length('default:') + 1);
   end if;
-  if not coalesce(octet_length(application) between 1 and 200, false) then
-    raise exception 'application must have 1 to 200 bytes' using errcode = '22023';
-  end if;
-  if schedules is null or cardinality(queues) = 0 then
-    raise exception 'schedules must not be null, and queues must not be empty'
-      using errcode = '22023';
-  end if;
-  names := array(select d ->> 'name' from unnest(schedules) d);
-  if cardinality(names) <> (select count(distinct n collate "C") from unnest(names) n) then
-    raise exception 'each schedule must be an object with a name of its own'
-      using errcode = '22023';
-  end if;
-  digest := _json_digest(jsonb_build_array(
-    (select jsonb_object_agg(d ->> 'name', d) from unnest(schedules) d),
-    array(select q from unnest(queues) q order by q collate "C")));
-  outline := _json_digest(jsonb_build_array(
-    (select jsonb_object_agg(d ->> 'name', d - 'payload' - 'headers') from unnest(schedules) d),
-    array(select q from unnest(queues) q order by q collate "C")));
+  list := _new_declaration(application, schedules, queues);
 
+  -- Decide whether it applies. Code has no version that the database could compare, so lists are
+  -- ordered by their arrival. One that arrives again soon after it was replaced comes from a worker
+  -- that the rollout has not reached. One that arrives later is a rollback.
   lock table schedule_declaration in share row exclusive mode;
   clock := _now();
-  in_force := exists (
-    select from schedule_declaration d
-    where d.application = application collate "C" and d.outline = outline
-      and d.replaced_at is null);
-  select max(d.replaced_at) into replaced_at
-  from schedule_declaration d
-  where d.application = application collate "C" and d.outline = outline
-    and (d.digest = digest or not in_force);
-  refused := coalesce(replaced_at > clock - _rollout_period() and force is not true, false);
-  if by_default and prune and names = '{}' then
-    select count(*) > 1 into by_default
+  status := _declaration_status(list);
+  refused := (status.replaced_at > clock - _rollout_period()) is true and force is not true;
+
+  -- Under a shared name, recognize the service by its schedules. An empty list has none, so it
+  -- replaces another list only in order to prune, and only if no second one is in force.
+  if name_is_shared and prune and list.schedules = '{}' then
+    select count(*) > 1 into name_is_shared
     from schedule_declaration d
-    where d.application = application collate "C" and d.replaced_at is null
-      and d.schedules <> '{}' and coalesce(d.queues && queues collate "C", true);
+    where _is_same_application(list, d.application, d.queues)
+      and d.replaced_at is null and d.schedules <> '{}';
   end if;
-  if by_default then
-    select e.digest, e.schedules into earlier_digest, own
-    from _earlier_version(application, queues, names) e;
+  if name_is_shared then
+    select e.digest, e.schedules into earlier_digest, own_schedules
+    from _earlier_version(list.application, list.queues, list.schedules) e;
   end if;
 
+  -- Apply the list to each schedule. One without a definition is no longer listed.
   for item in
-    select n.schedule, n.definition, o.digest as declared, s.name is not null as present,
-      s.changed_at <> o.changed_at and o.state <> 'pruned' as overwritten
-    from (
-      select (d ->> 'name') collate "C", d from unnest(schedules) d
-      union all
-      select o.schedule, null
-      from schedule_owner o
-      join schedule s on s.name = o.schedule and s.changed_at = o.changed_at
-      where o.application = application collate "C"
-        and coalesce(o.queues && queues collate "C", true)
-        and (not by_default or o.schedule = any (own collate "C"))
-        and o.state <> 'pruned'
-        and o.schedule <> all (names collate "C")
-    ) n (schedule, definition)
-    left join schedule_owner o on o.schedule = n.schedule
-    left join schedule s on s.name = n.schedule
-    order by n.schedule
+    select * from _schedules_to_declare(list, schedules, name_is_shared, own_schedules) s
+    order by s.name collate "C"
   loop
-    name := item.schedule;
+    name := item.name;
     if refused then
-      outcome := case when item.present and item.declared = _json_digest(item.definition)
+      outcome := case when item.present and item.declared_digest = _json_digest(item.definition)
         then 'unchanged' else 'refused' end;
     elsif item.definition is not null then
       outcome := case
-        when not _schedule_from_json(item.definition) then 'unchanged'
-        when replaced_at is not null then 'reverted'
+        when not _declare_schedule(list, item.definition) then 'unchanged'
+        when status.replaced_at is not null then 'reverted'
         when not item.present then 'created'
         when item.overwritten then 'overwritten'
-        when in_force then 'payload updated'
+        when status.in_force then 'payload updated'
         else 'updated' end;
-      insert into schedule_owner
-      select s.name, application, queues, _json_digest(item.definition), 'declared', s.changed_at
-      from schedule s where s.name = item.schedule
-      on conflict (schedule) do update
-      set (application, queues, digest, state, changed_at) = (
-        excluded.application, excluded.queues, excluded.digest, excluded.state, excluded.changed_at)
-      where schedule_owner is distinct from excluded;
     elsif prune then
-      -- A direct call may have replaced the schedule while this one waited for an earlier row.
-      delete from schedule s using schedule_owner o
-      where s.name = item.schedule and o.schedule = s.name and o.changed_at = s.changed_at
-      returning s.* into pruned;
-      continue when not found;
-      insert into pruned_pause select pruned.name, pruned.queue where pruned.paused
-      on conflict on constraint pruned_pause_pkey do update set queue = excluded.queue;
-      delete from schedule_option o where o.schedule = item.schedule;
-      update schedule_owner o set state = 'pruned', changed_at = clock
-      where o.schedule = item.schedule;
+      continue when not _prune_schedule(name, clock);
       outcome := 'pruned';
     else
       update schedule_owner o set state = 'undeclared'
-      where o.schedule = item.schedule and o.state = 'declared';
+      where o.schedule = name collate "C" and o.state = 'declared';
       outcome := 'undeclared';
     end if;
     if outcome not in ('unchanged', 'undeclared') then
@@ -21634,37 +20513,16 @@ begin
     return next;
   end loop;
 
-  if refused then
+  -- Record the list, or its refusal if it would have changed a schedule.
+  if not refused then
+    perform _record_declaration(
+      list, changed, status.in_force, name_is_shared, earlier_digest, clock);
+    perform _forget_old_declarations(clock);
+  elsif changed <> '{}' then
     update schedule_declaration d set refused_at = clock
-    where d.application = application collate "C" and d.outline = outline
-      and d.replaced_at = replaced_at and changed <> '{}';
-    return;
+    where d.application = list.application and d.outline = list.outline
+      and d.replaced_at = status.replaced_at;
   end if;
-  update schedule_declaration d set refused_at = null
-  where d.application = application collate "C" and d.outline = outline
-    and d.refused_at is not null and not in_force;
-  -- A list under another name is also replaced if one of its schedules has changed. The name of an
-  -- application may differ between two versions of its code.
-  update schedule_declaration d set replaced_at = clock
-  where d.replaced_at is null
-    and (d.application, d.digest) <> (application collate "C", digest)
-    and (d.schedules && changed collate "C"
-      or d.application = application collate "C"
-        and coalesce(d.queues && queues collate "C", true)
-        and (not by_default or d.digest = earlier_digest or d.schedules = '{}' and names <> '{}'));
-  insert into schedule_declaration as d values (application, digest, outline, queues, names)
-  on conflict on constraint schedule_declaration_pkey do update
-  set replaced_at = null, refused_at = null
-  where d.replaced_at is not null;
-  -- _earlier_version needs the old list to find the service of an undeclared schedule.
-  delete from schedule_declaration d
-  where d.replaced_at < clock - interval '30 days'
-    and not exists (
-      select from schedule_owner o
-      where o.schedule = any (d.schedules) and o.application = d.application
-        and o.state = 'undeclared');
-  delete from schedule_owner o
-  where o.state = 'pruned' and o.changed_at < clock - interval '30 days';
 end
 $$;
 
@@ -21876,12 +20734,17 @@ begin
     raise exception 'every is % but must be positive', coalesce(every::text, 'null')
       using errcode = '22023';
   end if;
+  -- A negative value means that the last sweep left work undone, and a start in the future that the
+  -- clock was set back. Both make a sweep due.
   if started > 0 and elapsed >= interval '0' and elapsed < every then
     return every - elapsed;
   end if;
+  -- The lock selects one of the callers that read the same value. That caller changes the value, so
+  -- its lock does not affect the next turn even if its transaction stays open.
   if not pg_try_advisory_xact_lock(hashint8extended(started, 'last_sweep'::regclass::bigint)) then
     return every;
   end if;
+  -- Another caller may have taken the turn and released the lock since the first read.
   if started <> (select s.last_value from last_sweep s) then
     return every;
   end if;
@@ -22397,7 +21260,8 @@ begin
     return false;
   elsif subject.lease_until <= clock then
     return subject.attempt < coalesce(subject.max_attempts,
-      (select q.max_attempts from queue q where q.version = subject.settings));
+      (select q.max_attempts from queue q where q.version = subject.settings))
+      and _max_crashes_error(job_id) is null;
   elsif subject.linked then
     return subject.is_due_too_late is not true and _pending_cancellations(job_id) is null;
   end if;
@@ -22607,7 +21471,7 @@ as $$
 #variable_conflict use_variable
 declare
   this_minute constant timestamptz := date_bin('1 minute', clock, 'epoch');
-  shares_rows constant boolean := current_setting('transaction_isolation') = 'read committed';
+  shares_rows constant boolean := _is_read_committed();
   absorbed bigint;
   latest timestamptz;
 begin
@@ -23028,7 +21892,7 @@ begin
         and j.run_at between tail and clock
         and j.lease_until is null
       order by j.run_at
-      limit 250
+      limit _holder_lookahead()
     )
     union all
     select x.id, x.xmax, false, x.due
@@ -23049,6 +21913,7 @@ begin
   ) l
   order by l.holds_slot desc, l.due, l.id
   limit 1;
+  -- A row whose xmax is 0 has never been locked, so the usual call locks nothing.
   if not found or first.xmax = '0'::xid then
     return false;
   end if;
@@ -23092,7 +21957,7 @@ declare
 begin
   if current_setting('session_replication_role') = 'replica' then
     ids := _pending_link_flags();
-    perform set_config(_setting_name('links'), '', true);
+    perform _set_deferred_link_flags('{}');
     perform _flag_linked(ids) where ids is not null;
   end if;
 end
@@ -23112,7 +21977,7 @@ as $$
       then format('Keep your own functions in another schema. To drop this one, run: '
         'drop routine %s;',
         (pg_identify_object('pg_proc'::regclass, to_regprocedure(i.signature), 0)).identity)
-      when r.signature ~ '_committed[(][)]$'
+      when r.signature ~ '_(committed|edited)[(][)]$'
       then format('Find out why this trigger function changed. As the owner of the schema, set '
         'search_path to %I, pg_temp. Then repeat its definition from sql/tables of release %s with '
         'CREATE OR REPLACE, and call repair.', current_schema(), schema_version())
@@ -23601,34 +22466,6 @@ begin
 end
 $$;
 
-create or replace function _prepare_request(target queue, request job_request)
-returns job_request
-language plpgsql
-stable
-set search_path from current
-as $$
-declare
-  keys record;
-begin
-  request.priority := coalesce(request.priority, 0);
-  perform _check_job(
-    target, request.payload, request.headers, request.priority, request.delay, request.run_at);
-  request := _checked_request(request);
-  if request.options ->> 'retry_for' is not null then
-    request := _apply_retry_for(target, request);
-  elsif num_nonnulls(request.retry_delay, request.retry_max_delay) > 0 then
-    perform _warn_of_capped_delay(target, request.retry_delay, request.retry_max_delay);
-  end if;
-  if target.policy <> 'standard' then
-    keys := _apply_policy(
-      target, request.dedup_mode, request.dedup_for, request.dedup_key, request.group_key);
-    request.dedup_key := keys.dedup_key;
-    request.group_key := keys.group_key;
-  end if;
-  return request;
-end
-$$;
-
 create or replace function _privilege_findings()
 returns table (severity text, finding text, subject text, detail text, hint text)
 language sql
@@ -23767,7 +22604,7 @@ begin
     if request.options <> '{}' then
       target := _apply_job_options(target, request.options);
     end if;
-    perform _insert_job_with_options(target, _prepare_request(target, request));
+    perform _add_job(target, _complete_request(target, request));
     reached := reached + 1;
   end loop;
   return reached;
@@ -23970,6 +22807,8 @@ begin
     return next;
   end loop;
   if dry_run then
+    perform _warn_of_repeated_work(
+      array(select coalesce(_job_of_letter(u.id), u.id) from unnest(ids) u (id)));
     return;
   end if;
 
@@ -24001,9 +22840,10 @@ begin
   if exists (select from job j where j.id = any (ids) and num_nonnulls(j.linked, j.parent_id) > 0)
   then
     perform _restore_links(ids);
+    perform _warn_of_repeated_work(members);
   end if;
   perform _notify_job_queues(ids);
-  perform _store_job_options(array[u.id], u.options)
+  perform _set_initial_state(array[u.id], u.options), _store_side_options(array[u.id], u.options)
   from unnest(with_options, all_options) u (id, options);
 end
 $$;
@@ -24086,7 +22926,7 @@ begin
   from jsonb_each(budget) t
   where t.value <question mark> 'rows' and t.key = coalesce(task, t.key);
   if used > 0 then
-    perform set_config(_setting_name('budget'), (budget || renewed)::text, true);
+    perform _set_budget(budget || renewed);
   end if;
   return coalesce(used, 0);
 end
@@ -24110,41 +22950,47 @@ set jit = off
 as $$
 declare
   clock constant timestamptz := _now();
+  minutes constant integer := 15;
 begin
   return query
+  with retrying as (
+    select j.id, _queue_of(j.lane_id) as queue_id,
+      j.attempt >= _failure_threshold() as keeps_failing
+    from job j
+    where j.id = any (ids)
+      -- The jobs of an outbox have their own finding.
+      and not _is_outbox_job(j.max_attempts, j.headers)
+      -- CASE makes the cheap test run first.
+      and case when _may_have_substate(j, clock) then _substate(j.id, clock) = 'retrying' end
+  ), failing as (
+    select r.queue_id, count(*) filter (where r.keeps_failing) as jobs,
+      coalesce(min(r.id) filter (where r.keeps_failing), min(r.id)) as example
+    from retrying r
+    group by r.queue_id
+  )
   select 'warning', 'jobs keep failing', format('queue "%s"', q.name),
-    case when f.repeated > 0
-      then format('%s or more jobs have failed 3 or more times, such as job %s',
-        f.repeated, f.example)
-      else format('%s attempts have failed in 15 minutes and none has succeeded, such as job %s',
-        r.retried, f.example)
+    case when failing.jobs > 0
+      then format('%s or more jobs have failed %s or more times, such as job %s',
+        failing.jobs, _failure_threshold(), failing.example)
+      else format('%s attempts have failed in %s minutes and none has succeeded, such as job %s',
+        recent.retried, minutes, failing.example)
     end,
     format('Fix the cause, then promote the jobs. To count them by error, run: '
       'select * from %I.count_retrying_by_error(%L);',
       current_schema(), jsonb_build_object('queue', q.name))
-  from (
-    select _queue_of(j.lane_id) as queue_id, count(*) filter (where j.attempt >= 3) as repeated,
-      coalesce(min(j.id) filter (where j.attempt >= 3), min(j.id)) as example
-    from job j
-    where j.id = any (ids)
-      and (j.max_attempts = 2147483647 and j.headers <question mark> 'queue') is not true
-      and case when _may_have_substate(j, clock) then _substate(j.id, clock) = 'retrying' end
-    group by 1
-  ) f
+  from failing
   cross join lateral (
     select v.name from queue v
-    where v.id = f.queue_id and v.current and not _is_paused(v.id, v.paused) offset 0) q
-  cross join lateral (
-    select coalesce(sum(m.completed), 0) as completed, sum(m.retried) as retried
-    from generate_series(0, 14) ago
-    cross join lateral (
-      select x.completed, x.retried from queue_minute x
-      where x.minute = date_bin('1 minute', clock, 'epoch') - ago * interval '1 minute'
-        and x.queue_id = f.queue_id
-      offset 0) m
-  ) r
-  where f.repeated >= case when r.completed = 0 then 1 when r.completed < 100 then 3 else 20 end
-    or r.completed = 0 and r.retried >= 20
+    where v.id = failing.queue_id and v.current and not _is_paused(v.id, v.paused) offset 0) q
+  cross join _recent_outcomes(failing.queue_id, minutes, clock) recent
+  where case
+    -- Behind a backlog, a job can wait for hours for its second attempt. If nothing succeeds, the
+    -- failures that workers have reported therefore count too.
+    when recent.completed = 0 then failing.jobs >= 1 or recent.retried >= 20
+    when recent.completed < 100 then failing.jobs >= 3
+    -- A busy queue usually has a few jobs that always fail.
+    else failing.jobs >= 20
+  end
   order by q.name;
 end
 $$;
@@ -24171,12 +23017,17 @@ set enable_bitmapscan = off
 set jit = off
 as $$
 declare
+  lookahead constant integer := 5000;
+  lookahead_if_held constant integer := 1000;
+  stopped_groups_per_round constant integer := 250;
   clock constant timestamptz := _now();
+  -- Round 2 scans no further than round 1, because the competing claim has usually committed by
+  -- then.
   further constant bigint := greatest(round - 2, 0)::bigint;
   wanted constant bigint := n + 100 * further * further;
-  max_groups integer := case when together then 1 else least(n, 250) end;
-  max_scanned bigint := n::bigint + 5000;
-  max_stopped constant bigint := 250 + 250 * further;
+  max_groups integer := case when together then 1 else least(n, _max_groups_per_scan()) end;
+  max_scanned bigint := n::bigint + lookahead;
+  max_stopped constant bigint := stopped_groups_per_round * (further + 1);
   ready record;
   keys bigint[] := array[]::bigint[];
   busy bigint[] := array[]::bigint[];
@@ -24236,15 +23087,18 @@ begin
     elsif together and further = 0 and cardinality(free) > 0 or ready.key = any (busy) then
       skipped_jobs := skipped_jobs + 1;
     else
+      -- Groups are compared by lock key, which is cheaper than comparing text.
       idx := array_position(keys, ready.key);
       if limited then
         own := target;
         cap := caps[idx];
+        -- Round 1 saves this lookup until it meets a group's second job.
         if cap is null and (idx is not null or round > 1) then
           select l.slots, least(l.slots, l.allowance) into own.group_limit, cap
           from _group_limits(target, ready.group_key, clock) l;
         end if;
       end if;
+      -- A widened scan meets many groups, so it locks only those that can start a job.
       if idx is null and further > 0 and cap > 0 then
         tail := coalesce(tail, _queue_tail(target.id, clock));
         if not _group_can_start(coalesce(own, target), ready.group_key, tail) then
@@ -24270,10 +23124,11 @@ begin
         idx := array_position(keys, ready.key);
         if idx is not null and caps[idx] is null then
           caps[idx] := cap;
+          -- A paused or exhausted group is locked so that the claim holds it, but yields no job.
           if cap = 0 then
             found := found - 1;
-            max_groups := least(max_groups + 1, 250);
-            max_scanned := n::bigint + 1000;
+            max_groups := least(max_groups + 1, _max_groups_per_scan());
+            max_scanned := n::bigint + lookahead_if_held;
           end if;
         end if;
       end if;
@@ -24351,7 +23206,7 @@ begin
       if front.free is not null then
         candidates := candidates || _try_lock_ready(front.free, n - cardinality(candidates), clock);
       end if;
-      wanted := least(n - cardinality(candidates), 250 - cardinality(locked));
+      wanted := least(n - cardinality(candidates), _max_groups_per_scan() - cardinality(locked));
       if rotating and wanted > 0 then
         groups := _rotate_groups(target, lane.id, wanted, locked, lane.tail, clock);
       else
@@ -24393,7 +23248,8 @@ begin
       end if;
       perform _spend_locks(coalesce(cardinality(groups), 0));
       locked := locked || groups;
-      reached_target := cardinality(candidates) >= n or cardinality(locked) >= 250;
+      reached_target := cardinality(candidates) >= n
+        or cardinality(locked) >= _max_groups_per_scan();
       if reached_target then
         return;
       end if;
@@ -24470,116 +23326,6 @@ begin
     offset 0
   ) x
   where x.substate is not null;
-end
-$$;
-
-create or replace function _select_for_round(
-  target queue,
-  n integer,
-  linked boolean,
-  together boolean,
-  round integer,
-  inout use_round_robin boolean,
-  out free bigint[],
-  out candidates tid[],
-  out clock timestamptz,
-  out skipped_jobs integer,
-  out reached_target boolean,
-  out jobs_may_remain boolean,
-  out states group_state[],
-  out ids bigint[],
-  out keys text[]
-)
-language plpgsql
-volatile
-set search_path from current
-as $$
-declare
-  -- One statement, because most queues have none of these rows.
-  features constant text[] := array(
-    select o.name from queue_option o where o.queue_id = target.id and o.value <> '"fifo"'
-    union all
-    (select 'group_setting' from group_setting s where s.queue_id = target.id limit 1));
-  limited constant boolean := features && '{group_rate_limit,group_setting}';
-  front record;
-  within record;
-  several boolean := target.group_limit > 1;
-  shares integer[];
-  grouped tid[];
-  ungrouped bigint[];
-  tail timestamptz;
-begin
-  if use_round_robin or round = 1 and 'group_order' = any (features) then
-    use_round_robin := true;
-    front := _scan_round_robin(target, case when together then 1 else n end, linked, limited);
-    free := '{}';
-    candidates := front.candidates;
-    grouped := candidates;
-    states := front.states;
-    several := several or limited;
-    jobs_may_remain := true;
-    clock := _now();
-    tail := case when together then _queue_tail(target.id, clock) end;
-  else
-    clock := _now();
-    front := _scan_in_order(target, n, together, round, limited);
-    perform _spend_locks(cardinality(front.groups));
-    free := front.free;
-    -- Read the tail under the group locks: a slot holder may be in a lane that was just added.
-    tail := _queue_tail(target.id, clock);
-    jobs_may_remain := front.reached_target;
-    if cardinality(front.unevaluated) > 0 then
-      jobs_may_remain := _evaluate_deps(front.unevaluated[1:1000]) > 0 or jobs_may_remain;
-    end if;
-    if linked then
-      perform _evaluate_group_heads(target, front.groups);
-    end if;
-    -- test point: grouped claim clock
-    clock := _now();
-    if limited or several then
-      shares := case when front.reached_target then front.shares
-        else array_fill(n, array[cardinality(front.groups)]) end;
-      if limited then
-        within := _next_within_limits(target, front.groups, shares, tail, clock);
-        candidates := within.candidates;
-        several := within.several;
-        states := within.states;
-      else
-        candidates := _next_in_groups(target, front.groups, shares, tail, clock, null);
-      end if;
-    else
-      candidates := _first_in_groups(target, front.groups, tail, clock);
-    end if;
-    if round > 2 or several then
-      -- A widened scan or a group with several slots can yield more than n candidates.
-      grouped := candidates;
-      candidates := _order_candidates(free, candidates, not several);
-      ungrouped := free;
-      free := '{}';
-    end if;
-  end if;
-  if several and cardinality(grouped) > 1 then
-    -- test point: lock candidates in order
-    candidates := _try_lock_in_order(
-      candidates, grouped, case when together then 1 else n end, clock);
-  end if;
-  if together and cardinality(candidates) > 0 then
-    candidates := _choose_batch(target, candidates, ungrouped, n, tail, clock);
-    clock := _now();
-  end if;
-  if n > 1 and _max_bytes() is not null then
-    if cardinality(free) > 0 then
-      candidates := _order_candidates(free, candidates, not several);
-      free := '{}';
-    end if;
-    candidates := _candidates_within_bytes(_try_lock_ready(candidates, n, clock));
-  end if;
-  skipped_jobs := front.skipped_jobs;
-  reached_target := front.reached_target;
-  if states is not null then
-    select array_agg(j.id), array_agg(j.group_key) into ids, keys
-    from job j where j.ctid = any (candidates);
-  end if;
 end
 $$;
 
@@ -24684,7 +23430,8 @@ begin
   if subject.lease_until is not null then
     -- The lease has expired. Without another attempt, the next sweep dead-letters the job.
     return case when subject.attempt < coalesce(subject.max_attempts,
-      (select q.max_attempts from queue q where q.version = subject.settings)) then 'retrying' end;
+      (select q.max_attempts from queue q where q.version = subject.settings))
+      and _max_crashes_error(job_id) is null then 'retrying' end;
   elsif subject.has_steps then
     if subject.attempt > 0 then
       select e.failed_at into failed_at
@@ -24819,11 +23566,13 @@ set enable_bitmapscan = off
 set jit = off
 as $$
 declare
-  counter constant text := _setting_name('declined_locks');
-  declined constant integer := coalesce(nullif(current_setting(counter, true), '')::integer, 0);
+  max_declined constant integer := 8;
 begin
-  if cardinality(ids) > 1 and declined < 8 then
-    perform set_config(counter, (declined + 1)::text, true);
+  -- Without a subtransaction, _lock_jobs cannot release a part of the locks to avoid a deadlock, so
+  -- the first calls for several jobs are declined. A transaction that makes more calls holds
+  -- earlier locks that it cannot release either.
+  if cardinality(ids) > 1 and _declined_locks() < max_declined then
+    perform _count_declined_lock();
     return false;
   end if;
   return cardinality(ids) = cardinality(array(
@@ -24889,8 +23638,7 @@ set enable_bitmapscan = off
 set jit = off
 as $$
 declare
-  tried_at text;
-  this_second text;
+  this_second bigint;
   allowed integer;
 begin
   perform from passed_over p
@@ -24898,17 +23646,18 @@ begin
   if not found or current_setting('transaction_isolation') <> 'read committed' then
     return false;
   end if;
-  tried_at := _setting_name('unpark_tried') || '_' || queue_id::text;
-  this_second := floor(date_part('epoch', _now()))::bigint::text;
+  this_second := floor(date_part('epoch', _now()))::bigint;
   perform _open_claim_budget();
   allowed := (_budget_left('dependents')).n;
-  if allowed = 0 or current_setting(tried_at, true) = this_second then
+  if allowed = 0 or _unpark_failed_in(queue_id, this_second) then
     return false;
   end if;
   if _unpark_deferred_dependents(queue_id, _unpark_batch()) > 0
     and (_budget_left('dependents')).n = allowed
   then
-    perform set_config(tried_at, this_second, false);
+    -- All the jobs are locked, so wait for the next second. An attempt notifies idle consumers,
+    -- whose claims would otherwise repeat it without a pause.
+    perform _record_failed_unpark(queue_id, this_second);
   end if;
   return (_budget_left('dependents')).n < allowed;
 end
@@ -24968,6 +23717,7 @@ begin
     dead.parent_id := _linked_parent(dead.id);
     if dead.parent_id <> all (members)
       and exists (select from dead_job d where d.id = dead.parent_id)
+      or _is_superseded(dead.parent_id)
     then
       dead.parent_id := null;
     end if;
@@ -24984,7 +23734,7 @@ begin
 
   delete from job j
   where j.id = letter_id
-  returning j.linked or j.parent_id is not null or _pending_link_flags() is not null as linked,
+  returning j.linked or j.parent_id is not null or _has_pending_link_flags() as linked,
     _cleanup_item(j.id, j.lane_id, j.dedup_key, j.group_key, j.awaited) as item
   into ended;
   if ended.linked or (ended.item).job_id > 0 then
@@ -25253,7 +24003,10 @@ begin
       where s.matches);
   end if;
   return query
-  select (select q.name from queue q where q.id = g.queue_id and q.current), g.pattern, g.count,
+  select (select q.name from queue q where q.id = g.queue_id and q.current),
+    _unambiguous_pattern(
+      g.pattern, max(length(g.pattern)) over (partition by _without_causes(g.pattern))),
+    g.count,
     (select _error_message(_retry_error(j.id, j.lease_until, j.last_error))
       from job j where j.id = g.job_id) collate "default",
     g.job_id, g.max_attempt, g.next_run_at, g.queue_id <> all (inexact)
@@ -25713,16 +24466,33 @@ stable
 set search_path from current
 as $$
 declare
-  chosen constant record := _retry_settings(
-    r.options, coalesce(r.expires_in, target.expires_in), r.max_attempts, r.retry_backoff,
-    r.retry_factor, r.retry_delay, r.retry_max_delay, r.retry_jitter);
+  seconds constant double precision := date_part('epoch', (r.options ->> 'retry_for')::interval);
+  longest constant double precision := _longest_retry_delay(seconds);
+  chosen record;
 begin
-  r.max_attempts := chosen.max_attempts;
-  r.retry_backoff := chosen.retry_backoff;
-  r.retry_factor := chosen.retry_factor;
-  r.retry_delay := chosen.retry_delay;
-  r.retry_max_delay := chosen.retry_max_delay;
-  r.retry_jitter := chosen.retry_jitter;
+  -- The search takes longer than the rest of an enqueue. It is needed only to fit other settings,
+  -- to warn of a shorter expires_in, and for delays that must be rounded.
+  if num_nonnulls(r.max_attempts, r.retry_backoff, r.retry_factor, r.retry_delay,
+      r.retry_max_delay, r.retry_jitter) > 0
+    or date_part('epoch', coalesce(r.expires_in, target.expires_in)) < seconds
+    or not _has_retry_formula(seconds)
+  then
+    chosen := _retry_settings(r.options, coalesce(r.expires_in, target.expires_in), r.max_attempts,
+      r.retry_backoff, r.retry_factor, r.retry_delay, r.retry_max_delay, r.retry_jitter);
+    r.max_attempts := chosen.max_attempts;
+    r.retry_backoff := chosen.retry_backoff;
+    r.retry_factor := chosen.retry_factor;
+    r.retry_delay := chosen.retry_delay;
+    r.retry_max_delay := chosen.retry_max_delay;
+    r.retry_jitter := chosen.retry_jitter;
+  else
+    r.max_attempts := _retry_formula(seconds, longest);
+    r.retry_backoff := 'exponential';
+    r.retry_factor := '2';
+    r.retry_delay := '1 second';
+    r.retry_max_delay := make_interval(secs => longest);
+    r.retry_jitter := '[0.8,1.2]';
+  end if;
   return r;
 end
 $$;
@@ -25861,79 +24631,6 @@ begin
 end
 $$;
 
-create or replace function _enqueue_follow_up(failed job, reason text, error text)
-returns void
-language plpgsql
-volatile
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-#variable_conflict use_variable
-declare
-  hook constant jsonb := _failure_hook(failed.id, failed.redrives);
-  r constant job_request := _follow_up_request(hook);
-  target queue;
-  payload jsonb;
-  grouped boolean;
-  lane bigint;
-  clock timestamptz;
-  due timestamptz;
-  new_id bigint;
-begin
-  select * into target from queue q where q.name = (hook ->> 'queue') collate "C" and q.current;
-  if not found then
-    raise warning 'job % is dead, but queue "%" of its on_failure does not exist',
-      failed.id, left(hook ->> 'queue', 200);
-    return;
-  end if;
-  target := _apply_job_options(target, r.options);
-  payload := jsonb_build_object('failure', jsonb_build_object(
-    'job_id', failed.id,
-    'queue', (select q.name from queue q where q.version = failed.settings),
-    'task', case when jsonb_typeof(failed.headers -> 'task') = 'string'
-      then left(failed.headers ->> 'task', 1000) end,
-    'arguments', null,
-    'reason', reason,
-    'error', error));
-  begin
-    payload := jsonb_set(payload, '{failure,arguments}', failed.payload);
-  exception when program_limit_exceeded then
-    raise warning 'the payload of job % is too large for its follow-up job', failed.id;
-  end;
-
-  grouped := _policy_serializes(target.policy);
-  lane := _lane_id(target.id, r.priority);
-  clock := _producer_clock(lane);
-  if r.priority <> 0 or grouped then
-    perform _add_lane(lane, ordered => grouped);
-  end if;
-  due := clock + coalesce(_fixed_interval(r.delay), '0');
-  insert into job (
-    lane_id, run_at, enqueued_at, settings, turn, group_key, expires_at, expires_in, keep_done,
-    max_attempts, visibility_timeout, retry_backoff, retry_factor, retry_delay, retry_max_delay,
-    retry_jitter, headers, payload
-  )
-  values (
-    lane, due, clock, target.version, case when grouped then _turn_queued() end,
-    case when grouped then '' end, due + coalesce(r.expires_in, target.expires_in), r.expires_in,
-    target.keep_done, r.max_attempts, r.visibility_timeout, r.retry_backoff, r.retry_factor,
-    r.retry_delay, r.retry_max_delay, r.retry_jitter, r.headers, payload
-  )
-  returning id into new_id;
-  if r.options ->> 'keep_dead' is not null then
-    perform _store_keep_dead(
-      array[new_id], _duration_option(r.options, 'keep_dead', forever => true));
-  end if;
-  if r.options ->> 'max_run_time' is not null then
-    perform _store_run_limit(array[new_id], _duration_option(r.options, 'max_run_time'));
-  end if;
-  perform _notify_if_idle(target.id);
-end
-$$;
-
 create or replace function _error_group(error text)
 returns text
 language sql
@@ -25993,8 +24690,9 @@ begin
   then
     raise exception 'on_failure must be a JSON object with the name of a queue'
       using errcode = '22023', hint = 'Its headers and options must be JSON objects.';
-  elsif not _fits(on_failure, 8192) then
-    raise exception 'on_failure must not exceed 8192 bytes' using errcode = '22023';
+  elsif not _fits(on_failure, _max_follow_up_bytes()) then
+    raise exception 'on_failure must not exceed % bytes', _max_follow_up_bytes()
+      using errcode = '22023';
   end if;
   begin
     r := jsonb_populate_record(r, on_failure);
@@ -26008,10 +24706,14 @@ begin
       visibility_timeout, expires_in, retry_backoff, retry_factor, retry_delay, retry_max_delay,
       retry_jitter, options}'::text[])
     union all
-    select jsonb_object_keys(r.options - '{keep_done,keep_dead,max_run_time,retry_for}'::text[])
+    select jsonb_object_keys(r.options - _follow_up_option_names())
   ) u (key);
   if unknown is not null then
-    raise exception 'on_failure does not accept "%"', left(unknown, 200) using errcode = 'JQ005';
+    raise exception 'on_failure does not accept "%"', left(unknown, 200)
+      using errcode = 'JQ005',
+        hint = concat_ws(' ', _setting_hint(unknown), format(
+          'The options of a follow-up job are: %s.',
+          array_to_string(_follow_up_option_names(), ', ')));
   end if;
   r.priority := coalesce(r.priority, 0);
   r.options := coalesce(r.options, '{}');
@@ -26221,7 +24923,7 @@ as $$
   from (
     select r.task, array_agg(r.id) as ids, array_agg(r.token) as tokens,
       array_agg(r.duration) as durations
-    from _running_jobs(queue_id, 250, clock - interval '1 minute', clock) r
+    from _running_jobs(queue_id, _lane_sample_size(), clock - interval '1 minute', clock) r
     where r.duration > interval '1 minute'
     group by r.task
   ) t
@@ -26256,26 +24958,28 @@ volatile
 set search_path from current
 as $$
 declare
-  progress constant text := _setting_name('progress') || '_' || target.id;
-  tended constant text := _setting_name('tended') || '_' || target.id;
-  stopped_early boolean := current_setting(tended, true) = '0';
+  stopped_early boolean := _maintenance_is_unfinished(target.id);
   deferred boolean;
   due timestamptz;
 begin
+  -- Unfinished maintenance and progress are each reported only once, so that the consumer does not
+  -- claim in a tight loop.
   if stopped_early then
-    perform set_config(tended, '', false);
+    perform _clear_unfinished_maintenance(target.id);
   else
     run_at := next_run_at(target.name);
+    -- Dependents whose unpark is deferred are still parked, so next_run_at ignores them.
     deferred := exists (
       select from passed_over p
       where p.queue_id = target.id and p.job_id is not null and not target.paused);
     due := least(run_at, case when deferred then _now() end);
     if due is not null and coalesce(target.max_running, target.rate_limit) is not null then
+      -- Limits delay jobs but not schedule ticks, which a claim enqueues even at a limit.
       due := least(greatest(due, _limited_until(target)), _next_due(target));
     end if;
     delay_ms := ceil(1000 * (extract(epoch from due) - extract(epoch from _now())));
-    if current_setting(progress, true) = 'on' then
-      perform set_config(progress, '', false);
+    if _claim_made_progress(target.id) then
+      perform _clear_progress(target.id);
       stopped_early := delay_ms <= 0;
     end if;
   end if;
@@ -26290,6 +24994,8 @@ begin
   else
     outcome := case when deferred or not target.notify then 'poll' else 'idle' end;
   end if;
+  -- A job can be due although the claim was empty, for example while another transaction locks it.
+  -- Another claim at once would be empty too.
   if delay_ms <= 0 then
     delay_ms := 50;
   end if;
@@ -26369,9 +25075,7 @@ begin
       exit when existing.job_id = _no_job()
         or existing.holder is not null and existing.yields is not true;
       if existing.yields then
-        update done_job d set restore_data = d.restore_data || '{"resubmitted": true}'
-        where d.id = existing.holder;
-        continue when not found;
+        continue when not _supersede(existing.holder);
       end if;
       -- `is not distinct from` keeps the planner from using the index on job_id.
       perform from job_external_id x
@@ -26597,7 +25301,7 @@ begin
         or d.parent_id <> all (returned)
           and exists (select from dead_job p where p.id = d.parent_id offset 0)
         then 'parent ended'
-      when dry_run then 'restored'
+      when dry_run then case when _is_superseded(d.id) then 'duplicate' else 'restored' end
       when exists (
         select from link l, lateral (select from job j where j.id = l.on_id offset 0) p
         where l.job_id = d.id)
@@ -26677,7 +25381,7 @@ as $$
 declare
   retry_for constant interval := _duration_option(options, 'retry_for');
 begin
-  if retry_for not between '1 s' and _fixed_interval('10 years') then
+  if not _is_valid_retry_for(retry_for) then
     raise exception 'retry_for is out of range'
       using errcode = '22023',
         detail = format('retry_for = %s', retry_for),
@@ -26703,61 +25407,68 @@ set search_path from current
 as $$
 declare
   retry_for constant interval := _retry_for_option(options);
-  steps constant double precision[] := '{1,100,1000,1000}'::double precision[]; -- Per unit of x.
-  given double precision[];
-  x double precision[];
+  retries double precision;
+  factor double precision;
+  setting text;
+  -- The other variables are in seconds.
+  given_first double precision;
+  given_longest double precision;
+  first double precision;
+  longest double precision;
   needed double precision;
   total double precision;
-  low double precision;
-  high double precision;
-  middle double precision;
 begin
   perform _check_run_options(max_attempts, null, expires_in, retry_backoff, retry_factor,
     retry_delay, retry_max_delay, retry_jitter);
   retry_backoff := coalesce(retry_backoff, 'exponential');
   retry_jitter := coalesce(retry_jitter, '[0.8,1.2]');
+  -- With a lower jitter, the usual window would be many times as long as retry_for.
   if lower(retry_jitter) < greatest(upper(retry_jitter) / 4, 0.1) then
     raise exception 'retry_jitter starts too low for retry_for'
       using errcode = '22023',
         detail = format('retry_jitter = %s', retry_jitter),
         hint = 'Its lower bound must be at least 0.1, and at least a quarter of its upper bound.';
   end if;
+  -- The delays must add up to retry_for even if each of them gets the lowest jitter.
   needed := (extract(epoch from retry_for) / lower(retry_jitter))::double precision;
-  given := array[
-    (max_attempts - 1)::double precision, retry_factor,
-    date_part('epoch', _fixed_interval(retry_max_delay)),
-    date_part('epoch', _fixed_interval(retry_delay))];
-  x := given;
-  x[2] := coalesce(given[2], 2);
-  x[4] := coalesce(given[4], least(given[3], ceil(1000 * least(needed / 100,
-    case when retry_backoff = 'exponential' and x[2] > 1 then 1
-      else 36 / upper(retry_jitter)::double precision end)) / 1000));
-  x[3] := coalesce(given[3], greatest(x[4], ceil(1000 *
-    case when max_attempts is null then least(needed / 10, 3600) else needed end) / 1000));
 
-  for i in 1..4 loop
-    if given[i] is null and (i <> 2 or retry_backoff = 'exponential') then
-      low := ceil(steps[i] * case i
-        when 1 then 1 when 2 then 2 else greatest(given[4], 0.001) end);
-      high := ceil(steps[i] * case i
-        when 1 then least(needed / greatest(x[4], 1e-6), 2e9) when 2 then 1000 else x[3] end);
-      while low < high loop
-        middle := floor((low + high) / 2);
-        x[i] := middle / steps[i];
-        if _sum_of_delays(retry_backoff, x[1], x[2], x[3], x[4]) >= needed then
-          high := middle;
-        else
-          low := middle + 1;
-        end if;
-      end loop;
-      x[i] := high / steps[i];
+  -- Start with the given settings, and with a usual value for each of the others.
+  given_first := date_part('epoch', _fixed_interval(retry_delay));
+  given_longest := date_part('epoch', _fixed_interval(retry_max_delay));
+  retries := (max_attempts - 1)::double precision;
+  factor := coalesce(retry_factor, 2);
+  first := coalesce(given_first, least(given_longest, _ceil_to_ms(least(
+    needed / 100,
+    case when retry_backoff = 'exponential' and factor > 1 then 1
+      -- Delays that grow slowly or not at all start higher, so that they need fewer attempts.
+      else 36 / upper(retry_jitter)::double precision end))));
+  longest := coalesce(given_longest, greatest(first, _ceil_to_ms(
+    -- A given number of attempts may need delays of more than an hour.
+    case when max_attempts is null then least(needed / 10, 3600) else needed end)));
+
+  -- Give one open setting after the other its lowest sufficient value, until the sum is at most 10%
+  -- too long. Usually the number of retries achieves that.
+  foreach setting in array '{retries,factor,longest,first}'::text[] loop
+    if setting = 'retries' and max_attempts is null then
+      retries := _lowest_sufficient(needed, retry_backoff, null, factor, longest, first,
+        low => 1, high => least(needed / greatest(first, 1e-6), 2e9), steps_per_unit => 1);
+    elsif setting = 'factor' and retry_factor is null and retry_backoff = 'exponential' then
+      factor := _lowest_sufficient(needed, retry_backoff, retries, null, longest, first,
+        low => 2, high => 1000, steps_per_unit => 100);
+    elsif setting = 'longest' and given_longest is null then
+      longest := _lowest_sufficient(needed, retry_backoff, retries, factor, null, first,
+        low => greatest(given_first, 0.001), high => longest, steps_per_unit => 1000);
+    elsif setting = 'first' and given_first is null then
+      first := _lowest_sufficient(needed, retry_backoff, retries, factor, longest, null,
+        low => 0.001, high => longest, steps_per_unit => 1000);
     end if;
-    total := _sum_of_delays(retry_backoff, x[1], x[2], x[3], x[4]);
+    total := _sum_of_delays(retry_backoff, retries, factor, longest, first);
     exit when total between needed and needed * 1.1;
   end loop;
 
-  if total < needed or max_attempts is not null and total > needed * 2
-    or given[4] > least(given[3], date_part('epoch', retry_for))
+  if total < needed
+    or (max_attempts is not null and total > needed * 2)
+    or given_first > least(given_longest, date_part('epoch', retry_for))
   then
     raise exception 'retry_for contradicts the other retry settings'
       using errcode = '22023',
@@ -26769,10 +25480,10 @@ begin
     raise warning 'expires_in (%) shortens retry_for (%)', expires_in, retry_for
       using errcode = '01JQ1', hint = 'Raise expires_in, or lower retry_for.';
   end if;
-  max_attempts := x[1]::integer + 1;
-  retry_factor := x[2];
-  retry_max_delay := _seconds(x[3]);
-  retry_delay := _seconds(least(x[3], x[4]));
+  max_attempts := retries::integer + 1;
+  retry_factor := factor;
+  retry_max_delay := _seconds(longest);
+  retry_delay := _seconds(least(longest, first));
 end
 $$;
 
@@ -26903,26 +25614,6 @@ returns jsonb
 language sql
 stable
 return jsonb_build_object('exception', f.exception, 'message', f.message, 'data', f.data);
-
-create or replace function _store_failure_hook(job_ids bigint[], hook jsonb)
-returns void
-language plpgsql
-volatile
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-begin
-  perform _flag_side_rows(job_ids);
-  insert into failure_hook (job_id, on_failure, sweep_at)
-  select u.id, hook, _now() + interval '1 minute'
-  from unnest(job_ids) u (id)
-  group by u.id
-  on conflict (job_id) do update set on_failure = excluded.on_failure;
-end
-$$;
 
 create or replace function _sum_of_delays(
   backoff text,
@@ -27185,7 +25876,8 @@ begin
     select x.queue_id, _tracked_task(x.task) as task, x.group_key, x.state, x.substate,
       sum(s.step)::bigint as jobs, s.name = 'done_job' as history
     from sizes s, generate_series(0, case when s.total > 1000 then s.pages end, s.step) g,
-      lateral (select g + (hashint8(g) & 2147483647) % s.step) p (page),
+      -- The mask clears the sign of the hash.
+      lateral (select g + (hashint8(g) & _max_integer()) % s.step) p (page),
       lateral (
         select format('(%s,0)', page)::tid, format('(%s,0)', page + 1)::tid offset 0) r (low, high),
       lateral (
@@ -27499,7 +26191,7 @@ begin
         select clock - min(j.enqueued_at)
         from _queue_lanes(q.id, clock) l
         cross join lateral (values (l.tail, clock), (clock, '294276-01-01Z')) r (earliest, latest)
-        cross join _first_jobs(l.id, r.earliest, r.latest, 250) j
+        cross join _first_jobs(l.id, r.earliest, r.latest, _lane_sample_size()) j
         where j.lease_until is null and j.headers <question mark> 'task'
           and (select * from _has_unknown_task(j.id, j.token, j.last_error, j.run_at, clock))))
   ) k (kind, duration)
@@ -27573,8 +26265,3372 @@ begin
 end
 $$;
 
-create or replace function _reserve_external_id(queue_id bigint, external_id text)
+create or replace function _ack_in_slices(job_ids bigint[], tokens bigint[], results jsonb[])
+returns table (ordinal bigint, job_id bigint, outcome text)
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  last integer;
+begin
+  -- The slices follow the input order, so all jobs are first locked in id order.
+  perform _lock_batch(job_ids, tokens);
+  for i in 1..cardinality(job_ids) by _slice_size() loop
+    last := i + _slice_size() - 1;
+    return query
+    select x.ordinal + i - 1, x.job_id, x.outcome
+    from ack_many(job_ids[i:last], tokens[i:last], results[i:last]) x;
+  end loop;
+end
+$$;
+
+create or replace function _ack_remaining(
+  job_ids bigint[],
+  tokens bigint[],
+  results jsonb[],
+  sorted_ids bigint[],
+  sorted_tokens bigint[],
+  deleted bigint[],
+  too_large bigint[]
+)
+returns table (ordinal bigint, job_id bigint, outcome text)
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  sorted_index integer;
+begin
+  deleted := array(select unnest(deleted) order by 1);
+  for i in 1..cardinality(job_ids) loop
+    ordinal := i::bigint;
+    job_id := job_ids[i];
+    sorted_index := width_bucket(job_id, sorted_ids);
+    if _is_in_sorted(job_id, deleted) and sorted_tokens[sorted_index] = tokens[i] then
+      outcome := 'acked';
+      -- A repetition of this item must not be reported as acked too.
+      sorted_tokens[sorted_index] := null;
+    elsif job_id = any (too_large) then
+      outcome := 'result too large';
+    else
+      -- The item is stale or repeats an id. The DELETE tried only one token for each id, so this
+      -- one can still be valid.
+      outcome := ack(job_id, tokens[i], results[i]);
+    end if;
+    return next;
+  end loop;
+end
+$$;
+
+create or replace function _add_job(
+  target queue,
+  request job_request,
+  out job_id bigint,
+  out outcome text
+)
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  keys constant record := _take_job_keys(target, request);
+begin
+  job_id := keys.job_id;
+  outcome := keys.outcome;
+  if outcome = 'inserted' then
+    job_id := _insert_new_job(target, request, job_id);
+  end if;
+end
+$$;
+
+create or replace function _advance_heads(queue_id bigint)
+returns boolean
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_column
+declare
+  clock constant timestamptz := _now();
+  lane record;
+  horizon timestamptz;
+  first_ready record;
+  behind boolean;
+  any_behind boolean := false;
+begin
+  for lane in
+    select l.id, m.sweep_at, coalesce(first_job.passed, false) as passed,
+      coalesce(m.head, '-infinity') as head,
+      coalesce(m.head_id, 0) as head_id,
+      coalesce(m.tail,
+        (select case when min(v.created_at) <= clock then min(v.created_at) else '-infinity' end
+         from queue v where v.id = _advance_heads.queue_id)) as tail,
+      coalesce(m.tail_id, 0) as tail_id
+    from (
+      select distinct i.id from lane i
+      where i.id between _first_lane(_advance_heads.queue_id)
+        and _last_lane(_advance_heads.queue_id)
+    ) l
+    left join _watermark(l.id) m on m.head <= clock + interval '1 second'
+    left join lateral (
+      select j.lease_until is not null
+        or j.expires_at <= clock
+        -- The job at the head has ended. A single consumer has nothing running when it claims.
+        or (j.run_at, j.id) > (coalesce(m.head, '-infinity'), coalesce(m.head_id, 0)) as passed
+      from job j
+      where j.lane_id = l.id
+        and j.lane_id > 0
+        and (j.run_at, j.id) >= (coalesce(m.head, '-infinity'), coalesce(m.head_id, 0))
+        and j.run_at <= clock
+      order by j.run_at, j.id
+      limit 1
+    ) first_job on true
+    where (m.made_at is null or not m.made_at between clock - interval '50 ms' and clock)
+      -- A lane that becomes idle gets one final watermark and then no more.
+      and (first_job.passed or m.busy)
+  loop
+    -- Sweeps would recover imported jobs below the head, but not in their order.
+    exit when not _lock_is_free(_import_lock_key(_advance_heads.queue_id));
+    -- The head waits only 2 seconds for an open producer. Sweeps find the jobs of a slower one,
+    -- because the tail never passes them.
+    horizon := _producer_horizon(lane.id, greatest(lane.head, clock - interval '2 seconds'));
+
+    -- This new snapshot sees the commits before the horizon. The statement must not skip locked
+    -- jobs, because an uncommitted claim can roll back.
+    select j.run_at, j.id, j.expires_at <= clock as expired into first_ready
+    from job j
+    where j.lane_id = lane.id
+      and j.lane_id > 0
+      and (j.run_at, j.id) >= (lane.head, lane.head_id)
+      and j.run_at < horizon
+      and j.lease_until is null
+    order by j.run_at, j.id
+    -- test point: watermark limit
+    limit 1;
+    -- The head passes expired jobs: there can be many, and _expire_in_queue finds them below it.
+    if first_ready.expired then
+      select x.run_at, x.id, x.expired into first_ready
+      from (
+        select e.run_at, e.id, e.expires_at <= clock as expired,
+          e.lease_until is null and (e.expires_at is null or e.expires_at > clock) as ready,
+          row_number() over (order by e.run_at, e.id rows unbounded preceding) as position
+        from job e
+        where e.lane_id = lane.id
+          and e.lane_id > 0
+          and (e.run_at, e.id) >= (first_ready.run_at, first_ready.id)
+          and e.run_at < horizon
+      ) x
+      where x.ready or x.expired and x.position > _max_expired_run()
+      limit 1;
+    end if;
+
+    behind := coalesce(first_ready.expired, false);
+    any_behind := any_behind or behind;
+    insert into mark (lane_id, head, head_id, tail, tail_id, made_at, sweep_at, busy)
+    values (
+      lane.id, coalesce(first_ready.run_at, horizon), coalesce(first_ready.id, 0), lane.tail,
+      lane.tail_id,
+      -- A backdated watermark makes the next claim of any session continue at once.
+      case when behind then clock - interval '100 ms' else clock end,
+      coalesce(lane.sweep_at, clock), lane.passed
+    );
+  end loop;
+  return any_behind;
+end
+$$;
+
+create or replace function _advance_sweep_cursor(
+  visited bigint[],
+  ends_pass boolean,
+  earlier_work_left boolean,
+  first_at_limit bigint
+)
+returns boolean
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  before_all_queues constant bigint := 0::bigint;
+begin
+  if first_at_limit is not null then
+    -- This queue comes last next time, so that it cannot use up the budget of every call.
+    perform _set_sweep_position(first_at_limit, work_left => true);
+    return true;
+  elsif ends_pass then
+    perform _set_sweep_position(before_all_queues, work_left => false);
+    return earlier_work_left;
+  else
+    perform _set_sweep_position(visited[cardinality(visited)], earlier_work_left);
+    return true;
+  end if;
+end
+$$;
+
+create or replace function _apply_schedule_edit(before schedule, edited schedule)
+returns schedule
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  clock constant timestamptz := _now();
+  timing_changed boolean;
+begin
+  perform _check_edited_job(before, edited);
+
+  -- This is no error, because one UPDATE may set the time zone of all schedules.
+  if edited.cron is null and nullif(edited.timezone, before.timezone) is not null then
+    raise warning 'schedule "%" has an interval, so it ignores timezone', edited.name
+      using errcode = '01JQ1',
+        hint = 'Intervals count from 1970-01-01 UTC. Use cron for a local time of day.';
+  end if;
+  edited.timezone := case when edited.cron is not null then coalesce(edited.timezone, 'UTC') end;
+
+  timing_changed := (edited.cron, edited.every, edited.timezone)
+    is distinct from (before.cron, before.every, before.timezone);
+  if timing_changed then
+    -- Unlike the function schedule, the view accepts any positive interval and misfire_window.
+    perform _check_times(edited.cron,
+      case when edited.every > interval '0' then greatest(edited.every, interval '1 second')
+        else edited.every end,
+      edited.timezone);
+    edited.times := _parse_cron(edited.cron);
+    edited.every := _fixed_interval(edited.every);
+    perform _check_schedule_runs(edited, clock);
+  end if;
+
+  if nullif(edited.misfire_window, before.misfire_window) <= interval '0' then
+    raise exception 'misfire_window must be positive'
+      using errcode = '22023', detail = format('misfire_window = %s', edited.misfire_window);
+  end if;
+  -- The default window of skip would drop the missed ticks that the new misfire is meant to run.
+  if edited.misfire <> before.misfire and edited.misfire_window = before.misfire_window then
+    edited.misfire_window := nullif(before.misfire_window, _misfire_window(before.misfire, null));
+  end if;
+  edited.misfire_window := _misfire_window(edited.misfire, edited.misfire_window);
+
+  if edited.paused then
+    edited.tick_at := 'infinity';
+  elsif timing_changed or before.tick_at = 'infinity' then
+    edited.tick_at := _tick_after_change(before, edited, clock);
+  end if;
+  if edited.tick_at <> before.tick_at then
+    edited.due_at := edited.tick_at;
+    edited.last_error := null;
+    perform _notify_if_idle(q.id) from queue q
+    where q.name = edited.queue and q.current and edited.tick_at < clock + interval '1 minute';
+  end if;
+
+  if edited.name <> before.name then
+    -- A DELETE on the view may have left options under the new name.
+    delete from schedule_option o where o.schedule = edited.name;
+    update schedule_option o set schedule = edited.name where o.schedule = before.name;
+  end if;
+  return edited;
+end
+$$;
+
+create or replace function _argument_forms(value text)
+returns jsonb
+language plpgsql
+stable
+set search_path from current
+as $$
+begin
+  -- Text with leading zeros, such as a postal code, is not a number. Very long numbers overflow.
+  if value ~ '^(true|false|-<question mark>(0|[1-9][0-9]*)([.][0-9]+)<question mark>)$' and length(value) <= 10000 then
+    return jsonb_build_array(value, value::jsonb);
+  end if;
+  return jsonb_build_array(value);
+end
+$$;
+
+create or replace function _argument_path(name text, value text)
+returns jsonpath
+language plpgsql
+stable
+set search_path from current
+as $$
+declare
+  -- A JSON scalar is also a literal of a JSON path, so its text needs no further quoting.
+  steps constant text := (
+    select string_agg(to_jsonb(p.part)::text, '.' order by p.place)
+    from unnest(string_to_array(name, '.')) with ordinality p (part, place));
+  test constant text := (
+    select string_agg('@ == ' || f.form::text, ' || ')
+    from jsonb_array_elements(_argument_forms(value)) f (form));
+begin
+  return format('lax $.**{0 to 32}.%s <question mark> (%s)', steps, test)::jsonpath;
+end
+$$;
+
+create or replace function _assign_request_key(
+  queue_id bigint,
+  r job_request,
+  job_id bigint,
+  enqueued_at timestamptz
+)
+returns void
+language plpgsql
+volatile
+set search_path from current
+as $$
+begin
+  perform _assign_key(
+    queue_id, r.dedup_key, job_id, enqueued_at, _dedup_window(r.dedup_mode, r.dedup_for));
+  if r.options -> 'dedup_aligned' = 'true' then
+    perform _align_window(job_id, _fixed_interval(r.dedup_for),
+      coalesce(_duration_option(r.options, 'dedup_offset'), '0'));
+  end if;
+end
+$$;
+
+create or replace function _record_deadline(
+  job_id bigint,
+  old_token bigint,
+  queue_limit interval,
+  clock timestamptz
+)
+returns timestamptz
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  -- The row with token 0 has the job's own limit.
+  duration constant interval := coalesce(
+    (select r.max_run_time from run_limit r
+      where r.job_id = _record_deadline.job_id and r.token = 0),
+    queue_limit);
+begin
+  if duration is null then
+    return null;
+  end if;
+  insert into run_limit (job_id, token, max_run_time, deadline, sweep_at)
+  values (job_id, _next_token(old_token, pg_sequence_last_value('epoch')), duration,
+    clock + duration, clock + interval '1 minute')
+  on conflict do nothing;
+  return clock + duration;
+end
+$$;
+
+create or replace function _attempt_deadline(
+  j job,
+  queue_limit interval,
+  clock timestamptz,
+  popping boolean
+)
+returns timestamptz
+language sql
+volatile
+return case when (_has_side_rows(j) or queue_limit is not null) and not popping
+  then _record_deadline(j.id, j.token, queue_limit, clock) end;
+
+create or replace function _budget_is_per_queue(n integer)
+returns boolean
+language sql
+immutable
+return n >= 1000;
+
+create or replace function _carry_crash_count(job_id bigint, token bigint)
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_variable
+begin
+  insert into crash_count (job_id, token, crashed_at, attempt, crashes)
+  select job_id, token, c.crashed_at, c.attempt, c.crashes
+  from crash_count c
+  where c.job_id = job_id and c.token = token - 1
+  on conflict do nothing;
+end
+$$;
+
+create or replace function _ceil_to_ms(seconds double precision)
+returns double precision
+language sql
+immutable
+return ceil(1000 * seconds) / 1000;
+
+create or replace function _check_edited_job(before schedule, edited schedule)
+returns void
+language plpgsql
+volatile
+set search_path from current
+as $$
+begin
+  if (edited.max_attempts, edited.visibility_timeout, edited.expires_in, edited.retry_backoff,
+      edited.retry_factor, edited.retry_delay, edited.retry_max_delay, edited.retry_jitter)
+    is distinct from
+    (before.max_attempts, before.visibility_timeout, before.expires_in, before.retry_backoff,
+      before.retry_factor, before.retry_delay, before.retry_max_delay, before.retry_jitter)
+  then
+    perform _check_run_options(
+      edited.max_attempts, edited.visibility_timeout, edited.expires_in, edited.retry_backoff,
+      edited.retry_factor, edited.retry_delay, edited.retry_max_delay, edited.retry_jitter);
+  end if;
+  if (edited.payload, edited.headers, edited.priority)
+    is distinct from (before.payload, before.headers, before.priority)
+  then
+    -- The queue may be created later. Until then, doctor reports the schedule.
+    perform _check_job(q, edited.payload, _tick_headers(edited.headers, edited.name, _now()),
+      edited.priority, null, null)
+    from queue q where q.name = edited.queue and q.current;
+  end if;
+  perform _check_group(nullif(edited.group_key, before.group_key));
+  perform _check_dedup(
+    nullif(edited.dedup_key, before.dedup_key), null, null, null, timed => false);
+end
+$$;
+
+create or replace function _check_other_job_options(options jsonb)
+returns void
+language plpgsql
+stable
+set search_path from current
+as $$
+declare
+  unknown constant jsonb := _without_keys(options, _job_option_names());
+begin
+  if unknown <> '{}' then
+    perform _check_options(unknown);
+  end if;
+  if options <question mark> 'keep_dead' then
+    perform _duration_option(options, 'keep_dead', forever => true);
+  end if;
+  if options <question mark> 'max_run_time' then
+    perform _check_lease('max_run_time', _duration_option(options, 'max_run_time'));
+  end if;
+  perform _check_job_option(o.key, o.value) from jsonb_each(options) o where o.value <> 'null';
+end
+$$;
+
+create or replace function _check_schedule_runs(checked schedule, clock timestamptz)
+returns void
+language plpgsql
+stable
+set search_path from current
+as $$
+begin
+  if _next_tick(checked.times, checked.every, checked.timezone, clock) = 'infinity' then
+    raise exception 'the schedule would never run'
+      using errcode = '22023',
+        detail = format('cron "%s"', left(checked.cron, 200)),
+        hint = 'The selected days do not occur in the selected months.';
+  end if;
+end
+$$;
+
+create or replace function _choose_for_round(
+  target queue,
+  n integer,
+  max_bytes bigint,
+  linked boolean,
+  together boolean,
+  round integer,
+  inout use_round_robin boolean,
+  out free bigint[],
+  out candidates tid[],
+  out clock timestamptz,
+  out skipped_jobs integer,
+  out reached_target boolean,
+  out jobs_may_remain boolean,
+  out states group_state[],
+  out ids bigint[],
+  out keys text[]
+)
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  -- One statement, because most queues have none of these rows.
+  features constant text[] := array(
+    select o.name from queue_option o where o.queue_id = target.id and o.value <> '"fifo"'
+    union all
+    (select 'group_setting' from group_setting s where s.queue_id = target.id limit 1));
+  limited constant boolean := features && '{group_rate_limit,group_setting}';
+  front record;
+  within record;
+  several boolean := target.group_limit > 1;
+  shares integer[];
+  grouped tid[];
+  ungrouped bigint[];
+  tail timestamptz;
+begin
+  -- 1. Lock groups and select their next jobs. Round robin leaves a batch of ungrouped jobs for
+  -- claim_group to the next round, which scans in order.
+  if use_round_robin or round = 1 and 'group_order' = any (features) then
+    use_round_robin := true;
+    front := _scan_round_robin(target, case when together then 1 else n end, linked, limited);
+    free := '{}';
+    candidates := front.candidates;
+    grouped := candidates;
+    states := front.states;
+    several := several or limited;
+    jobs_may_remain := true;
+    clock := _now();
+    tail := case when together then _queue_tail(target.id, clock) end;
+  else
+    clock := _now();
+    front := _scan_in_order(target, n, together, round, limited);
+    perform _spend_locks(cardinality(front.groups));
+    free := front.free;
+    -- Read the tail under the group locks: a slot holder may be in a lane that was just added.
+    tail := _queue_tail(target.id, clock);
+    jobs_may_remain := front.reached_target;
+    if cardinality(front.unevaluated) > 0 then
+      jobs_may_remain := _evaluate_deps(front.unevaluated[1:1000]) > 0 or jobs_may_remain;
+    end if;
+    if linked then
+      perform _evaluate_group_heads(target, front.groups);
+    end if;
+    -- test point: grouped claim clock
+    clock := _now();
+    -- The scan's snapshot preceded the group locks, so the jobs are selected in a new one.
+    if limited or several then
+      shares := case when front.reached_target then front.shares
+        else array_fill(n, array[cardinality(front.groups)]) end;
+      if limited then
+        within := _next_within_limits(target, front.groups, shares, tail, clock);
+        candidates := within.candidates;
+        several := within.several;
+        states := within.states;
+      else
+        candidates := _next_in_groups(target, front.groups, shares, tail, clock, null);
+      end if;
+    else
+      candidates := _first_in_groups(target, front.groups, tail, clock);
+    end if;
+    if round > 2 or several then
+      -- A widened scan or a group with several slots can yield more than n candidates.
+      grouped := candidates;
+      candidates := _order_candidates(free, candidates, not several);
+      ungrouped := free;
+      free := '{}';
+    end if;
+  end if;
+  -- 2. If a group can have several candidates, none may overtake one that is locked.
+  if several and cardinality(grouped) > 1 then
+    -- test point: lock candidates in order
+    candidates := _try_lock_in_order(
+      candidates, grouped, case when together then 1 else n end, clock);
+  end if;
+  -- 3. For claim_group, replace the candidates with one batch.
+  if together and cardinality(candidates) > 0 then
+    candidates := _choose_batch(target, candidates, ungrouped, n, tail, clock);
+    clock := _now();
+  end if;
+  -- 4. Keep the first candidates, up to max_bytes. They are locked first, so that the jobs of other
+  -- claims do not count.
+  if n > 1 and max_bytes is not null then
+    if cardinality(free) > 0 then
+      candidates := _order_candidates(free, candidates, not several);
+      free := '{}';
+    end if;
+    candidates := _trim_to_bytes(_try_lock_ready(candidates, n, clock), max_bytes);
+  end if;
+  skipped_jobs := front.skipped_jobs;
+  reached_target := front.reached_target;
+  if states is not null then
+    select array_agg(j.id), array_agg(j.group_key) into ids, keys
+    from job j where j.ctid = any (candidates);
+  end if;
+end
+$$;
+
+create or replace function _claim_after_suspects(
+  queue text,
+  worker text,
+  n integer,
+  visibility_timeout interval,
+  max_bytes bigint,
+  together boolean,
+  taken integer
+)
+returns setof claimed_job
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  max_claims constant integer := 3;
+  target constant queue := _find_queue(queue);
+  threshold integer;
+  more integer;
+begin
+  for i in 1..max_claims loop
+    threshold := _suspect_threshold();
+    exit when threshold is null or taken >= n;
+    -- Another claim could select a second group, and would receive all of max_bytes again.
+    exit when taken > 0 and (together or max_bytes is not null);
+    perform _set_suspect_threshold(null);
+    -- Postponing the next suspects in bulk is cheaper than claiming and releasing them.
+    exit when not _postpone_suspects(target.id, n - taken, threshold);
+    return query select * from _claim_jobs(
+      queue, worker, n - taken, visibility_timeout, max_bytes, together, continuing => true);
+    get diagnostics more = row_count;
+    taken := taken + more;
+  end loop;
+  perform _set_suspect_threshold(null);
+end
+$$;
+
+create or replace function _claim_budget_bytes()
 returns bigint
+language sql
+immutable
+return 2::bigint * 1024 * 1024;
+
+create or replace function _claim_budget_rows()
+returns integer
+language sql
+immutable
+return 1000;
+
+create or replace function _claim_from_queues(
+  queues text[],
+  worker text,
+  n integer,
+  visibility_timeout interval,
+  max_bytes bigint,
+  limits integer[],
+  by_group boolean[]
+)
+returns table (
+  outcome text,
+  ordinal bigint,
+  job_id bigint,
+  token bigint,
+  queue text,
+  payload jsonb,
+  headers jsonb,
+  attempt integer,
+  max_attempts integer,
+  priority integer,
+  group_key text,
+  run_at timestamptz,
+  enqueued_at timestamptz,
+  lease_until timestamptz,
+  observed_at timestamptz,
+  last_error text,
+  parent_id bigint,
+  children bigint
+)
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  max_locks constant integer := 500;
+  max_other_updates constant integer := 5000;
+  several constant boolean := cardinality(queues) > 1 or _is_queue_pattern(queues[1]);
+  last_update bigint;
+  bytes_left bigint;
+  is_pattern boolean;
+  together boolean;
+  names text[];
+  listed text;
+  wanted integer;
+  size integer;
+  taken integer;
+begin
+  -- One claim bounds its own work. Several need a common bound, however many queues there are.
+  if several then
+    perform _set_locks_left(max_locks);
+    last_update := _job_updates() + max_other_updates;
+  end if;
+  for i in 1..cardinality(queues) loop
+    wanted := least(coalesce(n, 0), limits[i]);
+    continue when wanted <= 0;
+    -- With limits, the first elements must not starve the last. Each then has its own max_bytes,
+    -- which workers rely on, and an equal share of the remaining locks.
+    if max_bytes is not null and (limits is not null or i = 1) then
+      bytes_left := greatest(max_bytes, 0);
+    end if;
+    together := by_group[i] is true;
+    is_pattern := _is_queue_pattern(queues[i]);
+    names := array[queues[i]];
+    if is_pattern then
+      -- A random order is fair on average and needs no state.
+      names := array(
+        select p.queue from poll_queues(names) p where p.due_in = '0' order by random());
+    end if;
+
+    foreach listed in array names loop
+      exit when wanted = 0 or bytes_left < 0;
+      if several and (_locks_left() <= 0 or _job_updates() > last_update) then
+        -- The queue was not tried, so the consumer must claim again instead of sleeping.
+        perform _record_progress(q.id) from queue q where q.name = listed collate "C" and q.current;
+        continue;
+      end if;
+      size := case when several and limits is not null and not together
+        then _within_lock_share(listed, wanted, cardinality(queues) - i + 1) else wanted end;
+
+      -- Measuring a compressed payload is expensive, so do it only if a later queue gets the rest.
+      if max_bytes is not null and (is_pattern or limits is null and i < cardinality(queues)) then
+        taken := 0;
+        for outcome, ordinal, job_id, token, queue, payload, headers, attempt, max_attempts,
+          priority, group_key, run_at, enqueued_at, lease_until, observed_at, last_error, parent_id,
+          children
+        in
+          select 'claimed', i::bigint, c.* from _claim_listed_queue(
+            listed, worker, size, visibility_timeout, bytes_left, together, is_pattern) c
+        loop
+          bytes_left := bytes_left - _payload_bytes(payload, headers);
+          taken := taken + 1;
+          return next;
+        end loop;
+      else
+        return query
+        select 'claimed', i::bigint, c.* from _claim_listed_queue(
+          listed, worker, size, visibility_timeout, bytes_left, together, is_pattern) c;
+        get diagnostics taken = row_count;
+      end if;
+      n := n - taken;
+      wanted := wanted - taken;
+      last_update := last_update + taken;  -- The leases themselves do not count.
+      exit when together and taken > 0;  -- An element yields one batch.
+    end loop;
+  end loop;
+  if several then
+    perform _set_locks_left(null);
+  end if;
+end
+$$;
+
+create or replace function _claim_in_rounds(
+  queue text,
+  worker text,
+  n integer,
+  visibility_timeout interval,
+  max_bytes bigint,
+  together boolean,
+  popping boolean,
+  has_side_rows boolean
+)
+returns setof claimed_job
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  max_rounds constant integer := 6;
+  rounds_before_parking constant integer := 3;
+  max_skipped_jobs constant integer := 200;
+  max_parked_per_group constant integer := 1000;
+  target constant queue := _find_queue(queue);
+  run_time constant interval := case when has_side_rows then _queue_run_limit(target.id) end;
+  chosen record;
+  taken integer;
+  too_few_jobs boolean;
+  parking_moved_jobs boolean;
+  use_round_robin boolean := false;
+  applied record;
+begin
+  if target.paused then
+    return;
+  end if;
+  perform _require_read_committed('claiming from a queue with groups or limits');
+
+  for round in 1..max_rounds loop
+    -- 1. Select candidates and lock their groups.
+    chosen := _choose_for_round(
+      target, n, max_bytes, has_side_rows, together, round, use_round_robin);
+
+    -- 2. Lease those that are still ready. The lease is computed as in _claim_jobs.
+    -- test point: grouped claim update
+    return query
+    with claimed as (
+      update job j
+      set token = _next_token(j.token, (select pg_sequence_last_value('epoch'))),
+        attempt = j.attempt + 1,
+        -- A job keeps its slot through retries and releases.
+        turn = case when j.group_key is not null then _turn_holds_slot() else j.turn end,
+        -- Under max_running, the end of the lease must notify idle consumers.
+        awaited = case when target.max_running is null then j.awaited else true end,
+        worker = _claim_in_rounds.worker,
+        lease_until = least(
+          chosen.clock + coalesce(
+            (select _note_custom_lease(_claim_in_rounds.visibility_timeout, target.id,
+              _claim_in_rounds.worker, chosen.clock)),
+            _start_custom_lease(_claim_in_rounds.visibility_timeout, j.id, j.token, chosen.clock),
+            _job_timeout(j, target.version, target.visibility_timeout)),
+          _attempt_deadline(j, run_time, chosen.clock, popping))
+      where j.ctid = any (array(
+          select x.ctid
+          from job x
+          where x.id = any (chosen.free)
+            and x.group_key is null
+            and x.run_at <= chosen.clock
+            and x.lease_until is null
+            and (x.expires_at is null or x.expires_at > chosen.clock)
+          for update skip locked
+        ) || array(
+          select x.ctid
+          from unnest(chosen.candidates) u (ctid)
+          cross join lateral (
+            select y.ctid
+            from job y
+            where y.ctid = u.ctid
+              and y.run_at <= chosen.clock
+              and y.lease_until is null
+              and (y.expires_at is null or y.expires_at > chosen.clock)
+            for update skip locked
+          ) x
+          limit n - cardinality(chosen.free)
+        ))
+      returning j.id, j.token, j.payload, j.headers, j.attempt, j.max_attempts, j.settings,
+        j.lane_id, j.group_key, j.run_at, j.resume_at, j.enqueued_at, j.lease_until, j.last_error,
+        j.parent_id, j.children
+    )
+    select
+      c.id, c.token, _claim_in_rounds.queue, c.payload, c.headers, c.attempt,
+      coalesce(
+        c.max_attempts,
+        case when c.settings = target.version then target.max_attempts
+          else (select q.max_attempts from queue q where q.version = c.settings) end),
+      _priority_of(c.lane_id), c.group_key,
+      case when c.attempt > 1 then c.run_at else coalesce(c.resume_at, c.run_at) end,
+      c.enqueued_at, c.lease_until, chosen.clock, c.last_error, c.parent_id,
+      nullif(c.children, 0)
+    from claimed c
+    -- One suspect affects all rows, because the later jobs of its group are released with it.
+    where popping or not exists (select from claimed a where _may_be_suspect(a.last_error))
+      or c.id <> all ((select _release_suspects(
+        array(select a.id from claimed a), _claim_in_rounds.worker))::bigint[])
+    order by case when together then coalesce(c.resume_at, c.run_at) end,
+      case when not together then -c.lane_id end, case when not together then c.run_at end, c.id;
+    get diagnostics taken = row_count;
+
+    -- 3. Apply the pauses and rates of the groups, if the queue has any.
+    if chosen.states is not null then
+      if taken < cardinality(chosen.free) + cardinality(chosen.candidates) then
+        -- No other claim can have leased a candidate of a locked group.
+        chosen.keys := array(
+          select j.group_key from job j
+          where j.id = any (chosen.ids) and j.lease_until is not null);
+      end if;
+      applied := _enforce_group_limits(target, chosen.states, chosen.keys, chosen.clock);
+      if applied.limits_moved_jobs then
+        chosen.reached_target := false;
+        chosen.jobs_may_remain := true;
+      end if;
+      -- A backlog that is not yet parked would hide the other groups from a scan.
+      use_round_robin := applied.backlog_hides_groups
+        or chosen.use_round_robin and applied.limits_moved_jobs;
+    end if;
+
+    -- 4. If the round took too few jobs or skipped many, park the backlog, so that an idle consumer
+    -- is notified when a slot is freed. Maintenance parks the rest. If the scan reached its target,
+    -- one job is enough: a concurrent claim may have taken others that the scan counted.
+    too_few_jobs := taken < case when together or chosen.reached_target then 1 else n end;
+    exit when not too_few_jobs and chosen.skipped_jobs <= max_skipped_jobs;
+    parking_moved_jobs := false;
+    if round > rounds_before_parking or not chosen.jobs_may_remain
+      or chosen.skipped_jobs > max_skipped_jobs
+    then
+      parking_moved_jobs := _park_group_backlog(target, max_parked_per_group);
+    end if;
+
+    -- 5. Repeat if another scan may find the missing jobs.
+    exit when not (too_few_jobs and (chosen.jobs_may_remain or parking_moved_jobs));
+    -- Another round would receive all of max_bytes again.
+    exit when taken > 0 and max_bytes is not null;
+    n := n - taken;
+  end loop;
+end
+$$;
+
+create or replace function _claim_jobs(
+  queue text,
+  worker text,
+  n integer,
+  visibility_timeout interval,
+  max_bytes bigint default null,
+  together boolean default false,
+  popping boolean default false,
+  continuing boolean default false
+)
+returns setof claimed_job
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  target record;
+  clock timestamptz;
+  taken integer;
+begin
+  -- 1. Check the arguments, and read and maintain the queue.
+  target := _prepare_claim(queue, worker, n, visibility_timeout, max_bytes);
+  if target.max_jobs is null then
+    return;
+  end if;
+
+  -- 2. Lease the jobs. Limits and groups need locks of their own. Other queues need one statement.
+  if target.has_limits then
+    return query select * from _claim_within_limits(queue, worker, target.max_jobs,
+      target.custom_timeout, max_bytes, together, popping, target.has_side_rows);
+  elsif target.has_groups or together then
+    return query select * from _claim_in_rounds(queue, worker, target.max_jobs,
+      target.custom_timeout, max_bytes, together, popping, target.has_side_rows);
+  else
+    clock := _now();
+    -- test point: claim update
+    return query
+    with claimed as (
+      -- No index has these columns, so the update is HOT.
+      update job j
+      set token = _next_token(j.token, (select pg_sequence_last_value('epoch'))),
+        attempt = j.attempt + 1,
+        worker = _claim_jobs.worker,
+        lease_until = least(
+          clock + coalesce(
+            -- The start of an attempt is computed from lease_until and the job's timeout. So a
+            -- caller's own timeout is recorded: once, or for each job if it is a day or more.
+            (select _note_custom_lease(
+              target.custom_timeout, target.id, _claim_jobs.worker, clock)),
+            _start_custom_lease(target.custom_timeout, j.id, j.token, clock),
+            _job_timeout(j, target.version, target.default_timeout)),
+          -- No lease outlasts max_run_time.
+          _attempt_deadline(j, target.max_run_time, clock, popping))
+      -- An array of ctids allows only one plan, whatever the statistics. A row that has changed
+      -- since the statement's snapshot is left for the next claim.
+      where j.ctid = any (array(
+        select ready.ctid
+        from (
+          select distinct l.id from lane l
+          where l.id between _first_lane(target.id) and _last_lane(target.id)
+          order by l.id desc  -- Each priority has a lane. The highest comes first.
+        ) lane
+        left join _watermark(lane.id) m on m.head <= clock  -- The clock may have been set back.
+        cross join lateral (
+          select r.ctid from job r
+          where r.lane_id = lane.id
+            and r.lane_id > 0  -- The predicate of the index job_claim.
+            -- Starting at the watermark skips the index entries of finished jobs.
+            and (r.run_at, r.id) >= (coalesce(m.head, '-infinity'), coalesce(m.head_id, 0))
+            and r.run_at <= clock
+            -- test point: claim lease check
+            and r.lease_until is null  -- Maintenance recovers expired leases.
+            and r.turn is null  -- The job has no group and waits for no other job.
+            and (r.expires_at is null or r.expires_at > clock)
+          order by r.run_at, r.id
+          limit target.max_jobs
+          for update skip locked
+        ) ready
+        limit target.max_jobs))
+      returning j.id, j.token, _claim_jobs.queue, j.payload, j.headers, j.attempt,
+        coalesce(j.max_attempts, case when j.settings = target.version then target.max_attempts
+          else (select q.max_attempts from queue q where q.version = j.settings) end),
+        _priority_of(j.lane_id) as priority, null::text as group_key, j.run_at, j.enqueued_at,
+        j.lease_until, clock as observed_at, j.last_error, j.parent_id, nullif(j.children, 0)
+    )
+    select * from claimed c
+    -- A worker may hold only a few suspects, which are jobs whose leases keep expiring.
+    where not _may_be_suspect(c.last_error) or popping or c.id <> all ((
+      select _release_suspects(array(select a.id from claimed a), _claim_jobs.worker))::bigint[])
+    order by c.priority desc, c.run_at, c.id;
+  end if;
+
+  -- 3. Claim other jobs in place of the suspects that stage 2 released.
+  if _suspect_threshold() is not null and not continuing then
+    get diagnostics taken = row_count;
+    return query select * from _claim_after_suspects(
+      queue, worker, target.max_jobs, visibility_timeout, max_bytes, together, taken);
+  end if;
+end
+$$;
+
+create or replace function _claim_listed_queue(
+  queue text,
+  worker text,
+  n integer,
+  visibility_timeout interval,
+  max_bytes bigint,
+  together boolean,
+  missing_ok boolean
+)
+returns setof claimed_job
+language plpgsql
+volatile
+set search_path from current
+as $$
+begin
+  -- An exception block starts a subtransaction, which a named queue does not need.
+  if not missing_ok then
+    return query
+    select * from _claim_jobs(queue, worker, n, visibility_timeout, max_bytes, together);
+    return;
+  end if;
+  begin
+    -- test point: claim matched queue
+    return query
+    select * from _claim_jobs(queue, worker, n, visibility_timeout, max_bytes, together);
+  exception when sqlstate 'JQ001' then
+    -- _claim_jobs raises the error before it returns any row.
+    return;
+  end;
+end
+$$;
+
+create or replace function _claim_made_progress(queue_id bigint)
+returns boolean
+language sql
+stable
+return (current_setting(_setting_name('progress') || '_' || queue_id::text, true) = 'on') is true;
+
+create or replace function _claim_within_limits(
+  queue text,
+  worker text,
+  n integer,
+  visibility_timeout interval,
+  max_bytes bigint,
+  together boolean,
+  popping boolean,
+  has_side_rows boolean
+)
+returns setof claimed_job
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  reserved_locks constant integer := 400;
+  target constant queue := _find_queue(queue);
+  state throttle;
+begin
+  if target.paused then
+    return;
+  end if;
+  perform _require_read_committed('claiming from a queue with groups or limits');
+  -- A call that claims from many queues reserves most of its locks for those that can start a job.
+  if _locks_left() < reserved_locks then
+    if (next_run_at(queue) <= _now()) is not true or _limited_until(target) > _now() then
+      return;
+    end if;
+  end if;
+  perform _spend_locks(1);
+  state := _lock_limit_usage(target);
+  n := least(
+    n,
+    target.max_running - cardinality(state.job_ids),
+    target.rate_limit - (select coalesce(sum(c), 0)::integer from unnest(state.counted) c));
+  -- One claim per queue proceeds at a time. The state is null if another holds the limit lock.
+  if n < 1 or state.queue_id is null then
+    return;
+  end if;
+  return query
+  with claimed as materialized (
+    select * from _claim_in_rounds(
+      queue, worker, n, visibility_timeout, max_bytes, together, popping, has_side_rows)
+  ), recorded as (
+    insert into throttle (queue_id, job_ids, tokens, counted_until, counted)
+    select target.id, state.job_ids || array_agg(c.job_id), state.tokens || array_agg(c.token),
+      -- Starts in the same hundredth of the interval share an entry, which bounds the arrays. They
+      -- count for one interval from the end of that hundredth.
+      state.counted_until || date_bin(
+          target.rate_interval / 100, max(c.observed_at), timestamptz '2000-01-01 00:00:00+00')
+        + target.rate_interval * 1.01,
+      state.counted || count(*)::integer
+    from claimed c
+    having count(*) > 0
+  ), superseded as (
+    delete from throttle t
+    where t.queue_id = target.id and t.seq = state.seq and exists (select from claimed)
+  )
+  select * from claimed;
+end
+$$;
+
+create or replace function _clean_up_acks(
+  items loose_end[],
+  children bigint[],
+  ids bigint[],
+  results jsonb[]
+)
+returns void
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  child_results jsonb[];
+begin
+  if children is not null then
+    select array_agg(c.id order by c.id), array_agg(results[width_bucket(c.id, ids)] order by c.id)
+    into children, child_results
+    from unnest(children) c (id);
+  end if;
+  perform _clean_up_jobs('acked', items, null, children, child_results);
+end
+$$;
+
+create or replace function _clear_progress(queue_id bigint)
+returns text
+language sql
+volatile
+return set_config(_setting_name('progress') || '_' || queue_id::text, '', false);
+
+create or replace function _clear_unfinished_maintenance(queue_id bigint)
+returns text
+language sql
+volatile
+return set_config(_setting_name('tended') || '_' || queue_id::text, '', false);
+
+create or replace function _complete_request(target queue, request job_request)
+returns job_request
+language plpgsql
+stable
+set search_path from current
+as $$
+begin
+  request.priority := coalesce(request.priority, 0);
+  perform _check_job(
+    target, request.payload, request.headers, request.priority, request.delay, request.run_at);
+  return _resolve_request(target, request);
+end
+$$;
+
+create or replace function _declined_locks()
+returns integer
+language sql
+stable
+return coalesce(nullif(current_setting(_setting_name('declined_locks'), true), '')::integer, 0);
+
+create or replace function _count_declined_lock()
+returns text
+language sql
+volatile
+return set_config(_setting_name('declined_locks'), (_declined_locks() + 1)::text, true);
+
+create or replace function _sweep_locks_tried()
+returns integer
+language sql
+stable
+return coalesce(length(current_setting(_setting_name('sweeps'), true)), 0);
+
+create or replace function _count_sweep_lock()
+returns text
+language sql
+volatile
+return set_config(_setting_name('sweeps'), repeat('|', _sweep_locks_tried() + 1), true);
+
+create or replace function _count_within_bytes(queue_id bigint, n integer, max_bytes bigint)
+returns integer
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+begin
+  -- The first job is claimed whatever its size.
+  if n = 1 then
+    return n;
+  end if;
+  return coalesce((
+    select x.jobs
+    from (
+      select row_number() over w as jobs, sum(ready.bytes) over w as bytes
+      from (
+        select distinct l.id, bool_or(l.ordered) over () as ordered
+        from lane l
+        where l.id between _first_lane(queue_id) and _last_lane(queue_id)
+        order by l.id desc
+      ) lane
+      left join _watermark(lane.id) m on m.head <= clock
+      cross join lateral (
+        select _payload_bytes(j.payload, j.headers) as bytes
+        from job j
+        where j.lane_id = lane.id
+          and j.lane_id > 0
+          and (j.run_at, j.id) >= (coalesce(m.head, '-infinity'), coalesce(m.head_id, 0))
+          and j.run_at <= clock
+          and j.lease_until is null
+          and j.turn is null
+          and (j.expires_at is null or j.expires_at > clock)
+          and not lane.ordered
+        order by j.run_at, j.id
+        limit n
+      ) ready
+      window w as (rows unbounded preceding)
+      limit n
+    ) x
+    where x.bytes > max_bytes
+    limit 1)::integer, n);
+end
+$$;
+
+create or replace function _crash_count_applies(j job, token bigint, attempt integer)
+returns boolean
+language sql
+immutable
+return case when j.lease_until is null then (j.token, j.attempt) = (token, attempt)
+  else (j.token - 1, j.attempt - 1) = (token, attempt) end;
+
+create or replace function _crash_findings()
+returns table (severity text, finding text, subject text, detail text, hint text)
+language plpgsql
+stable
+set search_path from current
+as $$
+begin
+  return query
+  select 'warning', 'job keeps crashing', format('queue "%s"', c.queue),
+    concat(format('the lease of job %s has expired %s times in a row', c.job_id, c.crashes),
+      '; task "' || c.task || '"'),
+    'If this number keeps rising, the job kills or blocks its workers. Set the queue''s '
+      'max_crashes to dead-letter such jobs. '
+      || _listing_hint(jsonb_build_object('queue', c.queue, 'ids', array[c.job_id]))
+  from (
+    select j.*, row_number() over (partition by j.queue order by j.crashes desc, j.job_id) as place
+    from crashing_jobs() j
+  ) c
+  -- Up to four jobs share a third crash, and any of them can be its cause.
+  where c.place <= 4
+  order by c.queue, c.place;
+end
+$$;
+
+create or replace function _crashes_until_isolated()
+returns integer
+language sql
+immutable
+return 3;
+
+create or replace function _declaration_status(
+  list schedule_declaration,
+  out in_force boolean,
+  out replaced_at timestamptz
+)
+language plpgsql
+stable
+set search_path from current
+as $$
+begin
+  in_force := exists (
+    select from schedule_declaration d
+    where d.application = list.application and d.outline = list.outline and d.replaced_at is null);
+  select max(d.replaced_at) into replaced_at
+  from schedule_declaration d
+  where d.application = list.application and d.outline = list.outline
+    -- Payloads and headers may differ at each start of the same code, so they only distinguish
+    -- lists whose outline is in force.
+    and (d.digest = list.digest or not in_force);
+end
+$$;
+
+create or replace function _declare_schedule(list schedule_declaration, definition jsonb)
+returns boolean
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  changed constant boolean := _schedule_from_json(definition);
+begin
+  insert into schedule_owner
+  select s.name, list.application, list.queues, _json_digest(definition), 'declared', s.changed_at
+  from schedule s where s.name = definition ->> 'name'
+  on conflict (schedule) do update
+  set (application, queues, digest, state, changed_at) = (
+    excluded.application, excluded.queues, excluded.digest, excluded.state, excluded.changed_at)
+  where schedule_owner is distinct from excluded;
+  return changed;
+end
+$$;
+
+create or replace function _dedup_window(dedup_mode text, dedup_for interval)
+returns interval
+language sql
+immutable
+return case when dedup_mode is distinct from 'debounce' then dedup_for end;
+
+create or replace function _defer_replacement(target queue, r job_request)
+returns bigint
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  immediate_calls constant integer := 100;
+  previous constant record := _last_replacement(target.id, r.dedup_key);
+begin
+  if previous.calls >= immediate_calls
+    and previous.timing = _replacement_timing(r, target.keep_done)
+  then
+    insert into replacement (
+      queue_id, key, calls, job_id, job_row, timing, settings, payload, priority, delay, run_at,
+      max_attempts, visibility_timeout, expires_in, retry_backoff, retry_factor, retry_delay,
+      retry_max_delay, retry_jitter, group_key, dedup_mode, dedup_for, dedup_max_wait, on_dead,
+      headers, keep_done)
+    values (
+      target.id, r.dedup_key, previous.calls + 1, previous.job_id, previous.job_row,
+      previous.timing, target.version, r.payload, r.priority, r.delay, r.run_at, r.max_attempts,
+      r.visibility_timeout, r.expires_in, r.retry_backoff, r.retry_factor, r.retry_delay,
+      r.retry_max_delay, r.retry_jitter, r.group_key, r.dedup_mode, r.dedup_for,
+      r.dedup_max_wait, r.on_dead, r.headers, target.keep_done);
+    return previous.job_id;
+  end if;
+  -- This call may inherit values from the deferred one, which must therefore take effect first.
+  if previous.deferred then
+    perform _apply_replacement(target.id, r.dedup_key);
+  end if;
+  return null;
+end
+$$;
+
+create or replace function _doublings(bound double precision)
+returns double precision
+language sql
+immutable
+return ceil(ln(bound) / ln(2));
+
+create or replace function _exhaustion_errors(job_ids bigint[])
+returns text[]
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  errors text[] := _expiry_errors(job_ids);
+  crash_error text;
+begin
+  for i in 1..coalesce(cardinality(job_ids), 0) loop
+    crash_error := _max_crashes_error(job_ids[i]);
+    if crash_error is not null then
+      errors[i] := crash_error;
+      -- The job's own worker is gone, so only the caller can log this death.
+      raise warning 'dead-lettering job %', job_ids[i]
+        using errcode = '01JQ1', detail = crash_error;
+    end if;
+  end loop;
+  return errors;
+end
+$$;
+
+create or replace function _expire_in_batches(n integer, max_batches integer)
+returns bigint
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  expired bigint;
+  renewed bigint := 0::bigint;
+begin
+  expired := _expire_oldest_jobs(n);
+  for batch in 2..max_batches loop
+    -- A batch that leaves some of its budget has found all expired jobs that are not locked.
+    exit when (_budget_left('expiry')).n > 0;
+    exit when renewed >= _renewable_rows(n);
+    renewed := renewed + _renew_budget('expiry');
+    -- A renewal adds no bytes, so the budget can still be spent.
+    exit when (_budget_left('expiry')).n = 0;
+    expired := expired + _expire_oldest_jobs(n);
+  end loop;
+  return expired;
+end
+$$;
+
+create or replace function _expired_legacy_tables(before_day date)
+returns regclass[]
+language plpgsql
+stable
+set search_path from current
+as $$
+begin
+  return array(
+    select c.oid::regclass
+    from pg_inherits i
+    join pg_class c on c.oid = i.inhrelid
+    where i.inhparent = 'done_job_legacy'::regclass
+      and c.relname ~ '^done_job_[0-9]{8}$'
+      and c.relname < 'done_job_' || to_char(before_day, 'YYYYMMDD'));
+end
+$$;
+
+create or replace function _expiry_overlap()
+returns interval
+language sql
+immutable
+return interval '3 seconds';
+
+create or replace function _failover_is_checked()
+returns boolean
+language sql
+stable
+return (current_setting(_setting_name('timeline'), true) <> '') is true;
+
+create or replace function _failure_threshold()
+returns integer
+language sql
+immutable
+return 3;
+
+create or replace function _follow_up_findings()
+returns table (severity text, finding text, subject text, detail text, hint text)
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+  sample_size constant integer := 1000;
+begin
+  -- A loss is reported for a day, and after that until the job is redriven or deleted.
+  return query
+  select 'warning', 'lost follow-up jobs', format('queue "%s"', f.queue),
+    format('the queue did not exist when jobs that name it in on_failure died: at least %s, '
+      'such as job %s', count(*), max(coalesce(f.letter_id, f.job_id))),
+    'Create the queue, or move it to the shard of these jobs. Then redrive them, or do the work '
+      'of their follow-up jobs yourself.'
+  from (
+    select * from follow_up x
+    where x.follow_up_id is null and x.died_at > '-infinity'
+    order by x.died_at desc
+    limit sample_size
+  ) f
+  where f.died_at > clock - interval '24 hours'
+    or (select d.dead_at from dead_job d where d.id = f.job_id) <= f.died_at
+    or exists (select from job j where j.id = f.letter_id offset 0)
+  group by f.queue;
+
+  return query
+  select 'warning', 'missing follow-up queue', format('queue "%s"', m.queue),
+    format('the on_failure of %s names it, but it does not exist', m.named_by),
+    format('If the queue is on another shard, move the queues to one shard. Otherwise run: '
+      'select %I.create_queue(%L);', current_schema(), m.queue)
+  from _missing_follow_up_queues(sample_size) m;
+end
+$$;
+
+create or replace function _follow_up_option_names()
+returns text[]
+language sql
+immutable
+return array(select o.name from _option_keys() o where o.in_follow_up);
+
+create or replace function _forget_old_declarations(clock timestamptz)
+returns void
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  cutoff constant timestamptz := clock - interval '30 days';
+begin
+  -- _earlier_version needs the old list to find the service of an undeclared schedule.
+  delete from schedule_declaration d
+  where d.replaced_at < cutoff
+    and not exists (
+      select from schedule_owner o
+      where o.schedule = any (d.schedules) and o.application = d.application
+        and o.state = 'undeclared');
+  delete from schedule_owner o
+  where o.state = 'pruned' and o.changed_at < cutoff;
+end
+$$;
+
+create or replace function _group_limits_swept_until()
+returns timestamptz
+language sql
+stable
+return to_timestamp(nullif(current_setting(_setting_name('group_limits_swept'), true), '')::bigint);
+
+create or replace function _has_initial_state(options jsonb)
+returns boolean
+language sql
+immutable
+return options <question mark>| '{attempt,last_error,child_results,suspended}';
+
+create or replace function _has_pending_link_flags()
+returns boolean
+language sql
+stable
+return concat(
+  current_setting(_setting_name('links'), true), current_setting('pgq_sql.links', true)) <> '';
+
+create or replace function _has_retry_formula(seconds double precision)
+returns boolean
+language sql
+immutable
+return seconds >= 80 and seconds = ceil(seconds);
+
+create or replace function _has_side_options(options jsonb)
+returns boolean
+language sql
+stable
+return options <question mark>| '{keep_dead,max_run_time,on_failure}';
+
+create or replace function _history_findings()
+returns table (severity text, finding text, subject text, detail text, hint text)
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  swept_at constant timestamptz := (
+    select to_timestamp(nullif(abs(s.last_value), 0) / 1000) from last_sweep s);
+  clock constant timestamptz := _now();
+  -- sweep removes what expired before today. One more day allows for a sweep that runs daily.
+  yesterday constant date := (clock at time zone 'UTC')::date - 1;
+begin
+  -- While sweeps run, a read of the history could wait for a truncation or prevent one.
+  if swept_at between clock - interval '1 hour' and clock then
+    return;
+  end if;
+  if lower(_expiry_days('done_job_expiring')) < yesterday or exists (
+    select from unnest(_expired_legacy_tables(yesterday)) t (part)
+    where pg_relation_size(t.part) > 0)
+  then
+    return query
+    select 'warning', 'unswept history', 'done_jobs',
+      format('jobs whose keep_done ended before %s are still stored; last sweep: %s',
+        yesterday, coalesce(swept_at::text, 'never')),
+      format('Claims do not remove history. Start a worker with sweeps on, or every minute run: '
+        'select %I.sweep();', current_schema());
+  end if;
+end
+$$;
+
+create or replace function _holder_lookahead()
+returns integer
+language sql
+immutable
+return 250;
+
+create or replace function _id_as_number(value jsonb)
+returns jsonb
+language sql
+immutable
+return case when value #>> '{}' ~ '^0*[0-9]{1,19}$' then (value #>> '{}')::numeric::text::jsonb
+  else value end;
+
+create or replace function _import_lines_read()
+returns bigint
+language sql
+stable
+return coalesce(nullif(current_setting(_setting_name('import'), true), '')::bigint, 0);
+
+create or replace function _input_index(job_id bigint, ids bigint[], indexes integer[])
+returns integer
+language sql
+immutable
+return indexes[width_bucket(job_id, ids)];
+
+create or replace function _insert_new_batch(
+  target queue,
+  shared job_request,
+  payloads jsonb[],
+  priorities integer[],
+  delays interval[],
+  run_ats timestamptz[],
+  headers jsonb[],
+  group_keys text[]
+)
+returns bigint[]
+language plpgsql
+volatile
+set search_path from current
+as $$
+#variable_conflict use_variable
+declare
+  visibility_timeout constant interval := _fixed_interval(shared.visibility_timeout);
+  expires_in constant interval := _fixed_interval(shared.expires_in);
+  retry_delay constant interval := _fixed_interval(shared.retry_delay);
+  retry_max_delay constant interval := _fixed_interval(shared.retry_max_delay);
+  side_rows_flag constant integer := _side_rows_flag(shared.options);
+  used integer[] := array[0];
+  priority integer;
+  lane bigint;
+  clock timestamptz;
+  clocks timestamptz[];
+  ids bigint[];
+  first_due timestamptz;
+begin
+  if priorities is not null then
+    used := array(select distinct coalesce(p, 0) from unnest(priorities) p order by 1);
+  end if;
+  foreach priority in array used loop
+    lane := _lane_id(target.id, priority);
+    clock := _producer_clock(lane);
+    if priority <> 0 or group_keys is not null then
+      perform _add_lane(lane, ordered => group_keys is not null);
+    end if;
+  end loop;
+  if cardinality(group_keys) > 100 then
+    clocks := _spread_clock(clock, cardinality(group_keys));
+  end if;
+
+  with inserted as (
+    insert into job (
+      lane_id, run_at, enqueued_at, settings, turn, expires_at, expires_in, keep_done, group_key,
+      max_attempts, visibility_timeout, retry_backoff, retry_factor, retry_delay, retry_max_delay,
+      retry_jitter, redrives, headers, payload
+    )
+    select _lane_id(target.id, coalesce(u.priority, 0)),
+      _run_time(coalesce(u.clock, clock), u.delay, u.run_at), clock,
+      target.version, case when u.group_key is not null then _turn_queued() end,
+      _run_time(coalesce(u.clock, clock), u.delay, u.run_at)
+        + coalesce(expires_in, target.expires_in),
+      expires_in, target.keep_done, u.group_key, shared.max_attempts, visibility_timeout,
+      shared.retry_backoff, shared.retry_factor, retry_delay, retry_max_delay, shared.retry_jitter,
+      side_rows_flag, u.headers, u.payload
+    from (
+      select unnest(payloads), unnest(headers), unnest(priorities), unnest(group_keys),
+        unnest(delays), unnest(run_ats), unnest(clocks)
+    ) u (payload, headers, priority, group_key, delay, run_at, clock)
+    where _is_valid_job(
+      u.payload, u.headers, u.priority, u.delay, u.run_at, target.max_payload, clock)
+    returning id, run_at
+  )
+  select array_agg(i.id), min(i.run_at) into ids, first_due from inserted i;
+  if cardinality(ids) is distinct from cardinality(payloads) then
+    perform _check_jobs(target, payloads, headers, priorities, delays, run_ats);
+  end if;
+  if _is_due_soon(first_due, clock) and not _no_idle_consumer(target.id) then
+    perform _notify_if_idle(target.id);
+  end if;
+  return ids;
+end
+$$;
+
+create or replace function _insert_new_job(target queue, r job_request, taken_id bigint)
+returns bigint
+language plpgsql
+volatile
+set search_path from current
+as $$
+#variable_conflict use_variable
+declare
+  lane constant bigint := _lane_id(target.id, r.priority);
+  -- No watermark of the lane passes this time until the transaction ends.
+  clock constant timestamptz := _producer_clock(lane);
+  run_at constant timestamptz := _run_time(clock, r.delay, r.run_at);
+  job_id constant bigint := coalesce(taken_id, nextval('job_id_seq'));
+begin
+  -- Every queue has the lane of priority 0, but claims must learn that a lane contains groups.
+  if r.priority <> 0 or r.group_key is not null then
+    perform _add_lane(lane, ordered => r.group_key is not null);
+  end if;
+
+  -- A setting that is null in the row comes from the version of the queue in `settings`.
+  -- `redrives` is 0 instead of null if the job has options in side tables.
+  insert into job (
+    id, lane_id, run_at, enqueued_at, settings, keep_done,
+    expires_at,
+    turn,
+    redrives,
+    dedup_key, group_key, expires_in, max_attempts, visibility_timeout, retry_backoff,
+    retry_factor, retry_delay, retry_max_delay, retry_jitter, headers, payload
+  )
+  overriding system value
+  values (
+    job_id, lane, run_at, clock, target.version, target.keep_done,
+    run_at + coalesce(r.expires_in, target.expires_in),
+    case when r.group_key is not null then _turn_queued()::smallint end,
+    _side_rows_flag(r.options),
+    r.dedup_key, r.group_key, r.expires_in, r.max_attempts, r.visibility_timeout, r.retry_backoff,
+    r.retry_factor, r.retry_delay, r.retry_max_delay, r.retry_jitter, r.headers, r.payload
+  );
+
+  -- Store what refers to the new row. Most jobs have none of this.
+  if num_nonnulls(r.dedup_for, r.parent_id, r.depends_on, r.on_dead, r.options) > 0 then
+    -- A window begins at enqueued_at, so _take_job_keys could only reserve its key.
+    if _dedup_window(r.dedup_mode, r.dedup_for) is not null then
+      perform _assign_request_key(target.id, r, job_id, clock);
+    end if;
+    if num_nonnulls(r.parent_id, r.depends_on, r.on_dead) > 0 then
+      perform _link_request(array[job_id], r);
+    end if;
+    if _has_initial_state(r.options) then
+      perform _set_initial_state(array[job_id], r.options);
+    end if;
+    if _has_side_options(r.options) then
+      perform _store_side_options(array[job_id], r.options);
+    end if;
+  end if;
+
+  -- A busy queue has no idle consumer, so its producers do not serialize on NOTIFY.
+  if not _no_idle_consumer(target.id) then
+    perform _notify_if_idle(target.id) where _is_due_soon(run_at, clock);
+  end if;
+  return job_id;
+end
+$$;
+
+create or replace function _is_ascending(ids bigint[])
+returns boolean
+language plpgsql
+immutable
+set search_path from current
+as $$
+declare
+  id bigint;
+  previous bigint;
+begin
+  foreach id in array ids loop
+    if id < previous then
+      return false;
+    end if;
+    previous := id;
+  end loop;
+  return true;
+end
+$$;
+
+create or replace function _is_due_soon(run_at timestamptz, clock timestamptz)
+returns boolean
+language sql
+stable
+return run_at < clock + interval '1 minute';
+
+create or replace function _is_in_sorted(job_id bigint, ids bigint[])
+returns boolean
+language sql
+immutable
+return (ids[width_bucket(job_id, ids)] = job_id) is true;
+
+create or replace function _max_integer()
+returns integer
+language sql
+immutable
+return 2147483647;
+
+create or replace function _outbox_attempts()
+returns integer
+language sql
+immutable
+return _max_integer();
+
+create or replace function _is_outbox_job(max_attempts integer, headers jsonb)
+returns boolean
+language sql
+immutable
+return (max_attempts = _outbox_attempts() and headers <question mark> 'queue') is true;
+
+create or replace function _max_follow_up_bytes()
+returns integer
+language sql
+immutable
+return 8192;
+
+create or replace function _is_plain_follow_up(on_failure jsonb)
+returns boolean
+language sql
+immutable
+return case when jsonb_typeof(on_failure -> 'queue') = 'string'
+  then on_failure - '{queue,headers}'::text[] = '{}'
+    and coalesce(jsonb_typeof(on_failure -> 'headers'), 'object') = 'object'
+    and _fits(on_failure, _max_follow_up_bytes())
+  else false end;
+
+create or replace function _is_queue_pattern(element text)
+returns boolean
+language sql
+immutable
+return strpos(element collate "C", '*') > 0;
+
+create or replace function _is_read_committed()
+returns boolean
+language sql
+stable
+return current_setting('transaction_isolation') = 'read committed';
+
+create or replace function _is_same_application(
+  list schedule_declaration,
+  application text,
+  queues text[]
+)
+returns boolean
+language sql
+immutable
+return application = (list).application collate "C"
+  and coalesce(queues && (list).queues collate "C", true);
+
+create or replace function _is_superseded(job_id bigint)
+returns boolean
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  return exists (select from done_job d where d.id = job_id) and exists (
+    with recursive lineage (id) as (
+      select job_id
+      union
+      -- A cascade repeats this walk for each job, so it avoids the calls of _linked_parent.
+      select l.job_id
+      from lineage a, lateral (
+        select x.job_id from link x where x.on_id = a.id and x.on_id > 0 and x.child limit 1
+      ) l
+    )
+    select
+    from lineage a, lateral (select x.restore_data from done_job x where x.id = a.id offset 0) d
+    where d.restore_data <question mark> 'resubmitted');
+end
+$$;
+
+create or replace function _is_valid_batch(job_ids bigint[], tokens bigint[])
+returns boolean
+language sql
+immutable
+return case
+  -- array_position raises an error for an array with several dimensions.
+  when array_dims(job_ids) = array_dims(tokens)
+    and array_ndims(job_ids) = 1
+    and array_lower(job_ids, 1) = 1
+  then array_position(job_ids, null) is null and array_position(tokens, null) is null
+  else false
+end;
+
+create or replace function _is_valid_retry_for(retry_for interval)
+returns boolean
+language sql
+immutable
+return retry_for between '1 s' and _fixed_interval('10 years');
+
+create or replace function _job_timeout(j job, current_version bigint, current_timeout interval)
+returns interval
+language sql
+stable
+return coalesce(
+  j.visibility_timeout,
+  case when j.settings = current_version then current_timeout
+    else _version_timeout(j.settings) end);
+
+create or replace function _job_updates()
+returns bigint
+language sql
+volatile
+return pg_stat_get_xact_tuples_updated('job'::regclass);
+
+create or replace function _jobs_checked_past_head()
+returns integer
+language sql
+immutable
+return 100;
+
+create or replace function _keeps_position(replaced job, r job_request, clock timestamptz)
+returns boolean
+language sql
+immutable
+return r.dedup_mode = 'replace'
+  and num_nonnulls(r.delay, r.run_at) = 0
+  and r.priority = _priority_of(replaced.lane_id)
+  and (replaced.expires_at <= clock) is not true;
+
+create or replace function _kept_by_replacement(
+  replaced job,
+  target queue,
+  r job_request,
+  clock timestamptz
+)
+returns job
+language plpgsql
+stable
+set search_path from current
+as $$
+declare
+  same_lane constant boolean := replaced.lane_id = _lane_id(target.id, r.priority);
+  old_due constant timestamptz := coalesce(replaced.resume_at, replaced.run_at);
+  due timestamptz;
+  kept job;
+begin
+  kept.enqueued_at := clock;
+  if r.dedup_mode = 'debounce' then
+    -- dedup_max_wait counts from the first of the calls that no attempt has served.
+    if replaced.attempt = 0 then
+      kept.enqueued_at := replaced.enqueued_at;
+    end if;
+    due := _debounce_run_at(
+      clock, _fixed_interval(r.dedup_for), kept.enqueued_at + _fixed_interval(r.dedup_max_wait),
+      case when same_lane then old_due end);
+  elsif _keeps_position(replaced, r, clock) then
+    due := old_due;
+  else
+    due := _run_time(clock, r.delay, r.run_at);
+  end if;
+  kept.expires_at := greatest(due, clock) + coalesce(r.expires_in, target.expires_in);
+
+  kept.turn := case when r.group_key is not null then _turn_queued()::smallint end;
+  if replaced.turn <> _turn_queued() then
+    -- The job was parked or claimed, so the watermark may have passed its position. It needs a
+    -- later run_at, and keeps its position in the group in resume_at.
+    kept.run_at := greatest(due, clock);
+    if r.group_key is not null then
+      kept.resume_at := due;
+      kept.turn := _turn_unparked();
+    end if;
+  elsif replaced.run_at = 'infinity' then
+    -- A suspended job stays suspended.
+    kept.run_at := replaced.run_at;
+    kept.resume_at := due;
+  else
+    kept.run_at := due;
+  end if;
+
+  -- The token must not restart, or an earlier lease would become valid again.
+  kept.token := replaced.token;
+  -- A job that has started goes first in its group, which is right only at its old position.
+  if r.group_key is not null and (r.group_key, due) is distinct from (replaced.group_key, old_due)
+  then
+    kept.token := _set_started(replaced.token, false);
+  end if;
+
+  -- The earlier producer may be waiting for the result, so the job's own retention stays.
+  if replaced.keep_done > coalesce(target.keep_done, '0') then
+    kept.keep_done := nullif(
+      replaced.keep_done, (select q.keep_done from queue q where q.version = replaced.settings));
+  end if;
+  return kept;
+end
+$$;
+
+create or replace function _lane_sample_size()
+returns integer
+language sql
+immutable
+return 250;
+
+create or replace function _lane_sweep_is_due(watermark mark, clock timestamptz)
+returns boolean
+language sql
+stable
+return (watermark.tail, watermark.tail_id) < (watermark.head, watermark.head_id)
+  -- A time more than an hour ahead means that the clock was set back.
+  and not watermark.sweep_at between clock and clock + interval '1 hour';
+
+create or replace function _letter_options(payload jsonb)
+returns jsonb
+language sql
+stable
+return case when payload ->> 'schema' = 'pgq_sql.dead-letter.v1' then
+  jsonb_strip_nulls(jsonb_build_object(
+    'expires_in', case when payload #> '{restore_data,own}' <question mark> 'expires_in'
+      then payload #>> '{restore_data,expires_in}' end,
+    'on_dead', payload #>> '{restore_data,on_dead}',
+    'keep_done', payload #>> '{options,keep_done}',
+    'keep_dead', payload #>> '{options,keep_dead}',
+    'max_run_time', payload #>> '{options,max_run_time}',
+    'on_failure', case when jsonb_typeof(payload #> '{options,on_failure,queue}') = 'string'
+      then payload #> '{options,on_failure}' end))
+end;
+
+create or replace function _link_request(job_ids bigint[], r job_request, replaced job default null)
+returns void
+language plpgsql
+volatile
+set search_path from current
+as $$
+begin
+  -- A job with children cannot be replaced, so a deferred replacement must come first.
+  if r.parent_id is not null then
+    perform _apply_job_replacement(r.parent_id);
+  end if;
+  perform _link_new_jobs(job_ids, r.parent_id, r.depends_on, r.on_dead, replaced);
+end
+$$;
+
+create or replace function _lock_jobs_to_recover(
+  lane_id bigint,
+  bounds mark,
+  n integer,
+  n_past_head integer,
+  clock timestamptz,
+  out retryable bigint[],
+  out exhausted bigint[],
+  out late bigint[]
+)
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  with candidates as (
+    -- Almost all running jobs lie between tail and head, so lease_until needs no index.
+    select j.id, j.run_at, j.expires_at
+    from job j
+    where j.lane_id = _lock_jobs_to_recover.lane_id
+      and j.lane_id > 0
+      and (j.run_at, j.id) >= (bounds.tail, bounds.tail_id)
+      and (j.run_at, j.id) < (bounds.head, bounds.head_id)
+      and (j.lease_until is null or j.lease_until <= clock)
+    order by j.run_at, j.id
+    -- A job behind a longer run of expired jobs waits until that run shrinks.
+    limit n::bigint + _max_expired_run()
+  ), below_head as (
+    select locked.*
+    from candidates seen
+    cross join lateral (
+      select j.id, j.lease_until, j.attempt, j.max_attempts, j.settings
+      from job j
+      where j.id = seen.id
+        -- Under the lock, these exclude a job that was concurrently requeued, claimed or renewed.
+        and j.run_at = seen.run_at
+        and (j.lease_until is null or j.lease_until <= clock)
+      for update of j skip locked
+    ) locked
+    -- Jobs past expires_at are left to _dead_letter_expired.
+    where seen.expires_at is null or seen.expires_at > clock
+    limit n
+  ), past_head as (
+    select j.id, j.lease_until, j.attempt, j.max_attempts, j.settings
+    from job j
+    where j.id = any (_expired_leases_past_head(
+        _lock_jobs_to_recover.lane_id, bounds.head, bounds.head_id, n_past_head))
+      -- Under the lock, this excludes a lease that was concurrently renewed.
+      and j.lease_until <= clock
+    for update of j skip locked
+  ), classified as materialized (
+    select l.id, l.lease_until is not null as claimed,
+      l.attempt >= coalesce(
+        l.max_attempts,
+        (select q.max_attempts from queue q where q.version = l.settings))
+      -- No max_crashes is low enough for an earlier attempt.
+      or (l.attempt > _crashes_until_isolated() and _max_crashes_error(l.id) is not null)
+      as last_attempt
+    from (select * from below_head union all select * from past_head) l
+  )
+  select
+    array_agg(c.id) filter (where c.claimed and not c.last_attempt),
+    array_agg(c.id order by c.id) filter (where c.claimed and c.last_attempt),
+    array_agg(c.id) filter (where not c.claimed)
+  into retryable, exhausted, late
+  from classified c;
+end
+$$;
+
+create or replace function _longest_retry_delay(seconds double precision)
+returns double precision
+language sql
+immutable
+return least(seconds / 8, 3600);
+
+create or replace function _lowest_sufficient(
+  needed double precision,
+  backoff text,
+  retries double precision,
+  factor double precision,
+  longest double precision,
+  first double precision,
+  low double precision,
+  high double precision,
+  steps_per_unit double precision
+)
+returns double precision
+language plpgsql
+immutable
+set search_path from current
+as $$
+declare
+  low_step double precision := ceil(steps_per_unit * low);
+  high_step double precision := ceil(steps_per_unit * high);
+  middle double precision;
+  tried double precision;
+begin
+  -- Bisection works because the sum grows with each setting.
+  while low_step < high_step loop
+    middle := floor((low_step + high_step) / 2);
+    tried := middle / steps_per_unit;
+    if needed <= _sum_of_delays(backoff, coalesce(retries, tried), coalesce(factor, tried),
+      coalesce(longest, tried), coalesce(first, tried))
+    then
+      high_step := middle;
+    else
+      low_step := middle + 1;
+    end if;
+  end loop;
+  return high_step / steps_per_unit;
+end
+$$;
+
+create or replace function _maintain_for_claim(queue_id bigint)
+returns boolean
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+set extra_float_digits = 1
+as $$
+declare
+  clock constant double precision := date_part('epoch', _now());
+  due_at constant double precision := _next_maintenance_at(queue_id);
+  first_or_unfinished constant boolean := due_at = 0;
+  -- A session's first call in each second sweeps.
+  sweep_due constant boolean := floor(due_at) <> _sweep_second(clock);
+  next_at double precision := clock + _maintenance_interval();
+  lanes_idle boolean;
+  outcome text := 'finished';
+begin
+  -- A watermark from the last interval shows that maintenance has just run. It must be from the
+  -- current second, so that at least one session sweeps in each second.
+  perform
+  from lane l
+  cross join _watermark(l.id) m
+  where l.id between _first_lane(queue_id) and _last_lane(queue_id)
+    and date_part('epoch', m.made_at)
+      between greatest(clock, _sweep_second(clock)) - _maintenance_interval() and next_at;
+  if found and not first_or_unfinished then
+    perform _set_next_maintenance(queue_id, next_at);
+    return true;
+  end if;
+
+  -- The lanes are idle if none can be removed, needs a new watermark or has a due job.
+  select count(*) <= 1 + _max_drained_lanes() and not bool_or(
+    (m.busy or (m.tail, m.tail_id) < (m.head, m.head_id)) is true or exists (
+      select from job j
+      where j.lane_id = l.id
+        and j.lane_id > 0
+        and (j.run_at, j.id) >= (coalesce(m.tail, '-infinity'), coalesce(m.tail_id, 0))
+        and j.run_at <= to_timestamp(clock)
+      offset 0))
+  into lanes_idle
+  from lane l
+  left join _watermark(l.id) m on m.head <= to_timestamp(clock)
+  where l.id between _first_lane(queue_id) and _last_lane(queue_id);
+  if sweep_due or not lanes_idle then
+    outcome := _run_maintenance_steps(queue_id, sweep_due, lanes_idle);
+  end if;
+
+  if outcome <> 'finished' then
+    perform _record_unfinished_maintenance(queue_id);
+    -- A claim that starts within a run of expired jobs would read the rest of the run.
+    return outcome <> 'head behind';
+  end if;
+  -- A single consumer needs time to work between long sweeps.
+  if date_part('epoch', _now()) > clock + _maintenance_interval() / 2 then
+    next_at := date_part('epoch', _now()) + _maintenance_interval();
+  end if;
+  perform _set_next_maintenance(queue_id, next_at);
+  return true;
+end
+$$;
+
+create or replace function _maintenance_failed_at(queue_id bigint)
+returns timestamptz
+language sql
+stable
+return to_timestamp(
+  nullif(current_setting(_setting_name('failed_' || queue_id::text), true), '')::double precision);
+
+create or replace function _maintenance_interval()
+returns double precision
+language sql
+immutable
+return 0.05;
+
+create or replace function _maintenance_is_due(queue_id bigint, clock timestamptz)
+returns boolean
+language sql
+stable
+return width_bucket(
+  _next_maintenance_at(queue_id) - date_part('epoch', clock), 0, _maintenance_interval(), 1) <> 1;
+
+create or replace function _maintenance_is_unfinished(queue_id bigint)
+returns boolean
+language sql
+stable
+return (current_setting(_setting_name('tended') || '_' || queue_id::text, true) = '0') is true;
+
+create or replace function _max_crashes_error(job_id bigint)
+returns text
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  crashes integer;
+  max_crashes numeric;
+begin
+  -- The row of crash_count does not yet count this lease.
+  select c.crashes + 1, (
+    select o.value::numeric from queue_option o
+    where o.queue_id = _queue_of(j.lane_id) and o.name = 'max_crashes')
+  into crashes, max_crashes
+  from crash_count c
+  cross join lateral (
+    select x.lane_id from job x
+    where x.id = c.job_id and _crash_count_applies(x, c.token, c.attempt)
+    offset 0
+  ) j
+  where c.job_id = _max_crashes_error.job_id;
+
+  -- A lease that ended at max_run_time has another error, and is no crash.
+  if crashes >= max_crashes and _expiry_errors(array[job_id]) = array[_expiry_error()] then
+    return format('max_crashes reached: the lease expired %s times in a row', crashes);
+  end if;
+  return null;
+end
+$$;
+
+create or replace function _max_drained_lanes()
+returns integer
+language sql
+immutable
+return 8;
+
+create or replace function _max_groups_per_scan()
+returns integer
+language sql
+immutable
+return 250;
+
+create or replace function _misfire_window(misfire text, given interval)
+returns interval
+language sql
+immutable
+return coalesce(given, case when misfire = 'skip' then interval '2 minutes' end);
+
+create or replace function _missing_follow_up_queues(n integer)
+returns table (queue text, named_by text)
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  return query
+  select u.name, max(u.label)
+  from (
+    select o.options #>> '{on_failure,queue}', format('schedule "%s"', o.schedule)
+    from schedule_option o
+    where o.options <question mark> 'on_failure'
+      -- A DELETE on the view schedules leaves the options behind.
+      and exists (select from schedule s where s.name = o.schedule offset 0)
+    union all
+    select h.on_failure ->> 'queue', format('job %s', h.job_id)
+    from (select * from failure_hook k where k.job_id > 0 order by k.job_id desc limit n) h
+    where exists (select from job j where j.id = h.job_id offset 0)
+  ) u (name, label)
+  where not exists (select from queue q where q.name = u.name collate "C" and q.current offset 0)
+  group by u.name;
+end
+$$;
+
+create or replace function _new_declaration(application text, schedules jsonb[], queues text[])
+returns schedule_declaration
+language plpgsql
+stable
+set search_path from current
+as $$
+declare
+  names constant text[] := array(select d ->> 'name' from unnest(schedules) d);
+  sorted_queues constant text[] := array(select q from unnest(queues) q order by q collate "C");
+  list schedule_declaration;
+begin
+  if not coalesce(octet_length(application) between 1 and 200, false) then
+    raise exception 'application must have 1 to 200 bytes' using errcode = '22023';
+  end if;
+  if schedules is null or cardinality(queues) = 0 then
+    raise exception 'schedules must not be null, and queues must not be empty'
+      using errcode = '22023';
+  end if;
+  if cardinality(names) <> (select count(distinct n collate "C") from unnest(names) n) then
+    raise exception 'each schedule must be an object with a name of its own'
+      using errcode = '22023';
+  end if;
+
+  list.application := application;
+  list.queues := queues;
+  list.schedules := names;
+  list.digest := _json_digest(jsonb_build_array(
+    (select jsonb_object_agg(d ->> 'name', d) from unnest(schedules) d), sorted_queues));
+  list.outline := _json_digest(jsonb_build_array(
+    (select jsonb_object_agg(d ->> 'name', d - 'payload' - 'headers') from unnest(schedules) d),
+    sorted_queues));
+  return list;
+end
+$$;
+
+create or replace function _next_token(token bigint, epoch bigint)
+returns bigint
+language sql
+immutable
+return greatest(token, epoch << 32) + 1;
+
+create or replace function _prepare_claim(
+  queue text,
+  worker text,
+  n integer,
+  visibility_timeout interval,
+  max_bytes bigint,
+  out max_jobs integer,
+  out custom_timeout interval,
+  out id bigint,
+  out version bigint,
+  out default_timeout interval,
+  out max_attempts integer,
+  out max_run_time interval,
+  out has_limits boolean,
+  out has_groups boolean,
+  out has_side_rows boolean
+)
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  has_pause boolean;
+  must_read_lanes boolean;
+begin
+  -- 1. Read the queue.
+  loop
+    select q.id, q.version, q.visibility_timeout, q.max_attempts, q.paused,
+      coalesce(q.max_running, q.rate_limit) is not null,
+      exists (
+        select from lane l
+        where l.id between _first_lane(q.id) and _last_lane(q.id)
+          and (l.ordered or _lane_has_side_rows(l)))
+    into id, version, default_timeout, max_attempts, has_pause, has_limits, must_read_lanes
+    from queue q
+    where q.name = _prepare_claim.queue collate "C" and q.current;
+    exit when found;
+    -- test point: claim missing queue
+    perform _find_queue(queue);  -- Raises an error, unless the queue has just been created.
+  end loop;
+
+  -- 2. Check the arguments.
+  if visibility_timeout is not null then
+    perform _check_lease('visibility_timeout', visibility_timeout);
+    custom_timeout := _fixed_interval(visibility_timeout);
+  end if;
+  if (octet_length(worker) between 1 and 200) is not true then
+    raise exception 'worker must be a label of 1 to 200 bytes'
+      using errcode = '22023',
+        detail = coalesce('worker has ' || octet_length(worker) || ' bytes', 'worker is null'),
+        hint = 'Use the host name and process id, for example.';
+  end if;
+
+  -- 3. Maintain the queue, even if it is paused, since there may be no separate sweeper.
+  if n > 0 and _maintenance_is_due(id, _now()) then
+    if not _maintain_for_claim(id) then
+      -- The watermark is within a long run of expired jobs, all of which this claim would read.
+      return;
+    end if;
+    -- Maintenance may have added jobs, such as the queue's first one with a group.
+    must_read_lanes := true;
+  end if;
+
+  -- 4. Prepare for groups, dependencies and max_run_time. A plain queue has none of them.
+  if must_read_lanes then
+    select bool_or(l.ordered), bool_or(_lane_has_side_rows(l)) into has_groups, has_side_rows
+    from lane l where l.id between _first_lane(_prepare_claim.id) and _last_lane(_prepare_claim.id);
+    -- One flag of the lane covers both jobs that wait for others and the queue's max_run_time.
+    if has_side_rows then
+      -- Even a call that claims nothing applies on_dead to the first jobs.
+      perform _evaluate_lane_heads(id, greatest(n, 0));
+      max_run_time := _queue_run_limit(id);
+    end if;
+  end if;
+
+  -- 5. Decide how many jobs to lease. This comes last, because stages 3 and 4 make jobs ready.
+  if (n > 0) is not true then
+    return;
+  elsif has_pause then
+    -- A timed pause may have reached its end.
+    if _pause_end(id) > _now() then
+      return;
+    end if;
+  end if;
+  if max_bytes is null then
+    max_jobs := n;
+  else
+    max_jobs := _count_within_bytes(id, n, max_bytes);
+  end if;
+end
+$$;
+
+create or replace function _prune_schedule(schedule_name text, clock timestamptz)
+returns boolean
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  pruned schedule;
+begin
+  delete from schedule s using schedule_owner o
+  where s.name = schedule_name collate "C" and o.schedule = s.name
+    -- A direct call may have replaced the schedule while the caller waited for an earlier row.
+    and o.changed_at = s.changed_at
+  returning s.* into pruned;
+  if not found then
+    return false;
+  end if;
+  -- A paused schedule is still paused if it is created again.
+  insert into pruned_pause select pruned.name, pruned.queue where pruned.paused
+  on conflict on constraint pruned_pause_pkey do update set queue = excluded.queue;
+  delete from schedule_option o where o.schedule = pruned.name;
+  update schedule_owner o set state = 'pruned', changed_at = clock where o.schedule = pruned.name;
+  return true;
+end
+$$;
+
+create or replace function _recent_outcomes(
+  queue_id bigint,
+  minutes integer,
+  clock timestamptz,
+  out completed numeric,
+  out retried numeric
+)
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  select coalesce(sum(m.completed), 0), coalesce(sum(m.retried), 0) into completed, retried
+  from generate_series(0, minutes - 1) ago
+  cross join lateral (
+    select x.completed, x.retried from queue_minute x
+    where x.minute = date_bin('1 minute', clock, 'epoch') - ago * interval '1 minute'
+      and x.queue_id = _recent_outcomes.queue_id
+    offset 0) m;
+end
+$$;
+
+create or replace function _record_crashes(job_ids bigint[])
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  perform _sweep_crash_counts(1000 + cardinality(job_ids));
+
+  insert into crash_count (job_id, token, crashed_at, attempt, crashes)
+  select j.id, j.token, _now(), j.attempt, 1 + coalesce((
+    select c.crashes from crash_count c
+    where c.job_id = j.id and _crash_count_applies(j, c.token, c.attempt)), 0)
+  from job j
+  where j.id = any (job_ids)
+  -- An import can bring a job back with an earlier token.
+  on conflict do nothing;
+end
+$$;
+
+create or replace function _record_declaration(
+  list schedule_declaration,
+  changed text[],
+  was_in_force boolean,
+  name_is_shared boolean,
+  earlier_digest bytea,
+  clock timestamptz
+)
+returns void
+language plpgsql
+volatile
+set search_path from current
+as $$
+begin
+  if not was_in_force then
+    update schedule_declaration d set refused_at = null
+    where d.application = list.application and d.outline = list.outline
+      and d.refused_at is not null;
+  end if;
+
+  update schedule_declaration d set replaced_at = clock
+  where d.replaced_at is null
+    and (d.application, d.digest) <> (list.application, list.digest)
+    and case
+      -- The name of an application may differ between two versions of its code, so a list under
+      -- any name is replaced if one of its schedules has changed.
+      when d.schedules && changed collate "C" then true
+      when not _is_same_application(list, d.application, d.queues) then false
+      -- The lists of other services with this name stay in force. An empty list has no schedule by
+      -- which to recognize its service, so any list with schedules replaces it.
+      when name_is_shared
+        then d.digest = earlier_digest or d.schedules = '{}' and list.schedules <> '{}'
+      else true
+    end;
+
+  insert into schedule_declaration as d values (list.*)
+  on conflict on constraint schedule_declaration_pkey do update
+  set replaced_at = null, refused_at = null
+  where d.replaced_at is not null;
+end
+$$;
+
+create or replace function _record_failed_attempts(
+  ids bigint[],
+  indexes integer[],
+  tokens bigint[],
+  errors text[],
+  clock timestamptz,
+  out exhausted_ids bigint[],
+  out exhausted_errors text[]
+)
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  failed bigint[];
+  failed_errors text[];
+begin
+  select
+    array_agg(x.id order by x.id),
+    array_agg(x.error order by x.id),
+    array_agg(x.id order by x.id) filter (where x.out_of_attempts),
+    array_agg(x.error order by x.id) filter (where x.out_of_attempts)
+  into failed, failed_errors, exhausted_ids, exhausted_errors
+  from (
+    select j.id, errors[_input_index(j.id, ids, indexes)] as error,
+      j.attempt >= coalesce(
+        j.max_attempts,
+        (select q.max_attempts from queue q where q.version = j.settings)) as out_of_attempts
+    from job j
+    where j.id = any (ids)
+      and j.token = tokens[_input_index(j.id, ids, indexes)]
+      and j.lease_until > clock
+    order by j.id
+    for update of j
+  ) x;
+  perform _record_errors(failed, failed_errors);
+end
+$$;
+
+create or replace function _record_failed_unpark(queue_id bigint, unix_second bigint)
+returns text
+language sql
+volatile
+return set_config(_setting_name('unpark_tried') || '_' || queue_id::text, unix_second::text, false);
+
+create or replace function _record_failover_check(wal_timeline bigint)
+returns text
+language sql
+volatile
+return set_config(_setting_name('timeline'), wal_timeline::text, false);
+
+create or replace function _record_follow_up(
+  job_id bigint,
+  letter_id bigint,
+  queue text,
+  follow_up_id bigint
+)
+returns void
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  clock constant timestamptz := _now();
+begin
+  -- doctor reports a loss for a day, even if the dead job is not kept. Two deaths of a job conflict
+  -- only under a test clock.
+  insert into follow_up (job_id, died_at, sweep_at, letter_id, follow_up_id, queue)
+  values (job_id, clock, clock + interval '24 hours', letter_id, follow_up_id, queue)
+  on conflict on constraint follow_up_pkey do update
+  set letter_id = excluded.letter_id, follow_up_id = excluded.follow_up_id, queue = excluded.queue;
+end
+$$;
+
+create or replace function _record_group_limit_sweep(until timestamptz)
+returns text
+language sql
+volatile
+return set_config(
+  _setting_name('group_limits_swept'), floor(date_part('epoch', until))::bigint::text, false);
+
+create or replace function _record_maintenance_failure(queue_id bigint, clock timestamptz)
+returns text
+language sql
+volatile
+return set_config(
+  _setting_name('failed_' || queue_id::text), extract(epoch from clock)::text, false);
+
+create or replace function _record_side_row_sweep(clock timestamptz)
+returns text
+language sql
+volatile
+return set_config(
+  _setting_name('errors_swept'), floor(date_part('epoch', clock) / 60)::bigint::text, false);
+
+create or replace function _set_next_maintenance(queue_id bigint, unix_time double precision)
+returns text
+language sql
+volatile
+return set_config(_setting_name('tended') || '_' || queue_id::text, unix_time::text, false);
+
+create or replace function _record_unfinished_maintenance(queue_id bigint)
+returns text
+language sql
+volatile
+return _set_next_maintenance(queue_id, 0);
+
+create or replace function _registered_lanes()
+returns text
+language sql
+stable
+return current_setting(_setting_name('lanes'), true);
+
+create or replace function _release_suspects(job_ids bigint[], worker text)
+returns bigint[]
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  any_max_held constant integer := _max_integer();
+  clock constant timestamptz := _now();
+  held bigint;
+  max_held integer := 0;
+  claimed record;
+  in_group integer;
+  ids bigint[];
+  tokens bigint[];
+  groups text[];
+  delays interval[];
+begin
+  if not exists (select from suspect s where s.job_id = any (job_ids)) then
+    return array[]::bigint[];
+  end if;
+  -- A concurrent claim under this label would make the count wrong. In that case `held` stays null,
+  -- and all suspects are released.
+  if pg_try_advisory_xact_lock(hashtextextended(worker, 'suspect'::regclass::bigint)) then
+    -- Otherwise each claim would read every suspect that the worker has completed.
+    delete from suspect s
+    where s.job_id = any (array(
+      select e.job_id
+      from suspect e
+      where e.holder = _release_suspects.worker collate "C"
+        and not exists (select from job j where j.id = e.job_id offset 0)
+      for update skip locked));
+
+    select count(*), min(s.max_held) into held, max_held
+    from suspect s
+    where s.holder = _release_suspects.worker collate "C"
+      and s.job_id <> all (job_ids)
+      and exists (
+        select from job j
+        where j.id = s.job_id and j.attempt = s.attempt and j.lease_until > clock
+        offset 0);
+  end if;
+
+  for claimed in
+    select j.id, j.token, j.group_key, s.max_held, s.since
+    from job j
+    left join lateral (
+      select * from suspect i where i.job_id = j.id and i.attempt = j.attempt offset 0
+    ) s on true
+    where j.id = any (job_ids)
+    order by case when j.group_key is null then j.lane_id end desc,
+      coalesce(j.resume_at, j.run_at), j.id
+  loop
+    -- The later jobs of a group are released with its suspect, which preserves their order.
+    in_group := case when claimed.group_key is not null
+      then array_position(groups, claimed.group_key) end;
+    continue when in_group is null and claimed.max_held is null;
+    if in_group is null and held < least(max_held, claimed.max_held) then
+      update suspect s set holder = _release_suspects.worker where s.job_id = claimed.id;
+      held := held + 1;
+      max_held := least(max_held, claimed.max_held);
+    else
+      ids := ids || claimed.id;
+      tokens := tokens || claimed.token;
+      groups := groups || claimed.group_key;
+      delays := delays || coalesce(delays[in_group], _suspect_delay(clock - claimed.since));
+    end if;
+  end loop;
+  if ids is null then
+    return array[]::bigint[];
+  end if;
+  -- These leases reach no handler, so their release must not interrupt a series of crashes.
+  perform _carry_crash_count(u.id, u.token) from unnest(ids, tokens) u (id, token);
+  -- Tells the claim to continue. A worker that is full, or was not counted, may hold no suspect.
+  perform _set_suspect_threshold(
+    case when held is null or held >= max_held then any_max_held else held::integer end);
+  return array(
+    select r.job_id from release_many(ids, tokens, delays) r where r.outcome = 'released');
+end
+$$;
+
+create or replace function _renewable_rows(n integer)
+returns bigint
+language sql
+immutable
+return case when _budget_is_per_queue(n) then 100000::bigint - n else 0::bigint end;
+
+create or replace function _replace_job(replaced job, target queue, r job_request)
+returns bigint
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  lane constant bigint := _lane_id(target.id, r.priority);
+  clock constant timestamptz := _producer_clock(lane);
+  kept constant job := _kept_by_replacement(replaced, target, r, clock);
+  timing text;
+begin
+  if r.priority <> 0 or r.group_key is not null then
+    perform _add_lane(lane, ordered => r.group_key is not null);
+  end if;
+  insert into job (
+    id, lane_id, settings, redrives,
+    run_at, resume_at, enqueued_at, expires_at, turn, token,
+    keep_done,
+    dedup_key, group_key, expires_in, max_attempts, visibility_timeout, retry_backoff,
+    retry_factor, retry_delay, retry_max_delay, retry_jitter, headers, payload
+  )
+  overriding system value
+  values (
+    replaced.id, lane, target.version, _side_rows_flag(r.options),
+    kept.run_at, kept.resume_at, kept.enqueued_at, kept.expires_at, kept.turn, kept.token,
+    coalesce(kept.keep_done, target.keep_done),
+    r.dedup_key, r.group_key, r.expires_in, r.max_attempts, r.visibility_timeout, r.retry_backoff,
+    r.retry_factor, r.retry_delay, r.retry_max_delay, r.retry_jitter, r.headers, r.payload
+  );
+  perform _assign_request_key(target.id, r, replaced.id, kept.enqueued_at);
+
+  -- A job that holds its group's slot while it waits for a retry has a delay beside its position.
+  if replaced.turn = _turn_holds_slot() and _keeps_position(replaced, r, clock) then
+    perform _inherit_delay(replaced, coalesce(r.expires_in, target.expires_in), clock);
+  end if;
+  if num_nonnulls(replaced.linked, replaced.parent_id, r.parent_id, r.depends_on, r.on_dead) > 0
+  then
+    perform _link_request(array[replaced.id], r, replaced);
+  end if;
+  -- Other jobs of the old group were parked until the deleted row would end.
+  if replaced.awaited then
+    perform _unpark_group_jobs(array[
+      _cleanup_item(replaced.id, lane, null, replaced.group_key, true)]);
+  end if;
+  if _has_initial_state(r.options) or _has_side_options(r.options) then
+    perform _set_initial_state(array[replaced.id], r.options);
+    perform _store_side_options(array[replaced.id], r.options);
+  end if;
+
+  -- _defer_replacement needs the number of calls that it could have deferred.
+  timing := _replacement_timing(r, target.keep_done);
+  if timing is not null then
+    perform _record_replacement(
+      replaced.id, coalesce((_last_replacement(target.id, r.dedup_key)).calls, 0) + 1, timing);
+  end if;
+  if not _no_idle_consumer(target.id) then
+    perform _notify_if_idle(target.id)
+    where _is_due_soon(coalesce(kept.resume_at, kept.run_at), clock);
+  end if;
+  return replaced.id;
+end
+$$;
+
+create or replace function _replacement_timing(r job_request, keep_done interval)
+returns text
+language plpgsql
+stable
+set search_path from current
+as $$
+begin
+  -- The caller of a direct enqueue may read the job next.
+  if pg_trigger_depth() = 0 then
+    return null;
+  end if;
+  -- A link can fail, and a window can end before the commit.
+  if num_nonnulls(r.parent_id, r.depends_on, _dedup_window(r.dedup_mode, r.dedup_for)) > 0 then
+    return null;
+  end if;
+  -- The table has no columns for these options.
+  if _has_initial_state(r.options) or _has_side_options(r.options) then
+    return null;
+  end if;
+  return case
+    when r.dedup_mode = 'debounce' then 'debounce'
+    when num_nonnulls(r.delay, r.run_at) > 0 then 'explicit'
+    else 'priority ' || r.priority
+  end || coalesce(' keep ' || keep_done, '');
+end
+$$;
+
+create or replace function _replaces(dedup_mode text)
+returns boolean
+language sql
+immutable
+return coalesce(dedup_mode, 'ignore') <> 'ignore';
+
+create or replace function _requeue_swept_jobs(
+  lane_id bigint,
+  retryable bigint[],
+  late bigint[],
+  failed bigint[],
+  errors text[]
+)
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  -- Any other error than _expiry_error means that the attempt reached max_run_time.
+  overdue constant bigint[] := array(
+    select u.id from unnest(failed, errors) u (id, error) where u.error <> _expiry_error());
+  -- A lease that was not renewed suggests that the job crashed its worker.
+  crashed constant bigint[] := array(select unnest(retryable) except select unnest(overdue));
+begin
+  if retryable is not null then
+    perform _record_suspects(crashed);
+    perform _record_crashes(crashed);
+  end if;
+
+  -- The clock is read after this call, so that no watermark has passed the new run_at.
+  perform _register_producer(lane_id);
+  update job j
+  -- An overdue job gets its backoff, as after any failure. The others are due at once.
+  set run_at = _now() + case when j.id = any (overdue) then (
+      select _backoff(
+        j.attempt, coalesce(j.retry_backoff, q.retry_backoff),
+        coalesce(j.retry_factor, q.retry_factor), coalesce(j.retry_delay, q.retry_delay),
+        _max_retry_delay(j.retry_delay, j.retry_max_delay, q),
+        coalesce(j.retry_jitter, q.retry_jitter))
+      from queue q where q.version = j.settings) else '0' end,
+    lease_until = null,
+    worker = null,
+    turn = case
+      when j.turn is null then null
+      -- A job keeps its group's slot between attempts.
+      when j.turn = _turn_holds_slot() or j.lease_until is not null then _turn_holds_slot()
+      -- The tail can now pass a late job's position, and the search for queued jobs starts there.
+      else _turn_unparked() end,
+    -- A job keeps its position if it has a group or becomes unparked.
+    resume_at = case when j.group_key is not null
+        or j.turn <> _turn_holds_slot() and j.lease_until is null
+      then coalesce(j.resume_at, j.run_at) end,
+    -- Jobs of its group may be parked behind it.
+    awaited = j.awaited or j.turn is not null,
+    -- width_bucket finds the id in the sorted array by binary search.
+    last_error = case when j.lease_until is null then j.last_error
+      else errors[width_bucket(j.id, failed)] end
+  where j.id = any (retryable || late);
+end
+$$;
+
+create or replace function _resolve_request(target queue, r job_request)
+returns job_request
+language plpgsql
+stable
+set search_path from current
+as $$
+declare
+  keys record;
+begin
+  -- Valid attempts and keys, which are the usual arguments, need no further check.
+  if r.max_attempts < 1 or not _is_valid_key(r.dedup_key) or not _is_valid_key(r.group_key)
+    or num_nonnulls(r.visibility_timeout, r.expires_in, r.retry_backoff, r.retry_factor,
+      r.retry_delay, r.retry_max_delay, r.retry_jitter, r.dedup_mode, r.dedup_for,
+      r.dedup_max_wait, r.depends_on, r.on_dead) > 0
+    or r.options <question mark>| '{dedup_aligned,dedup_offset}'
+  then
+    r := _checked_request(r);
+    -- A debounced job that replaces no other is due after its quiet period.
+    if r.dedup_mode = 'debounce' then
+      r.delay := least(_fixed_interval(r.dedup_for), _fixed_interval(r.dedup_max_wait));
+    end if;
+  end if;
+  if r.options ->> 'retry_for' is not null then
+    r := _apply_retry_for(target, r);
+  elsif r.retry_delay is not null or r.retry_max_delay is not null then
+    perform _warn_of_capped_delay(target, r.retry_delay, r.retry_max_delay);
+  end if;
+  if target.policy <> 'standard' then
+    keys := _apply_policy(target, r.dedup_mode, r.dedup_for, r.dedup_key, r.group_key);
+    r.dedup_key := keys.dedup_key;
+    r.group_key := keys.group_key;
+  end if;
+  return r;
+end
+$$;
+
+create or replace function _retry_formula(seconds double precision, longest double precision)
+returns integer
+language sql
+immutable
+return 1 -- The first attempt has no delay.
+  + _doublings(longest)::integer
+  -- The first n powers of two add up to 2 ^ n - 1.
+  + ceil((seconds * 1.25 - (2 ^ _doublings(longest) - 1)) / longest)::integer;
+
+create or replace function _run_maintenance_steps(
+  queue_id bigint,
+  sweep_due boolean,
+  lanes_idle boolean
+)
+returns text
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+set lock_timeout = '100 ms'
+as $$
+declare
+  clock constant timestamptz := _now();
+  max_ticks constant integer := 100;
+  head_is_behind boolean;
+  unfinished boolean := false;
+  failure text;
+begin
+  if not _failover_is_checked() then
+    perform _handle_failover();
+  end if;
+  -- Above READ COMMITTED, a watermark could pass jobs that the snapshot does not see. Such callers
+  -- depend on other claims or on sweep.
+  -- test point: maintenance isolation check
+  if not _is_read_committed()
+    -- A lasting failure must not delay every claim.
+    or _maintenance_failed_at(queue_id) between clock - interval '1 second' and clock
+  then
+    return 'finished';
+  end if;
+
+  -- For an idle queue, one query replaces all the steps.
+  begin
+    if lanes_idle and _nothing_to_sweep(queue_id, clock) then
+      perform _record_expiry_check(queue_id, clock);
+      return 'finished';
+    end if;
+  exception when others then
+    failure := sqlerrm;
+  end;
+
+  -- The heads move first, because the sweep scans below them. The first claim after any pause can
+  -- then recover an expired lease.
+  begin
+    head_is_behind := _advance_heads(queue_id);
+    if head_is_behind then
+      return 'head behind';
+    end if;
+  exception when others then
+    failure := sqlerrm;
+  end;
+
+  if (sweep_due or exists (
+      select
+      from lane l
+      cross join _watermark(l.id) m
+      where l.id between _first_lane(queue_id) and _last_lane(queue_id)
+        and _lane_sweep_is_due(m, clock)))
+    and _try_sweep_lock(queue_id, _sweep_second(date_part('epoch', clock)))
+  then
+    perform _open_claim_budget();
+    begin
+      unfinished := _sweep_batch(queue_id, _claim_budget_rows());
+    exception when others then
+      failure := sqlerrm;
+      -- The failure of another task must not prevent the recovery of leases.
+      begin
+        perform _sweep_lanes(queue_id, _claim_budget_rows());
+      exception when others then
+        -- The warning reports the failure of the batch.
+        null;
+      end;
+    end;
+    begin
+      if (_fire_due_schedules(max_ticks, queue_id)).unfinished then
+        unfinished := true;
+      end if;
+    exception when others then
+      failure := sqlerrm;
+    end;
+  end if;
+
+  if failure is not null then
+    perform _record_maintenance_failure(queue_id, clock);
+    raise warning 'queue maintenance failed: %', failure
+      using errcode = 'JQ004', hint = 'Call sweep() to see the whole error.';
+  end if;
+  return case when unfinished then 'unfinished' else 'finished' end;
+end
+$$;
+
+create or replace function _schedule_retries(
+  ids bigint[],
+  indexes integer[],
+  tokens bigint[],
+  errors text[],
+  delays interval[],
+  clock timestamptz
+)
+returns bigint[]
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  -- Claims do not scan below the watermark, so even a retry without a delay needs a new run_at.
+  stamp constant timestamptz := _register_job_lanes(ids);
+  retried bigint[];
+  ambiguous bigint[];
+begin
+  with updated as (
+    update job j
+    set run_at = stamp + coalesce(
+        _fixed_interval(delays[_input_index(j.id, ids, indexes)]),
+        _backoff(
+          j.attempt,
+          coalesce(j.retry_backoff, q.retry_backoff),
+          coalesce(j.retry_factor, q.retry_factor),
+          coalesce(j.retry_delay, q.retry_delay),
+          _max_retry_delay(j.retry_delay, j.retry_max_delay, q),
+          coalesce(j.retry_jitter, q.retry_jitter))),
+      lease_until = null,
+      -- A job in a group keeps its position and its slot.
+      resume_at = case when j.group_key is not null then coalesce(j.resume_at, j.run_at) end,
+      turn = case
+        when j.turn is not null then _turn_holds_slot()
+        -- A parent that a wait woke early has children = 0. If its children have ended since, the
+        -- next claim must evaluate it again, so that its handler learns of them.
+        when j.children = 0 and _has_outlasted_children(j.id) then _turn_queued() end,
+      children = case when j.children = 0 and _has_outlasted_children(j.id) then null
+        else j.children end,
+      worker = null,
+      last_error = coalesce(left(errors[_input_index(j.id, ids, indexes)], 8192), j.last_error)
+    from queue q
+    where q.version = j.settings
+      and j.id = any (ids)
+      and j.token = tokens[_input_index(j.id, ids, indexes)]
+      and j.lease_until > clock
+    returning j.id, j.last_error
+  )
+  select coalesce(array_agg(u.id order by u.id), '{}'),
+    array_agg(u.id) filter (where _may_be_suspect(u.last_error))
+  into retried, ambiguous
+  from updated u;
+
+  -- These jobs have the error text of an expired lease, but must not count as crashed.
+  if ambiguous is not null then
+    perform _record_reported_failures(ambiguous);
+  end if;
+  return retried;
+end
+$$;
+
+create or replace function _schedules_to_declare(
+  list schedule_declaration,
+  definitions jsonb[],
+  name_is_shared boolean,
+  own_schedules text[]
+)
+returns table (
+  name text, definition jsonb, declared_digest bytea, present boolean, overwritten boolean
+)
+language plpgsql
+stable
+set search_path from current
+as $$
+begin
+  return query
+  select n.name, n.definition, o.digest, s.name is not null,
+    s.changed_at <> o.changed_at and o.state <> 'pruned'
+  from (
+    select (d ->> 'name') collate "C", d from unnest(definitions) d
+    union all
+    select o.schedule, null
+    from schedule_owner o
+    -- A schedule that a direct call has changed no longer belongs to the application.
+    join schedule s on s.name = o.schedule and s.changed_at = o.changed_at
+    where _is_same_application(list, o.application, o.queues)
+      and (not name_is_shared or o.schedule = any (own_schedules collate "C"))
+      and o.state <> 'pruned'
+      and o.schedule <> all (list.schedules)
+  ) n (name, definition)
+  left join schedule_owner o on o.schedule = n.name
+  left join schedule s on s.name = n.name;
+end
+$$;
+
+create or replace function _schema_comment()
+returns text
+language plpgsql
+stable
+set search_path from current
+as $$
+begin
+  return concat_ws(E'\n',
+    'The job queue pgq_sql: its functions and views are the interface, its tables are private.',
+    'Everyday functions:',
+    '  Produce: create_queue, enqueue, schedule',
+    '  Consume: claim, heartbeat, ack, retry',
+    '  Inspect: get_job, queue_stats',
+    '  Operate: cancel, redrive, sweep',
+    format(E'List the public functions in psql: \\df %I.[a-z]*', current_schema()),
+    format(E'Describe one: \\df+ %I.enqueue', current_schema()),
+    format(E'List the views: \\dv+ %I.*', current_schema()));
+end
+$$;
+
+create or replace function _select_queues_to_sweep(
+  n integer,
+  out ids bigint[],
+  out ends_pass boolean,
+  out earlier_work_left boolean
+)
+language plpgsql
+stable
+set search_path from current
+as $$
+declare
+  max_queues constant integer :=
+    greatest(n, case when _budget_is_per_queue(n) then 10000 else 100 end);
+  start constant record := _sweep_position();
+  covers_all boolean;
+begin
+  -- One more id shows whether the call leaves out a queue.
+  ids := _next_queues(start.after_id, max_queues + 1::bigint);
+  covers_all := cardinality(ids) <= max_queues;
+  ids := ids[1:max_queues];
+  -- _next_queues returns to the lowest id only after it has passed the highest.
+  ends_pass := covers_all or ids[max_queues] <= start.after_id;
+  -- A call that visits every queue finds the remaining work itself.
+  earlier_work_left := start.work_left and not covers_all;
+end
+$$;
+
+create or replace function _set_budget(budget jsonb)
+returns text
+language sql
+volatile
+return set_config(_setting_name('budget'), budget::text, true);
+
+create or replace function _set_deferred_link_flags(ids bigint[])
+returns text
+language sql
+volatile
+return set_config(_setting_name('links'), array_to_string(ids, ','), true);
+
+create or replace function _set_import_lines_read(n bigint)
+returns text
+language sql
+volatile
+return set_config(_setting_name('import'), n::text, true);
+
+create or replace function _set_initial_state(job_ids bigint[], options jsonb)
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  if options -> 'child_results' not in ('null', '[]') then
+    perform _add_ended_children(job_ids, options -> 'child_results');
+  end if;
+  if options -> 'suspended' = 'true' then
+    perform _suspend_job(id) from unnest(job_ids) id;
+  end if;
+  if options <question mark>| '{attempt,last_error}' then
+    update job j
+    set attempt = coalesce((options ->> 'attempt')::numeric::integer, 0),
+      last_error = left(options ->> 'last_error', 8192)
+    where j.id = any (job_ids);
+  end if;
+end
+$$;
+
+create or replace function _set_registered_lanes(lane_ids text)
+returns text
+language sql
+volatile
+return set_config(_setting_name('lanes'), lane_ids, true);
+
+create or replace function _set_suspect_threshold(threshold integer)
+returns text
+language sql
+volatile
+return set_config(_setting_name('held'), coalesce(threshold::text, ''), true);
+
+create or replace function _set_sweep_position(after_id bigint, work_left boolean)
+returns void
+language plpgsql
+volatile
+set search_path from current
+as $$
+begin
+  -- A sequence holds only one number, so its sign stores work_left.
+  perform setval('sweep_cursor', case when work_left then -after_id else after_id end);
+end
+$$;
+
+create or replace function _set_tree_node(place text)
+returns text
+language sql
+volatile
+return set_config(_setting_name('node'), coalesce(place, ''), true);
+
+create or replace function _setting_hint(setting text)
+returns text
+language plpgsql
+stable
+set search_path from current
+set jit = off
+as $$
+declare
+  max_names constant integer := 8;
+  argument_of text[];
+  option_of text[];
+begin
+  -- Functions with options come first, because the rejected call is probably one of them. The
+  -- options of a single function are declared only in the section "Options" of its comment.
+  select
+    array_agg(i.name order by 'options' <> all (p.proargnames), p.proname)
+      filter (where setting = any (p.proargnames[1:p.pronargs])),
+    array_agg(i.name order by p.proname)
+      filter (where strpos(section, E'\n  ' || setting || ': ') > 0)
+  into argument_of, option_of
+  from _interface() i
+  join pg_proc p on p.proname = i.name::name
+  cross join split_part(obj_description(p.oid, 'pg_proc'), E'\nOptions:', 2) section
+  where p.pronamespace = (select c.relnamespace from pg_class c where c.oid = 'queue'::regclass);
+  return nullif(concat_ws(' ',
+    'It is a key in the options of '
+      || coalesce((
+        select array_to_string(o.applies_to, ' and ') || ', as in '
+        from _option_keys() o where o.name = setting), '')
+      || array_to_string(option_of, ' and ') || '.',
+    'It is an argument of ' || array_to_string(argument_of[1 : max_names], ', ')
+      || case when cardinality(argument_of) > max_names then ' and others.' else '.' end), '');
+end
+$$;
+
+create or replace function _settle_before_claim(
+  job_ids bigint[],
+  tokens bigint[],
+  actions text[],
+  results jsonb[],
+  errors text[],
+  delays interval[],
+  resent boolean[],
+  error_details jsonb[],
+  keep_dones interval[]
+)
+returns text[]
+language plpgsql
+volatile
+set search_path from current
+as $$
+begin
+  if num_nonnulls(actions, results, errors, delays, resent, error_details, keep_dones) > 0 then
+    if keep_dones is not null then
+      perform _set_keep_done(job_ids, tokens, keep_dones, actions);
+    end if;
+    return _settle_mixed(job_ids, tokens, actions, results, errors, delays, resent, error_details);
+  end if;
+  -- Plain acks need no checks of the other arrays, and ack is cheaper than ack_many for one job.
+  if job_ids = array[job_ids[1]] and tokens = array[tokens[1]] then
+    return array[ack(job_ids[1], tokens[1])];
+  elsif num_nonnulls(job_ids, tokens) > 0 then
+    return array(select a.outcome from ack_many(job_ids, tokens) a);
+  end if;
+  return array[]::text[];
+end
+$$;
+
+create or replace function _side_rows_are_swept(clock timestamptz)
+returns boolean
+language sql
+stable
+return current_setting(_setting_name('errors_swept'), true)
+  is not distinct from floor(date_part('epoch', clock) / 60)::bigint::text;
+
+create or replace function _side_rows_flag(options jsonb)
+returns integer
+language sql
+stable
+return case when _has_side_options(options) then 0 end;
+
+create or replace function _slice_size()
+returns integer
+language sql
+immutable
+return 1000;
+
+create or replace function _start_follow_up(failed job, reason text, error text, letter_id bigint)
+returns void
 language plpgsql
 volatile
 set search_path from current
@@ -27585,81 +29641,153 @@ set jit = off
 as $$
 #variable_conflict use_variable
 declare
-  existing record;
+  hook constant jsonb := _failure_hook(failed.id, failed.redrives);
+  r constant job_request := _follow_up_request(hook);
+  target queue;
+  payload jsonb;
+  grouped boolean;
+  lane bigint;
+  clock timestamptz;
+  due timestamptz;
+  new_id bigint;
 begin
-  loop
-    select x.job_id,
-      case when x.job_id <> _no_job() then _external_id_holder(queue_id, external_id) end as holder
-    into existing
-    from job_external_id x
-    where x.external_id = external_id collate "C" and x.queue_id = queue_id and x.number = 1;
-    if not found then
-      insert into job_external_id (queue_id, job_id, number, created_at, external_id)
-      values (queue_id, _no_job(), 1, _now(), external_id)
-      on conflict do nothing;
-      exit when found;
-    else
-      exit when existing.job_id = _no_job() or existing.holder is not null;
-      -- `is not distinct from` keeps the planner from using the index on job_id.
-      perform from job_external_id x
-      where x.external_id = external_id collate "C" and x.queue_id = queue_id and x.number = 1
-        and x.job_id is not distinct from existing.job_id
-      for update;
-      continue when not found;
-      delete from job_external_id x
-      where x.external_id = external_id collate "C" and x.queue_id = queue_id;
-    end if;
-  end loop;
-  return existing.holder;
+  select * into target from queue q where q.name = (hook ->> 'queue') collate "C" and q.current;
+  if not found then
+    raise warning 'job % is dead, but queue "%" of its on_failure does not exist',
+      failed.id, left(hook ->> 'queue', 200);
+    perform _record_follow_up(failed.id, letter_id, hook ->> 'queue', null);
+    return;
+  end if;
+  target := _apply_job_options(target, r.options);
+  payload := jsonb_build_object('failure', jsonb_build_object(
+    'job_id', failed.id,
+    'queue', (select q.name from queue q where q.version = failed.settings),
+    'task', case when jsonb_typeof(failed.headers -> 'task') = 'string'
+      then left(failed.headers ->> 'task', 1000) end,
+    'arguments', null,
+    'reason', reason,
+    'error', error));
+  begin
+    payload := jsonb_set(payload, '{failure,arguments}', failed.payload);
+  exception when program_limit_exceeded then
+    raise warning 'the payload of job % is too large for its follow-up job', failed.id;
+  end;
+
+  grouped := _policy_serializes(target.policy);
+  lane := _lane_id(target.id, r.priority);
+  clock := _producer_clock(lane);
+  if r.priority <> 0 or grouped then
+    perform _add_lane(lane, ordered => grouped);
+  end if;
+  due := clock + coalesce(_fixed_interval(r.delay), '0');
+  insert into job (
+    lane_id, run_at, enqueued_at, settings, turn, group_key, expires_at, expires_in, keep_done,
+    max_attempts, visibility_timeout, retry_backoff, retry_factor, retry_delay, retry_max_delay,
+    retry_jitter, redrives, headers, payload
+  )
+  values (
+    lane, due, clock, target.version, case when grouped then _turn_queued() end,
+    case when grouped then '' end, due + coalesce(r.expires_in, target.expires_in), r.expires_in,
+    target.keep_done, r.max_attempts, r.visibility_timeout, r.retry_backoff, r.retry_factor,
+    r.retry_delay, r.retry_max_delay, r.retry_jitter, _side_rows_flag(r.options), r.headers, payload
+  )
+  returning id into new_id;
+  if _has_side_options(r.options) then
+    perform _store_side_options(array[new_id], r.options);
+  end if;
+  perform _record_follow_up(failed.id, letter_id, target.name, new_id);
+  perform _notify_if_idle(target.id);
 end
 $$;
 
-create or replace function _change_live_batch(
-  action text,
-  filter jsonb,
-  ids bigint[],
-  dry_run boolean
-)
-returns table (job_id bigint, outcome text)
+create or replace function _store_side_options(job_ids bigint[], options jsonb)
+returns void
 language plpgsql
 volatile
 set search_path from current
 as $$
 declare
-  selected bigint[] := ids;
+  first_sweep constant timestamptz := _now() + interval '1 minute';
 begin
-  if not dry_run then
-    selected := _lock_jobs(ids, descendants => false);
-    selected := _still_matching(filter, selected);
+  if options ->> 'keep_dead' is not null then
+    -- Infinity is stored as the longest duration, which every PostgreSQL version can import.
+    insert into job_retention (job_id, keep_dead, sweep_at)
+    select unnest(job_ids),
+      least(_fixed_interval_or_inf((options ->> 'keep_dead')::interval), _longest_duration()),
+      first_sweep
+    on conflict (job_id) do update set keep_dead = excluded.keep_dead;
   end if;
-  foreach job_id in array selected loop
-    outcome := case action
-      when 'promote' then case when dry_run then 'promoted' else promote(job_id) end
-      when 'resume' then case when dry_run then 'resumed' else resume(job_id) end
-      when 'suspend' then case
-        when not dry_run then suspend(job_id)
-        -- A job with an expired lease matches as ready.
-        when _job_state(job_id) = 'running' then 'running'
-        else 'suspended'
-      end
-    end;
-    return next;
-  end loop;
+  if options ->> 'max_run_time' is not null then
+    insert into run_limit (job_id, token, max_run_time, sweep_at)
+    select unnest(job_ids), 0, _fixed_interval((options ->> 'max_run_time')::interval), first_sweep
+    on conflict (job_id, token) do update set max_run_time = excluded.max_run_time;
+  end if;
+  if options -> 'on_failure' <> 'null' then
+    insert into failure_hook (job_id, on_failure, sweep_at)
+    select unnest(job_ids), options -> 'on_failure', first_sweep
+    on conflict (job_id) do update set on_failure = excluded.on_failure;
+  end if;
 end
 $$;
 
-create or replace function _count_by_error(filter jsonb, bound integer)
-returns table (
-  origin text,
-  dead_letter_queue text,
-  reason text,
-  pattern text,
-  count bigint,
-  first_dead_at timestamptz,
-  last_dead_at timestamptz,
-  job_id bigint,
-  exact boolean
-)
+create or replace function _supersede(job_id bigint)
+returns boolean
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  members bigint[];
+  staying_dead bigint[];
+  live_id bigint;
+begin
+  update done_job d set restore_data = d.restore_data || '{"resubmitted": true}'
+  where d.id = _supersede.job_id;
+  if not found then
+    return false;
+  end if;
+  members := array(
+    with recursive tree (id) as (
+      select _supersede.job_id
+      union
+      select l.on_id
+      from tree t, lateral (select x.on_id from link x where x.job_id = t.id and x.child offset 0) l
+    )
+    select t.id from tree t);
+  -- A later redrive waits for these locks and then sees the mark. Waiting for an earlier redrive
+  -- could deadlock, because the caller may have locked the parent, which a redrive locks next.
+  staying_dead := array(
+    select d.id from dead_job d where d.id = any (members) for key share skip locked);
+  select min(u.id) into live_id
+  from (
+    select j.id from job j where j.id = any (members)
+    union
+    select d.id from dead_job d where d.id = any (members)
+    except
+    select unnest(staying_dead)
+  ) u;
+  if live_id is not null then
+    raise warning 'the new job supersedes a tree that can still run, so work may be done twice'
+      using errcode = '01JQ1',
+        detail = format('job %s is a descendant of job %s', live_id, job_id),
+        hint = 'Cancel the live jobs of the earlier tree if the new tree does their work.';
+  end if;
+  return true;
+end
+$$;
+
+create or replace function _suspect_threshold()
+returns integer
+language sql
+volatile
+return nullif(current_setting(_setting_name('held'), true), '')::integer;
+
+create or replace function _sweep_bounds(lane_id bigint, clock timestamptz)
+returns mark
 language plpgsql
 stable
 set search_path from current
@@ -27669,76 +29797,1835 @@ set enable_bitmapscan = off
 set jit = off
 as $$
 declare
-  target queue;
-  origin_ids bigint[];
-  letter_queue_ids bigint[];
+  bounds mark;
 begin
-  perform _check_job_filter(filter);
-  perform _check_bound(bound);
-  if not filter <question mark> 'queue' then
-    select array_agg(distinct v.id),
-      array_agg(distinct v.dead_letter_queue_id) filter (where v.current)
-    into origin_ids, letter_queue_ids
-    from queue v;
-  else
-    target := _find_queue(filter ->> 'queue');
-    origin_ids := _queue_ids(target.name);
-    letter_queue_ids := array[target.dead_letter_queue_id, (
-      select target.id from queue o
-      where o.dead_letter_queue_id = target.id and o.current limit 1)];
+  -- A head in the future means that the clock was set back; see _watermark.
+  select * into bounds
+  from _watermark(_sweep_bounds.lane_id) m where m.head <= clock + interval '1 second';
+  if not found then
+    -- The range is then empty. No job is older than its queue, unless the clock was set back.
+    select case when min(q.created_at) <= clock then min(q.created_at) else '-infinity' end
+    into bounds.head
+    from queue q where q.id = _queue_of(lane_id);
+    bounds.tail := bounds.head;
+    bounds.head_id := 0::bigint;
+    bounds.tail_id := 0::bigint;
   end if;
-  return query
-  with dead as (
-    select q.name, null as letters_in, d.*, count(*) over (partition by q.id) < bound as exact
-    from (select distinct v.id, v.name from queue v where v.id = any (origin_ids)) q
-    cross join lateral (
-      select x.id, x.reason, x.error, x.dead_at
-      from dead_job x where x.queue_id = q.id order by x.dead_at desc limit bound
-    ) d
-    union all
-    select l.origin, q.name, l.id, l.reason, l.error, l.dead_at, l.exact
-    from (select v.id, v.name from queue v where v.id = any (letter_queue_ids) and v.current) q
-    cross join _scan_dead_letters(q.id, bound) l
-    where l.origin is not null and coalesce(target.name, q.name) in (l.origin, q.name)
-  )
-  select d.name, d.letters_in, d.reason, _error_pattern(d.error), count(*), min(d.dead_at),
-    max(d.dead_at), max(d.id), bool_and(d.exact)
-  from dead d
-  where filter - 'queue' = '{}' or d.id in (
-    select s.job_id from _scan_jobs(filter - 'queue', array(select x.id from dead x)) s
-    where s.matches)
-  group by 1, 2, 3, 4
-  order by 5 desc, 8 desc;
+  return bounds;
 end
 $$;
 
-create or replace function _reschedule_batch(
-  filter jsonb,
+create or replace function _sweep_crash_counts(n integer)
+returns boolean
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  examined constant tid[] := array(select c.ctid from crash_count c order by c.job_id limit n);
+begin
+  if cardinality(examined) = 0 then
+    return false;
+  end if;
+  delete from crash_count c
+  where c.ctid = any (array(
+    select e.ctid
+    from crash_count e
+    where e.ctid = any (examined) and not exists (
+      select from job j
+      where j.id = e.job_id and _crash_count_applies(j, e.token, e.attempt)
+      offset 0)
+    for update skip locked));
+  return found and cardinality(examined) = n;
+end
+$$;
+
+create or replace function _sweep_follow_ups(n integer)
+returns boolean
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+  due constant tid[] := array(
+    select f.ctid from follow_up f
+    where f.sweep_at <= clock
+    order by f.sweep_at
+    limit n
+    for update skip locked);
+begin
+  if cardinality(due) = 0 then
+    return false;
+  end if;
+  delete from follow_up f
+  where f.ctid = any (due)
+    and not exists (select from _stored_job(f.job_id, clock) offset 0)
+    and not exists (select from _stored_job(f.letter_id, clock) offset 0);
+  update follow_up f set sweep_at = clock + interval '24 hours' where f.ctid = any (due);
+  return cardinality(due) = n;
+end
+$$;
+
+create or replace function _sweep_position(out after_id bigint, out work_left boolean)
+language plpgsql
+stable
+set search_path from current
+set jit = off
+as $$
+begin
+  select abs(c.last_value), c.last_value < 0 into after_id, work_left from sweep_cursor c;
+end
+$$;
+
+create or replace function _sweep_queues(
   ids bigint[],
-  dry_run boolean,
-  run_at timestamptz
+  n integer,
+  out recovered bigint,
+  out exhausted bigint,
+  out late bigint,
+  out purged bigint,
+  out stranded bigint,
+  out dropped bigint,
+  out first_at_limit bigint
 )
-returns table (job_id bigint, outcome text)
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  renewed bigint := 0::bigint;
+  queue_id bigint;
+  swept record;
+begin
+  recovered := 0::bigint;
+  exhausted := 0::bigint;
+  late := 0::bigint;
+  purged := 0::bigint;
+  stranded := 0::bigint;
+  dropped := 0::bigint;
+  foreach queue_id in array ids loop
+    swept := _sweep_whole_queue(queue_id, n);
+    recovered := recovered + swept.recovered;
+    exhausted := exhausted + swept.exhausted;
+    late := late + swept.late;
+    purged := purged + swept.purged;
+    stranded := stranded + swept.stranded;
+    -- A dropped queue has jobs if their producer committed after drop_queue.
+    if not exists (select from queue q where q.id = queue_id and q.current) then
+      dropped := dropped + _sweep_dropped_queue(queue_id, (_budget_left('dropped')).n);
+    end if;
+    -- The loop continues, because each of the other tasks has its own budget.
+    if first_at_limit is null and _budget_is_spent() then
+      first_at_limit := queue_id;
+    end if;
+    if renewed < _renewable_rows(n) then
+      renewed := renewed + _renew_budget();
+    end if;
+  end loop;
+end
+$$;
+
+create or replace function _sweep_second(unix_time double precision)
+returns double precision
+language sql
+immutable
+return floor(unix_time + _maintenance_interval());
+
+create or replace function _take_dedup_key(
+  target queue,
+  r job_request,
+  out job_id bigint,
+  out outcome text
+)
 language plpgsql
 volatile
 set search_path from current
 as $$
 declare
-  selected bigint[] := ids;
+  has_window constant boolean := _dedup_window(r.dedup_mode, r.dedup_for) is not null;
+  resolved record;
 begin
-  if not dry_run then
-    selected := _lock_jobs(ids, descendants => false);
-    selected := _still_matching(filter, selected);
+  if _replaces(r.dedup_mode) then
+    -- If a trigger replaces one job again and again, only its last call needs to take effect.
+    job_id := _defer_replacement(target, r);
+    if job_id is not null then
+      outcome := 'replaced';
+      return;
+    end if;
+    -- _take_job_keys could not try this, because a deferred call may have needed the key first.
+    job_id := case when not has_window then _take_free_key(target.id, r.dedup_key) end;
+    if job_id is not null then
+      outcome := 'inserted';
+      return;
+    end if;
   end if;
-  foreach job_id in array selected loop
-    outcome := case
-      when not dry_run then reschedule(job_id, run_at)
-      -- A job with an expired lease matches as ready.
-      when _job_state(job_id) = 'running' then 'running'
-      else 'rescheduled'
-    end;
-    return next;
+
+  resolved := _resolve_key(target, r.dedup_key, _replaces(r.dedup_mode), has_window);
+  outcome := resolved.outcome;
+  if outcome = 'existing' then
+    job_id := resolved.holder;
+    -- The producer may be resubmitting a pipeline whose earlier job can no longer run.
+    if r.depends_on is not null then
+      perform _warn_of_failed_dependency(job_id);
+    end if;
+  elsif outcome = 'replaced' then
+    job_id := _replace_job(resolved.replaced, target, r);
+  else
+    job_id := _next_job_id();
+    -- A window begins at the job's enqueued_at, so _insert_new_job assigns such a key.
+    if not has_window then
+      perform _assign_key(target.id, r.dedup_key, job_id, _now(), dedup_for => null);
+    end if;
+  end if;
+end
+$$;
+
+create or replace function _take_job_keys(
+  target queue,
+  r job_request,
+  out job_id bigint,
+  out outcome text
+)
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  external_id constant text := r.options ->> 'external_id';
+  taken record;
+begin
+  outcome := 'inserted';
+
+  -- Most requests have one key, which no job holds. One write then gives it to a new job id.
+  if r.dedup_key is null then
+    job_id := case when external_id is null then _next_job_id()
+      else _take_new_external_id(target.id, external_id) end;
+  elsif external_id is null and r.dedup_for is null and not _replaces(r.dedup_mode) then
+    job_id := _take_free_key(target.id, r.dedup_key);
+  end if;
+  if job_id is not null then
+    return;
+  end if;
+
+  -- The external id comes first, because a repeated call must not replace a job.
+  if external_id is not null then
+    job_id := _obtain_external_id(target.id, external_id, r.depends_on);
+    if job_id is not null then
+      outcome := 'existing';
+      return;
+    end if;
+  end if;
+  if r.dedup_key is null then
+    job_id := _next_job_id();
+  else
+    taken := _take_dedup_key(target, r);
+    job_id := taken.job_id;
+    outcome := taken.outcome;
+  end if;
+  -- The external id names the job that does the work, even if that job already existed.
+  if external_id is not null then
+    perform _assign_external_id(target.id, external_id, job_id);
+  end if;
+end
+$$;
+
+create or replace function _tick_after_change(before schedule, updated schedule, clock timestamptz)
+returns timestamptz
+language plpgsql
+stable
+set search_path from current
+as $$
+begin
+  return _next_tick(updated.times, updated.every, updated.timezone, greatest(
+    before.last_run_at, before.last_skip_at,
+    least(clock, before.tick_at - interval '1 microsecond')));
+end
+$$;
+
+create or replace function _trim_to_bytes(ctids tid[], max_bytes bigint)
+returns tid[]
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  return ctids[1:coalesce((
+    select x.idx
+    from (
+      select u.idx,
+        sum((select _payload_bytes(j.payload, j.headers) from job j where j.ctid = u.ctid))
+          over (order by u.idx rows unbounded preceding) as bytes
+      from unnest(ctids) with ordinality u (ctid, idx)
+    ) x
+    where x.bytes > max_bytes
+    limit 1), cardinality(ctids))];
+end
+$$;
+
+create or replace function _without_causes(pattern text)
+returns text
+language sql
+immutable
+return case when strpos(pattern collate "C", 'sub-exception') = 0 then pattern collate "C"
+  else regexp_replace(pattern collate "C", '(<question mark><=[(]# sub-exceptions<question mark>[)]):.*', '') end;
+
+create or replace function _unambiguous_pattern(pattern text, longest integer)
+returns text
+language sql
+immutable
+return case when length(pattern) < longest and pattern = _without_causes(pattern)
+  then pattern || ': <0 causes>'
+  else pattern end;
+
+create or replace function _undo_wait_times(ended job[], clock timestamptz)
+returns job[]
+language plpgsql
+stable
+set search_path from current
+as $$
+declare
+  cancelled job;
+  due timestamptz;
+  began timestamptz;
+begin
+  for i in 1..cardinality(ended) loop
+    cancelled := ended[i];
+    -- A parked or suspended job has its run time in resume_at.
+    due := coalesce(nullif(cancelled.run_at, 'infinity'), cancelled.resume_at);
+    continue when cancelled.keep_done is null or due <= clock;
+    began := _due_before_wait(cancelled.id, due);
+    if began < due then
+      cancelled.run_at := began;
+      cancelled.resume_at := least(cancelled.resume_at, began);
+      ended[i] := cancelled;
+    end if;
   end loop;
+  return ended;
+end
+$$;
+
+create or replace function _unpark_failed_in(queue_id bigint, unix_second bigint)
+returns boolean
+language sql
+volatile
+return current_setting(_setting_name('unpark_tried') || '_' || queue_id::text, true)
+  is not distinct from unix_second::text;
+
+create or replace function _warn_of_dead_letters(queue_id bigint)
+returns void
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  bound constant integer := 100;
+  origin queue;
+  letters queue;
+begin
+  select * into origin
+  from (select * from queue v where v.id = queue_id offset 0) q
+  where q.current;
+  select * into letters
+  from (select * from queue v where v.id = origin.dead_letter_queue_id offset 0) q
+  where q.current;
+  if found and origin.name in (select l.origin from _scan_dead_letters(letters.id, bound) l) then
+    raise warning 'the failed jobs of queue "%" are in its dead-letter queue', origin.name
+      using errcode = '01JQ1',
+        hint = format('Call redrive_queue(%L) to replay that queue, or change_jobs to replay or '
+          'cancel some of its jobs.', letters.name);
+  end if;
+end
+$$;
+
+create or replace function _warn_of_follow_up_queue(queue text, named_by text)
+returns void
+language plpgsql
+stable
+set search_path from current
+as $$
+begin
+  perform from queue q where q.name = _warn_of_follow_up_queue.queue collate "C" and q.current;
+  if found then
+    return;
+  end if;
+  raise warning 'the on_failure of % needs queue "%"', named_by, left(queue, 200)
+    using errcode = '01JQ1',
+      hint = 'Create the queue. While it is missing, jobs die without their follow-up jobs, '
+        'and schedules that name it enqueue nothing.';
+end
+$$;
+
+create or replace function _warn_of_months(what text, period interval, remedy text)
+returns void
+language plpgsql
+stable
+set search_path from current
+as $$
+begin
+  if date_trunc('month', period) <> interval '0' then
+    raise warning '% does not follow the calendar', what
+      using errcode = '01JQ1',
+        detail = format('%s is always %s days, counted from 1970-01-01 UTC',
+          period, trim_scale(round(extract(epoch from period) / 86400, 2))),
+        hint = remedy;
+  end if;
+end
+$$;
+
+create or replace function _warn_of_repeated_work(ids bigint[])
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  findings constant text[] := array(
+    select format('job %s waited for job %s', superseded.id, returning_job.id)
+    from unnest(ids) returning_job (id)
+    cross join lateral (
+      with recursive waiting (id) as (
+        select l.job_id from link l where l.on_id = returning_job.id and l.on_id > 0
+        union
+        select l.job_id
+        from waiting w,
+          lateral (select x.job_id from link x where x.on_id = w.id and x.on_id > 0 offset 0) l
+      )
+      select w.id
+      from (select x.id from waiting x limit 100) w,
+        lateral (select x.restore_data from done_job x where x.id = w.id offset 0) d
+      where d.restore_data <question mark> 'resubmitted'
+      limit 1
+    ) superseded
+    limit 10);
+begin
+  if findings <> '{}' then
+    raise warning 'a waiting job was cancelled and enqueued again, so work may be done twice'
+      using errcode = '01JQ1',
+        detail = array_to_string(findings, ', '),
+        hint = 'Look up the new job by its external id, and check what it has waited for.';
+  end if;
+end
+$$;
+
+create or replace function _without_keys(value jsonb, keys text[])
+returns jsonb
+language sql
+immutable
+return case when jsonb_typeof(value) = 'object' then value - keys else value end;
+
+create or replace function crashing_jobs()
+returns table (queue text, task text, job_id bigint, crashes integer)
+language plpgsql
+stable
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+begin
+  return query
+  select q.name collate "default", nullif(j.task, ''), c.job_id, c.crashes
+  from (
+    select * from crash_count i
+    where i.crashes >= _crashes_until_isolated()
+    order by i.crashes desc
+    limit 10000
+  ) c
+  cross join lateral (
+    select x.lane_id, _tracked_task(x.headers -> 'task') as task
+    from job x
+    where x.id = c.job_id and _crash_count_applies(x, c.token, c.attempt)
+      -- A job keeps its count while it is suspended or its queue is paused, but harms no worker.
+      and (x.lease_until is not null or c.crashed_at > clock - interval '1 hour')
+    offset 0
+  ) j
+  cross join lateral (
+    select v.name from queue v where v.id = _queue_of(j.lane_id) and v.current offset 0
+  ) q
+  order by q.name, c.crashes desc, c.job_id;
+end
+$$;
+
+create or replace function get_job_options(job_id bigint)
+returns jsonb
+language plpgsql
+stable
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+set intervalstyle = postgres
+as $$
+#variable_conflict use_variable
+declare
+  clock constant timestamptz := _now();
+  stored record;
+  options jsonb;
+  latest jsonb;
+begin
+  perform _check_not_null('job_id', job_id);
+  select jsonb_build_object(
+    'outcome', case when f.follow_up_id is null then 'lost' else 'enqueued' end,
+    'queue', f.queue, 'job_id', f.follow_up_id)
+  into latest
+  from (
+    select * from follow_up x where x.job_id = job_id
+    union all
+    select * from follow_up x where x.letter_id = job_id
+    offset 0
+  ) f
+  order by f.died_at desc
+  limit 1;
+
+  select 'live' as state, j.settings, j.redrives, j.keep_done, j.expires_in, j.on_dead,
+    _letter_options(j.payload) as of_letter
+  into stored
+  from job j where j.id = job_id
+  union all
+  select 'dead', d.settings, d.redrives, d.keep_done, d.expires_in, d.on_dead,
+    _letter_options(d.payload)
+  from dead_job d where d.id = job_id
+  union all
+  select d.outcome, d.settings, d.redrives,
+    least(d.keep_until, d.done_at + _longest_duration()) - d.done_at,
+    (d.restore_data ->> 'expires_in')::interval, d.restore_data ->> 'on_dead',
+    _letter_options(d.payload)
+  from done_job d where d.id = job_id and d.keep_until > clock;
+  -- A redriven job can finish before the caller asks for its follow-up job.
+  if not found then
+    return case when latest is not null then jsonb_build_object('follow_up', latest) end;
+  end if;
+
+  options := jsonb_build_object(
+    'expires_in', justify_hours(stored.expires_in),
+    'on_dead', stored.on_dead,
+    'keep_done', (
+      select justify_hours(coalesce(stored.keep_done, '0'))
+      from queue q
+      where q.version = stored.settings and q.keep_done is distinct from stored.keep_done));
+  -- The side rows of an acked job are ignored, because a sweep may delete them at any time.
+  if stored.state <> 'acked' then
+    options := options || jsonb_build_object(
+      'keep_dead', justify_hours(_own_keep_dead(job_id, stored.redrives)),
+      'on_failure', _failure_hook(job_id, stored.redrives),
+      'max_run_time', (
+        select justify_hours(l.max_run_time)
+        from run_limit l where l.job_id = job_id and l.token = 0));
+  end if;
+  options := coalesce(stored.of_letter, '{}') || options - array(
+    select e.key from jsonb_each(options) e where e.value = 'null');
+
+  -- A death before an upgrade or an import has no record.
+  if latest is null and options <question mark> 'on_failure'
+    and (stored.state = 'dead' or stored.of_letter is not null or stored.redrives > 0)
+  then
+    latest := jsonb_build_object(
+      'outcome', 'unknown', 'queue', options #> '{on_failure,queue}', 'job_id', null);
+  end if;
+  return case when latest is null then options else jsonb_set(options, '{follow_up}', latest) end;
+end
+$$;
+
+create or replace view schedule_options as
+select o.schedule, e.key as name, e.value
+from schedule_option o
+cross join lateral jsonb_each(o.options) e
+-- A DELETE on the view schedules leaves the options behind.
+where exists (select from schedule s where s.name = o.schedule);
+
+create or replace function _advance_watermarks(queue_id bigint)
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_column
+declare
+  clock constant timestamptz := _now();
+  lane record;
+  horizon timestamptz;
+  first_ready record;
+  behind boolean;
+begin
+  for lane in
+    select l.id, m.sweep_at, coalesce(first_job.passed, false) as passed,
+      coalesce(m.head, '-infinity') as head,
+      coalesce(m.head_id, 0) as head_id,
+      coalesce(m.tail,
+        (select case when min(v.created_at) <= clock then min(v.created_at) else '-infinity' end
+         from queue v where v.id = _advance_watermarks.queue_id)) as tail,
+      coalesce(m.tail_id, 0) as tail_id
+    from (
+      select distinct i.id from lane i
+      where i.id between _first_lane(_advance_watermarks.queue_id)
+        and _last_lane(_advance_watermarks.queue_id)
+    ) l
+    left join _watermark(l.id) m on m.head <= clock + interval '1 second'
+    left join lateral (
+      select j.lease_until is not null
+        or j.expires_at <= clock
+        or (j.run_at, j.id) > (coalesce(m.head, '-infinity'), coalesce(m.head_id, 0)) as passed
+      from job j
+      where j.lane_id = l.id
+        and j.lane_id > 0
+        and (j.run_at, j.id) >= (coalesce(m.head, '-infinity'), coalesce(m.head_id, 0))
+        and j.run_at <= clock
+      order by j.run_at, j.id
+      limit 1
+    ) first_job on true
+    where (m.made_at is null or not m.made_at between clock - interval '50 ms' and clock)
+      and (first_job.passed or m.busy)
+  loop
+    exit when not _lock_is_free(_import_lock_key(_advance_watermarks.queue_id));
+    horizon := _producer_horizon(lane.id, greatest(lane.head, clock - interval '2 seconds'));
+    select j.run_at, j.id, j.expires_at <= clock as expired into first_ready
+    from job j
+    where j.lane_id = lane.id
+      and j.lane_id > 0
+      and (j.run_at, j.id) >= (lane.head, lane.head_id)
+      and j.run_at < horizon
+      and j.lease_until is null
+    order by j.run_at, j.id
+    -- test point: watermark limit
+    limit 1;
+    if first_ready.expired then
+      select x.run_at, x.id, x.expired into first_ready
+      from (
+        select e.run_at, e.id, e.expires_at <= clock as expired,
+          e.lease_until is null and (e.expires_at is null or e.expires_at > clock) as ready,
+          row_number() over (order by e.run_at, e.id rows unbounded preceding) as position
+        from job e
+        where e.lane_id = lane.id
+          and e.lane_id > 0
+          and (e.run_at, e.id) >= (first_ready.run_at, first_ready.id)
+          and e.run_at < horizon
+      ) x
+      where x.ready or x.expired and x.position > _max_expired_run()
+      limit 1;
+    end if;
+    behind := coalesce(first_ready.expired, false);
+    if behind then
+      perform set_config(_setting_name('behind'), 'on', true);
+    end if;
+    insert into mark (lane_id, head, head_id, tail, tail_id, made_at, sweep_at, busy)
+    values (
+      lane.id, coalesce(first_ready.run_at, horizon), coalesce(first_ready.id, 0), lane.tail,
+      lane.tail_id, case when behind then clock - interval '100 ms' else clock end,
+      coalesce(lane.sweep_at, clock), lane.passed
+    );
+  end loop;
+end
+$$;
+
+create or replace function _start_deadline(
+  job_id bigint,
+  old_token bigint,
+  queue_limit interval,
+  clock timestamptz
+)
+returns timestamptz
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  duration constant interval := coalesce(
+    (select r.max_run_time from run_limit r
+      where r.job_id = _start_deadline.job_id and r.token = 0),
+    queue_limit);
+begin
+  if duration is null or current_setting(_setting_name('popping'), true) = 'on' then
+    return null;
+  end if;
+  insert into run_limit (job_id, token, max_run_time, deadline, sweep_at)
+  values (job_id, greatest(old_token, pg_sequence_last_value('epoch') << 32) + 1, duration,
+    clock + duration, clock + interval '1 minute')
+  on conflict do nothing;
+  return clock + duration;
+end
+$$;
+
+create or replace function _store_run_limit(job_ids bigint[], duration interval)
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  perform _flag_side_rows(job_ids);
+  insert into run_limit (job_id, token, max_run_time, sweep_at)
+  select u.id, 0, duration, _now() + interval '1 minute'
+  from unnest(job_ids) u (id)
+  group by u.id
+  on conflict (job_id, token) do update set max_run_time = excluded.max_run_time;
+end
+$$;
+
+create or replace function _store_job_options(job_ids bigint[], options jsonb)
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  if options <question mark>| '{attempt,last_error,child_results,suspended}' then
+    perform _apply_job_replacement(id) from unnest(job_ids) id;
+    if options -> 'child_results' not in ('null', '[]') then
+      perform _add_ended_children(job_ids, options -> 'child_results');
+    end if;
+    if options -> 'suspended' = 'true' then
+      perform _suspend_job(id) from unnest(job_ids) id;
+    end if;
+  end if;
+  if options <question mark>| '{attempt,last_error}' then
+    update job j
+    set attempt = coalesce((options ->> 'attempt')::numeric::integer, 0),
+      last_error = left(options ->> 'last_error', 8192)
+    where j.id = any (job_ids);
+  end if;
+  if options ->> 'keep_dead' is not null then
+    perform _apply_job_replacement(id) from unnest(job_ids) id;
+    perform _store_keep_dead(job_ids, _duration_option(options, 'keep_dead', forever => true));
+  end if;
+  if options ->> 'max_run_time' is not null then
+    perform _apply_job_replacement(id) from unnest(job_ids) id;
+    perform _store_run_limit(job_ids, _duration_option(options, 'max_run_time'));
+  end if;
+  if options -> 'on_failure' <> 'null' then
+    perform _apply_job_replacement(id) from unnest(job_ids) id;
+    perform _store_failure_hook(job_ids, options -> 'on_failure');
+  end if;
+end
+$$;
+
+create or replace function _maintain_queue(queue_id bigint)
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+set extra_float_digits = 1
+as $$
+declare
+  before constant double precision := _next_maintenance_at(queue_id);
+  clock constant double precision := date_part('epoch', _now());
+  this_second constant double precision := floor(clock + 0.05);
+  sweep_due constant boolean := floor(before) <> this_second;
+  next_at double precision := clock + 0.05;
+  lanes_idle boolean;
+begin
+  perform set_config(_setting_name('behind'), '', true) where _head_is_behind();
+  perform
+  from lane l
+  cross join _watermark(l.id) m
+  where l.id between _first_lane(queue_id) and _last_lane(queue_id)
+    and date_part('epoch', m.made_at) between greatest(clock, this_second) - 0.05 and next_at;
+  if before = 0 or not found then
+    -- More than nine lanes may include some for _remove_drained_lanes.
+    select count(*) <= 9 and not bool_or(
+      (m.busy or (m.tail, m.tail_id) < (m.head, m.head_id)) is true or exists (
+        select from job j
+        where j.lane_id = l.id
+          and j.lane_id > 0
+          and (j.run_at, j.id) >= (coalesce(m.tail, '-infinity'), coalesce(m.tail_id, 0))
+          and j.run_at <= to_timestamp(clock)
+        offset 0))
+    into lanes_idle
+    from lane l
+    left join _watermark(l.id) m on m.head <= to_timestamp(clock)
+    where l.id between _first_lane(queue_id) and _last_lane(queue_id);
+    if (sweep_due or not lanes_idle) and _run_maintenance(queue_id, sweep_due, lanes_idle) then
+      next_at := 0;
+    elsif date_part('epoch', _now()) > clock + 0.025 then
+      -- A single consumer needs time to work between long sweeps.
+      next_at := date_part('epoch', _now()) + 0.05;
+    end if;
+  end if;
+  perform set_config(_setting_name('tended') || '_' || queue_id, next_at::text, false);
+end
+$$;
+
+create or replace function _run_maintenance(queue_id bigint, sweep_due boolean, lanes_idle boolean)
+returns boolean
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+set lock_timeout = '100 ms'
+as $$
+declare
+  clock constant timestamptz := _now();
+  until constant double precision := date_part('epoch', clock) + 0.05;
+  failed_at constant text := _setting_name(concat('failed_', queue_id));
+  unfinished boolean := false;
+  failure text;
+begin
+  if coalesce(current_setting(_setting_name('timeline'), true), '') = '' then
+    perform _handle_failover();
+  end if;
+  -- test point: maintenance isolation check
+  if current_setting('transaction_isolation') <> 'read committed'
+    or until - nullif(current_setting(failed_at, true), '')::double precision between 0 and 1
+  then
+    return false;
+  end if;
+  begin
+    if lanes_idle and _nothing_to_sweep(queue_id, clock) then
+      perform _record_expiry_check(queue_id, clock);
+      return false;
+    end if;
+  exception when others then
+    failure := sqlerrm;
+  end;
+  begin
+    perform _advance_watermarks(queue_id);
+    if _head_is_behind() then
+      return true;
+    end if;
+  exception when others then
+    failure := sqlerrm;
+  end;
+  if (sweep_due or exists (
+      select
+      from lane l
+      cross join _watermark(l.id) m
+      where l.id between _first_lane(queue_id) and _last_lane(queue_id)
+        and (m.tail, m.tail_id) < (m.head, m.head_id)
+        and not m.sweep_at between clock and clock + interval '1 hour'))
+    and _try_sweep_lock(queue_id, floor(until))
+  then
+    perform _open_claim_budget();
+    begin
+      unfinished := _sweep_batch(queue_id, 1000);
+    exception when others then
+      failure := sqlerrm;
+      begin
+        perform _sweep_lanes(queue_id, 1000);
+      exception when others then
+        null;
+      end;
+    end;
+    begin
+      if (_fire_due_schedules(100, queue_id)).unfinished then
+        unfinished := true;
+      end if;
+    exception when others then
+      failure := sqlerrm;
+    end;
+  end if;
+  if failure is not null then
+    perform set_config(failed_at, until::text, false);
+    raise warning 'queue maintenance failed: %', failure
+      using errcode = 'JQ004', hint = 'Call sweep() to see the whole error.';
+  end if;
+  return unfinished;
+end
+$$;
+
+create or replace function _claim_grouped(
+  queue text,
+  worker text,
+  n integer,
+  visibility_timeout interval,
+  linked boolean,
+  together boolean default false,
+  round integer default 1
+)
+returns setof claimed_job
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  target constant queue := _find_queue(queue);
+  run_time constant interval := case when linked then _queue_run_limit(target.id) end;
+  chosen record;
+  taken integer;
+  too_few_jobs boolean;
+  parking_moved_jobs boolean;
+  use_round_robin boolean := false;
+  applied record;
+begin
+  if target.paused or n is null or n < 1 then
+    return;
+  end if;
+  perform _require_read_committed('claiming from a queue with groups or limits');
+
+  loop
+    chosen := _select_for_round(target, n, linked, together, round, use_round_robin);
+    -- test point: grouped claim update
+    return query
+    with claimed as (
+      update job j
+      set token = greatest(j.token, (select pg_sequence_last_value('epoch')) << 32) + 1,
+        attempt = j.attempt + 1,
+        turn = case when j.group_key is not null then _turn_holds_slot() else j.turn end,
+        awaited = case when target.max_running is null then j.awaited else true end,
+        worker = _claim_grouped.worker,
+        lease_until = least(chosen.clock + coalesce(
+          (select _note_custom_lease(
+            _claim_grouped.visibility_timeout, target.id, _claim_grouped.worker, chosen.clock)),
+          _start_custom_lease(_claim_grouped.visibility_timeout, j.id, j.token, chosen.clock),
+          j.visibility_timeout,
+          case when j.settings = target.version then target.visibility_timeout
+            else _version_timeout(j.settings) end),
+          case when _has_side_rows(j) or run_time is not null
+            then _start_deadline(j.id, j.token, run_time, chosen.clock) end)
+      where j.ctid = any (array(
+          select x.ctid
+          from job x
+          where x.id = any (chosen.free)
+            and x.group_key is null
+            and x.run_at <= chosen.clock
+            and x.lease_until is null
+            and (x.expires_at is null or x.expires_at > chosen.clock)
+          for update skip locked
+        ) || array(
+          select x.ctid
+          from unnest(chosen.candidates) u (ctid)
+          cross join lateral (
+            select y.ctid
+            from job y
+            where y.ctid = u.ctid
+              and y.run_at <= chosen.clock
+              and y.lease_until is null
+              and (y.expires_at is null or y.expires_at > chosen.clock)
+            for update skip locked
+          ) x
+          limit n - cardinality(chosen.free)
+        ))
+      returning j.id, j.token, j.payload, j.headers, j.attempt, j.max_attempts, j.settings,
+        j.lane_id, j.group_key, j.run_at, j.resume_at, j.enqueued_at, j.lease_until, j.last_error,
+        j.parent_id, j.children
+    )
+    select
+      c.id, c.token, _claim_grouped.queue, c.payload, c.headers, c.attempt,
+      coalesce(
+        c.max_attempts,
+        case when c.settings = target.version then target.max_attempts
+          else (select q.max_attempts from queue q where q.version = c.settings) end),
+      _priority_of(c.lane_id), c.group_key,
+      case when c.attempt > 1 then c.run_at else coalesce(c.resume_at, c.run_at) end,
+      c.enqueued_at, c.lease_until, chosen.clock, c.last_error, c.parent_id,
+      nullif(c.children, 0)
+    from claimed c
+    where not exists (select from claimed a where _may_be_suspect(a.last_error)) or c.id <> all ((
+      select _defer_suspects(array(select a.id from claimed a), _claim_grouped.worker))::bigint[])
+    order by case when together then coalesce(c.resume_at, c.run_at) end,
+      case when not together then -c.lane_id end, case when not together then c.run_at end, c.id;
+
+    get diagnostics taken = row_count;
+    if chosen.states is not null then
+      if taken < cardinality(chosen.free) + cardinality(chosen.candidates) then
+        -- No other claim can have leased a candidate of a locked group.
+        chosen.keys := array(
+          select j.group_key from job j
+          where j.id = any (chosen.ids) and j.lease_until is not null);
+      end if;
+      applied := _enforce_group_limits(target, chosen.states, chosen.keys, chosen.clock);
+      if applied.limits_moved_jobs then
+        chosen.reached_target := false;
+        chosen.jobs_may_remain := true;
+      end if;
+      -- A backlog that is not yet parked would hide the other groups from a scan.
+      use_round_robin := applied.backlog_hides_groups
+        or chosen.use_round_robin and applied.limits_moved_jobs;
+    end if;
+    -- A concurrent claim may have taken the next job of a group that the scan counted.
+    too_few_jobs := taken < case when together or chosen.reached_target then 1 else n end;
+    exit when not too_few_jobs and chosen.skipped_jobs <= 200;
+    parking_moved_jobs := false;
+    if round > 3 or not chosen.jobs_may_remain or chosen.skipped_jobs > 200 then
+      parking_moved_jobs := _park_group_backlog(target, 1000);
+    end if;
+    exit when not (too_few_jobs and (chosen.jobs_may_remain or parking_moved_jobs) and round < 6);
+    -- Another round would receive all of max_bytes again.
+    exit when taken > 0 and _max_bytes() is not null;
+    n := n - taken;
+    round := round + 1;
+  end loop;
+end
+$$;
+
+create or replace function _claim_limited(
+  queue text,
+  worker text,
+  n integer,
+  visibility_timeout interval,
+  linked boolean,
+  together boolean default false
+)
+returns setof claimed_job
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  target constant queue := _find_queue(queue);
+  state throttle;
+begin
+  if target.paused or n is null or n < 1 then
+    return;
+  end if;
+  perform _require_read_committed('claiming from a queue with groups or limits');
+  if _locks_left() < 400 then
+    if (next_run_at(queue) <= _now()) is not true or _limited_until(target) > _now() then
+      return;
+    end if;
+  end if;
+  perform _spend_locks(1);
+  state := _lock_limit_usage(target);
+  n := least(
+    n,
+    target.max_running - cardinality(state.job_ids),
+    target.rate_limit - (select coalesce(sum(c), 0)::integer from unnest(state.counted) c));
+  if n < 1 or state.queue_id is null then
+    return;
+  end if;
+  return query
+  with claimed as materialized (
+    select * from _claim_grouped(queue, worker, n, visibility_timeout, linked, together)
+  ), recorded as (
+    insert into throttle (queue_id, job_ids, tokens, counted_until, counted)
+    select target.id, state.job_ids || array_agg(c.job_id), state.tokens || array_agg(c.token),
+      state.counted_until || date_bin(
+          target.rate_interval / 100, max(c.observed_at), timestamptz '2000-01-01 00:00:00+00')
+        + target.rate_interval * 1.01,
+      state.counted || count(*)::integer
+    from claimed c
+    having count(*) > 0
+  ), superseded as (
+    delete from throttle t
+    where t.queue_id = target.id and t.seq = state.seq and exists (select from claimed)
+  )
+  select * from claimed;
+end
+$$;
+
+create or replace function _defer_suspects(job_ids bigint[], worker text)
+returns bigint[]
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+  held bigint;
+  max_held integer := 0;
+  claimed record;
+  in_group integer;
+  ids bigint[];
+  tokens bigint[];
+  groups text[];
+  delays interval[];
+begin
+  if current_setting(_setting_name('popping'), true) = 'on'
+    or not exists (select from suspect s where s.job_id = any (job_ids))
+  then
+    return array[]::bigint[];
+  end if;
+  if pg_try_advisory_xact_lock(hashtextextended(worker, 'suspect'::regclass::bigint)) then
+    -- Otherwise each claim would read every suspect that the worker has completed.
+    delete from suspect s
+    where s.job_id = any (array(
+      select e.job_id
+      from suspect e
+      where e.holder = _defer_suspects.worker collate "C"
+        and not exists (select from job j where j.id = e.job_id offset 0)
+      for update skip locked));
+
+    select count(*), min(s.max_held) into held, max_held
+    from suspect s
+    where s.holder = _defer_suspects.worker collate "C"
+      and s.job_id <> all (job_ids)
+      and exists (
+        select from job j
+        where j.id = s.job_id and j.attempt = s.attempt and j.lease_until > clock
+        offset 0);
+  end if;
+
+  for claimed in
+    select j.id, j.token, j.group_key, s.max_held, s.since
+    from job j
+    left join lateral (
+      select * from suspect i where i.job_id = j.id and i.attempt = j.attempt offset 0
+    ) s on true
+    where j.id = any (job_ids)
+    order by case when j.group_key is null then j.lane_id end desc,
+      coalesce(j.resume_at, j.run_at), j.id
+  loop
+    in_group := case when claimed.group_key is not null
+      then array_position(groups, claimed.group_key) end;
+    continue when in_group is null and claimed.max_held is null;
+    if in_group is null and held < least(max_held, claimed.max_held) then
+      update suspect s set holder = _defer_suspects.worker where s.job_id = claimed.id;
+      held := held + 1;
+      max_held := least(max_held, claimed.max_held);
+    else
+      ids := ids || claimed.id;
+      tokens := tokens || claimed.token;
+      groups := groups || claimed.group_key;
+      delays := delays || coalesce(delays[in_group], _suspect_delay(clock - claimed.since));
+    end if;
+  end loop;
+  if ids is null then
+    return array[]::bigint[];
+  end if;
+  perform set_config(_setting_name('held'),
+    case when held is null or held >= max_held then 2147483647 else held end::text, true);
+  return array(
+    select r.job_id from release_many(ids, tokens, delays) r where r.outcome = 'released');
+end
+$$;
+
+create or replace function _candidates_within_bytes(ctids tid[])
+returns tid[]
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  max_bytes constant bigint := _max_bytes();
+begin
+  return ctids[1:coalesce((
+    select x.idx
+    from (
+      select u.idx,
+        sum((select _payload_bytes(j.payload, j.headers) from job j where j.ctid = u.ctid))
+          over (order by u.idx rows unbounded preceding) as bytes
+      from unnest(ctids) with ordinality u (ctid, idx)
+    ) x
+    where x.bytes > max_bytes
+    limit 1), cardinality(ctids))];
+end
+$$;
+
+create or replace function _claim_past_suspects(
+  queue text,
+  worker text,
+  n integer,
+  taken integer,
+  visibility_timeout interval,
+  together boolean
+)
+returns setof claimed_job
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  target constant queue := _find_queue(queue);
+  held integer;
+  more integer;
+begin
+  if current_setting(_setting_name('continuing'), true) = 'on' then
+    return;
+  end if;
+  perform set_config(_setting_name('continuing'), 'on', true);
+  for round in 1..3 loop
+    held := nullif(current_setting(_setting_name('held')), '')::integer;
+    exit when held is null or taken >= n or taken > 0 and (together or _max_bytes() is not null);
+    perform set_config(_setting_name('held'), '', true);
+    exit when not _postpone_suspects(target.id, n - taken, held);
+    return query
+    select *
+    from _claim_within_bytes(queue, worker, n - taken, visibility_timeout, together, false);
+    get diagnostics more = row_count;
+    taken := taken + more;
+  end loop;
+  perform set_config(_setting_name('continuing'), '', true),
+    set_config(_setting_name('held'), '', true);
+end
+$$;
+
+create or replace function _claim_within_bytes(
+  queue text,
+  worker text,
+  n integer,
+  visibility_timeout interval,
+  together boolean,
+  spend boolean
+)
+returns setof claimed_job
+language plpgsql
+volatile
+set search_path from current
+as $$
+begin
+  if n > 1 and _max_bytes() is not null then
+    n := _plain_jobs_within_bytes((_find_queue(queue)).id, n);
+  end if;
+  if together then
+    return query
+    select * from claim_group(queue, worker, n, visibility_timeout) c
+    where not spend or _spend_bytes(c.payload, c.headers);
+  else
+    return query
+    select * from claim(queue, worker, n, visibility_timeout) c
+    where not spend or _spend_bytes(c.payload, c.headers);
+  end if;
+end
+$$;
+
+create or replace function _head_is_behind()
+returns boolean
+language sql
+stable
+return current_setting(_setting_name('behind'), true) is not distinct from 'on';
+
+create or replace function _insert_batch(
+  target queue,
+  shared job_request,
+  payloads jsonb[],
+  priorities integer[],
+  delays interval[],
+  run_ats timestamptz[],
+  headers jsonb[],
+  group_keys text[]
+)
+returns bigint[]
+language plpgsql
+volatile
+set search_path from current
+as $$
+#variable_conflict use_variable
+declare
+  visibility_timeout constant interval := _fixed_interval(shared.visibility_timeout);
+  expires_in constant interval := _fixed_interval(shared.expires_in);
+  retry_delay constant interval := _fixed_interval(shared.retry_delay);
+  retry_max_delay constant interval := _fixed_interval(shared.retry_max_delay);
+  used integer[] := array[0];
+  priority integer;
+  lane bigint;
+  clock timestamptz;
+  clocks timestamptz[];
+  ids bigint[];
+  first_due timestamptz;
+begin
+  if priorities is not null then
+    used := array(select distinct coalesce(p, 0) from unnest(priorities) p order by 1);
+  end if;
+  foreach priority in array used loop
+    lane := _lane_id(target.id, priority);
+    clock := _producer_clock(lane);
+    if priority <> 0 or group_keys is not null then
+      perform _add_lane(lane, ordered => group_keys is not null);
+    end if;
+  end loop;
+  if cardinality(group_keys) > 100 then
+    clocks := _spread_clock(clock, cardinality(group_keys));
+  end if;
+
+  with inserted as (
+    insert into job (
+      lane_id, run_at, enqueued_at, settings, turn, expires_at, expires_in, keep_done, group_key,
+      max_attempts, visibility_timeout, retry_backoff, retry_factor, retry_delay, retry_max_delay,
+      retry_jitter, headers, payload
+    )
+    select _lane_id(target.id, coalesce(u.priority, 0)),
+      _run_time(coalesce(u.clock, clock), u.delay, u.run_at), clock,
+      target.version, case when u.group_key is not null then _turn_queued() end,
+      _run_time(coalesce(u.clock, clock), u.delay, u.run_at)
+        + coalesce(expires_in, target.expires_in),
+      expires_in, target.keep_done, u.group_key, shared.max_attempts, visibility_timeout,
+      shared.retry_backoff, shared.retry_factor, retry_delay, retry_max_delay, shared.retry_jitter,
+      u.headers, u.payload
+    from (
+      select unnest(payloads), unnest(headers), unnest(priorities), unnest(group_keys),
+        unnest(delays), unnest(run_ats), unnest(clocks)
+    ) u (payload, headers, priority, group_key, delay, run_at, clock)
+    where _is_valid_job(
+      u.payload, u.headers, u.priority, u.delay, u.run_at, target.max_payload, clock)
+    returning id, run_at
+  )
+  select array_agg(i.id), min(i.run_at) into ids, first_due from inserted i;
+  if cardinality(ids) is distinct from cardinality(payloads) then
+    perform _check_jobs(target, payloads, headers, priorities, delays, run_ats);
+  end if;
+  if first_due < clock + interval '1 minute' and not _no_idle_consumer(target.id) then
+    perform _notify_if_idle(target.id);
+  end if;
+  return ids;
+end
+$$;
+
+create or replace function _insert_job(
+  target queue,
+  r job_request,
+  out job_id bigint,
+  out outcome text
+)
+language plpgsql
+volatile
+set search_path from current
+as $$
+#variable_conflict use_variable
+declare
+  window_for interval;
+  timing text;
+  previous record;
+  replacements bigint;
+  resolved record;
+  taken_id bigint;
+  lane bigint;
+  clock timestamptz;
+  since timestamptz;
+  run_at timestamptz;
+  replaced job;
+  waited boolean;
+  suspended boolean;
+begin
+  outcome := 'inserted';
+  if r.dedup_key is not null then
+    window_for := case when r.dedup_mode = 'debounce' then null else r.dedup_for end;
+    if r.dedup_mode <> 'ignore' then
+      if pg_trigger_depth() > 0 and num_nonnulls(r.parent_id, r.depends_on, window_for) = 0 then
+        timing := case when r.dedup_mode = 'debounce' then 'debounce'
+          when num_nonnulls(r.delay, r.run_at) > 0 then 'explicit' else 'priority ' || r.priority
+          end || coalesce(' keep ' || target.keep_done, '');
+      end if;
+      previous := _last_replacement(target.id, r.dedup_key);
+      replacements := coalesce(previous.calls, 0) + 1;
+      if previous.calls >= 100 and previous.timing = timing then
+        job_id := previous.job_id;
+        outcome := 'replaced';
+        insert into replacement (
+          queue_id, key, calls, job_id, job_row, timing, settings, payload, priority, delay, run_at,
+          max_attempts, visibility_timeout, expires_in, retry_backoff, retry_factor, retry_delay,
+          retry_max_delay, retry_jitter, group_key, dedup_mode, dedup_for, dedup_max_wait, on_dead,
+          headers, keep_done)
+        values (
+          target.id, r.dedup_key, replacements, job_id, previous.job_row, timing,
+          target.version, r.payload, r.priority, r.delay, r.run_at, r.max_attempts,
+          r.visibility_timeout, r.expires_in, r.retry_backoff, r.retry_factor, r.retry_delay,
+          r.retry_max_delay, r.retry_jitter, r.group_key, r.dedup_mode, r.dedup_for,
+          r.dedup_max_wait, r.on_dead, r.headers, target.keep_done);
+        return;
+      elsif previous.deferred then
+        perform _apply_replacement(target.id, r.dedup_key);
+      end if;
+    end if;
+
+    if window_for is null then
+      taken_id := _take_free_key(target.id, r.dedup_key);
+    end if;
+    if taken_id is null then
+      resolved := _resolve_key(target, r.dedup_key, coalesce(r.dedup_mode <> 'ignore', false),
+        windowed => window_for is not null);
+      outcome := resolved.outcome;
+      if outcome = 'existing' then
+        job_id := resolved.holder;
+        if r.depends_on is not null then
+          perform _warn_of_failed_dependency(job_id);
+        end if;
+        return;
+      end if;
+      replaced := resolved.replaced;
+      -- The earlier producer may be waiting for the result, so the job's own retention stays.
+      if replaced.keep_done > coalesce(target.keep_done, '0') then
+        target.keep_done := coalesce(
+          nullif(replaced.keep_done,
+            (select q.keep_done from queue q where q.version = replaced.settings)),
+          target.keep_done);
+      end if;
+    end if;
+  end if;
+
+  lane := _lane_id(target.id, r.priority);
+  clock := _producer_clock(lane);
+  if r.priority <> 0 or r.group_key is not null then
+    perform _add_lane(lane, ordered => r.group_key is not null);
+  end if;
+  since := clock;
+  if outcome = 'replaced' then
+    -- A job that was parked or claimed keeps its group position in resume_at, but needs a run_at
+    -- that is not behind the watermark.
+    waited := replaced.turn <> _turn_queued();
+    suspended := replaced.run_at = 'infinity' and waited is not true;
+    if r.dedup_mode = 'debounce' and replaced.attempt = 0 then
+      since := replaced.enqueued_at;
+    end if;
+  end if;
+  if r.dedup_mode = 'debounce' then
+    run_at := _debounce_run_at(
+      clock, _fixed_interval(r.dedup_for), since + _fixed_interval(r.dedup_max_wait),
+      case when replaced.lane_id = lane then coalesce(replaced.resume_at, replaced.run_at) end);
+  elsif replaced.lane_id = lane and num_nonnulls(r.delay, r.run_at) = 0
+    and (replaced.expires_at <= clock) is not true
+  then
+    run_at := coalesce(replaced.resume_at, replaced.run_at);
+  else
+    run_at := _run_time(clock, r.delay, r.run_at);
+  end if;
+  if replaced.token > 0 then
+    -- A job that has started goes first in its group, which is right only at its old position.
+    if r.group_key is not null and (r.group_key, run_at)
+      is distinct from (replaced.group_key, coalesce(replaced.resume_at, replaced.run_at))
+    then
+      replaced.token := _set_started(replaced.token, false);
+    end if;
+  end if;
+  insert into job (
+    id, lane_id, run_at, resume_at, enqueued_at, settings, turn, token, expires_at, expires_in,
+    keep_done, dedup_key, group_key, max_attempts, visibility_timeout, retry_backoff,
+    retry_factor, retry_delay, retry_max_delay, retry_jitter, headers, payload
+  )
+  overriding system value
+  values (
+    coalesce(taken_id, replaced.id, nextval('job_id_seq')), lane,
+    case when suspended then 'infinity' when waited then greatest(run_at, clock) else run_at end,
+    case when suspended or waited and r.group_key is not null then run_at end,
+    since, target.version,
+    case when r.group_key is null then null when waited then _turn_unparked() else _turn_queued()
+    end,
+    coalesce(replaced.token, 0),
+    greatest(run_at, clock) + coalesce(r.expires_in, target.expires_in), r.expires_in,
+    target.keep_done, r.dedup_key, r.group_key, r.max_attempts, r.visibility_timeout,
+    r.retry_backoff, r.retry_factor, r.retry_delay, r.retry_max_delay, r.retry_jitter, r.headers,
+    r.payload
+  )
+  returning id into job_id;
+  if r.dedup_key is not null and taken_id is null then
+    perform _assign_key(target.id, r.dedup_key, job_id, since, window_for);
+    if replaced.turn = _turn_holds_slot() and replaced.lane_id = lane
+      and r.dedup_mode = 'replace' and num_nonnulls(r.delay, r.run_at) = 0
+      and (replaced.expires_at <= clock) is not true
+    then
+      perform _inherit_delay(replaced, coalesce(r.expires_in, target.expires_in), clock);
+    end if;
+  end if;
+  if num_nonnulls(replaced.linked, replaced.parent_id, r.parent_id, r.depends_on, r.on_dead) > 0
+  then
+    perform _apply_job_replacement(r.parent_id) where r.parent_id is not null;
+    perform _link_new_jobs(array[job_id], r.parent_id, r.depends_on, r.on_dead, replaced);
+  end if;
+  if replaced.awaited then
+    perform _unpark_group_jobs(array[
+      _cleanup_item(replaced.id, lane, null, replaced.group_key, true)]);
+  end if;
+  if timing is not null and outcome = 'replaced' then
+    perform _record_replacement(job_id, replacements, timing);
+  end if;
+  if run_at < clock + interval '1 minute' and not _no_idle_consumer(target.id) then
+    perform _notify_if_idle(target.id);
+  end if;
+end
+$$;
+
+create or replace function _insert_job_with_options(
+  target queue,
+  request job_request,
+  out job_id bigint,
+  out outcome text
+)
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  external_id constant text := request.options ->> 'external_id';
+  result record;
+begin
+  if external_id is not null then
+    job_id := _obtain_external_id(target.id, external_id, request.depends_on);
+    outcome := 'existing';
+    if job_id is not null then
+      return;
+    end if;
+  end if;
+  result := _insert_job(target, request);
+  job_id := result.job_id;
+  outcome := result.outcome;
+  if external_id is not null then
+    perform _assign_external_id(target.id, external_id, job_id);
+  end if;
+  if request.options - '{keep_done,external_id}'::text[] <> '{}' and outcome <> 'existing' then
+    perform _store_job_options(array[job_id], request.options);
+    if request.options -> 'dedup_aligned' = 'true' then
+      perform _align_window(job_id, _fixed_interval(request.dedup_for),
+        coalesce(_duration_option(request.options, 'dedup_offset'), '0'));
+    end if;
+  end if;
+end
+$$;
+
+create or replace function _max_bytes()
+returns bigint
+language sql
+volatile
+return nullif(current_setting(_setting_name('max_bytes'), true), '')::bigint;
+
+create or replace function _plain_jobs_within_bytes(queue_id bigint, n integer)
+returns integer
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+  max_bytes constant bigint := _max_bytes();
+begin
+  return coalesce((
+    select x.jobs
+    from (
+      select row_number() over w as jobs, sum(ready.bytes) over w as bytes
+      from (
+        select distinct l.id, bool_or(l.ordered) over () as ordered
+        from lane l
+        where l.id between _first_lane(queue_id) and _last_lane(queue_id)
+        order by l.id desc
+      ) lane
+      left join _watermark(lane.id) m on m.head <= clock
+      cross join lateral (
+        select _payload_bytes(j.payload, j.headers) as bytes
+        from job j
+        where j.lane_id = lane.id
+          and j.lane_id > 0
+          and (j.run_at, j.id) >= (coalesce(m.head, '-infinity'), coalesce(m.head_id, 0))
+          and j.run_at <= clock
+          and j.lease_until is null
+          and j.turn is null
+          and (j.expires_at is null or j.expires_at > clock)
+          and not lane.ordered
+        order by j.run_at, j.id
+        limit n
+      ) ready
+      window w as (rows unbounded preceding)
+      limit n
+    ) x
+    where x.bytes > max_bytes
+    limit 1)::integer, n);
+end
+$$;
+
+create or replace function _spend_bytes(payload jsonb, headers jsonb)
+returns boolean
+language sql
+volatile
+return set_config(_setting_name('max_bytes'),
+  (_max_bytes() - _payload_bytes(payload, headers))::text, true) is not null;
+
+create or replace function _store_keep_dead(job_ids bigint[], duration interval)
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  perform _flag_side_rows(job_ids);
+  insert into job_retention (job_id, keep_dead, sweep_at)
+  select u.id, least(duration, _longest_duration()), _now() + interval '1 minute'
+  from unnest(job_ids) u (id)
+  group by u.id
+  on conflict (job_id) do update set keep_dead = excluded.keep_dead;
+end
+$$;
+
+create or replace function _prepare_request(target queue, request job_request)
+returns job_request
+language plpgsql
+stable
+set search_path from current
+as $$
+declare
+  keys record;
+begin
+  request.priority := coalesce(request.priority, 0);
+  perform _check_job(
+    target, request.payload, request.headers, request.priority, request.delay, request.run_at);
+  request := _checked_request(request);
+  if request.options ->> 'retry_for' is not null then
+    request := _apply_retry_for(target, request);
+  elsif num_nonnulls(request.retry_delay, request.retry_max_delay) > 0 then
+    perform _warn_of_capped_delay(target, request.retry_delay, request.retry_max_delay);
+  end if;
+  if target.policy <> 'standard' then
+    keys := _apply_policy(
+      target, request.dedup_mode, request.dedup_for, request.dedup_key, request.group_key);
+    request.dedup_key := keys.dedup_key;
+    request.group_key := keys.group_key;
+  end if;
+  return request;
+end
+$$;
+
+create or replace function _select_for_round(
+  target queue,
+  n integer,
+  linked boolean,
+  together boolean,
+  round integer,
+  inout use_round_robin boolean,
+  out free bigint[],
+  out candidates tid[],
+  out clock timestamptz,
+  out skipped_jobs integer,
+  out reached_target boolean,
+  out jobs_may_remain boolean,
+  out states group_state[],
+  out ids bigint[],
+  out keys text[]
+)
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  -- One statement, because most queues have none of these rows.
+  features constant text[] := array(
+    select o.name from queue_option o where o.queue_id = target.id and o.value <> '"fifo"'
+    union all
+    (select 'group_setting' from group_setting s where s.queue_id = target.id limit 1));
+  limited constant boolean := features && '{group_rate_limit,group_setting}';
+  front record;
+  within record;
+  several boolean := target.group_limit > 1;
+  shares integer[];
+  grouped tid[];
+  ungrouped bigint[];
+  tail timestamptz;
+begin
+  if use_round_robin or round = 1 and 'group_order' = any (features) then
+    use_round_robin := true;
+    front := _scan_round_robin(target, case when together then 1 else n end, linked, limited);
+    free := '{}';
+    candidates := front.candidates;
+    grouped := candidates;
+    states := front.states;
+    several := several or limited;
+    jobs_may_remain := true;
+    clock := _now();
+    tail := case when together then _queue_tail(target.id, clock) end;
+  else
+    clock := _now();
+    front := _scan_in_order(target, n, together, round, limited);
+    perform _spend_locks(cardinality(front.groups));
+    free := front.free;
+    -- Read the tail under the group locks: a slot holder may be in a lane that was just added.
+    tail := _queue_tail(target.id, clock);
+    jobs_may_remain := front.reached_target;
+    if cardinality(front.unevaluated) > 0 then
+      jobs_may_remain := _evaluate_deps(front.unevaluated[1:1000]) > 0 or jobs_may_remain;
+    end if;
+    if linked then
+      perform _evaluate_group_heads(target, front.groups);
+    end if;
+    -- test point: grouped claim clock
+    clock := _now();
+    if limited or several then
+      shares := case when front.reached_target then front.shares
+        else array_fill(n, array[cardinality(front.groups)]) end;
+      if limited then
+        within := _next_within_limits(target, front.groups, shares, tail, clock);
+        candidates := within.candidates;
+        several := within.several;
+        states := within.states;
+      else
+        candidates := _next_in_groups(target, front.groups, shares, tail, clock, null);
+      end if;
+    else
+      candidates := _first_in_groups(target, front.groups, tail, clock);
+    end if;
+    if round > 2 or several then
+      -- A widened scan or a group with several slots can yield more than n candidates.
+      grouped := candidates;
+      candidates := _order_candidates(free, candidates, not several);
+      ungrouped := free;
+      free := '{}';
+    end if;
+  end if;
+  if several and cardinality(grouped) > 1 then
+    -- test point: lock candidates in order
+    candidates := _try_lock_in_order(
+      candidates, grouped, case when together then 1 else n end, clock);
+  end if;
+  if together and cardinality(candidates) > 0 then
+    candidates := _choose_batch(target, candidates, ungrouped, n, tail, clock);
+    clock := _now();
+  end if;
+  if n > 1 and _max_bytes() is not null then
+    if cardinality(free) > 0 then
+      candidates := _order_candidates(free, candidates, not several);
+      free := '{}';
+    end if;
+    candidates := _candidates_within_bytes(_try_lock_ready(candidates, n, clock));
+  end if;
+  skipped_jobs := front.skipped_jobs;
+  reached_target := front.reached_target;
+  if states is not null then
+    select array_agg(j.id), array_agg(j.group_key) into ids, keys
+    from job j where j.ctid = any (candidates);
+  end if;
+end
+$$;
+
+create or replace function _enqueue_follow_up(failed job, reason text, error text)
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_variable
+declare
+  hook constant jsonb := _failure_hook(failed.id, failed.redrives);
+  r constant job_request := _follow_up_request(hook);
+  target queue;
+  payload jsonb;
+  grouped boolean;
+  lane bigint;
+  clock timestamptz;
+  due timestamptz;
+  new_id bigint;
+begin
+  select * into target from queue q where q.name = (hook ->> 'queue') collate "C" and q.current;
+  if not found then
+    raise warning 'job % is dead, but queue "%" of its on_failure does not exist',
+      failed.id, left(hook ->> 'queue', 200);
+    return;
+  end if;
+  target := _apply_job_options(target, r.options);
+  payload := jsonb_build_object('failure', jsonb_build_object(
+    'job_id', failed.id,
+    'queue', (select q.name from queue q where q.version = failed.settings),
+    'task', case when jsonb_typeof(failed.headers -> 'task') = 'string'
+      then left(failed.headers ->> 'task', 1000) end,
+    'arguments', null,
+    'reason', reason,
+    'error', error));
+  begin
+    payload := jsonb_set(payload, '{failure,arguments}', failed.payload);
+  exception when program_limit_exceeded then
+    raise warning 'the payload of job % is too large for its follow-up job', failed.id;
+  end;
+
+  grouped := _policy_serializes(target.policy);
+  lane := _lane_id(target.id, r.priority);
+  clock := _producer_clock(lane);
+  if r.priority <> 0 or grouped then
+    perform _add_lane(lane, ordered => grouped);
+  end if;
+  due := clock + coalesce(_fixed_interval(r.delay), '0');
+  insert into job (
+    lane_id, run_at, enqueued_at, settings, turn, group_key, expires_at, expires_in, keep_done,
+    max_attempts, visibility_timeout, retry_backoff, retry_factor, retry_delay, retry_max_delay,
+    retry_jitter, headers, payload
+  )
+  values (
+    lane, due, clock, target.version, case when grouped then _turn_queued() end,
+    case when grouped then '' end, due + coalesce(r.expires_in, target.expires_in), r.expires_in,
+    target.keep_done, r.max_attempts, r.visibility_timeout, r.retry_backoff, r.retry_factor,
+    r.retry_delay, r.retry_max_delay, r.retry_jitter, r.headers, payload
+  )
+  returning id into new_id;
+  if r.options ->> 'keep_dead' is not null then
+    perform _store_keep_dead(
+      array[new_id], _duration_option(r.options, 'keep_dead', forever => true));
+  end if;
+  if r.options ->> 'max_run_time' is not null then
+    perform _store_run_limit(array[new_id], _duration_option(r.options, 'max_run_time'));
+  end if;
+  perform _notify_if_idle(target.id);
+end
+$$;
+
+create or replace function _store_failure_hook(job_ids bigint[], hook jsonb)
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  perform _flag_side_rows(job_ids);
+  insert into failure_hook (job_id, on_failure, sweep_at)
+  select u.id, hook, _now() + interval '1 minute'
+  from unnest(job_ids) u (id)
+  group by u.id
+  on conflict (job_id) do update set on_failure = excluded.on_failure;
 end
 $$;
 
@@ -27947,7 +31834,7 @@ comment on sequence lost_ids is
   'The job id up to which unlogged jobs were lost. Written by _handle_failover.';
 
 comment on table throttle is
-  'Usage of queue limits. _claim_limited appends a row and deletes the previous one.';
+  'Usage of queue limits. _claim_within_limits appends a row and deletes the previous one.';
 
 comment on column throttle.queue_id is 'Id of the queue.';
 
@@ -28083,7 +31970,7 @@ comment on column job_external_id.external_id is 'The producer''s id, 1 to 1000 
 comment on function _replacement_committed is 'Applies a deferred replacement at commit. Private.';
 
 comment on table replacement is
-  'Replacements made by triggers. Appended by _insert_job and deleted at commit.';
+  'Replacements made by triggers. Appended by enqueue and deleted at commit.';
 
 comment on column replacement.xact is 'The transaction that made the call.';
 
@@ -28748,8 +32635,6 @@ comment on function _add_lane is 'Private: inserts a lane unless it exists with 
 
 comment on function _advance_tail is 'Private: appends the watermark that ends a lane sweep, and prunes old watermarks.';
 
-comment on function _advance_watermarks is 'Private: advances the head of each lane of a queue in which claims have progressed.';
-
 comment on function _lane_lock_key is 'Private: returns the key of the advisory lock that every open producer of a lane holds.';
 
 comment on function _time_bucket is 'Private: returns the start of the 100 ms bucket that contains an instant.';
@@ -28832,13 +32717,9 @@ comment on function _expiry_errors is 'Private: returns the errors of jobs whose
 
 comment on function _queue_run_limit is 'Private: returns the max_run_time of a queue, or null.';
 
-comment on function _start_deadline is 'Private: records and returns the deadline of the attempt that a claim is starting, or returns null if the job has no max_run_time.';
-
-comment on function _store_run_limit is 'Private: gives jobs their own max_run_time.';
-
 comment on function _sweep_run_limits is 'Private: checks up to n rows of run_limit, deletes those whose attempt has ended or whose job is no longer stored, and returns whether more may be due.';
 
-comment on function _backlogged_groups is 'Private: returns up to 250 groups whose due jobs may be unable to run, in claim order.';
+comment on function _backlogged_groups is 'Private: returns the first groups whose due jobs may be unable to run, in claim order.';
 
 comment on function _blocked_in_group is 'Private: returns whether a retried or released job must wait for another in its group. That is an earlier slot holder that is not yet due, or a blocking dead job.';
 
@@ -28971,8 +32852,6 @@ comment on function _apply_replacement is 'Private: makes the transaction''s def
 comment on function _reserve_outbox_keys is 'Private: reserves the external ids and dedup keys of outbox messages, so that concurrent deliveries do not deadlock.';
 
 comment on function _run_time is 'Private: returns when a job that is enqueued at `clock` becomes due.';
-
-comment on function _store_job_options is 'Private: stores the options of jobs that the caller has just inserted or replaced.';
 
 comment on function _tree_nodes is 'Private: returns the nodes of a JSON job tree, parents first. place is the node''s path for error messages.';
 
@@ -29943,7 +33822,8 @@ every hour, or throughout that hour, runs both times.
 
 Arguments:
   cron: A cron expression, or `@hourly`, `@daily`, `@weekly`, `@monthly` or `@yearly`.
-  every: An interval of at least 1 s, counted from 1970-01-01 UTC.
+  every: An interval of at least 1 s, counted from 1970-01-01 UTC. Months (30 days) and years
+    (365.25 days) cause a warning.
   timezone: The time zone of `cron`: a name from `pg_timezone_names`, in any letter case. Null means
     UTC. Not allowed with `every`.
   n: The number of times to return, 0 to 1000.
@@ -30006,7 +33886,8 @@ Arguments:
   name: The name of the schedule, 1 to 200 bytes.
   queue: The queue that receives the jobs.
   cron: A cron expression, as in `next_runs`.
-  every: An interval of at least 1 s, counted from 1970-01-01 UTC.
+  every: An interval of at least 1 s, counted from 1970-01-01 UTC. Months (30 days) and years
+    (365.25 days) cause a warning.
   payload: The payload of each job, any JSON value.
   timezone: The time zone of `cron`, as in `next_runs`. Null means UTC.
   misfire: Which missed ticks run: the latest (`one`), each (`all`) or none (`skip`). Null means
@@ -30219,14 +34100,12 @@ other dead members of its tree. It also gets the signals that were sent to the d
 to the end of its group. A job whose parent has ended continues without one. The other members of a
 tree stay if they are claimed or suspended, or if their queue cannot accept them.
 
-The job keeps its id. It can get a new one only if its dead letter was imported or enqueued by hand,
-or is from before release 0005 and the job had never failed.
-
-A dead letter from before release 0004 has only the job's payload, headers, group and `options`. Its
-job gets the current settings of the queue.
+The job keeps its id. It can get a new one only if its dead letter was imported or enqueued by hand.
+For dead letters that an earlier release stored, see "Schema releases and migrations" in the manual.
 
 The call is atomic. If a dead letter causes an error, the error's DETAIL names it. To select dead
-letters by a filter, use the action `replay` of `change_jobs`.
+letters by a filter, use the action `replay` of `change_jobs`. For the dead jobs of an ordinary
+queue, use `redrive`.
 
 Returns one row per dead letter: `ordinal` (from 1), `letter_id`, `queue` and `job_id`.
 
@@ -30292,8 +34171,9 @@ Returns whether anything changed. A null argument leaves its setting unchanged. 
 defaults are those of `create_queue`.
 
 Existing jobs keep the settings that they were enqueued with. Changes to `notify`, `keep_dead`,
-`dead_letter_queue`, `group_order`, `max_run_time` and the concurrency and rate limits also apply to
-existing jobs. The action `reconfigure` of `change_jobs` gives them the other current settings.
+`dead_letter_queue`, `group_order`, `max_crashes`, `max_run_time` and the concurrency and rate
+limits also apply to existing jobs. The action `reconfigure` of `change_jobs` gives them the other
+current settings.
 
 Arguments:
   queue: The name of the queue.
@@ -30411,12 +34291,14 @@ Options:
     `group_rate_interval`, 1 to 1000000 or `unlimited()`. The default is no limit.
   group_rate_interval: The window of `group_rate_limit`, at least 1 ms. The default is 1 s.
   max_backlog: The number of ready jobs above which `doctor` reports the queue, 0 to 1000000000.
+  max_crashes: A job is dead when its lease has expired this many times in a row, even if it has
+    attempts left. 4 to 1000000. The default is no limit.
   max_run_time: The longest duration of an attempt, at least 1 ms. The default is no limit.
   retry_for: How long a failing job is retried, 1 s to 10 years. It chooses `max_attempts` and the
     retry settings that the call does not give, and only those are stored. The delays add up to at
     least this time at the lowest jitter. Unless the given settings prevent it, the first retry
     comes within a minute. Settings that contradict it are an error, and a shorter `expires_in`
-    applies with a warning.
+    applies with a warning. An expired lease is retried at once, so also set `max_crashes`.
 
 Errors: JQ001, JQ005, 22023; 25001 if `dead_letter_queue` is given above READ COMMITTED.
 
@@ -30466,7 +34348,8 @@ comment on function drop_queue is $comment$
 Drops a queue and its subscriptions.
 
 Returns the number of live jobs deleted. Dead and done jobs remain until their retention ends. A
-queue cannot be dropped while it is the `dead_letter_queue` of another.
+queue cannot be dropped while it is the `dead_letter_queue` of another. The call warns if the
+`on_failure` of a schedule, or of a live job among the newest 10000 with that option, names it.
 
 Arguments:
   queue: The name of the queue.
@@ -30598,7 +34481,8 @@ The job keeps a future run time, but not its progress or dedup window. Its expir
 joins the end of its queue and group. Its parent and held dependents wait for it again.
 
 The other results change nothing: `duplicate` if another job holds the dedup key or has taken the
-external id; `live`, `dead` or `done` if the job is not cancelled; and `gone` if it is not stored.
+external id of the job or an ancestor; `live`, `dead` or `done` if the job is not cancelled;
+and `gone` if it is not stored.
 
 Arguments:
   job_id: The cancelled job.
@@ -30792,11 +34676,16 @@ A job matches if it meets every key of the filter. Unknown keys and null values 
 - `ids`: An array of at most 1,000 job ids.
 - `task`: The header of that name, or a dead letter's original one.
 - `payload_has`, `headers_has`: JSON that the payload or the headers contain, tested with `@>`.
+- `arguments`: An object of names and values that the payload, or a dead letter's original one, has
+  at the top level or nested. Digits match a number or a string.
+- `any_argument`: Such a value under any name.
 - `error_has`: A substring of the last error, or of a dead letter's original error.
 - `error_pattern`, `reason`: Those of a dead job or dead letter, as `count_dead_by_error` returns
   them. The empty pattern stands for null. If `state` includes `retrying`, `error_pattern` also
   selects retrying jobs, as `count_retrying_by_error` returns it.
 - `older_than`, `newer_than`: An interval since the job was enqueued.
+- `ended_within`: An interval since the job died, was acked or was cancelled. For a live dead
+  letter, it counts from the death of its job.
 
 Only this function also accepts the key `order`, which is `ascending` (the default) or `descending`.
 
@@ -30957,7 +34846,7 @@ Returns the installed release of the schema.
 
 Example:
   select pgq_sql.schema_version();
-  -- 0005
+  -- 0006
 $comment$;
 
 comment on function shard_number is $comment$
@@ -31243,7 +35132,7 @@ comment on function _drop_legacy_tables is 'Private: drops the empty history tab
 
 comment on function _empty_legacy_tables is 'Private: returns the history tables of release 0001 that can be dropped.';
 
-comment on function _finish_release is 'Private: applies the recorded capabilities to the functions of a release, and records their hashes for doctor.';
+comment on function _finish_release is 'Private: applies the recorded capabilities to the functions of a release, and records their hashes for doctor. It also completes the schema''s comment.';
 
 comment on function _function_hashes is 'Private: returns the signature of each function and a hash of its definition.';
 
@@ -31362,9 +35251,7 @@ $comment$;
 
 comment on function _begin_sweep is 'Private: validates a call of sweep or sweep_queue, opens its budget and repairs schedules.';
 
-comment on function _expired_leases_past_head is 'Private: returns the expired leases among the first n jobs from a lane''s head. A null head means the start of the lane.';
-
-comment on function _maintain_queue is 'Private: runs the bounded maintenance of one queue during a claim, unless another session has just done so.';
+comment on function _expired_leases_past_head is 'Private: returns the expired leases among the first n jobs from a lane''s head. A null head means the start of the lane. Round robin can add up to 10 * n others.';
 
 comment on function _next_maintenance_at is 'Private: returns when this session should next maintain a queue, as Unix time. It returns 0 before the first time and while work is left.';
 
@@ -31375,8 +35262,6 @@ comment on function _purge_dead_jobs is 'Private: deletes up to n dead jobs olde
 comment on function _queue_findings is 'Private: returns doctor''s findings about open producers, unswept leases and backlogs.';
 
 comment on function _record_suspects is 'Private: records which of these jobs with expired leases must run apart.';
-
-comment on function _run_maintenance is 'Private: runs the steps of _maintain_queue, and returns whether work is left.';
 
 comment on function _snapshot_findings is 'Private: returns doctor''s findings about transactions, standbys and slots that delay vacuum.';
 
@@ -31401,9 +35286,9 @@ Returns one row per problem of the installation, or none.
 `run: `, the rest of it is SQL for psql.
 
 It checks what holds back vacuum, backlogs, blocked and paused groups, failing jobs and outboxes,
-long-running jobs, unknown tasks, workers, sweeps, schedules, indexes, storage, and the functions
-and privileges of the installation. It also reports transactions that the owner of the schema cannot
-see. Later versions may add findings.
+long-running and crashing jobs, unknown tasks, workers, sweeps, schedules, indexes, storage, and the
+functions and privileges of the installation. It also reports transactions that the owner of the
+schema cannot see. Later versions may add findings.
 
 Example:
   select severity, finding, subject, hint from pgq_sql.doctor() where severity <> 'info';
@@ -31475,12 +35360,6 @@ Example:
 $comment$;
 
 comment on function _choose_batch is 'Private: returns the ctids of the jobs that claim_group should claim.';
-
-comment on function _claim_grouped is 'Private: claims up to n jobs from a queue with groups. `linked` means that the queue may have dependencies, and `together` that the caller is claim_group.';
-
-comment on function _claim_limited is 'Private: claims as many of n jobs as max_running and rate_limit allow.';
-
-comment on function _defer_suspects is 'Private: releases the newly claimed suspects that a worker may not hold, and returns their ids.';
 
 comment on function _evaluate_deps is 'Private: evaluates the prerequisites of jobs of one queue and returns how many may run. The others are parked, or cancelled or held according to on_dead.';
 
@@ -31680,7 +35559,7 @@ Arguments:
   options: A JSON object.
 
 Options:
-  next_claim: If true, also returns when to claim again. Requires schema release 0005.
+  next_claim: If true, also returns when to claim again.
 
 Errors: JQ001, JQ005, 22023; 25001 as in `claim`.
 
@@ -31728,7 +35607,7 @@ comment on function _apply_queue_settings is 'Private: applies and validates cha
 
 comment on function _attempt_start is 'Private: returns one row with the time of the claim that gave a job its lease. The time is null if the job has no lease or the time is unknown.';
 
-comment on function _backlog_hint is 'Private: returns doctor''s advice for a backlog, which differs for a dead-letter queue.';
+comment on function _backlog_hint is 'Private: returns doctor''s advice for a backlog, which differs if workers would not help.';
 
 comment on function _batch_requests is 'Private: returns the request for each job of enqueue_many. `shared` has the scalar arguments, and `items` is the option of that name or null.';
 
@@ -31742,8 +35621,6 @@ comment on function _budget_left is 'Private: returns the rows and bytes that a 
 
 comment on function _call_enqueue is 'Private: calls enqueue with the fields of a request.';
 
-comment on function _candidates_within_bytes is 'Private: returns the jobs up to the one at which their size exceeds _max_bytes.';
-
 comment on function _check_group_limit is 'Private: rejects a limit that is neither between 1 and `most` nor unlimited(). Null is accepted.';
 
 comment on function _check_move is 'Private: returns the ids of queues that can be moved to another shard together.';
@@ -31755,10 +35632,6 @@ comment on function _check_step_name is 'Private: rejects a null, empty or overs
 comment on function _check_step_record is 'Private: validates the export record of a step, wait or signal.';
 
 comment on function _checked_request is 'Private: validates the run options, keys and links of a job, and returns the request with _fixed_interval applied to its run options.';
-
-comment on function _claim_past_suspects is 'Private: continues a claim of n jobs that took only `taken`, because _defer_suspects released the others. `together` means that the caller is claim_group.';
-
-comment on function _claim_within_bytes is 'Private: calls claim, or claim_group if `together` is set, within _max_bytes.';
 
 comment on function _count_deferred_unparks is 'Private: counts a queue''s rows of passed_over, up to `bound`.';
 
@@ -31838,8 +35711,6 @@ comment on function _has_side_rows is 'Private: returns whether a job may have o
 
 comment on function _has_started is 'Private: returns whether a job has been claimed since it joined its queue and group.';
 
-comment on function _head_is_behind is 'Private: returns whether this claim''s maintenance left a head within a run of expired jobs.';
-
 comment on function _hold_group is 'Private: takes the due jobs of a paused or exhausted group out of the claims'' scan, and returns whether there were any. It parks up to n queued jobs.';
 
 comment on function _import_expired_leases is 'Private: gives the imported expired leases the time at which they ended.';
@@ -31852,13 +35723,7 @@ comment on function _imported_job is 'Private: converts the record of a live job
 
 comment on function _index_findings is 'Private: returns doctor''s findings about missing, invalid and bloated indexes.';
 
-comment on function _insert_batch is 'Private: inserts a nonempty batch of jobs in one statement and returns their ids. `shared` has the run options of all jobs.';
-
-comment on function _insert_job is 'Private: inserts, replaces or deduplicates one job. The caller has applied _check_job, _apply_job_options, _checked_request and _apply_policy. The field `options` is ignored.';
-
-comment on function _insert_job_with_options is 'Private: calls _insert_job unless the job''s external id is taken, and stores the options of the request.';
-
-comment on function _insert_plain_batch is 'Private: does the same as _insert_batch for jobs that have only a payload.';
+comment on function _insert_plain_batch is 'Private: does the same as _insert_new_batch for jobs that have only a payload.';
 
 comment on function _insert_step is 'Private: stores a step, wait or signal within the limits of its job. It returns false if the name is in use.';
 
@@ -31898,8 +35763,6 @@ comment on function _locks_left is 'Private: returns how many more group and lim
 
 comment on function _longest_duration is 'Private: returns the longest valid duration. As keep_dead it means forever, because intervals are finite before PostgreSQL 17.';
 
-comment on function _max_bytes is 'Private: returns the bytes of payloads and headers that settle_and_claim may still claim, or null if there is no limit.';
-
 comment on function _max_expired_run is 'Private: the number of expired jobs that one scan of a lane may pass.';
 
 comment on function _may_be_suspect is 'Private: returns whether a job with this last_error can be a suspect.';
@@ -31916,7 +35779,7 @@ comment on function _note_custom_lease is 'Private: ensures that custom_lease co
 
 comment on function _old_xid_age is 'Private: returns the age from which a transaction id counts as holding back vacuum.';
 
-comment on function _open_claim_budget is 'Private: opens the budget for the maintenance in a claim: 1,000 rows and 2 MiB for each task.';
+comment on function _open_claim_budget is 'Private: opens the budget for the maintenance in a claim.';
 
 comment on function _outbox_request is 'Private: returns the request that the arguments of enqueue_outbox describe.';
 
@@ -31927,8 +35790,6 @@ comment on function _own_run_at is 'Private: returns the run_at of a job, or its
 comment on function _payload_bytes is 'Private: returns the approximate size of a job''s payload and headers, before compression.';
 
 comment on function _pending_wait is 'Private: returns the wait that has neither its signal nor reached its deadline, if the job has one. sets_run_time says whether the job is due at the time that this wait chose.';
-
-comment on function _plain_jobs_within_bytes is 'Private: returns how many of a queue''s next n jobs it takes to exceed _max_bytes, or n. A queue with groups returns n, because _candidates_within_bytes limits it.';
 
 comment on function _postpone_suspects is 'Private: postpones the suspects that precede a queue''s next n other jobs and that a worker may not hold, and returns whether another claim may find a job.';
 
@@ -31994,8 +35855,6 @@ comment on function _slot_holders is 'Private: returns the ids of the jobs that 
 
 comment on function _spend_budget is 'Private: subtracts rows and bytes from what a maintenance task has left in this call.';
 
-comment on function _spend_bytes is 'Private: subtracts a claimed job from _max_bytes, and returns true.';
-
 comment on function _spend_locks is 'Private: subtracts n from _locks_left, if that is set.';
 
 comment on function _spread_clock is 'Private: returns the time from which each of n jobs of a batch with groups counts its run time. It is `clock` for the first 100 jobs, and a microsecond later for each further 100.';
@@ -32007,8 +35866,6 @@ comment on function _start_dead_retention is 'Private: makes sweeps apply keep_d
 comment on function _start_of_done is 'Private: returns the start of the attempt in which a done or cancelled job ended, or null.';
 
 comment on function _steps_digest is 'Private: returns a hash of a job''s steps, failures, waits and signals, or 0 without any.';
-
-comment on function _store_keep_dead is 'Private: gives jobs their own keep_dead.';
 
 comment on function _subscribers is 'Private: returns the local and remote subscriptions whose pattern matches a topic.';
 
@@ -32148,8 +36005,7 @@ or cancelled job ended. Returns null if the job is waiting for an attempt, ended
 waiting, or is no longer stored.
 
 Also returns null if the time is unknown, as it is for a popped job and for an imported or moved
-dead job. It may be unknown in a queue where claims pass their own `visibility_timeout`, and for a
-job that was due before the upgrade to release 0003 or up to a minute after it.
+dead job. It may be unknown in a queue where claims pass their own `visibility_timeout`.
 
 Arguments:
   job_id: The job to look up.
@@ -32814,8 +36670,6 @@ comment on function _may_have_substate is 'Private: returns false for a live job
 
 comment on function _open_waits is 'Private: returns the waits of a job that have no outcome.';
 
-comment on function _prepare_request is 'Private: validates a request as enqueue does, and returns it with the keys of the queue''s policy. The caller has applied _apply_job_options.';
-
 comment on function _privilege_findings is 'Private: returns a finding of doctor for each role that has excess privileges.';
 
 comment on function _publish_each is 'Private: enqueues a published job in one queue after the other, and returns their number.';
@@ -32841,8 +36695,6 @@ comment on function _scan_in_order is 'Private: scans a queue in claim order unt
 comment on function _scan_round_robin is 'Private: returns the ctids of up to n jobs to claim under round robin.';
 
 comment on function _scan_substates is 'Private: returns the jobs of these queues that have a substate, at a bounded cost.';
-
-comment on function _select_for_round is 'Private: selects the jobs that one round of _claim_grouped should try to lease.';
 
 comment on function _state_names is 'Private: returns the states of all_jobs.';
 
@@ -33225,7 +37077,7 @@ comment on column task_state.running is 'Running jobs.';
 
 comment on column task_state.task is 'Name of the task, or null for the queue''s other jobs.';
 
-comment on function _apply_retry_for is 'Private: returns a request with the retry settings that its option retry_for chooses.';
+comment on function _apply_retry_for is 'Private: returns a request with the retry settings that its option retry_for chooses. The option has passed _apply_job_options.';
 
 comment on function _cancelled_dependents is 'Private: returns up to n jobs that on_dead has cancelled while they waited for the given ones, directly or through each other. The nearest come first.';
 
@@ -33236,8 +37088,6 @@ comment on function _check_bulk_caller is 'Private: rejects a caller that has th
 comment on function _check_not_null is 'Private: rejects a null argument.';
 
 comment on function _checked_pause_end is 'Private: validates the arguments for the end of a pause, and returns that end.';
-
-comment on function _enqueue_follow_up is 'Private: enqueues the job that the option on_failure of a job describes. The caller has just moved that job to dead_job or to a dead-letter queue.';
 
 comment on function _error_group is 'Private: returns the pattern of an error, with <1 address> in place of e-mail addresses.';
 
@@ -33304,8 +37154,6 @@ comment on function _skipping_schedules is 'Private: returns the schedules that 
 comment on function _stall_findings is 'Private: returns doctor''s findings about backlogs behind groups, long-running jobs and schedules that skip their ticks.';
 
 comment on function _step_failure_value is 'Private: returns what a handler learns of a step''s final failure.';
-
-comment on function _store_failure_hook is 'Private: gives jobs the option on_failure.';
 
 comment on function _sum_of_delays is 'Private: returns the sum in seconds of the first delays of _backoff, without jitter.';
 
@@ -33552,13 +37400,480 @@ comment on column step_failure.sweep_at is 'When _sweep_step_failures next looks
 comment on column step_failure.token is
   'Token of the run with the last failure, so that a repeated call does not count. 0 in a copy.';
 
-comment on function _reserve_external_id is 'Private: reserves an external id and returns null, or returns the job that it names.';
+comment on function _ack_in_slices is 'Private: calls ack_many for each slice of a large batch.';
 
-comment on function _change_live_batch is 'Private: promotes, suspends or resumes those of the given jobs that still match a filter.';
+comment on function _ack_remaining is 'Private: acks the items that the DELETE of ack_many has not matched, and returns the outcomes of the whole batch.';
 
-comment on function _count_by_error is 'Private: counts the latest dead jobs and dead letters that match a filter, by their last error.';
+comment on function _add_job is 'Private: runs the stages of enqueue that write, for a request that has passed _complete_request.';
 
-comment on function _reschedule_batch is 'Private: reschedules those of the given jobs that still match a filter.';
+comment on function _advance_heads is 'Private: advances the head of each lane of a queue in which claims have progressed. It returns whether a head is behind, that is, still within a run of expired jobs.';
+
+comment on function _advance_sweep_cursor is 'Private: records where the next sweep starts, and returns whether any queue may still have work.';
+
+comment on function _all_lanes is 'Private: the lane id under which a producer registers for every lane.';
+
+comment on function _apply_schedule_edit is 'Private: completes an UPDATE of the view schedules, and returns the row to store.';
+
+comment on function _argument_forms is 'Private: returns an array of the JSON values that the text of a search stands for: the string, and the number or boolean with that spelling.';
+
+comment on function _argument_path is 'Private: returns a JSON path that finds an argument with the given value in a payload.';
+
+comment on function _assign_request_key is 'Private: gives a reserved dedup key to the job that the caller has just inserted, and opens the request''s window if it has one.';
+
+comment on function _attempt_deadline is 'Private: records and returns the time at which max_run_time ends the attempt that a claim is starting, or returns null if there is no limit.';
+
+comment on function _budget_is_per_queue is 'Private: returns whether sweep(n) gives each queue its own n rows.';
+
+comment on function _carry_crash_count is 'Private: passes the count of crashes that applies to a job''s lease on to its next token.';
+
+comment on function _ceil_to_ms is 'Private: rounds seconds up to a whole number of milliseconds.';
+
+comment on function _check_edited_job is 'Private: rejects an edit of a schedule that would make its ticks fail.';
+
+comment on function _check_other_job_options is 'Private: rejects unknown job options, and validates those that _apply_job_options does not check itself.';
+
+comment on function _check_schedule_runs is 'Private: rejects a schedule that has no further tick.';
+
+comment on function _choose_for_round is 'Private: selects the jobs that one round of _claim_in_rounds should try to lease.';
+
+comment on function _claim_after_suspects is 'Private: continues a claim of n jobs that took only `taken`, because _release_suspects released the others.';
+
+comment on function _claim_budget_bytes is 'Private: the bytes of jobs that each maintenance task may handle in a claim.';
+
+comment on function _claim_budget_rows is 'Private: the rows that each maintenance task may handle in a claim.';
+
+comment on function _claim_from_queues is 'Private: claims up to n jobs from a list of queue names and patterns. The arguments and rows are those of settle_and_claim.';
+
+comment on function _claim_in_rounds is 'Private: claims up to n jobs from a queue with groups. `has_side_rows` means that the queue may have dependencies or a max_run_time. The other arguments are as in _claim_jobs.';
+
+comment on function _claim_jobs is 'Private: leases up to n ready jobs of one queue. Every kind of claim runs these stages.';
+
+comment on function _claim_listed_queue is 'Private: calls _claim_jobs. With `missing_ok`, it returns no rows if the queue does not exist, as when it was dropped after it matched a pattern.';
+
+comment on function _claim_made_progress is 'Private: returns whether this session has called _record_progress for a queue since _clear_progress.';
+
+comment on function _claim_within_limits is 'Private: claims as many of n jobs as max_running and rate_limit allow.';
+
+comment on function _clean_up_acks is 'Private: releases the keys and slots in `items`, and reports the acks of `children` to their parents. results parallels ids, which ascend and include the children.';
+
+comment on function _clear_progress is 'Private: undoes _record_progress.';
+
+comment on function _clear_unfinished_maintenance is 'Private: makes _maintenance_is_unfinished false. Maintenance stays due.';
+
+comment on function _complete_request is 'Private: runs the stages of enqueue that check and resolve a request, and returns it. The caller has applied _apply_job_options.';
+
+comment on function _count_declined_lock is 'Private: adds one to _declined_locks.';
+
+comment on function _count_sweep_lock is 'Private: adds one to _sweep_locks_tried.';
+
+comment on function _count_within_bytes is 'Private: returns how many of a queue''s next n jobs it takes to exceed max_bytes, or n. A queue with groups returns n, because _trim_to_bytes limits it.';
+
+comment on function _crash_count_applies is 'Private: returns whether a job''s row of crash_count, which has this token and attempt, applies to its lease or else to its next claim.';
+
+comment on function _crash_findings is 'Private: returns doctor''s findings about jobs whose leases keep expiring.';
+
+comment on function _crashes_until_isolated is 'Private: returns the number of crashes in a row after which a job runs apart from all other suspects.';
+
+comment on function _declaration_status is 'Private: returns whether a list''s outline is in force, and when the list was last replaced, if ever. The outline is everything except payloads and headers.';
+
+comment on function _declare_schedule is 'Private: stores one schedule of a list, makes the list''s application its owner, and returns whether the schedule has changed.';
+
+comment on function _declined_locks is 'Private: returns how many calls _try_lock_jobs has declined in this transaction.';
+
+comment on function _dedup_window is 'Private: returns the length of the window that a job opens for its key, or null.';
+
+comment on function _defer_replacement is 'Private: defers a repeated replacement until the commit and returns the job''s id, or returns null if the caller must replace the job now; see table replacement.';
+
+comment on function _deferred_link_flags is 'Private: returns the jobs that _defer_link_flag has recorded, or null.';
+
+comment on function _doublings is 'Private: returns how many of the numbers 1, 2, 4 and so on are below a bound.';
+
+comment on function _exhaustion_errors is 'Private: returns the errors of jobs that die of an expired lease, in id order.';
+
+comment on function _expire_in_batches is 'Private: dead-letters expired jobs of any queue in batches of n, and returns their number. It runs at least one batch.';
+
+comment on function _expired_legacy_tables is 'Private: returns the daily history tables of release 0001 whose rows expired before a day (UTC).';
+
+comment on function _expiry_overlap is 'Private: how far before _expiry_checked_at a search for expired jobs starts, to find the jobs of producers that were still open then.';
+
+comment on function _failover_is_checked is 'Private: returns whether this session has called _handle_failover.';
+
+comment on function _failure_threshold is 'Private: returns the number of attempts from which doctor reports that a job keeps failing.';
+
+comment on function _follow_up_findings is 'Private: returns the findings of doctor about on_failure.';
+
+comment on function _follow_up_option_names is 'Private: returns the keys that the `options` of on_failure may have.';
+
+comment on function _forget_old_declarations is 'Private: deletes the records of lists that were replaced, and of schedules that were pruned, more than 30 days ago.';
+
+comment on function _group_limits_swept_until is 'Private: returns where this session''s last complete _sweep_group_limits ended, or null if there was none.';
+
+comment on function _has_initial_state is 'Private: returns whether job options have a key that _set_initial_state stores.';
+
+comment on function _has_pending_link_flags is 'Private: returns whether _pending_link_flags has any job.';
+
+comment on function _has_retry_formula is 'Private: returns whether _retry_formula is exact for a retry_for.';
+
+comment on function _has_side_options is 'Private: returns whether job options have a key that _store_side_options stores.';
+
+comment on function _history_findings is 'Private: returns doctor''s finding about expired history that nobody sweeps.';
+
+comment on function _holder_lookahead is 'Private: returns how many of a group''s due slot holders a search for its next jobs reads, besides those that it may return.';
+
+comment on function _id_as_number is 'Private: converts a job id that is a JSON string of digits to a JSON number, and returns any other JSON value unchanged.';
+
+comment on function _import_lines_read is 'Private: returns how many lines of an unfinished import this transaction has read.';
+
+comment on function _input_index is 'Private: returns the index of a job''s arguments in a batch. ids and indexes come from _sort_batch.';
+
+comment on function _insert_new_batch is 'Private: inserts a nonempty batch of jobs in one statement and returns their ids. `shared` has the run options of all jobs.';
+
+comment on function _insert_new_job is 'Private: inserts a new job, notifies idle consumers, and returns the job''s id. taken_id is the id that _take_job_keys has chosen, or null for a job without keys.';
+
+comment on function _is_ascending is 'Private: returns whether no id is less than the one before it.';
+
+comment on function _is_due_soon is 'Private: returns whether a new job is due soon enough to notify idle consumers of it.';
+
+comment on function _is_in_sorted is 'Private: tests whether ascending ids contain job_id, by binary search.';
+
+comment on function _is_outbox_job is 'Private: returns whether a job has the max_attempts and the header that enqueue_outbox sets.';
+
+comment on function _is_plain_follow_up is 'Private: returns whether the option on_failure is valid and has no settings, only the name of a queue and perhaps headers.';
+
+comment on function _is_queue_pattern is 'Private: returns whether an element of a list of queues is a pattern.';
+
+comment on function _is_read_committed is 'Private: returns whether the transaction''s isolation level is READ COMMITTED.';
+
+comment on function _is_same_application is 'Private: returns whether a name and queues belong to the application of a list. Applications with one name are distinct only if both give queues and have none in common.';
+
+comment on function _is_superseded is 'Private: returns whether a job is cancelled, and a new job has taken its external id or that of an ancestor. Such a job cannot return, because the new tree does its work.';
+
+comment on function _is_valid_batch is 'Private: returns whether job_ids and tokens are non-empty arrays that _check_settle_arrays accepts.';
+
+comment on function _is_valid_content is 'Private: returns whether _check_job would accept a payload and headers.';
+
+comment on function _is_valid_position is 'Private: returns whether _check_job would accept a priority, a delay and a run time.';
+
+comment on function _is_valid_retry_for is 'Private: returns whether retry_for is in range.';
+
+comment on function _job_timeout is 'Private: returns a job''s own visibility timeout, or else the one in its version of the queue''s settings.';
+
+comment on function _job_updates is 'Private: returns a counter that increases with each row of job that this transaction updates.';
+
+comment on function _jobs_checked_past_head is 'Private: how many jobs from a lane''s head a claim checks for expired leases.';
+
+comment on function _keeps_position is 'Private: returns whether a replacement keeps the run time of the job that it replaces. It does unless it sets a run time or another priority, or that job has expired.';
+
+comment on function _kept_by_replacement is 'Private: returns the columns of a new job that depend on the job that it replaces: enqueued_at, run_at, resume_at, expires_at, turn, token and keep_done.';
+
+comment on function _lane_sample_size is 'Private: returns how many due jobs of a lane, and how many scheduled ones, doctor and stall_metrics examine.';
+
+comment on function _lane_sweep_is_due is 'Private: returns whether a claim should sweep the lane with this watermark.';
+
+comment on function _letter_options is 'Private: returns the options of the job that a dead letter describes, or null if the payload is not that of a dead letter.';
+
+comment on function _link_request is 'Private: gives new jobs the parent, dependencies and on_dead of their request.';
+
+comment on function _lock_jobs_to_recover is 'Private: locks up to n jobs of a lane that no claim can reach, and the expired leases past its head. It returns their ids by kind, with null for a kind that has none.';
+
+comment on function _longest_retry_delay is 'Private: returns the retry_max_delay, in seconds, that _retry_settings would choose for a retry_for of `seconds` and no other setting.';
+
+comment on function _lowest_sufficient is 'Private: returns the lowest value of one retry setting at which the delays add up to `needed` seconds, or `high` if there is none. The caller passes null for that setting.';
+
+comment on function _maintain_for_claim is 'Private: runs the bounded maintenance of one queue, unless another session has just done so. It returns whether the claim may proceed.';
+
+comment on function _maintenance_failed_at is 'Private: returns when the maintenance of a queue last failed in this session, or null if it has not.';
+
+comment on function _maintenance_interval is 'Private: the seconds for which a session''s claims skip maintenance after they have run it.';
+
+comment on function _maintenance_is_due is 'Private: returns whether a claim must call _maintain_for_claim.';
+
+comment on function _maintenance_is_unfinished is 'Private: returns whether this session''s last maintenance of a queue left work.';
+
+comment on function _max_crashes_error is 'Private: returns the error of a job whose expired lease reaches the max_crashes of its queue, and otherwise null.';
+
+comment on function _max_drained_lanes is 'Private: the number of lanes without jobs that a queue may keep, besides that of priority 0.';
+
+comment on function _max_follow_up_bytes is 'Private: returns the limit on the JSON text of the option on_failure.';
+
+comment on function _max_groups_per_scan is 'Private: returns how many groups one scan of a queue may lock or select for parking.';
+
+comment on function _max_integer is 'Private: returns the largest value of the type integer.';
+
+comment on function _misfire_window is 'Private: returns the given misfire_window of a schedule, or else its default.';
+
+comment on function _missing_follow_up_queues is 'Private: returns each queue that does not exist although the on_failure of a schedule or a live job names it, with one such schedule or job.';
+
+comment on function _new_declaration is 'Private: validates a list of schedules and returns its row for schedule_declaration.';
+
+comment on function _next_token is 'Private: returns the token of a job''s next lease.';
+
+comment on function _option_keys is 'Private: returns one row for each key that the `options` of a job, batch or queue may have.';
+
+comment on function _outbox_attempts is 'Private: returns the max_attempts of an outbox job, which in effect has no limit.';
+
+comment on function _prepare_claim is 'Private: checks the arguments of a claim, maintains its queue, and returns what _claim_jobs needs to lease the jobs.';
+
+comment on function _prune_schedule is 'Private: deletes a schedule that its owner no longer lists, and returns whether it did.';
+
+comment on function _recent_outcomes is 'Private: returns how many attempts in a queue the workers have reported as completed and as retried, in the last `minutes` minutes including the current one.';
+
+comment on function _record_crashes is 'Private: counts the expired leases of these jobs.';
+
+comment on function _record_deadline is 'Private: records and returns the deadline of the attempt that a claim is starting, or returns null if the job has no max_run_time.';
+
+comment on function _record_declaration is 'Private: puts a list in force, and marks the lists that it replaces. `changed` names the schedules that it has changed.';
+
+comment on function _record_failed_attempts is 'Private: locks the jobs of a batch that have a valid lease, and records their errors. It returns those without another attempt, in id order, or nulls if there are none.';
+
+comment on function _record_failed_unpark is 'Private: makes _unpark_failed_in true for a queue and second.';
+
+comment on function _record_failover_check is 'Private: makes _failover_is_checked true for this session.';
+
+comment on function _record_follow_up is 'Private: records the follow-up job of a death. A null follow_up_id means that it could not be enqueued.';
+
+comment on function _record_group_limit_sweep is 'Private: sets _group_limits_swept_until, in whole seconds.';
+
+comment on function _record_maintenance_failure is 'Private: records when the maintenance of a queue failed in this session.';
+
+comment on function _record_side_row_sweep is 'Private: makes _side_rows_are_swept true for the rest of the minute.';
+
+comment on function _record_unfinished_maintenance is 'Private: makes this session''s next claim from a queue continue its maintenance.';
+
+comment on function _registered_lanes is 'Private: returns the ids of the lanes for which this transaction is a producer, separated by commas. It returns null until the session first registers.';
+
+comment on function _release_suspects is 'Private: releases the newly claimed suspects that a worker may not hold, and returns their ids.';
+
+comment on function _renewable_rows is 'Private: returns how many rows sweep(n) may add to its first n through _renew_budget. A call stops adding rows at a total of 100,000.';
+
+comment on function _replace_job is 'Private: stores a request in place of the job that _resolve_key has deleted, and returns the job''s id, which stays the same.';
+
+comment on function _replacement_timing is 'Private: describes how a replacement chooses its run time and retention, or returns null if the call cannot be deferred; see table replacement.';
+
+comment on function _replaces is 'Private: returns whether a job with this dedup_mode replaces the job that holds its key.';
+
+comment on function _requeue_swept_jobs is 'Private: gives retryable and late jobs a new run_at above their lane''s head, where claims find them.';
+
+comment on function _resolve_request is 'Private: checks the settings, keys and links of a request. Returns it with the retry settings that retry_for chooses, and with the keys of the queue''s policy.';
+
+comment on function _retry_formula is 'Private: returns the max_attempts that _retry_settings would choose for a retry_for of `seconds` and no other setting. `longest` is the result of _longest_retry_delay.';
+
+comment on function _run_maintenance_steps is 'Private: advances a queue''s heads, sweeps the queue and fires its schedules for a claim.';
+
+comment on function _schedule_edited is 'Completes an UPDATE of the view schedules. Private.';
+
+comment on function _schedule_retries is 'Private: ends the valid leases of a batch and sets the time of each next attempt. It returns the ids of those jobs in ascending order.';
+
+comment on function _schedules_to_declare is 'Private: returns the schedules of a list, and with a null definition those that its application no longer lists.';
+
+comment on function _schema_comment is 'Private: returns the comment of the schema, which names the everyday functions.';
+
+comment on function _select_queues_to_sweep is 'Private: returns the ids of the queues that sweep(n) visits, in order.';
+
+comment on function _set_budget is 'Private: sets what _budget returns, until the transaction ends.';
+
+comment on function _set_deferred_link_flags is 'Private: sets the result of _deferred_link_flags for this transaction.';
+
+comment on function _set_import_lines_read is 'Private: sets the result of _import_lines_read.';
+
+comment on function _set_initial_state is 'Private: applies the options child_results, suspended, attempt and last_error to jobs that the caller has just inserted.';
+
+comment on function _set_locks_left is 'Private: sets _locks_left. Null removes the limit.';
+
+comment on function _set_next_maintenance is 'Private: sets the time that _next_maintenance_at returns.';
+
+comment on function _set_registered_lanes is 'Private: sets what _registered_lanes returns.';
+
+comment on function _set_suspect_threshold is 'Private: sets _suspect_threshold. Null clears it.';
+
+comment on function _set_sweep_position is 'Private: stores what _sweep_position returns.';
+
+comment on function _set_tree_node is 'Private: sets the result of _tree_node. Null means that the tree is complete.';
+
+comment on function _setting_hint is 'Private: returns a hint that says where a rejected setting belongs, or null if no public function has an argument or option of that name.';
+
+comment on function _settle_before_claim is 'Private: settles the jobs of a call of settle_and_claim, and returns their outcomes.';
+
+comment on function _side_rows_are_swept is 'Private: returns whether a claim of this session has finished _sweep_side_rows in the current minute.';
+
+comment on function _side_rows_flag is 'Private: returns the column `redrives` of a new job with these options, so that _has_side_rows is true if the job needs it.';
+
+comment on function _slice_size is 'Private: returns the most items with text or jsonb arguments that one statement settles.';
+
+comment on function _start_follow_up is 'Private: enqueues the job that the option on_failure of a job describes. The caller has just moved that job to dead_job or to a dead-letter queue, where it has the id letter_id.';
+
+comment on function _store_side_options is 'Private: stores the options keep_dead, max_run_time and on_failure of jobs that the caller has just inserted. _has_side_rows must be true for the jobs.';
+
+comment on function _supersede is 'Private: records that a new job takes the external id of a cancelled job. Returns false if that job has left history.';
+
+comment on function _suspect_threshold is 'Private: returns the highest max_held of the suspects that the worker may not hold, or null if the current claim has released no suspect.';
+
+comment on function _sweep_bounds is 'Private: returns the watermark between whose tail and head a lane is swept.';
+
+comment on function _sweep_crash_counts is 'Private: checks the first n rows of crash_count and deletes those that no longer apply. It returns whether more may be left.';
+
+comment on function _sweep_follow_ups is 'Private: checks up to n rows of follow_up, deletes those of which neither the job nor its dead letter is stored, and returns whether more may be due.';
+
+comment on function _sweep_locks_tried is 'Private: returns how many sweep locks this transaction has tried to keep.';
+
+comment on function _sweep_position is 'Private: returns the queue after which the next sweep starts, and whether a task has left work in the current pass over the queues.';
+
+comment on function _sweep_queues is 'Private: sweeps these queues for sweep(n). It returns the total of each task, and the first queue in which a task reached its limit, if any.';
+
+comment on function _sweep_second is 'Private: returns the second of Unix time to which a claim''s sweep belongs.';
+
+comment on function _take_dedup_key is 'Private: gives the dedup key of a request to a new job id, or returns or replaces the job that holds it. The result is that of _take_job_keys.';
+
+comment on function _take_job_keys is 'Private: takes the external id and the dedup key of a request, and returns the job id and the outcome of its enqueue.';
+
+comment on function _tick_after_change is 'Private: returns the first tick of a schedule whose timing has changed.';
+
+comment on function _trim_to_bytes is 'Private: returns the jobs up to the one at which their size exceeds max_bytes.';
+
+comment on function _unambiguous_pattern is 'Private: returns a pattern with which a filter selects only its own error group.';
+
+comment on function _undo_wait_times is 'Private: returns cancelled jobs for the history. A future run time that a wait has set is replaced with the start of that wait.';
+
+comment on function _unpark_failed_in is 'Private: returns whether this session found all of a queue''s deferred dependents locked in the given second of Unix time.';
+
+comment on function _warn_of_dead_letters is 'Private: warns if jobs of a queue are in its dead-letter queue, for a call that named the queue and found nothing.';
+
+comment on function _warn_of_follow_up_queue is 'Private: warns if the on_failure of `named_by` names a missing queue.';
+
+comment on function _warn_of_months is 'Private: warns if a period that repeats from 1970 has months or years, because it then drifts through the calendar.';
+
+comment on function _warn_of_repeated_work is 'Private: warns if a superseded job has waited, directly or through other jobs, for one of the jobs that return to their queues.';
+
+comment on function _without_causes is 'Private: removes the causes from the error pattern of a Python exception group.';
+
+comment on function _without_keys is 'Private: removes keys from a JSON object, and returns any other JSON value unchanged.';
+
+comment on function crashing_jobs is $comment$
+Returns the live jobs whose leases have expired three or more times in a row.
+
+`crashes` is that number, and `task` is the job's header `task` or null. The rows are ordered by
+queue, with the most crashes first. A job with three crashes may only have shared its workers with
+the job that kills them.
+
+A job without a lease is omitted an hour after its last crash. The function examines the 10,000
+highest counts.
+
+Example:
+  select count(*) from pgq_sql.crashing_jobs();
+  -- 0
+$comment$;
+
+comment on function get_job_options is $comment$
+Returns the options of a job that `get_job` does not show, and its follow-up job.
+
+The JSON object has those of `on_failure`, `max_run_time`, `keep_dead`, `expires_in` and `on_dead`
+that the job has set, and `keep_done` if it differs from the queue's. For a dead letter, these are
+the options of the job that died. An acked job keeps only `keep_done`. Durations are strings, and a
+retention of 104249 days means forever. `retry_for` is stored as the retry settings of `get_job`.
+
+After the death of a job with `on_failure`, the key `follow_up` has the `outcome`, `queue` and
+`job_id` of the latest follow-up job. The outcome is `enqueued`, `lost` if the queue did not exist,
+or `unknown` if there is no record, as after an import or a move.
+
+Returns null if the job is not stored, except that `follow_up` remains until a sweep deletes it.
+
+Arguments:
+  job_id: The job to look up.
+
+Errors: 22023.
+
+Example:
+  select job_id from pgq_sql.enqueue('emails', options => '{"on_failure": {"queue": "emails"}}');
+  -- 5
+  select pgq_sql.get_job_options(job_id => 5);
+  -- {"on_failure": {"queue": "emails"}}
+$comment$;
+
+comment on table crash_count is 'The number of leases of a job that expired in a row.';
+
+comment on table follow_up is 'The follow-up job of each death of a job with on_failure.';
+
+comment on column crash_count.attempt is 'The attempt whose lease expired.';
+
+comment on column crash_count.crashed_at is 'When the expired lease was recovered.';
+
+comment on column crash_count.crashes is 'Number of leases that expired in a row, with this one.';
+
+comment on column crash_count.job_id is 'Id of the job, which may have ended since.';
+
+comment on column crash_count.token is
+  'The job''s token before the lease to which the row applies.';
+
+comment on column follow_up.died_at is 'When the death was recorded.';
+
+comment on column follow_up.follow_up_id is
+  'Id of the follow-up job, or null if its queue did not exist.';
+
+comment on column follow_up.job_id is 'Id of the job that died.';
+
+comment on column follow_up.letter_id is 'Id of the job''s dead letter, or null.';
+
+comment on column follow_up.queue is 'The queue that on_failure named.';
+
+comment on column follow_up.sweep_at is 'When _sweep_follow_ups next checks the row.';
+
+comment on column schedule_options.name is
+  'Name of an option of enqueue. retry_for is stored as the retry settings of the view schedules.';
+
+comment on column schedule_options.schedule is 'Schedule name.';
+
+comment on column schedule_options.value is 'Value of the option.';
+
+comment on view schedule_options is
+  'The options that a schedule gives its jobs, one row per schedule and option.';
+
+comment on function _advance_watermarks is 'Private: advances the head of each lane of a queue in which claims have progressed.';
+
+comment on function _start_deadline is 'Private: records and returns the deadline of the attempt that a claim is starting, or returns null if the job has no max_run_time.';
+
+comment on function _store_run_limit is 'Private: gives jobs their own max_run_time.';
+
+comment on function _store_job_options is 'Private: stores the options of jobs that the caller has just inserted or replaced.';
+
+comment on function _maintain_queue is 'Private: runs the bounded maintenance of one queue during a claim, unless another session has just done so.';
+
+comment on function _run_maintenance is 'Private: runs the steps of _maintain_queue, and returns whether work is left.';
+
+comment on function _claim_grouped is 'Private: claims up to n jobs from a queue with groups. `linked` means that the queue may have dependencies, and `together` that the caller is claim_group.';
+
+comment on function _claim_limited is 'Private: claims as many of n jobs as max_running and rate_limit allow.';
+
+comment on function _defer_suspects is 'Private: releases the newly claimed suspects that a worker may not hold, and returns their ids.';
+
+comment on function _candidates_within_bytes is 'Private: returns the jobs up to the one at which their size exceeds _max_bytes.';
+
+comment on function _claim_past_suspects is 'Private: continues a claim of n jobs that took only `taken`, because _defer_suspects released the others. `together` means that the caller is claim_group.';
+
+comment on function _claim_within_bytes is 'Private: calls claim, or claim_group if `together` is set, within _max_bytes.';
+
+comment on function _head_is_behind is 'Private: returns whether this claim''s maintenance left a head within a run of expired jobs.';
+
+comment on function _insert_batch is 'Private: inserts a nonempty batch of jobs in one statement and returns their ids. `shared` has the run options of all jobs.';
+
+comment on function _insert_job is 'Private: inserts, replaces or deduplicates one job. The caller has applied _check_job, _apply_job_options, _checked_request and _apply_policy. The field `options` is ignored.';
+
+comment on function _insert_job_with_options is 'Private: calls _insert_job unless the job''s external id is taken, and stores the options of the request.';
+
+comment on function _max_bytes is 'Private: returns the bytes of payloads and headers that settle_and_claim may still claim, or null if there is no limit.';
+
+comment on function _plain_jobs_within_bytes is 'Private: returns how many of a queue''s next n jobs it takes to exceed _max_bytes, or n. A queue with groups returns n, because _candidates_within_bytes limits it.';
+
+comment on function _spend_bytes is 'Private: subtracts a claimed job from _max_bytes, and returns true.';
+
+comment on function _store_keep_dead is 'Private: gives jobs their own keep_dead.';
+
+comment on function _prepare_request is 'Private: validates a request as enqueue does, and returns it with the keys of the queue''s policy. The caller has applied _apply_job_options.';
+
+comment on function _select_for_round is 'Private: selects the jobs that one round of _claim_grouped should try to lease.';
+
+comment on function _enqueue_follow_up is 'Private: enqueues the job that the option on_failure of a job describes. The caller has just moved that job to dead_job or to a dead-letter queue.';
+
+comment on function _store_failure_hook is 'Private: gives jobs the option on_failure.';
 
 perform set_config('check_function_bodies', check_bodies, true);
 
@@ -33566,7 +37881,7 @@ do $$ begin perform _finish_release(); end $$;
 
 end $release$;
 
-insert into alembic_version (version_num) values ('0005');
+insert into alembic_version (version_num) values ('0006');
 
 $changes$, '<question mark>', chr(63)), chr(13), '');
 exception when others or query_canceled then
@@ -33578,10 +37893,12 @@ exception when others or query_canceled then
     hint = coalesce(nullif(hint, ''), 'Nothing was changed.');
 end;
 perform set_config('client_min_messages', messages, true);
-elsif replace(installed, 'base', '0000') < '0005' then
+elsif replace(installed, 'base', '0000') < '0006' then
   raise exception 'schema % is at %, this script starts from base',
     quote_ident(schema_name), installed
-    using errcode = 'JQ006', hint = case installed when 'base' then 'Run install.sql.'
+    using errcode = 'JQ006', hint = case installed
+      when 'base' then 'Run install.sql. If the queue is in another schema, edit schema_name at '
+        'the top of this file.'
       else format('Run upgrade_from_%s.sql.', installed) end;
 end if;
 
