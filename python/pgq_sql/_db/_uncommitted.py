@@ -152,6 +152,7 @@ def _watch_session(session: Any) -> _Uncommitted:
 
 def _watch_connection(connection: Any) -> _Uncommitted:
     from sqlalchemy.event import contains, listen
+    from sqlalchemy.pool import Pool
 
     jobs = connection.info[_INFO_KEY] = _Uncommitted()
     listen(connection, "begin", jobs.forget_all)
@@ -161,8 +162,10 @@ def _watch_connection(connection: Any) -> _Uncommitted:
     listen(connection, "rollback_savepoint", jobs.forget_innermost)
     listen(connection, "rollback_savepoint", jobs.end_savepoint)
     # A connection sends the same event for rollback() and close(). Only its pool tells them apart.
-    if not contains(connection.engine.pool, "reset", _returned_to_pool):
-        listen(connection.engine.pool, "reset", _returned_to_pool)
+    # The target is the class, because `contains` mistakes a new pool for a disposed one that had
+    # the same address.
+    if not contains(Pool, "reset", _returned_to_pool):
+        listen(Pool, "reset", _returned_to_pool)
     return jobs
 
 

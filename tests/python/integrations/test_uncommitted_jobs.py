@@ -1,13 +1,14 @@
 """Closing a SQLAlchemy session or connection with an uncommitted job logs a warning."""
 
 import asyncio
+import gc
 import re
 from contextlib import suppress
 
 import pytest
 from flask import Flask
 from flask_sqlalchemy import SQLAlchemy
-from sqlalchemy import create_engine, text
+from sqlalchemy import QueuePool, create_engine, text
 from sqlalchemy.ext.asyncio import async_scoped_session, async_sessionmaker, create_async_engine
 from sqlalchemy.orm import Session, scoped_session, sessionmaker
 
@@ -120,6 +121,22 @@ def test_async_sessions_and_connections(client, database, lost, driver, level):
 
     asyncio.run(main())
     assert lost() == ([] if level == "AUTOCOMMIT" else ["task welcome"] * 3)
+
+
+def test_engines_warn_after_others_were_disposed(client, database, lost):
+    class LargePool(QueuePool):
+        # Few objects have this size, so a new pool tends to get the address of a disposed one.
+        __slots__ = tuple(f"padding{number}" for number in range(52))
+
+    engines = []
+    for _ in range(3):
+        for engine in [create_engine(url(database), poolclass=LargePool) for _ in range(10)]:
+            with engine.connect() as connection:
+                welcome_task(client, connection).enqueue()
+            engine.dispose()
+            engines.append(engine)
+        gc.collect()
+    assert lost() == ["task welcome"] * len(engines)
 
 
 @pytest.mark.parametrize("is_eager", [False, True])
