@@ -116,6 +116,12 @@ def migrate(server: Server, release: str, *options: str) -> None:
     subprocess.run([*command, *options], check=True, stdout=subprocess.DEVNULL)
 
 
+def run_alembic(server: Server, direction: str, release: str) -> None:
+    """Run `alembic upgrade` or `alembic downgrade` in the repository's Alembic project."""
+    command = [sys.executable, "-m", "alembic", direction, release]
+    subprocess.run(command, check=True, cwd=ROOT, env=os.environ | {"PGQ_DSN": server.dsn})
+
+
 def run_plain_sql(server: Server, start: str, end: str) -> None:
     """Run the script for migration tools through a driver, in a transaction."""
     command = [sys.executable, "-m", "pgq_sql", "sql", "--no-transaction"]
@@ -178,6 +184,8 @@ def measure(server: Server, packages: dict[str, Path], options: argparse.Namespa
             start = time.monotonic()
             if options.plain:
                 run_plain_sql(server, first, last)
+            elif options.alembic:
+                run_alembic(server, "downgrade" if options.downgrade else "upgrade", last)
             else:
                 migrate(server, last, *(["--downgrade"] if options.downgrade else []))
             end = time.monotonic()
@@ -233,7 +241,9 @@ def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--release", choices=COMMITS, default="0001", help="the older release")
     parser.add_argument("--downgrade", action="store_true", help="migrate to the older release")
-    parser.add_argument("--plain", action="store_true", help="use the script for migration tools")
+    tool = parser.add_mutually_exclusive_group()
+    tool.add_argument("--alembic", action="store_true", help="use Alembic instead of pgq migrate")
+    tool.add_argument("--plain", action="store_true", help="use the script for migration tools")
     parser.add_argument("--jobs", type=int, default=1_000_000, help="queued jobs")
     parser.add_argument("--history", type=int, default=100_000, help="history rows")
     parser.add_argument("--runs", type=int, default=3, help="migrations, each in a new database")
