@@ -11,6 +11,7 @@ COMMITS = {
     "0003": "3d51cc6",
     "0004": "96c31e46",
     "0005": "d6b1e830",
+    "0006": "777f113e",
 }
 """The commit of the package that introduced each frozen schema release."""
 

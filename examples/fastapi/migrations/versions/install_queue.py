@@ -9,8 +9,8 @@ down_revision = None
 
 
 def upgrade() -> None:
-    pgq_sql.alembic.upgrade(op, to="0006")
+    pgq_sql.alembic.upgrade(op, to="0007")
 
 
 def downgrade() -> None:
-    pgq_sql.alembic.downgrade(op, from_="0006")
+    pgq_sql.alembic.downgrade(op, from_="0007")
