@@ -10,7 +10,7 @@ from datetime import date, timedelta
 
 import pytest
 
-from pgq_sql import Client, QueueNotFound
+from pgq_sql import Client, QueueNotFound, Retry
 from pgq_sql.tasks import Failure, Tasks
 
 
@@ -61,6 +61,51 @@ def test_a_death_before_the_end_of_retry_for_is_reported(client, caplog):
     client.enqueue("q", headers={"task": "charge"})
     failing_task(client, retry_for=timedelta(hours=1))[0].worker().run(until_idle=True)
     assert lacking(caplog) == ["retry_for and on_failure"]
+
+
+def impatient_task(client):
+    """Return tasks with one that has `retry_for`, and whose handler chooses to retry at once."""
+    tasks = Tasks(client)
+
+    @tasks.task("call", queue="q", retry_for=timedelta(minutes=1))
+    def call():
+        raise Retry(timedelta(0))
+
+    return tasks, call
+
+
+@pytest.mark.parametrize("capability", ["producer", "observer"])
+def test_a_job_with_retry_for_may_end_early(client, as_role, caplog, capability):
+    info = as_role("worker", capability).info
+    impatient_task(client)[1].enqueue()
+    with Client(f"{info.dsn} password='{info.password}'") as limited:
+        assert impatient_task(limited)[0].worker().run(until_idle=True).dead == 1
+    assert lacking(caplog) == []
+
+
+@pytest.mark.parametrize("shared", ["max_attempts", "retry_for"])
+def test_a_job_with_retry_for_may_resemble_its_queue(client, caplog, shared):
+    tasks, call = impatient_task(client)
+    attempts = client.get_job(call.enqueue().job_id).max_attempts
+    if shared == "max_attempts":
+        client.alter_queue("q", max_attempts=attempts, retry_delay=timedelta(0))
+    else:
+        client.alter_queue("q", retry_for=timedelta(minutes=1))
+    assert tasks.worker().run(until_idle=True).dead == 1
+    assert lacking(caplog) == []
+
+
+@pytest.mark.parametrize(
+    ("capability", "reported"), [("producer", []), ("observer", ["retry_for"])]
+)
+def test_a_missing_retry_for_is_reported_if_the_role_can_read_the_settings(
+    client, as_role, caplog, capability, reported
+):
+    client.enqueue("q", headers={"task": "call"})
+    info = as_role("worker", capability).info
+    with Client(f"{info.dsn} password='{info.password}'") as limited:
+        assert impatient_task(limited)[0].worker().run(until_idle=True).dead == 1
+    assert lacking(caplog) == reported
 
 
 def test_a_role_that_cannot_read_options_compares_the_attempts(client, as_role, caplog):
