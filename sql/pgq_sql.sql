@@ -23212,6 +23212,36 @@ return payload ->> 'schema' = 'pgq_sql.dead-letter.v1'
 
 comment on function _can_replay is 'Private: returns whether a payload is that of a dead letter and has the keys that a replay needs.';
 
+-- _check_dead_selection: checks the arguments with which redrive and discard_dead select jobs.
+--
+-- Locks:  none.
+-- Raises: 22023 unless exactly one of dead_ids and queue is given, for nulls in dead_ids, for n < 0
+--         and for n without a queue.
+create or replace function _check_dead_selection(dead_ids bigint[], queue text, n integer)
+returns void
+language plpgsql
+immutable
+set search_path from current
+as $$
+begin
+  if num_nonnulls(dead_ids, queue) <> 1 then
+    raise exception 'exactly one of dead_ids and queue is required' using errcode = '22023';
+  end if;
+  if exists (select from unnest(dead_ids) u (id) where u.id is null) then
+    raise exception 'dead_ids must not contain nulls' using errcode = '22023';
+  end if;
+  if n < 0 then
+    raise exception 'n must not be negative'
+      using errcode = '22023', detail = format('n = %s', n);
+  end if;
+  if n is not null and queue is null then
+    raise exception 'n is not allowed with dead_ids' using errcode = '22023';
+  end if;
+end
+$$;
+
+comment on function _check_dead_selection is 'Private: checks the arguments with which redrive and discard_dead select jobs.';
+
 -- _clear_side_rows: deletes the errors, steps and options that remain of a deleted job.
 --
 -- Locks:  those rows, beginning with the ones by which sweeps find them.
@@ -23419,12 +23449,9 @@ comment on function _job_of_letter is 'Private: returns the id of the job that a
 
 -- _lock_dead_jobs: locks the given dead jobs, or the oldest n of a queue, and returns sorted ids.
 --
--- Locks:  rows of dead_job in id order; for a whole queue, skips locked rows.
--- Raises: 22023 unless exactly one of dead_ids and queue is given, for nulls in dead_ids, for n < 0
---         and for n without a queue; JQ001 no such queue; JQ003 if one of dead_ids is not dead; the
---         warning 01JQ1 if the queue has dead letters instead of dead jobs.
--- Notes:  A dropped queue can be named until its name is reused, so that its dead jobs can be
---         discarded. Ties in dead_at are not broken by id, which would read all tied rows.
+-- Locks:  the given rows of dead_job, in id order; as _lock_oldest_dead_jobs.
+-- Raises: as _check_dead_selection and _lock_oldest_dead_jobs; JQ003 if one of dead_ids is not
+--         dead.
 create or replace function _lock_dead_jobs(dead_ids bigint[], queue text, n integer)
 returns bigint[]
 language plpgsql
@@ -23437,46 +23464,11 @@ set jit = off
 as $$
 declare
   ids bigint[];
-  target bigint;
   missing bigint;
 begin
-  if num_nonnulls(dead_ids, queue) <> 1 then
-    raise exception 'exactly one of dead_ids and queue is required' using errcode = '22023';
-  end if;
-  if exists (select from unnest(dead_ids) u (id) where u.id is null) then
-    raise exception 'dead_ids must not contain nulls' using errcode = '22023';
-  end if;
-  if n < 0 then
-    raise exception 'n must not be negative'
-      using errcode = '22023', detail = format('n = %s', n);
-  end if;
-  if n is not null and queue is null then
-    raise exception 'n is not allowed with dead_ids' using errcode = '22023';
-  end if;
+  perform _check_dead_selection(dead_ids, queue, n);
   if queue is not null then
-    target := (_queue_ids(queue))[1];
-    if target is null then
-      perform _find_queue(queue);
-    end if;
-    select coalesce(array_agg(x.id order by x.id), '{}') into ids
-    from (
-      select d.id
-      from dead_job d
-      where d.queue_id = target
-      order by d.dead_at
-      limit n
-      for update skip locked
-    ) x;
-    -- Dead letters are live jobs, so a caller that means them gets nothing.
-    if ids = '{}' and n is distinct from 0 then
-      perform _warn_of_dead_letters(target);
-      if exists (select from _scan_dead_letters(target, 1) l where l.origin is not null) then
-        raise warning 'queue "%" holds dead letters, which are not dead jobs', queue
-          using errcode = '01JQ1',
-            hint = 'Call redrive_queue to replay them, or change_jobs to cancel them.';
-      end if;
-    end if;
-    return ids;
+    return _lock_oldest_dead_jobs(queue, n, skipped => '{}');
   end if;
   select coalesce(array_agg(x.id), '{}') into ids
   from (
@@ -23564,6 +23556,100 @@ end
 $$;
 
 comment on function _lock_dead_trees is 'Private: extends locked dead jobs and dead letters to their whole trees and returns sorted ids. Omits trees that cannot be redriven completely.';
+
+-- _lock_oldest_dead_jobs: locks the oldest n dead jobs of a queue that are not among `skipped`, and
+-- returns their sorted ids. A null n selects all.
+--
+-- Locks:  rows of dead_job, skipping those that another transaction has locked.
+-- Raises: JQ001 no such queue; the warning 01JQ1 if the queue has dead letters instead of dead
+--         jobs.
+-- Notes:  A dropped queue can be named until its name is reused, so that its dead jobs can be
+--         discarded. Ties in dead_at are not broken by id, which would read all tied rows.
+create or replace function _lock_oldest_dead_jobs(queue text, n integer, skipped bigint[])
+returns bigint[]
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  target constant bigint := (_queue_ids(queue))[1];
+  ids bigint[];
+begin
+  if target is null then
+    perform _find_queue(queue);
+  end if;
+  select coalesce(array_agg(x.id order by x.id), '{}') into ids
+  from (
+    select d.id
+    from dead_job d
+    -- A subquery is hashed, whereas `<> all` would search the array for each row.
+    where d.queue_id = target and d.id not in (select unnest(skipped))
+    order by d.dead_at
+    limit n
+    for update skip locked
+  ) x;
+  -- Dead letters are live jobs, so a caller that means them gets nothing.
+  if ids = '{}' and skipped = '{}' and n is distinct from 0 then
+    perform _warn_of_dead_letters(target);
+    if exists (select from _scan_dead_letters(target, 1) l where l.origin is not null) then
+      raise warning 'queue "%" holds dead letters, which are not dead jobs', queue
+        using errcode = '01JQ1',
+          hint = 'Call redrive_queue to replay them, or change_jobs to cancel them.';
+    end if;
+  end if;
+  return ids;
+end
+$$;
+
+comment on function _lock_oldest_dead_jobs is 'Private: locks the oldest n dead jobs of a queue that are not among `skipped`, and returns their sorted ids. A null n selects all.';
+
+-- _oldest_orphans: returns those of a queue's oldest dead jobs that a redrive of the queue must
+-- skip, because the parent of their tree has ended or is superseded.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  It reads until it has seen n other jobs, and at most max_orphans more than n. The steps
+--         double, so a queue without such jobs costs one step of n jobs.
+create or replace function _oldest_orphans(queue text, n integer)
+returns bigint[]
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  max_orphans constant bigint := 10000::bigint;
+  target constant bigint := (_queue_ids(queue))[1];
+  examined bigint := 0::bigint;
+  step bigint := n::bigint;
+  ids bigint[];
+  orphans bigint[] := '{}'::bigint[];
+begin
+  -- A null n ends the loop at once. Such a redrive reaches every job without this search.
+  while step > 0 loop
+    ids := array(
+      select d.id from dead_job d
+      where d.queue_id = target
+      order by d.dead_at
+      offset examined limit step);
+    orphans := orphans
+      || array(select unnest(ids) except select unnest(_dead_tree_ids(ids, orphans => false)));
+    examined := examined + cardinality(ids);
+    exit when cardinality(ids) < step or examined - cardinality(orphans) >= n;
+    step := least(examined, n + max_orphans - examined);
+  end loop;
+  return orphans;
+end
+$$;
+
+comment on function _oldest_orphans is 'Private: returns those of a queue''s oldest dead jobs that a redrive of the queue must skip, because the parent of their tree has ended or is superseded.';
 
 -- _purge_by_own_retention: deletes up to n dead jobs of a queue that are past their own keep_dead,
 -- and returns their number.
@@ -24404,8 +24490,9 @@ $comment$;
 
 -- redrive: returns dead jobs to their queues with the same ids and no attempts used.
 --
--- Locks:  as _lock_dead_members, _lock_dead_jobs and _redrive_jobs.
--- Raises: as _lock_dead_jobs and _redrive_jobs; 22023 if dry_run is null.
+-- Locks:  for dead_ids, as _lock_dead_members and _lock_dead_jobs; for a queue, as
+--         _lock_oldest_dead_jobs and _lock_dead_trees; then as _redrive_jobs.
+-- Raises: as _lock_dead_jobs and _redrive_jobs; 22023 if dry_run is null; the warning 01JQ1.
 -- Notes:  Naming any member of a tree redrives all its dead members. When a whole queue is
 --         redriven, trees whose parent has ended are skipped.
 create or replace function redrive(
@@ -24432,11 +24519,22 @@ begin
   perform _check_caller('redrive');
   perform _check_bulk_caller() where dead_ids is null;
   perform _check_not_null('dry_run', dry_run);
-  members := _lock_dead_members(_dead_tree_ids(orphans => true,
-    ids => array(select d.id from dead_job d where d.id = any (dead_ids))));
-  ids := _lock_dead_jobs(dead_ids, queue, n);
-  if queue is not null then
+  perform _check_dead_selection(dead_ids, queue, n);
+  if queue is null then
+    members := _lock_dead_members(_dead_tree_ids(orphans => true,
+      ids => array(select d.id from dead_job d where d.id = any (dead_ids))));
+    perform _lock_dead_jobs(dead_ids, queue => null, n => null);
+  else
+    -- Orphans stay the oldest jobs, so they would use up n in every call.
+    ids := _lock_oldest_dead_jobs(queue, n, skipped => _oldest_orphans(queue, n));
     members := _lock_dead_trees(ids);
+    -- A caller that redrives in batches takes an empty result for the end.
+    if members = '{}' and n > 0 and cardinality(ids) = n then
+      raise warning 'no job was redriven, but queue "%" may have later dead jobs', queue
+        using errcode = '01JQ1',
+          detail = 'the selected jobs belong to trees that are locked or whose parent has ended',
+          hint = 'Omit n, or discard the dead jobs that cannot return.';
+    end if;
   end if;
   members := _without_obstacles(
     members, array(select d.id from dead_job d where d.id = any (members)));
@@ -24457,6 +24555,10 @@ Pass exactly one of `dead_ids` and `queue`. Each job keeps its id, restarts its 
 `redrives` and loses its dedup key. The other dead members of its tree are redriven with it, also
 from dead-letter queues. A job that died with its parent before its run time keeps that time.
 The call is atomic.
+
+A redrive of `queue` skips the jobs whose parent has ended or is superseded, and the trees that
+another transaction has locked. The first 10,000 jobs of the first kind do not count towards `n`. If
+the call selects `n` jobs and skips all of them, it warns that later jobs may be left.
 
 Returns one row per job: `ordinal` (from 1), `job_id` and the outcome `redriven`.
 
@@ -24543,6 +24645,13 @@ begin
     end if;
   end if;
   members := _without_obstacles(_lock_dead_trees(selected), selected);
+  -- A caller that replays in batches takes an empty result for the end.
+  if members = '{}' and n > 0 and cardinality(selected) = n then
+    raise warning 'no dead letter was replayed, but queue "%" may have later ones', target.name
+      using errcode = '01JQ1',
+        detail = 'the selected dead letters belong to trees that another transaction has locked',
+        hint = 'Omit n, or repeat the call later.';
+  end if;
   return query
   select row_number() over (order by s.place, r.letter_id), r.letter_id, r.queue,
     case when not dry_run then r.job_id end
@@ -24560,6 +24669,9 @@ Each job returns as after `redrive`, with its settings, steps and signals, and t
 other dead members of its tree. It also gets the signals that were sent to the dead letter, and goes
 to the end of its group. A job whose parent has ended continues without one. The other members of a
 tree stay if they are claimed or suspended, or if their queue cannot accept them.
+
+The call skips a tree that another transaction has locked. If it selects `n` dead letters and skips
+all of them, it warns that later ones may be left.
 
 The job keeps its id. It can get a new one only if its dead letter was imported or enqueued by hand.
 For dead letters that an earlier release stored, see "Schema releases and migrations" in the manual.

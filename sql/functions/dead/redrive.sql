@@ -1,7 +1,8 @@
 -- redrive: returns dead jobs to their queues with the same ids and no attempts used.
 --
--- Locks:  as _lock_dead_members, _lock_dead_jobs and _redrive_jobs.
--- Raises: as _lock_dead_jobs and _redrive_jobs; 22023 if dry_run is null.
+-- Locks:  for dead_ids, as _lock_dead_members and _lock_dead_jobs; for a queue, as
+--         _lock_oldest_dead_jobs and _lock_dead_trees; then as _redrive_jobs.
+-- Raises: as _lock_dead_jobs and _redrive_jobs; 22023 if dry_run is null; the warning 01JQ1.
 -- Notes:  Naming any member of a tree redrives all its dead members. When a whole queue is
 --         redriven, trees whose parent has ended are skipped.
 create or replace function redrive(
@@ -28,11 +29,22 @@ begin
   perform _check_caller('redrive');
   perform _check_bulk_caller() where dead_ids is null;
   perform _check_not_null('dry_run', dry_run);
-  members := _lock_dead_members(_dead_tree_ids(orphans => true,
-    ids => array(select d.id from dead_job d where d.id = any (dead_ids))));
-  ids := _lock_dead_jobs(dead_ids, queue, n);
-  if queue is not null then
+  perform _check_dead_selection(dead_ids, queue, n);
+  if queue is null then
+    members := _lock_dead_members(_dead_tree_ids(orphans => true,
+      ids => array(select d.id from dead_job d where d.id = any (dead_ids))));
+    perform _lock_dead_jobs(dead_ids, queue => null, n => null);
+  else
+    -- Orphans stay the oldest jobs, so they would use up n in every call.
+    ids := _lock_oldest_dead_jobs(queue, n, skipped => _oldest_orphans(queue, n));
     members := _lock_dead_trees(ids);
+    -- A caller that redrives in batches takes an empty result for the end.
+    if members = '{}' and n > 0 and cardinality(ids) = n then
+      raise warning 'no job was redriven, but queue "%" may have later dead jobs', queue
+        using errcode = '01JQ1',
+          detail = 'the selected jobs belong to trees that are locked or whose parent has ended',
+          hint = 'Omit n, or discard the dead jobs that cannot return.';
+    end if;
   end if;
   members := _without_obstacles(
     members, array(select d.id from dead_job d where d.id = any (members)));
@@ -53,6 +65,10 @@ Pass exactly one of `dead_ids` and `queue`. Each job keeps its id, restarts its 
 `redrives` and loses its dedup key. The other dead members of its tree are redriven with it, also
 from dead-letter queues. A job that died with its parent before its run time keeps that time.
 The call is atomic.
+
+A redrive of `queue` skips the jobs whose parent has ended or is superseded, and the trees that
+another transaction has locked. The first 10,000 jobs of the first kind do not count towards `n`. If
+the call selects `n` jobs and skips all of them, it warns that later jobs may be left.
 
 Returns one row per job: `ordinal` (from 1), `job_id` and the outcome `redriven`.
 

@@ -65,6 +65,13 @@ begin
     end if;
   end if;
   members := _without_obstacles(_lock_dead_trees(selected), selected);
+  -- A caller that replays in batches takes an empty result for the end.
+  if members = '{}' and n > 0 and cardinality(selected) = n then
+    raise warning 'no dead letter was replayed, but queue "%" may have later ones', target.name
+      using errcode = '01JQ1',
+        detail = 'the selected dead letters belong to trees that another transaction has locked',
+        hint = 'Omit n, or repeat the call later.';
+  end if;
   return query
   select row_number() over (order by s.place, r.letter_id), r.letter_id, r.queue,
     case when not dry_run then r.job_id end
@@ -82,6 +89,9 @@ Each job returns as after `redrive`, with its settings, steps and signals, and t
 other dead members of its tree. It also gets the signals that were sent to the dead letter, and goes
 to the end of its group. A job whose parent has ended continues without one. The other members of a
 tree stay if they are claimed or suspended, or if their queue cannot accept them.
+
+The call skips a tree that another transaction has locked. If it selects `n` dead letters and skips
+all of them, it warns that later ones may be left.
 
 The job keeps its id. It can get a new one only if its dead letter was imported or enqueued by hand.
 For dead letters that an earlier release stored, see "Schema releases and migrations" in the manual.

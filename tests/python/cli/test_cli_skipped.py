@@ -91,6 +91,28 @@ def test_redrive_names_skipped_jobs_in_every_form(database, client, monkeypatch)
         assert f"1 job (parent ended): {ids[0]}\n" in result.err
 
 
+def test_orphans_do_not_use_up_n(database, client):
+    orphans(client, 3)
+    later = [kill(client) for _ in range(3)]
+    redriven = pgq(database, "redrive", "-q", "q", "-n", "2", "--json")
+    assert [row["job_id"] for row in json.loads(redriven.out)] == later[:2]
+    assert "(parent ended)" in redriven.err
+
+
+def test_a_replay_continues_after_a_locked_tree(database, client, monkeypatch):
+    monkeypatch.setattr(dead, "BATCH", 2)
+    client.create_queue("dlq")
+    client.alter_queue("q", dead_letter_queue="dlq")
+    kill(client, parent_id=client.enqueue("q", {}).job_id)
+    (parent,) = client.claim("q", "w")
+    client.dead_letter(parent.job_id, parent.token)
+    later = [kill(client) for _ in range(4)]
+    with psycopg.connect(database) as other:
+        client.cancel(client.list_jobs(queue="dlq")[1].job_id, conn=other)
+        replayed = pgq_json(database, "redrive", "--letters", "dlq")
+    assert [row["job_id"] for row in replayed] == later
+
+
 @pytest.mark.parametrize("release", ["0001", "0002"])
 def test_skipped_jobs_on_earlier_releases(empty_database, release):
     _install.migrate(empty_database, to=release)

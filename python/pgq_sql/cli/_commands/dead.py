@@ -102,7 +102,7 @@ def _redrive_queue(
     if dry_run or not selected:
         results = step(n=n, dry_run=dry_run)
     else:
-        results = _in_batches(ctx, "redriven", len(selected), step, counts_skipped=True)
+        results = _in_batches(ctx, "redriven", len(selected), step)
     others = set(selected) - {item.job_id for item in results}
     missing = len(selected) - len(results)
     return results, skipped.left_dead(client, "redrive", queue, others, missing)
@@ -202,16 +202,11 @@ def _quiet_if_empty(call: Callable[..., Found], *args: object, **kwargs: object)
 
 
 def _in_batches(
-    ctx: Invocation,
-    label: str,
-    total: int,
-    step: Callable[..., list[Item]],
-    *,
-    counts_skipped: bool = False,
+    ctx: Invocation, label: str, total: int, step: Callable[..., list[Item]]
 ) -> list[Item]:
     """Call `step(n=…, conn=…)` until `total` jobs are processed, all in one transaction.
 
-    With `counts_skipped`, the `n` of each call includes the jobs that earlier calls skipped.
+    Skipped jobs can count towards `n` again, so each call adds those that earlier calls skipped.
     """
     results: list[Item] = []
     passed = 0
@@ -227,8 +222,6 @@ def _in_batches(
             results += batch
             show(len(results))
             passed = max(size - len(batch), 0)
-            if passed and not counts_skipped:
-                break
     return [replace(item, ordinal=number) for number, item in enumerate(results, 1)]
 
 
