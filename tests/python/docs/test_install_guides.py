@@ -47,7 +47,7 @@ def test_revision_of_the_readme(empty_database, tmp_path):
     assert installed_release(empty_database) == NEWEST
 
 
-@pytest.mark.parametrize("package", ["0.1", "0.4", "0.5"])
+@pytest.mark.parametrize("package", ["0.1", "0.4", "0.5", "0.6"])
 def test_alembic_asks_to_reinstall_an_older_package(empty_database, tmp_path, package):
     shutil.copytree(tree(package) / "python/pgq_sql", tmp_path / "pgq_sql")
     shutil.copytree(
