@@ -7,12 +7,15 @@
 import gc
 import logging
 import os
+import secrets
 import signal
 import threading
+from contextlib import closing
 
 import psycopg
 import pytest
 from psycopg.conninfo import conninfo_to_dict
+from pytest_postgresql.janitor import DatabaseJanitor
 
 from harness.mutation.mutations import install_mutant, named
 from pgq_sql import Client
@@ -22,6 +25,7 @@ from pgq_sql.worker._steps import _waits  # noqa: F401  # or it would load withi
 from support import targets
 from support.fixtures import CHOICE, LABEL, dbname_of, no_session_left
 from support.postgres.cluster import routed_cluster, server_with_plproxy
+from support.postgres.executors import Source, executor_for, login_of
 from support.postgres.proxy import Proxy
 from support.postgres.servers import Choice, install, wait_until
 from support.schema import pgtap
@@ -128,7 +132,8 @@ def pytest_xdist_auto_num_workers():
 
 
 def pytest_report_header(config):
-    return [f"server: {config.stash[CHOICE].describe()}", f"pgTAP: {pgtap.script()}"]
+    choice = config.stash[CHOICE]
+    return [f"server: {choice.describe()}, {Source.of(choice).value}", f"pgTAP: {pgtap.script()}"]
 
 
 def pytest_sessionfinish(session):
@@ -220,26 +225,35 @@ def sweeps(no_sweeps, monkeypatch):
 
 
 @pytest.fixture(scope="session")
-def server(request):
+def executor(request):
+    """pytest-postgresql's object for the server under test."""
+    return executor_for(request, request.config.stash[CHOICE])
+
+
+@pytest.fixture(scope="session")
+def server(request, executor):
     """The server under test."""
-    # Autovacuum would invalidate cached plans, take locks and hold snapshots at random points in
-    # the tests. It stays switched on, because doctor reports a server without it.
-    settings = {"autovacuum_naptime": "20d"}
-    started = request.config.stash[CHOICE].start(in_memory=True, settings=settings)
-    request.config.stash[LABEL] = started.label
-    try:
-        with started.admin() as started.control:
-            yield started
-        started.control = None
-        started.drop_role(started.owner)
-    finally:
-        started.close()
+    with closing(request.config.stash[CHOICE].prepare(login_of(executor))) as server:
+        request.config.stash[LABEL] = server.label
+        with server.admin() as server.control:
+            yield server
+        server.control = None
+        server.drop_role(server.owner)
 
 
 @pytest.fixture(scope="session")
 def template(request, server):
     """The name of a database with the schema. Cloning fails while a session is connected to it."""
-    with server.database(prefix="pgq_template") as name:
+    name = f"pgq_template_{secrets.token_hex(6)}"
+    with DatabaseJanitor(
+        host=server.host,
+        port=server.port,
+        user=server.user,
+        password=server.password,
+        dbname=name,
+        template_dbname="template0",
+    ):
+        server.execute(f"alter database {name} owner to {server.owner}")
         install(server.dsn(name, server.owner))
         if mutant := request.config.getoption("--mutant"):
             with psycopg.connect(server.dsn(name, server.owner)) as conn:

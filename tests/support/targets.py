@@ -59,6 +59,7 @@ QUICK = (
     "schema/test_enqueue_paths.py",
     "schema/test_lifecycle.py",
     "schema/test_pgtap.py",
+    "tooling/test_executors.py",
     "tooling/test_findings_listed.py",
     "tooling/test_reference.py",
     "tooling/test_style.py",

@@ -159,8 +159,8 @@ class PooledServer(Server):
 
 @dataclass(frozen=True)
 class PooledChoice(Choice):
-    def start(self, **options):
-        server = super().start(**options)
+    def prepare(self, login, **attributes):
+        server = super().prepare(login, **attributes)
         bouncer = Pgbouncer(server, size=int(os.environ.get("PGQ_POOL_SIZE", "10")))
         close = server.close
 
@@ -169,8 +169,8 @@ class PooledChoice(Choice):
             close()
 
         server.close = close_both
-        attributes = {each.name: getattr(server, each.name) for each in fields(Server)}
-        return PooledServer(**attributes, bouncer=bouncer)
+        values = {each.name: getattr(server, each.name) for each in fields(Server)}
+        return PooledServer(**values, bouncer=bouncer)
 
 
 @pytest.hookimpl(trylast=True)

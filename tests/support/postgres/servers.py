@@ -11,6 +11,7 @@ from contextlib import contextmanager, nullcontext
 from dataclasses import dataclass
 from functools import cache
 from pathlib import Path
+from typing import NamedTuple
 from urllib.parse import quote
 
 import psycopg
@@ -42,6 +43,22 @@ SETTINGS = {
 Connection = psycopg.Connection[tuple[object, ...]]
 
 
+class Login(NamedTuple):
+    """The address of a server, and the credentials of a superuser."""
+
+    host: str
+    port: int
+    user: str
+    password: str
+
+    @classmethod
+    def of(cls, dsn):
+        """Connect, and return the values that libpq used."""
+        with psycopg.connect(dsn) as conn:
+            info = conn.info
+            return cls(info.host, info.port, info.user, info.password)
+
+
 @dataclass
 class Server:
     """A server and its administrator's credentials.
@@ -54,13 +71,15 @@ class Server:
     port: int
     user: str
     password: str
-    label: str
+    label: str = ""
     owner: str = ""
     owner_password: str = ""
     version: int = 0
     close: Callable[[], None] = lambda: None
+    temporary: bool = False
+    """Whether the tests started the server."""
     cluster: Cluster | None = None
-    """Set if the tests started the server."""
+    """Set if `Choice.start` started the server."""
     control: Connection | None = None
     """An open administrator connection. Without it, `execute` connects for each statement."""
 
@@ -93,8 +112,9 @@ class Server:
     def database(self, template=None, *, prefix="pgq_test"):
         """Create a database that belongs to `owner`, yield its name, and drop it."""
         name = f"{prefix}_{secrets.token_hex(6)}"
+        # pytest-postgresql's janitor takes twice as long; see docs/internals/testing.md.
         # file_copy needs two checkpoints, so it is faster only where fsync is off.
-        strategy = "file_copy" if self.cluster else "wal_log"
+        strategy = "file_copy" if self.temporary else "wal_log"
         create = sql.SQL("create database {} owner {} template {} strategy {}")
         names = (name, self.owner, template or "template0", strategy)
         self.execute(create.format(*map(sql.Identifier, names)))
@@ -177,19 +197,24 @@ class Choice:
         return f"{version.strip()} ({self.bindir})"
 
     def start(self, *, in_memory=False, settings=()):
-        """Start or connect to the server, and create the role that owns the test databases."""
-        if self.dsn is None:
-            server = _started(self.bindir, in_memory, SETTINGS | dict(settings))
-        else:
-            server = _running(self.dsn)
+        """Start the server with the launcher or connect to it, without pytest-postgresql."""
+        if self.dsn is not None:
+            return self.prepare(Login.of(self.dsn))
+        parent = tmpfs() if in_memory else None
+        cluster = Cluster(self.bindir, SETTINGS | dict(settings), parent=parent)
         try:
-            with server.admin() as admin:
-                server.version = admin.info.server_version
-                (server.label,) = admin.execute("select version()").fetchone()
-            server.owner, server.owner_password = server.create_role("pgq_owner")
+            return self.prepare(Login.of(cluster.uri), close=cluster.close, cluster=cluster)
         except BaseException:
-            server.close()
+            cluster.close()
             raise
+
+    def prepare(self, login, **attributes):
+        """Create the role that owns the test databases, and return the `Server`."""
+        server = Server(*login, temporary=self.dsn is None, **attributes)
+        with server.admin() as admin:
+            server.version = admin.info.server_version
+            (server.label,) = admin.execute("select version()").fetchone()
+        server.owner, server.owner_password = server.create_role("pgq_owner")
         return server
 
 
@@ -238,20 +263,7 @@ def wait_for_lock(conn, pid, timeout=10.0):
     wait_until(blocked, timeout, message=f"session {pid} to block on a lock")
 
 
-def _running(dsn):
-    with psycopg.connect(dsn) as conn:
-        info = conn.info
-        return Server(info.host, info.port, info.user, info.password, "running")
-
-
-def _started(bindir, in_memory, settings):
-    cluster = Cluster(bindir, settings, parent=_tmpfs() if in_memory else None)
-    return Server(
-        cluster.host, cluster.port, "postgres", "", "started", close=cluster.close, cluster=cluster
-    )
-
-
-def _tmpfs():
+def tmpfs():
     """Return the shared-memory file system if it has room for every test process's server."""
     path = Path("/dev/shm")
     # The launcher may copy programs next to the data.
