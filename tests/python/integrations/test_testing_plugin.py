@@ -1,5 +1,6 @@
 """Tests of the pytest plugin, through nested pytest runs."""
 
+import os
 import re
 import secrets
 import subprocess
@@ -11,7 +12,9 @@ from psycopg.conninfo import conninfo_to_dict
 
 from pgq_sql._db import _launcher
 from pgq_sql.testing import _servers
+from support.fixtures import CHOICE
 from support.pages import text_of
+from support.postgres.private_server import bindir_for
 from support.postgres.servers import LIBPQ_VARIABLES, ROOT
 
 pytest_plugins = ["pytester"]
@@ -224,20 +227,26 @@ class TestPytestPostgresql:
             f"--postgresql-dbname=pgq_{secrets.token_hex(6)}",
         ).assert_outcomes(passed=1)
 
-    def test_proc(self, pytester, run, server):
-        """Uses a stub, because pytest-postgresql cannot start a server as root."""
-        pytester.makeconftest(f"""
-            import pytest
-            from types import SimpleNamespace
-
-            @pytest.fixture(scope="session")
-            def postgresql_proc():
-                return SimpleNamespace(
-                    host={server.host!r}, port={server.port!r}, user={server.user!r},
-                    password={server.password!r},
-                )
-        """)
-        run(*POSTGRESQL).assert_outcomes(passed=1)
+    @pytest.mark.quick  # CI runs only this target as an ordinary user
+    def test_proc(self, pytester, run, pytestconfig):
+        bindir = bindir_for(pytestconfig.stash[CHOICE])
+        if os.geteuid() == 0 or bindir is None:
+            required = os.environ.get("PGQ_TEST_PROC") == "required"
+            stop = pytest.fail if required else pytest.skip
+            stop("postgresql_proc needs an ordinary user and PostgreSQL's server programs")
+        pytester.makepyfile(
+            test_same_server="""
+            def test(pgq_server, postgresql_proc):
+                assert f"port={postgresql_proc.port}" in pgq_server.split()
+            """
+        )
+        run(
+            *POSTGRESQL,
+            f"--postgresql-exec={bindir / 'pg_ctl'}",
+            f"--postgresql-password={secrets.token_hex(12)}",
+            # The temporary directory's path may be too long for a socket.
+            "--postgresql-postgres-options=--unix_socket_directories=",
+        ).assert_outcomes(passed=2)
 
 
 class TestUnusedPlugin:
