@@ -70,10 +70,11 @@ def trigger(event, body, *, when="true"):
 
     def change(conn):
         name = f"injected_{next(_serial)}"
+        # Without the underscore, the router would take the function for a public one.
         conn.execute(f"""
-            create function {name}() returns trigger language plpgsql
+            create function _{name}() returns trigger language plpgsql
             set search_path from current as $$ begin {body} return new; end $$;
-            create trigger {name} {event} for each row when ({when}) execute function {name}()
+            create trigger {name} {event} for each row when ({when}) execute function _{name}()
         """)
 
     return change
