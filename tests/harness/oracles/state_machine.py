@@ -2,15 +2,19 @@
 
 Times are minutes on the test clock, which is advanced only while no transaction is open. Leases
 last 1.5 minutes and delays 0.5 minutes, so no comparison falls on a whole-minute boundary.
+
+If the jobs of a kind of queue interact, the model cannot tell which rows a call locks. Such a run
+has one open transaction at a time, and omits the steps of INDEPENDENT_STEPS.
 """
 
 from __future__ import annotations
 
 import json
+import math
 import time
 from collections import ChainMap, Counter
 from dataclasses import dataclass, field, replace
-from typing import TYPE_CHECKING, Any, Literal
+from typing import TYPE_CHECKING, Any
 
 import hypothesis
 from hypothesis import strategies as st
@@ -23,6 +27,8 @@ from hypothesis.stateful import (
 )
 from psycopg.errors import AdminShutdown
 
+from harness.oracles.job_model import Job, Jobs, check_claim, live
+from harness.oracles.queue_kinds import CLAIMS, KINDS, Kind
 from harness.races.interleaving import run_step
 from support.postgres.sql import scalar
 
@@ -30,7 +36,6 @@ if TYPE_CHECKING:
     from harness.races.interleaving import Stage
     from support.postgres.servers import Connection
 
-MAX_ATTEMPTS = 2
 LEASE, DELAY = 1.5, 0.5
 SESSIONS = 3
 
@@ -39,38 +44,8 @@ CONTROL = {"cancel": 1, "suspend": 2, "resume": 2, "promote": 2}
 OTHERS = {"enqueue": 6, "claim": 8, "redrive": 3, "restore": 2}
 STEPS = SETTLE | CONTROL | OTHERS | {"begin": 4, "commit": 3, "roll_back": 2, "kill": 1, "wait": 4}
 """The relative frequency of each step."""
-
-
-@dataclass(frozen=True)
-class Job:
-    """The model's state of a job. An acked job is represented by None."""
-
-    due: float
-    attempt: int = 0
-    token: int = 0
-    lease_until: float | None = None
-    suspended: bool = False
-    ended: Literal["dead", "cancelled"] | None = None
-
-    def state(self, now: float) -> str:
-        if self.ended:
-            return self.ended
-        if self.lease_until is not None:
-            return "running"
-        return "suspended" if self.suspended else "scheduled" if self.due > now else "ready"
-
-    def claimed(self, now: float) -> Job:
-        return replace(
-            self, attempt=self.attempt + 1, token=self.token + 1, lease_until=now + LEASE
-        )
-
-    def failed(self, due: float) -> Job:
-        if self.attempt < MAX_ATTEMPTS:
-            return replace(self, lease_until=None, due=due)
-        return replace(self, lease_until=None, ended="dead")
-
-
-Jobs = dict[int, Job | None]
+INDEPENDENT_STEPS = ("suspend", "resume", "promote", "redrive", "restore")
+"""The steps whose effect on groups, dependencies and suspects is not modelled."""
 
 
 @dataclass
@@ -86,24 +61,44 @@ class QueueMachine(RuleBasedStateMachine):
     """Checks each call's result, and the committed state after each step, against the model."""
 
     stage: Stage
+    kind: Kind
     results: Counter[tuple[str, object]]
-    """Counts of (function, result). `play` sets this and `stage` on a subclass."""
+    """Counts of (function, result). `play` sets these three on a subclass."""
 
     def __init__(self) -> None:
         super().__init__()
-        settings = "retry_delay => '0', visibility_timeout => '90 s'"
+        kind = self.kind
+        options = {"group_order": kind.group_order}
+        if kind.max_run_time:
+            options["max_run_time"] = f"{kind.max_run_time} min"
         self.stage.fresh(
-            f"create_queue('q', max_attempts => {MAX_ATTEMPTS}, keep_done => '1 day', {settings})",
-            "create_queue('letters')",
+            f"""create_queue('q', max_attempts => {kind.max_attempts}, keep_done => '1 day',
+              retry_delay => '0', visibility_timeout => '{LEASE} min',
+              max_running => {kind.max_running or "null"}, group_limit => {kind.group_limit},
+              options => '{json.dumps(options)}')""",
+            "create_queue('letters'), create_queue('empty')",
+            *(f"set_group_limits('q', '{key}', {n})" for key, n in kind.own_limits.items()),
         )
+        self.lease = kind.max_run_time or LEASE
         self.now = 0.0
         self.jobs: Jobs = {}
         self.sessions = [self._session() for _ in range(SESSIONS)]
 
     @initialize(letters=st.booleans())
-    def choose_where_jobs_die(self, letters: bool) -> None:
+    def open_run(self, letters: bool) -> None:
         if letters:
             run_step(self.stage.conn, "alter_queue('q', dead_letter_queue => 'letters')")
+        session = self.sessions[0]
+        for step in self.kind.opening.split(", "):
+            verb, _, argument = step.partition(" ")
+            if verb in CLAIMS:
+                self.claim(session, verb, int(argument))
+            elif verb == "ack":
+                self.settle(session, verb, 0, stale=False, delayed=False)
+            elif verb == "wait":
+                self.wait(int(argument))
+            else:
+                self.enqueue(session, argument or None, dependent=verb == "depend")
 
     @rule(
         # Hypothesis disables some rules in each run. A job needs all steps, so they share one rule.
@@ -113,15 +108,21 @@ class QueueMachine(RuleBasedStateMachine):
         variant=st.sampled_from([0, 0, 1, 2]),
     )
     def take_step(self, step: str, number: int, pick: int, variant: int) -> None:
+        kind = self.kind
+        if kind.jobs_interact:
+            number = next((i for i, s in enumerate(self.sessions) if s.layers), number)
+            step = "claim" if step in INDEPENDENT_STEPS else step
         session = self.sessions[number]
         if step in SETTLE:
             self.settle(session, step, pick, stale=variant == 1, delayed=variant == 2)
         elif step in CONTROL:
             self.control(session, step, pick)
         elif step == "enqueue":
-            self.enqueue(session, delayed=variant == 2)
+            group = kind.groups[pick % len(kind.groups)]
+            dependent = kind.dependencies and variant == 1
+            self.enqueue(session, group, delayed=variant == 2, dependent=dependent)
         elif step == "claim":
-            self.claim(session, pick)
+            self.claim(session, kind.claims[variant % len(kind.claims)], pick)
         elif step == "redrive":
             if variant == 0:  # Otherwise, few runs would have a job that can return.
                 self.control(session, "dead_letter_job", pick)
@@ -169,23 +170,30 @@ class QueueMachine(RuleBasedStateMachine):
 
     # Functions
 
-    def enqueue(self, session: Session, *, delayed: bool) -> None:
-        query = "job_id from enqueue('q', delay => %s::interval)"
-        job_id = self.call(session, "enqueue", query, "30 s" if delayed else None)
+    def enqueue(
+        self, session: Session, group: str | None, *, delayed: bool = False, dependent: bool = False
+    ) -> None:
+        other = max(live(self.visible(session)), default=None) if dependent else None
+        query = "job_id from enqueue('q', delay => %s::interval, group_key => %s"
+        query += f", depends_on => '{{{other}}}', on_dead => 'run')" if other else ")"
+        job_id = self.call(session, "enqueue", query, "30 s" if delayed else None, group)
         assert all(job_id not in jobs for s in self.sessions for jobs in (self.jobs, *s.layers))
-        self.change(session, job_id, Job(self.now + DELAY * delayed))
+        due = self.now + DELAY * delayed
+        self.change(session, job_id, Job(due, group=group, first_due=due, depends_on=other))
 
-    def claim(self, session: Session, n: int) -> None:
-        ready = {
-            i: j for i, j in self.visible(session).items() if j and j.state(self.now) == "ready"
-        }
-        query = "array_agg(array[job_id, token]) from claim('q', 'w', %s)"
-        claimed = self.call(session, "claim", query, n) or []
-        assert len(claimed) == min(n, len(ready)), f"{claimed} of {ready}"
+    def claim(self, session: Session, function: str, n: int) -> list[list[int]]:
+        """Returns the id and token of each claimed job."""
+        jobs = self.visible(session)
+        query = f"array_agg(array[job_id, token]) from {CLAIMS[function]}"
+        claimed: list[list[int]] = self.call(session, function, query, n) or []
+        check_claim(self.kind, jobs, self.now, function, n, [job_id for job_id, _ in claimed])
         for job_id, token in claimed:
-            job = ready.pop(job_id).claimed(self.now)
-            assert token == job.token
-            self.change(session, job_id, job)
+            job = live(jobs)[job_id]
+            assert token > job.token if job.suspect else token == job.token + 1
+            until = self.now + self.lease
+            job = replace(job, attempt=job.attempt + 1, token=token, lease_until=until)
+            self.change(session, job_id, None if function == "pop" else job)
+        return claimed
 
     def settle(self, session: Session, verb: str, pick: int, *, stale: bool, delayed: bool) -> None:
         if (picked := self.pick(session, pick, "running")) is None:
@@ -201,15 +209,16 @@ class QueueMachine(RuleBasedStateMachine):
         elif job.lease_until is None or stale:
             assert result == "lost"
         else:
+            failed = job.failed(due, self.kind.max_attempts)
             after, expected = {
                 "ack": (None, "acked"),
-                "retry": (job.failed(due), "dead" if job.attempt == MAX_ATTEMPTS else "retried"),
+                "retry": (failed, failed.ended or "retried"),
                 "release": (
                     replace(job, lease_until=None, due=due, attempt=job.attempt - 1),
                     "released",
                 ),
                 "dead_letter": (replace(job, lease_until=None, ended="dead"), "dead"),
-                "heartbeat": (replace(job, lease_until=self.now + LEASE), "extended"),
+                "heartbeat": (replace(job, lease_until=self.now + self.lease), "extended"),
             }[verb]
             assert result == expected
             self.change(session, job_id, after)
@@ -317,7 +326,7 @@ class QueueMachine(RuleBasedStateMachine):
         run_step(self.stage.conn, "sweep()")
         for job_id, job in self.jobs.items():
             if job and job.lease_until is not None and job.lease_until < self.now:
-                self.jobs[job_id] = job.failed(self.now)
+                self.jobs[job_id] = job.expired(self.now, self.kind.max_attempts)
 
     def _session(self) -> Session:
         conn = self.stage.session()
@@ -346,7 +355,24 @@ class QueueMachine(RuleBasedStateMachine):
             for job_id, job in sorted(self.jobs.items())
             if job
         ]
-        assert shown == expected, f"{shown} instead of {expected}"
+        assert len(shown) == len(expected), f"{shown} instead of {expected}"
+        for row, modelled in zip(shown, expected, strict=True):
+            assert self._agree(row, modelled), f"{shown} instead of {expected}"
+
+    def _agree(self, shown: tuple[Any, ...], modelled: tuple[int, str, int, int]) -> bool:
+        job_id, state, attempt, token = modelled
+        job = self.jobs[job_id]
+        assert job
+        states = {state}
+        if state in ("ready", "scheduled"):
+            # Claims and maintenance park a blocked job at no fixed time.
+            if job.group or job.depends_on:
+                states.add("waiting")
+            if job.suspect:
+                states.add("scheduled")
+        if job.suspect and state != "running":
+            token = max(token, shown[3])
+        return any(shown == (job_id, allowed, attempt, token) for allowed in states)
 
     def teardown(self) -> None:
         """Checks that every job that has not ended can still be claimed and acked."""
@@ -355,19 +381,41 @@ class QueueMachine(RuleBasedStateMachine):
                 self.roll_back(session)
         run_step(self.stage.conn, "count(resume(job_id)) from jobs")
         self.wait(10)
-        left = [job_id for job_id, job in sorted(self.jobs.items()) if job and not job.ended]
-        query = "select job_id from claim('q', 'w', 1000) order by ack(job_id, token), job_id"
-        assert self.stage.conn.execute(query).fetchall() == [(job_id,) for job_id in left]
+        self.jobs |= {
+            job_id: replace(job, suspended=False) for job_id, job in live(self.jobs).items()
+        }
+        session, function = self.sessions[0], self.kind.claims[0]
+        while left := live(self.jobs):
+            if any(job.suspect for job in left.values()):
+                self.wait(10)  # The previous claim may have postponed them.
+            claimed = self.claim(session, function, 1000)
+            assert claimed, f"no claim returns {left}"
+            for job_id, token in claimed:
+                assert self.call(session, "ack", "ack(%s, %s)", job_id, token) == "acked"
+                self.change(session, job_id, None)
         assert scalar(self.stage.conn, "select count(*) from jobs where queue = 'q'") == 0
 
 
-def play(stage: Stage, seed: int, runs: int) -> Counter[tuple[str, object]]:
-    """Executes seeded runs and returns the counts of (function, result)."""
+def runs_by_kind(runs: int) -> dict[str, int]:
+    """Only a plain queue has every step and concurrent transactions, so the others run less."""
+    return {name: runs if name == "plain" else math.ceil(runs / 5) for name in KINDS}
 
+
+def play(stage: Stage, seed: int, runs: int) -> Counter[tuple[str, object]]:
+    """Executes seeded runs on each kind of queue, and returns the counts of (function, result)."""
+    results: Counter[tuple[str, object]] = Counter()
+    for name, count in runs_by_kind(runs).items():
+        results += play_kind(stage, name, seed, count)
+    return results
+
+
+def play_kind(stage: Stage, name: str, seed: int, runs: int) -> Counter[tuple[str, object]]:
     class BoundMachine(QueueMachine):
         pass
 
+    BoundMachine.__name__ = f"QueueMachine[{name}]"  # Hypothesis prints it with a failed run.
     BoundMachine.stage = stage
+    BoundMachine.kind = KINDS[name]
     BoundMachine.results = Counter()
     run_state_machine_as_test(
         hypothesis.seed(seed)(BoundMachine),
@@ -376,6 +424,7 @@ def play(stage: Stage, seed: int, runs: int) -> Counter[tuple[str, object]]:
             stateful_step_count=50,
             deadline=None,
             database=None,
+            report_multiple_bugs=False,  # Callers expect an AssertionError, not a group of them.
             phases=[hypothesis.Phase.generate],
             suppress_health_check=[
                 hypothesis.HealthCheck.too_slow,

@@ -76,7 +76,7 @@ class Stage:
     """A database with the test clock and a pool of sessions, reused between tests for speed."""
 
     def __init__(self, dsn):
-        self._dsn = dsn
+        self.dsn = dsn
         self._open = []
         self._idle = []
         self._shared = {}
@@ -105,7 +105,7 @@ class Stage:
         if self._idle and reuse:
             conn = self._idle.pop()
         else:
-            conn = psycopg.connect(self._dsn, autocommit=True, application_name="interleaving")
+            conn = psycopg.connect(self.dsn, autocommit=True, application_name="interleaving")
             self._open.append(conn)
         # A step that waits for another session of its own test fails instead of hanging.
         conn.execute("reset all; set search_path = pgq_sql; set statement_timeout = '30s'")

@@ -2,9 +2,10 @@
 
 import pytest
 
-from harness.oracles.state_machine import play
+from harness import claim_paths
+from harness.oracles.state_machine import play, play_kind
 from harness.races.interleaving import staged
-from support.schema.injection import inject, redefine, trigger, wrap
+from support.schema.injection import inject, redefine, replace_at, trigger, wrap
 
 FAULTS = {
     "ack ignores the token": wrap(
@@ -18,23 +19,74 @@ FAULTS = {
     ),
     "a replay forgets the id": redefine("_replayed_id", "return null;"),
 }
+CLAIM_FAULTS = {
+    "the plain claim ignores leases": ("plain", replace_at("claim lease check", "")),
+    "dependencies are not evaluated": (
+        "dependencies and run limit",
+        redefine("_evaluate_deps", "return 0;"),
+    ),
+    "max_run_time is ignored": (
+        "dependencies and run limit",
+        redefine("_record_deadline", "return null;"),
+    ),
+    "max_bytes is ignored": ("other claims", redefine("_count_within_bytes", "return $2;")),
+    "suspects run together": ("suspects", redefine("_release_suspects", "return '{}';")),
+    "a group has an extra slot": (
+        "several slots",
+        wrap("_next_in_groups", before="$1.group_limit := $1.group_limit + 1;"),
+    ),
+    "a batch is empty": ("batches", redefine("_lock_group_batch", "return '{}';")),
+    "max_running is ignored": (
+        "limits",
+        wrap("_lock_limit_usage", after="result.job_ids := '{}';"),
+    ),
+}
+"""Faults in the choice of jobs, each with the kind of queue that must reveal it."""
+
+
+@pytest.fixture
+def stage(server, template):
+    with staged(server, template) as opened:
+        yield opened
 
 
 @pytest.mark.parametrize(
     ("runs", "distinct_results"), [(10, 10), pytest.param(40, 20, marks=pytest.mark.slow)]
 )
-def test_the_queue_matches_the_model(opened, runs, distinct_results):
-    assert len(play(opened, seed=1, runs=runs)) > distinct_results
+def test_the_queue_matches_the_model(stage, runs, distinct_results):
+    claim_paths.observe(stage.dsn)
+
+    assert len(play(stage, seed=1, runs=runs)) > distinct_results
+    assert claim_paths.unreached(claim_paths.leases(stage.dsn)) == []
 
 
 def test_the_faults_install(conn):
-    inject(conn, *FAULTS.values())
+    inject(conn, *FAULTS.values(), *(change for _, change in CLAIM_FAULTS.values()))
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("fault", FAULTS)
-def test_an_injected_fault_is_detected(server, template, fault):
-    with staged(server, template) as stage:
-        inject(stage.conn, FAULTS[fault])
-        with pytest.raises(AssertionError):
-            play(stage, seed=1, runs=1000)
+def test_an_injected_fault_is_detected(stage, fault):
+    inject(stage.conn, FAULTS[fault])
+    with pytest.raises(AssertionError):
+        play_kind(stage, "plain", seed=1, runs=1000)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("fault", CLAIM_FAULTS)
+def test_a_wrong_choice_of_jobs_is_detected(stage, fault):
+    kind, change = CLAIM_FAULTS[fault]
+    inject(stage.conn, change)
+    with pytest.raises(AssertionError):
+        play_kind(stage, kind, seed=1, runs=100)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("path", claim_paths.PATHS)
+def test_a_wrong_lease_on_one_claim_path_is_detected(stage, path):
+    claim_paths.observe(stage.dsn)
+    fault = "update job set token = token + 1 where id = new.job_id;"
+    only_there = f"'{path}' = any (new.paths)"
+    inject(stage.conn, trigger("after insert on claim_paths.lease", fault, when=only_there))
+    with pytest.raises(AssertionError):
+        play(stage, seed=1, runs=1)
