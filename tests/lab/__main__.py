@@ -12,7 +12,9 @@ import random
 import subprocess
 import sys
 import time
+from dataclasses import replace
 
+from harness import claim_paths
 from lab import page
 from lab.experiments import EXPERIMENTS
 from lab.previous import command as previous
@@ -73,7 +75,10 @@ def build_parser():
 def run_experiment(options):
     print(f"{options.name}, seed {options.seed}", flush=True)
     started = time.time()
-    outcome = EXPERIMENTS[options.name].run(options)
+    experiment = EXPERIMENTS[options.name]
+    outcome = experiment.run(options)
+    if hasattr(experiment, "CLAIM_PATHS"):
+        outcome = check_claim_paths(experiment, options, outcome)
     for label, value in (outcome.figures | outcome.violations).items():
         print(f"  {label}: {value}")
     if any(outcome.violations.values()):
@@ -85,6 +90,19 @@ def run_experiment(options):
             outcome.plot.savefig(page.PATH.with_name(f"{options.name}.png"), dpi=110)
         page.write()
     return 0
+
+
+def check_claim_paths(experiment, options, outcome):
+    """Adds the leases to the figures, and the paths that have none to the violations."""
+    partial = hasattr(experiment, "is_partial") and experiment.is_partial(options)
+    missing = claim_paths.unreached(outcome.leases, () if partial else experiment.CLAIM_PATHS)
+    leases = {f"leases by claim path: {path}": n for path, n in sorted(outcome.leases.items())}
+    return replace(
+        outcome,
+        figures=outcome.figures | leases,
+        violations=outcome.violations | {"required claim paths never reached": len(missing)},
+        details=[*outcome.details, *missing],
+    )
 
 
 def should_save(options):

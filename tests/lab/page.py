@@ -1,5 +1,8 @@
 """Generates docs/reliability.md from the experiments' methods and records."""
 
+import textwrap
+
+from harness.claim_paths import PATHS
 from lab.experiments import EXPERIMENTS
 from lab.promises import PROMISES, TESTS
 from lab.records import Record
@@ -25,6 +28,9 @@ that the working tree had uncommitted changes.
 Rows in **bold** count violations and must be 0. A clean run does not prove that violations are
 impossible. After n trials without one, the 95% upper confidence bound on their rate is 3/n,
 assuming independent trials.
+
+An experiment that lists [claim paths](internals/testing.md#claim-paths) fails unless a claim leases
+a job on each. A trigger counts those leases. Figures without such counts were measured without it.
 """
 
 
@@ -51,9 +57,16 @@ def evidence(records):
     return "\n".join([*lines, "", f"The other experiments are {others}."]) + "\n"
 
 
+def required_paths(experiment):
+    if not (paths := getattr(experiment, "CLAIM_PATHS", ())):
+        return ""
+    names = "all" if set(paths) == set(PATHS) else ", ".join(paths)
+    return f"\n{textwrap.fill(f'Required claim paths: {names}.', 100)}\n"
+
+
 def section(record):
     experiment = EXPERIMENTS[record.experiment]
-    method = experiment.__doc__
+    method = experiment.__doc__ + required_paths(experiment)
     lines = [f"## {record.experiment.capitalize()}", "", method, "| Measure | Value |", "|---|---|"]
     for label, value in record.figures.items():
         lines.append(f"| {label} | {value if isinstance(value, str) else format(value, ',')} |")

@@ -3,6 +3,7 @@
 import json
 import subprocess
 import time
+from collections import Counter
 from dataclasses import asdict, dataclass, field
 from pathlib import Path
 from typing import Any
@@ -22,6 +23,8 @@ class Outcome:
     """Diagnostics to print if there is a violation."""
     plot: Any = None
     """A matplotlib figure for the page."""
+    leases: Counter[str] = field(default_factory=Counter)
+    """The number of leases on each claim path."""
 
 
 @dataclass(frozen=True)

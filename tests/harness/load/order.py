@@ -31,6 +31,7 @@ QUEUES = {
     "group-limit": {"group_limit": 3, "dead_letter_queue": "letters", "keep_done": "1 day"},
     "max-running": {"max_running": 3, "keep_done": "1 day"},
     "rate-limit": {"rate_limit": 20, "rate_interval": timedelta(milliseconds=250)},
+    "ungrouped": {"dead_letter_queue": "letters"},
 }
 
 
@@ -81,7 +82,8 @@ class Plan:
             produce_isolation=rng.choice([ISOLATION[:1], ISOLATION]),
             sweeps=rng.random() < 0.3,
             pauses=rng.random() < 0.5,
-            group_order=rng.choice(["fifo", "round_robin"]),
+            # The lab gives every second seed to these runs, so they alternate.
+            group_order=("fifo", "round_robin")[seed // 2 % 2],
         )
 
 
@@ -136,6 +138,8 @@ class Order:
         return queue, self.random_group(queue, rng) if rng.random() < 0.8 else None
 
     def random_group(self, queue, rng):
+        if queue == "ungrouped":
+            return None  # After one grouped job, no claim of the queue would be plain.
         generation = int(now() / self.plan.group_lifetime)
         return f"{queue}/{generation}/{rng.randrange(self.plan.groups)}"
 

@@ -104,7 +104,7 @@ def many(order, conn, rng):
         " group_keys => %s::text[]) order by ordinal",
         queue,
         len(groups),
-        groups,
+        groups if any(groups) else None,  # Even an array of nulls ends the queue's plain claims.
     )
     return [Job(i, queue, group, sent) for (i,), group in zip(inserted, groups, strict=True)]
 

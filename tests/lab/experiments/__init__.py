@@ -3,10 +3,12 @@
 Each module defines `run(options)`, which returns an `Outcome`. Its docstring, in Markdown, is the
 summary and the method on the page. It may also define:
 
+CLAIM_PATHS       the paths of harness/claim_paths.py on which its `Outcome` must have leases
 MINUTES           the default of --minutes, if its duration is adjustable
 PROMISES          the numbers of the promises in docs/explanation/promises.md that it tests
 TRIALS            the label of the figure that counts the opportunities for a violation
 add_options(add)  adds command-line options; `add` is argparse's `add_argument`
+is_partial        returns whether the options select too few runs to reach CLAIM_PATHS
 missing_programs  returns the programs that it lacks; a run of all experiments then skips it
 """
 

@@ -17,6 +17,7 @@ from datetime import timedelta
 
 import psycopg
 
+from harness import claim_paths
 from harness.load.failover import Cluster
 from lab.environment import describe, installed_database, open_server, private_server
 from lab.records import Outcome
@@ -27,6 +28,7 @@ from support.postgres.servers import wait_until
 from support.worker.workers import running
 
 TRIALS = "jobs committed"
+CLAIM_PATHS = ("plain",)
 BATCH = 50
 TIMEOUT = 600
 SETTINGS = {
@@ -85,6 +87,7 @@ class Deployment(ExitStack):
         router_server = enter(server_with_plproxy(server))
         dsn = router_server.dsn(enter(router_server.database()))
         for number, shard in enumerate(self.shards):
+            claim_paths.observe(shard.dsn)
             client = enter(Client(shard.dsn))
             client.set_shard(number)
             client.create_queue(f"q{number}", **SETTINGS)
@@ -137,6 +140,7 @@ def run(options):
         orders = set(column(system.application, "table orders"))
         effects = Counter(each for dsn in databases[1:] for each in column(dsn, "table effects"))
         dead = sum(len(column(dsn, "select id from pgq_sql.dead_job")) for dsn in databases)
+        leases = sum((claim_paths.leases(shard.dsn) for shard in system.shards), Counter())
         server = describe(steady.primary.server)
     figures = {
         TRIALS: len(orders),
@@ -150,4 +154,4 @@ def run(options):
         "effects of jobs that were rolled back": len(effects.keys() - orders),
         "dead jobs": dead,
     }
-    return Outcome(server, figures, violations)
+    return Outcome(server, figures, violations, leases=leases)

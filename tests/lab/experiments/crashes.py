@@ -12,6 +12,7 @@ may also have succeeded, so more jobs can be acked than are counted as committed
 PostgreSQL can reuse the id of a job that was never committed, which is no violation.
 """
 
+from harness import claim_paths
 from harness.load.crashes import KINDS, Crashes
 from lab.environment import describe, installed_database, private_server
 from lab.records import Outcome
@@ -19,6 +20,7 @@ from support.fixtures import dbname_of
 
 PROMISES = (1, 2, 4, 9, 10)
 TRIALS = "jobs committed"
+CLAIM_PATHS = ("plain",)
 
 
 def add_options(add):
@@ -27,6 +29,7 @@ def add_options(add):
 
 def run(options):
     with private_server(options.pg) as private, installed_database(private.server) as dsn:
+        claim_paths.observe(dsn)
         scenario = Crashes(private, dsn, options.seed)
         scenario.run(options.times)
         corruptions = private.node.amcheck(dbname_of(dsn))
@@ -41,4 +44,10 @@ def run(options):
             "ids of rolled-back jobs that a later job received": ledger.reused_ids,
         }
         violations = scenario.violations | {"corruptions found by pg_amcheck": len(corruptions)}
-        return Outcome(describe(private.server), figures, violations, corruptions[:20])
+        return Outcome(
+            describe(private.server),
+            figures,
+            violations,
+            corruptions[:20],
+            leases=claim_paths.leases(dsn),
+        )

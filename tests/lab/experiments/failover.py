@@ -10,14 +10,17 @@ Neither may issue a job id or a token twice, because a worker that claimed befor
 then settle the wrong job.
 """
 
+from collections import Counter
 from statistics import median_high
 
+from harness import claim_paths
 from harness.load.failover import Cluster, Failovers
 from lab.environment import describe, private_server
 from lab.records import Outcome
 
 PROMISES = (1, 2, 4, 9, 10)
 TRIALS = "synchronous: jobs committed"
+CLAIM_PATHS = ("plain",)
 
 
 def add_options(add):
@@ -25,12 +28,14 @@ def add_options(add):
 
 
 def run(options):
-    runs = []
+    runs, leases = [], Counter()
     for synchronous in (True, False):
         with private_server(options.pg) as private, Cluster(private) as cluster:
             server = describe(private.server)
+            claim_paths.observe(cluster.dsn)
             runs.append(Failovers(cluster, options.seed, synchronous=synchronous))
             runs[-1].run(options.times)
+            leases += claim_paths.leases(cluster.dsn)
     durable, lossy = runs
     recovery_times = durable.recovery_times + lossy.recovery_times
     figures = {
@@ -47,4 +52,4 @@ def run(options):
         **{f"synchronous: {name}": count for name, count in durable.losses.items()},
         **{name: count + lossy.violations[name] for name, count in durable.violations.items()},
     }
-    return Outcome(server, figures, violations)
+    return Outcome(server, figures, violations, leases=leases)

@@ -17,6 +17,7 @@ from collections import Counter
 from contextlib import ExitStack, contextmanager
 from itertools import cycle, islice
 
+from harness import claim_paths
 from harness.load import order, order_faults, stress, stress_faults
 from lab.environment import describe, installed_database, open_server
 from lab.records import Outcome
@@ -24,8 +25,20 @@ from lab.records import Outcome
 MINUTES = 10
 PROMISES = (1, 2, 3, 4, 7, 11, 12, 13, 14)
 TRIALS = "jobs"
+CLAIM_PATHS = (
+    "plain",
+    "plain with dependencies",
+    "groups with one slot",
+    "groups with several slots",
+    "ungrouped jobs in rounds",
+    "round robin",
+    "queue limits",
+    "groups with dependencies",
+)
 
 KINDS = {"plain": (stress.Stress, stress.Plan), "order": (order.Order, order.Plan)}
+MIN_RUNS = 2 * len(KINDS)
+"""The runs that check order must use both values of `group_order`."""
 FAULTS = {
     **{name: ("plain", changes) for name, changes in stress_faults.FAULTS.items()},
     **{name: ("order", changes) for name, (_, changes) in order_faults.FAULTS.items()},
@@ -55,34 +68,43 @@ def add_options(add):
     add("--inject", choices=FAULTS, metavar="FAULT", help="a fault to inject: %(choices)s")
 
 
+def is_partial(options):
+    return bool(options.kind or options.inject or (options.runs or MIN_RUNS) < MIN_RUNS)
+
+
 def run(options):
     deadline = time.monotonic() + options.minutes * 60
     only_kind, faults = FAULTS.get(options.inject, (options.kind, []))
     kinds = islice(cycle([only_kind] if only_kind else KINDS), options.runs)
-    figures, violations = Counter(runs=0), Counter()
+    figures, violations, leases = Counter(runs=0), Counter(), Counter()
     with open_server(options.pg) as server, cpu_load(options.load):
         for seed, kind in enumerate(kinds, options.seed):
-            counts, violations = run_once(server, kind, seed, options.seconds, faults)
+            counts, violations, run_leases = run_once(server, kind, seed, options.seconds, faults)
             figures.update(counts, runs=1)
-            if violations.total() or time.monotonic() > deadline:
+            leases += run_leases
+            is_over = figures["runs"] >= MIN_RUNS and time.monotonic() > deadline
+            if violations.total() or is_over:
                 break
         labelled = {label: violations[name] for name, label in LABELS.items()}
-        return Outcome(describe(server), dict(figures), labelled)
+        return Outcome(describe(server), dict(figures), labelled, leases=leases)
 
 
 def run_once(server, kind, seed, seconds, faults=()):
-    """Runs one random plan, prints its violations, and returns figures and violation counts."""
+    """Runs one random plan, prints its violations, and returns figures, violations and leases."""
     scenario_class, plan_class = KINDS[kind]
     print(f"  histories --kind {kind} --seed {seed} --seconds {seconds:g} --runs 1", flush=True)
     with installed_database(server) as dsn:
+        claim_paths.observe(dsn)
         scenario = scenario_class(dsn, plan_class.from_seed(seed, seconds), *faults)
         violations = scenario.run()
+        leases = claim_paths.leases(dsn)
     if any(violations.values()):
         print(f"  {scenario.plan}")
     for name, offenders in violations.items():
         for offender in sorted(offenders)[:5]:
             print(f"  {LABELS[name]}: {offender}", *scenario.events(offender), sep="\n    ")
-    return scenario.figures(), Counter({name: len(ids) for name, ids in violations.items()})
+    counts = Counter({name: len(ids) for name, ids in violations.items()})
+    return scenario.figures(), counts, leases
 
 
 @contextmanager

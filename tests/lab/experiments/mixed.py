@@ -13,6 +13,7 @@ jobs, and not whether sizes level off.
 
 from matplotlib.figure import Figure
 
+from harness import claim_paths
 from harness.load.mixed import MixedLoad
 from lab.environment import describe, installed_database, private_server
 from lab.records import Outcome
@@ -20,12 +21,15 @@ from lab.records import Outcome
 MINUTES = 5
 PROMISES = (1, 4, 5, 9)
 TRIALS = "jobs"
+CLAIM_PATHS = ("plain", "groups with several slots", "plain with dependencies")
 
 
 def run(options):
     with private_server(options.pg) as private, installed_database(private.server) as dsn:
+        claim_paths.observe(dsn)
         load = MixedLoad(private, dsn, options.seed, options.minutes * 60)
         totals = load.run(crashes=max(1, round(options.minutes / 5)))
+        leases = claim_paths.leases(dsn)
         server = describe(private.server)
     samples = load.samples
     tenth = max(1, len(samples) // 10)
@@ -44,7 +48,7 @@ def run(options):
         "effects duplicated": totals.duplicated,
         "jobs dead-lettered": totals.dead,
     }
-    return Outcome(server, figures, violations, plot=plot(load))
+    return Outcome(server, figures, violations, plot=plot(load), leases=leases)
 
 
 def rate(first, last):

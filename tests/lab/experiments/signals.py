@@ -16,6 +16,7 @@ from argparse import Namespace
 from collections.abc import Callable
 from pathlib import Path
 
+from harness import claim_paths
 from harness.load import signal_ledger
 from harness.load.signals import Signals
 from lab.environment import describe, installed_database, private_server
@@ -23,6 +24,7 @@ from lab.records import Outcome
 
 PROMISES = (16, 17, 18)
 TRIALS = "jobs"
+CLAIM_PATHS = ("plain",)
 
 
 def add_options(add: Callable[..., object]) -> None:
@@ -35,6 +37,7 @@ def run(options: Namespace) -> Outcome:
         installed_database(private.server) as dsn,
         tempfile.TemporaryDirectory(prefix="pgq-lab-") as logs,
     ):
+        claim_paths.observe(dsn)
         signals = Signals(private.node, dsn, options.seed, options.jobs, Path(logs))
         signals.run()
         with signals.pool.connect() as conn:
@@ -47,4 +50,5 @@ def run(options: Namespace) -> Outcome:
             {**{f"fault: {name}": count for name, count in signals.faults.items()}, **figures},
             violations | {"workers that failed": len(signals.failed_workers)},
             details + [worker.describe() for worker in {*signals.failed_workers, *signals.workers}],
+            leases=claim_paths.leases(dsn),
         )

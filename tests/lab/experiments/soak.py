@@ -42,6 +42,7 @@ from typing import NamedTuple
 
 from matplotlib.figure import Figure
 
+from harness import claim_paths
 from harness.load.soak import CLOCK_SPEED, Soak
 from harness.load.soak_app import DYING
 from lab.environment import describe, installed_database, private_server
@@ -50,6 +51,7 @@ from support.postgres.servers import ROOT
 
 MINUTES = 60
 PROMISES = (1, 5)
+CLAIM_PATHS = ("plain",)
 LABELLED_LINES = 6
 
 
@@ -84,8 +86,10 @@ def run(options):
     print(f"samples and logs: {folder}", flush=True)
     with private_server(options.pg) as private, installed_database(private.server) as dsn:
         private.node.set("alter system set synchronous_commit = off")
+        claim_paths.observe(dsn)
         soak = Soak(private.server, dsn, folder)
         soak.run(options.seed, options.minutes * 60)
+        leases = claim_paths.leases(dsn)
         server = describe(private.server)
     violations, details = job_violations(soak), []
     for kind, measure in MEASURES.items():
@@ -95,7 +99,7 @@ def run(options):
     figure = plot(soak.samples)
     figure.savefig(folder / "soak.png")
     figures = job_figures(soak) | sampled_figures(soak.samples)
-    return Outcome(server, figures, violations, details, figure)
+    return Outcome(server, figures, violations, details, figure, leases)
 
 
 def job_figures(soak):

@@ -20,6 +20,7 @@ from collections import Counter
 from functools import partial
 from itertools import count, product
 
+from harness import claim_paths
 from harness.load.crashes import crash
 from harness.load.tenant_checks import UNLIMITED
 from harness.load.tenants import DELAYS, Plan, Tenants
@@ -30,6 +31,7 @@ from support.postgres.private_server import Node
 MINUTES = 2
 PROMISES = (12, 15)
 TRIALS = "attempts started"
+CLAIM_PATHS = ("group limits", "round robin", "group batch", "pop")
 
 QUEUES = list(product(("fifo", "round_robin"), (1, 3, UNLIMITED)))
 CRASHES = ("postmaster killed", "immediate shutdown")
@@ -51,6 +53,7 @@ def run(options: Namespace) -> Outcome:
     figures: Counter[str] = Counter()
     violations = dict.fromkeys(LABELS.values(), 0)
     details = []
+    leases: Counter[str] = Counter()
     deadline = time.monotonic() + options.minutes * 60
     with private_server(options.pg) as private:
         for number in count():
@@ -59,12 +62,14 @@ def run(options: Namespace) -> Outcome:
                 break
             plan = Plan(options.seed + number, *QUEUES[index])
             with installed_database(private.server) as dsn:
+                claim_paths.observe(dsn)
                 tenants = Tenants(dsn, plan, *(DELAYS if (series + index) % 2 else []))
                 found = tenants.run(
                     partial(crash_and_recover, private.node, CRASHES[index // 2 % 2])
                 )
+                leases += claim_paths.leases(dsn)
             figures.update({"runs": 1} | tenants.figures)
             for name, offending in found.items():
                 violations[LABELS[name]] += len(offending)
                 details += [f"{plan}: {name}: {item}" for item in offending[:5]]
-        return Outcome(describe(private.server), dict(figures), violations, details)
+        return Outcome(describe(private.server), dict(figures), violations, details, leases=leases)

@@ -99,12 +99,12 @@ def check_version(bindir, options):
         "tests": tests.passed,
         "SQL assertions": tests.assertions,
         "random calls": model.figures["calls"],
-        "jobs in random histories": sum(counts["jobs"] for counts, _ in runs),
+        "jobs in random histories": sum(counts["jobs"] for counts, _, _ in runs),
     }
     violations = {
         "tests failed": tests.failed,
         **model.violations,
-        "violations in random histories": sum(found.total() for _, found in runs),
+        "violations in random histories": sum(found.total() for _, found, _ in runs),
     }
     return Outcome(model.server, figures, violations, [tests.output, *model.details])
 

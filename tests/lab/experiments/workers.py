@@ -12,6 +12,7 @@ jobs are dead-lettered on purpose, and an effect outside the transaction of the 
 import tempfile
 from pathlib import Path
 
+from harness import claim_paths
 from harness.load.chaos import Chaos, random_faults
 from lab.environment import describe, installed_database, private_server
 from lab.records import Outcome
@@ -19,6 +20,7 @@ from lab.records import Outcome
 MINUTES = 5
 PROMISES = (1, 2, 4, 5, 9)
 TRIALS = "jobs"
+CLAIM_PATHS = ("plain", "queue list")
 
 
 def run(options):
@@ -27,7 +29,10 @@ def run(options):
         installed_database(private.server) as dsn,
         tempfile.TemporaryDirectory(prefix="pgq-lab-") as logs,
     ):
+        claim_paths.observe(dsn)
         chaos = Chaos(private, dsn, options.seed, Path(logs))
         figures, violations = chaos.run(random_faults(options.seed, options.minutes * 60))
         details = [worker.describe() for worker in chaos.failed_workers]
-        return Outcome(describe(private.server), figures, violations, details)
+        return Outcome(
+            describe(private.server), figures, violations, details, leases=claim_paths.leases(dsn)
+        )

@@ -1,9 +1,11 @@
 """The lab's command line, records and generated page."""
 
 import re
+from collections import Counter
 
 import pytest
 
+from harness import claim_paths
 from lab import page, promises, records
 from lab.__main__ import main, runnable_experiments
 from lab.experiments import EXPERIMENTS, crashes, soak
@@ -25,7 +27,9 @@ def test_the_page_has_evidence_for_every_promise():
     [([], 0, True), ([], 1, False), (["--no-save"], 0, False), (["--times", "1"], 0, False)],
 )
 def test_only_a_passing_standard_run_is_saved(monkeypatch, tmp_path, arguments, lost, saved):
-    outcome = records.Outcome("a server", {"jobs committed": 300}, {"jobs lost": lost})
+    outcome = records.Outcome(
+        "a server", {"jobs committed": 300}, {"jobs lost": lost}, leases=Counter(plain=300)
+    )
     monkeypatch.setattr(crashes, "run", lambda _: outcome)
     monkeypatch.setattr(records, "RESULTS", tmp_path)
     monkeypatch.setattr(page, "PATH", tmp_path / "page.md")
@@ -34,6 +38,20 @@ def test_only_a_passing_standard_run_is_saved(monkeypatch, tmp_path, arguments, 
 
     written = {path.name for path in tmp_path.iterdir()}
     assert written == ({"crashes.json", "page.md"} if saved else set())
+
+
+def test_an_unreached_claim_path_fails_an_experiment(monkeypatch, capsys):
+    outcome = records.Outcome("a server", {}, {}, leases=Counter({"round robin": 300}))
+    monkeypatch.setattr(crashes, "run", lambda _: outcome)
+
+    assert main(["crashes", "--no-save"]) == 1
+    assert 'the claim path "plain" was never reached' in capsys.readouterr().out
+
+
+def test_the_experiments_require_every_claim_path_and_no_other():
+    required = {path for one in EXPERIMENTS.values() for path in getattr(one, "CLAIM_PATHS", ())}
+
+    assert required == set(claim_paths.PATHS)
 
 
 def test_without_wine_only_an_explicit_run_fails(monkeypatch, tmp_path, capsys):
