@@ -47,7 +47,7 @@ def run_on(server, first_seed, runs_per_seed, seconds=0):
     deadline = time.monotonic() + seconds
     results, differences = Counter(), []
     with installed_database(server) as dsn, staged(server, dbname_of(dsn)) as stage:
-        claim_paths.observe(dsn)
+        claim_paths.observe(stage.dsn)
         for seed in count(first_seed):
             try:
                 results += play(stage, seed, runs_per_seed)
@@ -56,7 +56,7 @@ def run_on(server, first_seed, runs_per_seed, seconds=0):
                 differences.append("\n".join([f"seed {seed}: {error}", *notes]))
             if differences or time.monotonic() > deadline:
                 break
-        leases = claim_paths.leases(dsn)
+        leases = claim_paths.leases(stage.dsn)
     figures = {
         "runs": sum(runs_by_kind(runs_per_seed).values()) * (seed - first_seed + 1),
         "calls": results.total(),
