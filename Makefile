@@ -130,6 +130,7 @@ check: $(VENV)/.installed-node ## run the linters and type checkers, and verify 
 
 sql: $(VENV)/.installed-test ## build the installation files and the Python description of sql/
 	$(BIN)/python tools/build_sql_indexes.py
+	$(BIN)/python tools/build_sql_objects.py
 	$(BIN)/python tools/build_sql.py
 	$(BIN)/python tools/build_sql_interface.py
 

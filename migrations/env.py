@@ -10,7 +10,7 @@ configuration file, so a password can contain `%`. This module does not configur
 
 from __future__ import annotations
 
-from collections.abc import Collection
+from collections.abc import Collection, Iterable
 from contextlib import nullcontext
 from functools import partial
 from typing import Any
@@ -25,8 +25,8 @@ from sqlalchemy.exc import DBAPIError
 REINSTALL = "Reinstall the package from this clone: pip install '.[alembic]'"
 
 try:
-    from pgq_sql._schema import _install
-    from pgq_sql._schema._releases import BASE, combine_locks, path
+    from pgq_sql._schema import _install, _warnings
+    from pgq_sql._schema._releases import BASE, path
     from pgq_sql.alembic import execute
     from pgq_sql.errors import PgqError
 except ImportError as error:
@@ -75,19 +75,19 @@ def run(**target: Any) -> None:
     if migration.opts.get("dont_mutate"):  # `alembic current` is read-only
         context.run_migrations()
         return
+    require_in_package(context.script.get_current_head())
     with context.begin_transaction():
         if migration.as_sql:
             execute(migration, _install.READ_COMMITTED)
-        prelude(migration)
+        is_stamp = migration.opts["fn"].__name__ == "do_stamp"
+        check(migration, _install.prelude(schema, stamping=is_stamp))
         reached.append(migration.get_current_heads())
         if migration.as_sql or not is_past_head(migration, reached[-1]):
-            start, end = span(migration, reached[-1])
-            require_in_package(start, end)
-            for statement in combine_locks(start, end):
-                execute(migration, statement)
+            check(migration, _install.prepare(*span(migration, reached[-1])))
             context.run_migrations()
-        for statement in (*(() if reached[-1] else _install.remove()), *_install.postlude()):
-            execute(migration, statement)
+        check(migration, (*(() if reached[-1] else _install.remove()), *_install.postlude()))
+        if not migration.as_sql:
+            _warnings.report(partial(execute, migration))
 
 
 def span(migration: MigrationContext, heads: Collection[str]) -> tuple[str, str]:
@@ -99,14 +99,13 @@ def span(migration: MigrationContext, heads: Collection[str]) -> tuple[str, str]
     return min(heads, default=BASE), min(steps[-1].to_revisions, default=BASE)
 
 
-def require_in_package(*releases: str) -> None:
+def require_in_package(release: str | None) -> None:
     """Reject a revision whose SQL the installed package lacks."""
-    for release in releases:
-        if release not in path():
-            raise CommandError(
-                f"revision {release} is newer than the installed package pgq_sql, whose last "
-                f"release is {path()[-1]}. {REINSTALL}"
-            )
+    if release not in path():
+        raise CommandError(
+            f"revision {release} is newer than the installed package pgq_sql, whose last "
+            f"release is {path()[-1]}. {REINSTALL}"
+        )
 
 
 def is_past_head(migration: MigrationContext, heads: Collection[str]) -> bool:
@@ -121,10 +120,10 @@ def is_past_head(migration: MigrationContext, heads: Collection[str]) -> bool:
     return False
 
 
-def prelude(migration: MigrationContext) -> None:
-    """Run the prelude, and report a failure in one line as Alembic does."""
+def check(migration: MigrationContext, statements: Iterable[str]) -> None:
+    """Run statements that can reject the migration, and report that in one line as Alembic does."""
     try:
-        for statement in _install.prelude(schema):
+        for statement in statements:
             execute(migration, statement)
     except DBAPIError as error:
         raise CommandError(_install.with_hint(error.orig or error)) from error

@@ -28,12 +28,13 @@ plugin = _Plugin(__name__)
 
 
 def _check_comparison(
-    context: Any, _ops: object, schema: str | None, name: str, reflected: object, _model: object
+    context: Any, _ops: object, schema: str | None, name: str, reflected: object, model: object
 ) -> object:
     from alembic.util import PriorityDispatchResult
 
     if schema is None and reflected is not None:
-        _reject_queue_table(context.connection, name, "autogenerate would drop or alter")
+        consequence = "autogenerate would drop or alter"
+        _reject_queue_table(context.connection, name, consequence, has_model=model is not None)
     return PriorityDispatchResult.CONTINUE
 
 
@@ -59,7 +60,9 @@ def _is_version_table(table: object) -> bool:
     return isinstance(table, Table) and table.fullname == "alembic_version"
 
 
-def _reject_queue_table(connection: Connection, name: str, consequence: str) -> None:
+def _reject_queue_table(
+    connection: Connection, name: str, consequence: str, *, has_model: bool = False
+) -> None:
     # Return before the imports: psycopg may be unusable where the application does not need it.
     if connection.exec_driver_sql(_QUEUE_ON_PATH).first() is None:
         return
@@ -67,7 +70,8 @@ def _reject_queue_table(connection: Connection, name: str, consequence: str) -> 
 
     from pgq_sql._schema._search_path import ADVICE, queue_tables
 
-    if schema := queue_tables(connection).get((None, name)):
+    table = (None, name)
+    if schema := queue_tables(connection, [table] if has_model else []).get(table):
         raise CommandError(
             f'queue schema "{schema}" is on the search_path, so {consequence} '
             f'the queue\'s table "{name}". {ADVICE}'

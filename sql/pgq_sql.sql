@@ -24,6 +24,8 @@ declare
   other_roles text;
   release text;
   committed constant text := 'pgq_install.committed_' || md5(target);
+  created constant text := 'pgq_install.created_' || md5(target);
+  has_objects boolean;
 begin
   if target = '' then
     raise exception 'no schema to install into'
@@ -58,6 +60,7 @@ begin
   if owner is null then
     begin
       execute format('create schema %I', target);
+      perform set_config(created, 'on', true);
     exception when insufficient_privilege then
       raise exception 'role % may not create a schema in database %',
         quote_ident(current_user), quote_ident(current_database())
@@ -87,7 +90,12 @@ begin
           target, other_roles);
   end if;
 
-  if obj_description((select oid from pg_namespace where nspname = target), 'pg_namespace') is null
+  -- A schema with other objects is the application's, and so is its comment.
+  has_objects := exists (
+    select from pg_depend d
+    join pg_namespace n on n.oid = d.refobjid
+    where d.refclassid = 'pg_namespace'::regclass and d.deptype = 'n' and n.nspname = target);
+  if not has_objects and obj_description(quote_ident(target)::regnamespace, 'pg_namespace') is null
   then
     execute format('comment on schema %I is %L', target,
       'The job queue pgq_sql: its functions and views are the interface, its tables are private.');
@@ -103,7 +111,7 @@ begin
       from %I.alembic_version', target) into release;
   end if;
   -- After TRUNCATE or a schema-only restore that table is empty, so read it from the functions.
-  if release is null and to_regproc('_finish_release') is not null then
+  if release is null and to_regprocedure('_finish_release()') is not null then
     release := schema_version();
     insert into alembic_version (version_num) values (release);
   end if;
@@ -115,7 +123,77 @@ begin
     perform set_config(committed, current_setting('pgq_install.release'), true);
   end if;
   perform set_config('pgq_install.committed', current_setting(committed), true);
+
+  perform set_config('pgq_install.had_objects', has_objects::text, true);
+  perform set_config('pgq_install.schema_is_given',
+    (release is null and current_setting(created, true) is distinct from 'on')::text, true);
+  -- Later statements of the migration can set these.
   perform set_config('pgq_install.locks', '', true);
+  perform set_config('pgq_install.target', '', true);
+  perform set_config('pgq_install.grants', '{}', true);
+  perform set_config('pgq_install.warnings', '{}', true);
+end $$;
+
+set local pgq_install.releases = '{0001,0002,0003,0004,0005,0006,0007}';
+
+-- Compares the schema in pgq_install.schema with its version table and with the search_path of its
+-- functions. It changes nothing and needs no privilege, so that `pgq migrate --check` can run it.
+-- It sets pgq_install.former_name if the schema was renamed.
+do $$
+declare
+  target constant text := current_setting('pgq_install.schema');
+  namespace constant oid := (select oid from pg_namespace where nspname = target);
+  version_table constant oid := (
+    select oid from pg_class where relnamespace = namespace and relname = 'alembic_version');
+  reporter constant oid := (
+    select oid from pg_proc
+    where pronamespace = namespace and proname = 'schema_version' and pronargs = 0);
+  releases constant text[] := current_setting('pgq_install.releases')::text[];
+  recorded text;
+  reported text;
+  pinned text;
+begin
+  perform set_config('pgq_install.former_name', '', true);
+  if not exists (select from pg_type where typnamespace = namespace and typname = 'claimed_job')
+    and not exists (
+      select from pg_proc where pronamespace = namespace and proname = '_finish_release')
+  then
+    if version_table is not null then
+      raise exception 'schema % has the migrations of another application', quote_ident(target)
+        using errcode = 'JQ006',
+          detail = 'it has a table alembic_version, but no queue',
+          hint = 'Choose another schema name. If alembic stamp has created the table for the '
+            'queue, drop it.';
+    end if;
+    return;
+  end if;
+
+  -- The most frequent path counts, because a single function may have been edited.
+  select mode() within group (order by substr(setting, length('search_path=') + 1)) into pinned
+  from pg_proc, unnest(proconfig) setting
+  where pronamespace = namespace and starts_with(proname, '_')
+    and starts_with(setting, 'search_path=') and strpos(setting, 'pg_temp') > 0;
+  if (parse_ident(pinned, false))[1] <> target then
+    perform set_config('pgq_install.former_name', (parse_ident(pinned, false))[1], true);
+  end if;
+
+  -- A role with a capability can call the function, but cannot read the table.
+  if has_schema_privilege(namespace, 'usage') and has_table_privilege(version_table, 'select')
+    and has_function_privilege(reporter, 'execute')
+  then
+    execute format('select string_agg(version_num, '', ''), %1$I.schema_version()
+      from %1$I.alembic_version', target) into recorded, reported;
+  end if;
+  -- The caller deals with a release that it does not know. The row is not corrected here, because
+  -- the function could be the wrong one, and repeating an upgrade deletes data.
+  if recorded <> reported and array[recorded, reported] <@ releases then
+    raise exception 'the version table of schema % says %, but its functions are those of '
+      'release %', quote_ident(target), recorded, reported
+      using errcode = 'JQ006',
+        hint = format('If alembic stamp or a restore of data has changed the table, correct it as '
+          'the owner of the schema, and migrate again: update %I.alembic_version set version_num = '
+          '%L;', target, reported);
+  end if;
 end $$;
 
 do $$
@@ -127,6 +205,644 @@ begin
         'pgq sql --from %s, or from_="%1$s" in a revision.',
         current_setting('pgq_install.release'));
   end if;
+end $$;
+
+set local pgq_install.added_functions = '{
+"_ack_in_slices(bigint[],bigint[],jsonb[])",
+"_ack_remaining(bigint[],bigint[],jsonb[],bigint[],bigint[],bigint[],bigint[])",
+"_action_filter(text,jsonb)",
+"_add_dead_scan(bigint,timestamp with time zone,timestamp with time zone,boolean)",
+"_add_dependencies(bigint[],bigint[])", "_add_ended_children(bigint[],jsonb)",
+"_add_error_details(bigint,jsonb)", "_add_job(queue,job_request)",
+"_add_lane(bigint,boolean,boolean)", "_add_to_series(bigint,timestamp with time zone,jsonb)",
+"_add_to_tasks(bigint,timestamp with time zone,jsonb)", "_advance_heads(bigint)",
+"_advance_sweep_cursor(bigint[],boolean,boolean,bigint)",
+"_advance_tail(bigint,mark,timestamp with time zone,timestamp with time zone,boolean)",
+"_align_window(bigint,interval,interval)", "_all_lanes()", "_apply_grants()", "_apply_import()",
+"_apply_item(job_request,jsonb)", "_apply_job_options(queue,jsonb)",
+"_apply_job_replacement(bigint)", "_apply_on_dead(bigint[])",
+"_apply_policy(queue,text,interval,text,text)", "_apply_queue_settings(queue,queue,text,text[])",
+"_apply_replacement(bigint,text)", "_apply_retry_for(queue,job_request)",
+"_apply_schedule_edit(schedule,schedule)", "_apply_storage(boolean)", "_argument_forms(text)",
+"_argument_path(text,text)", "_array_bounds(anyarray)", "_array_select(anyarray,bigint[])",
+"_assign_external_id(bigint,text,bigint)",
+"_assign_key(bigint,text,bigint,timestamp with time zone,interval)",
+"_assign_keys(bigint,bigint[],text[],bigint[],bigint[])",
+"_assign_request_key(bigint,job_request,bigint,timestamp with time zone)",
+"_attach_children(bigint[],bigint)",
+"_attempt_deadline(job,interval,timestamp with time zone,boolean)", "_attempt_start(job)",
+"_backlog(bigint,integer,timestamp with time zone)", "_backlog_hint(bigint,text)",
+"_backlogged_groups(queue,integer,timestamp with time zone,timestamp with time zone)",
+"_backoff(integer,text,double precision,interval,interval,numrange)",
+"_batch_requests(job_request,jsonb,jsonb[],integer[],interval[],timestamp with time zone[],jsonb[],text[],text[])",
+"_begin_sweep(text,integer)",
+"_begin_wait(bigint,text,text[],interval,timestamp with time zone,boolean,timestamp with time zone)",
+"_blocked_in_group(job)", "_broken_indexes()", "_bucket_lock_key(bigint,timestamp with time zone)",
+"_budget()", "_budget_is_per_queue(integer)", "_budget_is_spent()", "_budget_left(text)",
+"_call_enqueue(text,job_request)", "_can_replay(jsonb)", "_can_run(bigint)",
+"_cancel_batch(jsonb,bigint[],boolean,boolean)", "_cancel_dependent(job,bigint)",
+"_cancel_locked(bigint[])", "_cancel_subtree(bigint,boolean)", "_cancelled_by(jsonb)",
+"_cancelled_dependents(bigint[],integer)", "_candidate_groups(bigint,timestamp with time zone)",
+"_capabilities()", "_capability_privileges()", "_carry_crash_count(bigint,bigint)",
+"_ceil_to_ms(double precision)", "_change_dead_batch(text,jsonb,bigint[],boolean)",
+"_change_queued_batch(text,jsonb,bigint[],boolean,timestamp with time zone)", "_channel(bigint)",
+"_check_access(name,text)", "_check_alignment(jsonb,text,interval)", "_check_arrays(text[],text[])",
+"_check_batch_keys(text[],text,interval,interval,interval[],timestamp with time zone[],text[])",
+"_check_bound(integer)", "_check_bulk_caller()", "_check_caller(regproc)",
+"_check_choice(text,text,text[])", "_check_counts(jsonb)",
+"_check_dead_selection(bigint[],text,integer)",
+"_check_dedup(text,text,interval,interval,boolean,bigint)",
+"_check_duration(text,interval,boolean)", "_check_edited_job(schedule,schedule)",
+"_check_filter(text,text)", "_check_group(text,bigint)", "_check_group_limit(text,integer,integer)",
+"_check_import()", "_check_job(queue,jsonb,jsonb,integer,interval,timestamp with time zone)",
+"_check_job_filter(jsonb)", "_check_job_option(text,jsonb)",
+"_check_jobs(queue,jsonb[],jsonb[],integer[],interval[],timestamp with time zone[])",
+"_check_lease(text,interval)", "_check_limits(text,integer,integer,interval,integer,text)",
+"_check_links(bigint[],text)", "_check_move(text[])", "_check_node(jsonb,integer,integer)",
+"_check_not_null(text,anyelement)", "_check_options(jsonb)", "_check_other_job_options(jsonb)",
+"_check_pattern(text)", "_check_queue_list(text[],integer[],boolean[])", "_check_queue_name(text)",
+"_check_queue_options(jsonb)", "_check_record(text,jsonb,text[],text[])",
+"_check_run_options(integer,interval,interval,text,double precision,interval,interval,numrange)",
+"_check_run_time(timestamp with time zone,interval)", "_check_schedule(text,text,interval,text)",
+"_check_schedule_runs(schedule,timestamp with time zone)",
+"_check_settle_arrays(bigint[],bigint[],text[],text[])", "_check_step_name(text,text)",
+"_check_step_record(jsonb)", "_check_task_counts(jsonb)", "_check_times(text,interval,text)",
+"_check_topic(text)",
+"_checked_pause_end(timestamp with time zone,interval,timestamp with time zone)",
+"_checked_request(job_request)",
+"_choose_batch(queue,tid[],bigint[],integer,timestamp with time zone,timestamp with time zone)",
+"_choose_for_round(queue,integer,bigint,boolean,boolean,integer,boolean)",
+"_claim_after_suspects(text,text,integer,interval,bigint,boolean,integer)", "_claim_budget_bytes()",
+"_claim_budget_rows()",
+"_claim_from_queues(text[],text,integer,interval,bigint,integer[],boolean[])",
+"_claim_in_rounds(text,text,integer,interval,bigint,boolean,boolean,boolean)",
+"_claim_jobs(text,text,integer,interval,bigint,boolean,boolean,boolean)",
+"_claim_listed_queue(text,text,integer,interval,bigint,boolean,boolean)",
+"_claim_made_progress(bigint)",
+"_claim_within_limits(text,text,integer,interval,bigint,boolean,boolean,boolean)",
+"_clean_up_acks(loose_end[],bigint[],bigint[],jsonb[])",
+"_clean_up_jobs(text,loose_end[],bigint[],bigint[],jsonb[],text[])",
+"_cleanup_item(bigint,bigint,text,text,boolean)", "_clear_progress(bigint)",
+"_clear_side_rows(bigint)", "_clear_unfinished_maintenance(bigint)", "_column_write_privileges()",
+"_complete_request(queue,job_request)", "_copy_errors(bigint,bigint)",
+"_count_deaths(text,bigint,timestamp with time zone)", "_count_declined_lock()",
+"_count_deferred_unparks(bigint,bigint)", "_count_sweep_lock()",
+"_count_within_bytes(bigint,integer,bigint)", "_crash_count_applies(job,bigint,integer)",
+"_crash_findings()", "_crashes_until_isolated()", "_cron_days(bigint[],date)",
+"_cron_next_in_zone(bigint[],text,timestamp with time zone)",
+"_cron_next_local(bigint[],timestamp without time zone)", "_cron_value(text,text[])",
+"_dead_letter_expired(bigint[])", "_dead_letter_jobs(bigint[],text,text[])", "_dead_member(bigint)",
+"_dead_scan_start(bigint,timestamp with time zone)", "_dead_tree_ids(bigint[],boolean)",
+"_debounce_run_at(timestamp with time zone,interval,timestamp with time zone,timestamp with time zone)",
+"_declaration_status(schedule_declaration)", "_declare_schedule(schedule_declaration,jsonb)",
+"_declined_locks()", "_dedup_window(text,interval)", "_defer_group_unparks(queue,bigint)",
+"_defer_link_flag(bigint)", "_defer_replacement(queue,job_request)", "_deferred_link_flags()",
+"_delete_dead_jobs(bigint[])", "_delete_done_job(bigint)", "_delete_for_replace(bigint)",
+"_delete_history(regclass,date)", "_delete_links(bigint[])",
+"_delete_moved_queues(bigint[],bigint[],integer)", "_delete_moved_schedules(text[])",
+"_delete_queue_rows(bigint,integer)", "_delete_side_rows(bigint[])",
+"_delete_steps(bigint[],bigint)", "_doublings(double precision)", "_drop_legacy_tables()",
+"_due_before_wait(bigint,timestamp with time zone)", "_duration_option(jsonb,text,boolean)",
+"_earlier_version(text,text[],text[])", "_empty_legacy_tables()", "_end_of_waits(bigint,text[])",
+"_end_wait(bigint,text,text,text)",
+"_enforce_group_limits(queue,group_state[],text[],timestamp with time zone)",
+"_enqueue_each(queue,job_request[],text[])", "_enqueue_tick(schedule,timestamp with time zone)",
+"_epoch_lock_key()", "_error_group(text)", "_error_message(text)", "_error_pattern(text)",
+"_evaluate_deps(bigint[])", "_evaluate_group_heads(queue,text[])",
+"_evaluate_lane_heads(bigint,integer)", "_excess_privileges()",
+"_excess_slot_holders(bigint[],integer)", "_exhaustion_errors(bigint[])", "_expected_indexes()",
+"_expire_in_batches(integer,integer)", "_expire_in_queue(bigint,integer,boolean)",
+"_expire_oldest_jobs(integer)",
+"_expired_at_export(timestamp with time zone,timestamp with time zone)",
+"_expired_leases_past_head(bigint,timestamp with time zone,bigint,integer)",
+"_expired_legacy_tables(date)", "_expires_for(bigint,bigint)",
+"_expiry_checked_at(bigint,timestamp with time zone)", "_expiry_days(regclass)", "_expiry_error()",
+"_expiry_errors(bigint[])", "_expiry_overlap()", "_explain_backlog(job,timestamp with time zone)",
+"_explain_group(queue,job,timestamp with time zone)",
+"_explain_limits(queue,timestamp with time zone)", "_explain_links(bigint,bigint,text)",
+"_explain_next_in_group(bigint,text,timestamp with time zone,timestamp with time zone)",
+"_export_records(bigint[])", "_export_schedules(text[])",
+"_exported_jobs(bigint[],timestamp with time zone)", "_external_id_holder(bigint,text)",
+"_failed_dependency(bigint,text)", "_failover_is_checked()", "_failure_hook(bigint,integer)",
+"_failure_of(bigint,bigint)", "_failure_threshold()", "_filter_direction(jsonb)",
+"_filter_ids(jsonb)", "_filter_run_time(jsonb)", "_filter_sources(jsonb)", "_find_queue(text)",
+"_find_schedule(text)", "_finish_jobs(job[],text,bigint[],jsonb[])", "_finish_release()",
+"_fire_due_schedules(integer,bigint)", "_fire_schedule(schedule,timestamp with time zone,integer)",
+"_first_bit(bigint,integer)",
+"_first_in_groups(queue,text[],timestamp with time zone,timestamp with time zone)",
+"_first_job_is_locked(bigint,text,timestamp with time zone,timestamp with time zone)",
+"_first_jobs(bigint,timestamp with time zone,timestamp with time zone,bigint)",
+"_first_lane(bigint)", "_first_signal(bigint,text[])", "_fits(jsonb,integer)",
+"_fixed_interval(interval)", "_fixed_interval_or_inf(interval)", "_flag_linked(bigint[])",
+"_flag_links_on_replica()", "_flag_queue_side_rows(bigint)", "_flag_side_rows(bigint[])",
+"_flush_wal()", "_follow_up_findings()", "_follow_up_option_names()", "_follow_up_request(jsonb)",
+"_forget_lost_jobs()", "_forget_old_declarations(timestamp with time zone)",
+"_forward_external_ids(bigint,bigint)", "_forward_side_rows(bigint,bigint,boolean)",
+"_forward_steps(bigint,bigint,integer)", "_free_slots(queue,text)", "_function_findings()",
+"_function_hashes()", "_granted_privileges()",
+"_group_backlog(bigint,text,integer,timestamp with time zone,timestamp with time zone)",
+"_group_can_start(queue,text,timestamp with time zone)", "_group_findings()",
+"_group_is_due(bigint,text,bigint,timestamp with time zone,timestamp with time zone)",
+"_group_limits(queue,text,timestamp with time zone)", "_group_limits_lock_key(bigint)",
+"_group_limits_swept_until()", "_group_lock_key(bigint,text)",
+"_group_size(bigint,text,bigint,timestamp with time zone,timestamp with time zone)",
+"_group_stall(queue,timestamp with time zone)",
+"_groups_below(bigint,integer,bigint,text,integer,timestamp with time zone,timestamp with time zone)",
+"_handle_failover()", "_has_application()", "_has_given_retry_limit(bigint)",
+"_has_group_limits(bigint)", "_has_initial_state(jsonb)", "_has_jobs()",
+"_has_other_privileges(oid)", "_has_outlasted_children(bigint)", "_has_parked_jobs(bigint,text)",
+"_has_pending_link_flags()", "_has_queued_jobs(bigint,text,timestamp with time zone)",
+"_has_recent_claims(queue,timestamp with time zone,timestamp with time zone)",
+"_has_retry_formula(double precision)", "_has_side_options(jsonb)", "_has_side_rows(job)",
+"_has_started(bigint)",
+"_has_unknown_task(bigint,bigint,text,timestamp with time zone,timestamp with time zone)",
+"_has_unmet_deps(bigint,text)", "_head_is_stalled(bigint,timestamp with time zone)",
+"_history_findings()", "_history_row(job,text,jsonb,timestamp with time zone)",
+"_hold_group(queue,text,integer)", "_holder_lookahead()", "_id_as_number(jsonb)",
+"_idle_lock_key(bigint)", "_ids_to_lock(bigint[],boolean)", "_import_committed()",
+"_import_expired_leases()", "_import_external_ids()", "_import_groups(bigint[])", "_import_keys()",
+"_import_lines_read()", "_import_live_jobs(bigint[])", "_import_lock_key(bigint)",
+"_import_queues()", "_import_schedules(jsonb)", "_imported_id(bigint,text)",
+"_imported_job(jsonb,bigint)", "_index_findings()", "_index_repair(text,text,text,text)",
+"_inherit_delay(job,interval,timestamp with time zone)", "_input_index(bigint,bigint[],integer[])",
+"_insert_new_batch(queue,job_request,jsonb[],integer[],interval[],timestamp with time zone[],jsonb[],text[])",
+"_insert_new_job(queue,job_request,bigint)", "_insert_plain_batch(queue,jsonb[])",
+"_insert_restored_job(done_job)",
+"_insert_step(bigint,boolean,text,jsonb,text,timestamp with time zone)", "_installation_findings()",
+"_interface()",
+"_interleave_groups(queue,text[],integer,timestamp with time zone,timestamp with time zone)",
+"_is_ascending(bigint[])", "_is_dead_letter(jsonb)",
+"_is_due_by_wait(timestamp with time zone,timestamp with time zone,timestamp with time zone)",
+"_is_due_soon(timestamp with time zone,timestamp with time zone)", "_is_in_sorted(bigint,bigint[])",
+"_is_in_wait(bigint)", "_is_letter_link(boolean,text)",
+"_is_number_between(jsonb,numeric,numeric,boolean)", "_is_outbox_job(integer,jsonb)",
+"_is_own_function(text)", "_is_parked(smallint)", "_is_paused(bigint,boolean)",
+"_is_plain_follow_up(jsonb)", "_is_postponed(bigint,text,timestamp with time zone,bigint)",
+"_is_queue_pattern(text)", "_is_read_committed()",
+"_is_same_application(schedule_declaration,text,text[])", "_is_small_json(jsonb)",
+"_is_subscriber()", "_is_superseded(bigint)", "_is_unlogged()",
+"_is_valid_batch(bigint[],bigint[])", "_is_valid_content(jsonb,jsonb,integer)",
+"_is_valid_duration(interval)", "_is_valid_external_id(jsonb)", "_is_valid_headers(jsonb,integer)",
+"_is_valid_job(jsonb,jsonb,integer,interval,timestamp with time zone,integer,timestamp with time zone)",
+"_is_valid_key(text)",
+"_is_valid_position(integer,interval,timestamp with time zone,timestamp with time zone)",
+"_is_valid_priority(integer)", "_is_valid_retry_for(interval)",
+"_is_valid_run_at(timestamp with time zone,timestamp with time zone)", "_job_bytes(bigint)",
+"_job_digest(bigint,timestamp with time zone,text,timestamp with time zone,jsonb,jsonb)",
+"_job_findings()", "_job_of_dead(dead_job)", "_job_of_done(done_job)", "_job_of_letter(bigint)",
+"_job_option_names()", "_job_settings(queue,jsonb)", "_job_state(bigint)",
+"_job_timeout(job,bigint,interval)", "_job_updates()", "_jobs_checked_past_head()",
+"_jobs_with_external_id(text)", "_jobs_within_budget(text,bigint[])", "_json_bytes(jsonb)",
+"_json_digest(jsonb)", "_json_field(text,jsonb)",
+"_keep_key_until(bigint,timestamp with time zone)", "_keep_links_for_replay(bigint[],bigint[])",
+"_keeps_position(job,job_request,timestamp with time zone)",
+"_kept_by_replacement(job,queue,job_request,timestamp with time zone)", "_kept_lane(bigint)",
+"_key_cursor_id(bigint)", "_key_holders(text,bigint[])", "_key_row(bigint,text)",
+"_lane_has_side_rows(lane)", "_lane_id(bigint,integer)", "_lane_lock_key(bigint)",
+"_lane_sample_size()", "_lane_sweep_is_due(mark,timestamp with time zone)", "_last_lane(bigint)",
+"_last_replacement(bigint,text)",
+"_latest_tick(bigint[],interval,text,timestamp with time zone,timestamp with time zone)",
+"_lease_end(job)", "_letter_of(bigint)", "_letter_options(jsonb)",
+"_letter_payload(job,text,text,timestamp with time zone)", "_letter_settings(jsonb,queue)",
+"_like_pattern(text)", "_limit_lock_key(bigint)", "_limited_until(queue)",
+"_limits_lock_key_0003(bigint)", "_link_committed()", "_link_dead_letter(bigint,bigint,text)",
+"_link_lock_key()", "_link_new_jobs(bigint[],bigint,bigint[],text,job)",
+"_link_request(bigint[],job_request,job)", "_linked_children(bigint,bigint,integer,integer)",
+"_linked_parent(bigint)", "_listing_hint(jsonb)", "_live_dead_or_gone(bigint)",
+"_live_state(job,timestamp with time zone)", "_lock_batch(bigint[],bigint[])",
+"_lock_dead_jobs(bigint[],text,integer)", "_lock_dead_members(bigint[])",
+"_lock_dead_trees(bigint[])", "_lock_for_move(bigint[])",
+"_lock_group_batch(queue,text,timestamp with time zone,integer)", "_lock_is_free(bigint)",
+"_lock_is_shareable(bigint)", "_lock_jobs(bigint[],boolean)",
+"_lock_jobs_to_recover(bigint,mark,integer,integer,timestamp with time zone)",
+"_lock_limit_usage(queue)", "_lock_limits(text,boolean,boolean)",
+"_lock_oldest_dead_jobs(text,integer,bigint[])", "_lock_queue_table(boolean)", "_locks_left()",
+"_long_running_jobs(bigint,timestamp with time zone)", "_longest_duration()",
+"_longest_retry_delay(double precision)", "_lost_or_gone(bigint)",
+"_lowest_sufficient(double precision,text,double precision,double precision,double precision,double precision,double precision,double precision,double precision)",
+"_maintain_for_claim(bigint)", "_maintenance_failed_at(bigint)", "_maintenance_interval()",
+"_maintenance_is_due(bigint,timestamp with time zone)", "_maintenance_is_unfinished(bigint)",
+"_make_due(timestamp with time zone,timestamp with time zone,timestamp with time zone)",
+"_matching_jobs(jsonb,bigint,integer)", "_max_crashes_error(bigint)", "_max_drained_lanes()",
+"_max_expired_run()", "_max_follow_up_bytes()", "_max_groups_per_scan()", "_max_integer()",
+"_max_retry_delay(interval,interval,queue)", "_max_tasks()", "_may_be_suspect(text)",
+"_may_have_substate(job,timestamp with time zone)", "_misfire_window(text,interval)",
+"_missing_follow_up_queues(integer)", "_move_group_cursor(bigint,bigint,text)",
+"_move_to_dead(bigint[],text,text[],bigint[])", "_named_zone(text)",
+"_needs_evaluation(boolean,bigint)", "_new_declaration(text,jsonb[],text[])",
+"_new_run_time(timestamp with time zone,interval)", "_next_claim(queue)", "_next_due(queue)",
+"_next_in_groups(queue,text[],integer[],timestamp with time zone,timestamp with time zone,integer)",
+"_next_job_id()", "_next_maintenance_at(bigint)", "_next_queues(bigint,bigint)",
+"_next_tick(bigint[],interval,text,timestamp with time zone)", "_next_token(bigint,bigint)",
+"_next_within_limits(queue,text[],integer[],timestamp with time zone,timestamp with time zone)",
+"_no_idle_consumer(bigint)", "_no_job()", "_no_open_producer(bigint)",
+"_note_custom_lease(interval,bigint,text,timestamp with time zone)",
+"_nothing_to_sweep(bigint,timestamp with time zone)", "_notify_if_idle(bigint)",
+"_notify_job_queues(bigint[])", "_notify_running(bigint[])", "_now()",
+"_obtain_external_id(bigint,text,bigint[])", "_old_xid_age(timestamp with time zone)",
+"_oldest_orphans(text,integer)", "_open_claim_budget()", "_open_waits(bigint)", "_option_keys()",
+"_order_candidates(bigint[],tid[],boolean)", "_outbox_attempts()",
+"_outbox_request(jsonb,jsonb,jsonb)", "_outdated_versions(bigint[])",
+"_oversized_results(bigint[],jsonb[])", "_own_keep_dead(bigint,integer)", "_own_objects()",
+"_own_run_at(job)", "_page_of_jobs(jsonb,bigint,integer)", "_park_dependents(bigint[])",
+"_park_group_backlog(queue,integer)",
+"_park_group_jobs(queue,text,bigint[],integer,timestamp with time zone,timestamp with time zone)",
+"_parse_cron(text)", "_parse_cron_field(text,integer)", "_pause_end(bigint)",
+"_payload_bytes(jsonb,jsonb)", "_pending_cancellations(bigint)", "_pending_link_flags()",
+"_pending_wait(bigint,timestamp with time zone,timestamp with time zone)",
+"_policy_frees_key_on_claim(text)", "_policy_serializes(text)",
+"_postpone_suspects(bigint,integer,integer)", "_prepare_claim(text,text,integer,interval,bigint)",
+"_priority_of(bigint)", "_privilege_findings()", "_producer_clock(bigint)",
+"_producer_horizon(bigint,timestamp with time zone)",
+"_prune_schedule(text,timestamp with time zone)", "_publish_each(queue[],job_request)",
+"_purge_by_own_retention(bigint,integer)",
+"_purge_by_queue_retention(bigint,timestamp with time zone,integer)",
+"_purge_dead_jobs(queue,integer)",
+"_purge_dead_range(bigint,timestamp with time zone,timestamp with time zone,integer)",
+"_queue_findings()", "_queue_ids(text)", "_queue_lanes(bigint,timestamp with time zone)",
+"_queue_of(bigint)", "_queue_of_job(bigint)", "_queue_option_names()", "_queue_run_limit(bigint)",
+"_queue_tail(bigint,timestamp with time zone)", "_read_dead_letter(bigint)", "_reader_findings()",
+"_ready_in_lane(queue,bigint,bigint,timestamp with time zone)",
+"_ready_jobs(bigint,integer,timestamp with time zone)",
+"_recent_outcomes(bigint,integer,timestamp with time zone)",
+"_recheck_dead_jobs(bigint,timestamp with time zone,integer)", "_recheck_groups(bigint,text[])",
+"_reconfigure_batch(jsonb,bigint[],boolean)", "_reconfigured_letter(jsonb)",
+"_record_crashes(bigint[])", "_record_deadline(bigint,bigint,interval,timestamp with time zone)",
+"_record_declaration(schedule_declaration,text[],boolean,boolean,bytea,timestamp with time zone)",
+"_record_errors(bigint[],text[])", "_record_expiry_check(bigint,timestamp with time zone)",
+"_record_failed_attempts(bigint[],integer[],bigint[],text[],timestamp with time zone)",
+"_record_failed_unpark(bigint,bigint)", "_record_failover_check(bigint)", "_record_fields(text)",
+"_record_follow_up(bigint,bigint,text,bigint)",
+"_record_group_limit_sweep(timestamp with time zone)",
+"_record_link_outcome(bigint[],text,jsonb[],text[])",
+"_record_maintenance_failure(bigint,timestamp with time zone)",
+"_record_moved_jobs(bigint[],integer)", "_record_progress(bigint)",
+"_record_replacement(bigint,bigint,text)", "_record_reported_failures(bigint[])",
+"_record_side_row_sweep(timestamp with time zone)",
+"_record_start(bigint,bigint,timestamp with time zone)", "_record_suspects(bigint[])",
+"_record_sweep(boolean)", "_record_unfinished_maintenance(bigint)",
+"_record_unknown_task(bigint,bigint)", "_redrive_jobs(bigint[],boolean)",
+"_redrive_obstacle(bigint)", "_redrive_with_dependents(text,jsonb,bigint[],boolean)",
+"_reenter_job(job,text,timestamp with time zone,interval)", "_register_job_lanes(bigint[])",
+"_register_producer(bigint)", "_registered_lanes()", "_reinsert_parents(job[])",
+"_reject_remote_topic(text)", "_rejoin_absent_parent(bigint[],bigint)",
+"_release_keys(loose_end[],boolean)", "_release_keys_and_slots(loose_end[],boolean)",
+"_release_suspects(bigint[],text)", "_release_to_wait(bigint,bigint,timestamp with time zone)",
+"_remove_drained_lanes(bigint,integer)", "_remove_jobs(bigint,boolean)", "_renew_budget(text)",
+"_renewable_rows(integer)", "_repair()", "_repair_job_links(bigint[],integer)",
+"_replace_job(job,queue,job_request)", "_replacement_committed()",
+"_replacement_timing(job_request,interval)", "_replaces(text)", "_replayed_id(bigint)",
+"_requeue_parents(job[])", "_requeue_swept_jobs(bigint,bigint[],bigint[],bigint[],text[])",
+"_require_group_key(text)", "_require_live_jobs(bigint[])", "_require_read_committed(text)",
+"_required_privileges()", "_reserve_key(bigint,text,boolean,boolean)",
+"_reserve_keys(bigint,text[],boolean,boolean)", "_reserve_outbox_keys(queue,jsonb[])",
+"_reset_queue_settings(queue,text[])", "_reset_side_rows(bigint[],boolean)", "_reset_steps(job)",
+"_resolve_key(queue,text,boolean,boolean)", "_resolve_request(queue,job_request)",
+"_restore_links(bigint[])", "_restore_queue_lanes(bigint)",
+"_retry_error(bigint,timestamp with time zone,text)", "_retry_findings(bigint[])",
+"_retry_for_option(jsonb)", "_retry_formula(double precision,double precision)",
+"_retry_settings(jsonb,interval,integer,text,double precision,interval,interval,numrange)",
+"_retry_unparks(bigint,integer)", "_retry_window_findings()", "_revoke_reads(regrole,text,text[])",
+"_role_capabilities()", "_rollout_period()",
+"_rotate_groups(queue,bigint,integer,text[],timestamp with time zone,timestamp with time zone)",
+"_run_maintenance_steps(bigint,boolean,boolean)",
+"_run_time(timestamp with time zone,interval,timestamp with time zone)",
+"_running_jobs(bigint,integer,timestamp with time zone,timestamp with time zone)",
+"_sample_queues()", "_scan_dead_letters(bigint,integer)",
+"_scan_in_order(queue,integer,boolean,integer,boolean)",
+"_scan_jobs(jsonb,bigint[],bigint,integer,text[])",
+"_scan_round_robin(queue,integer,boolean,boolean)", "_scan_substates(bigint[],integer,boolean)",
+"_schedule_dead_purges(bigint[])", "_schedule_edited()", "_schedule_findings()",
+"_schedule_from_json(jsonb)",
+"_schedule_retries(bigint[],integer[],bigint[],text[],interval[],timestamp with time zone)",
+"_schedules_to_declare(schedule_declaration,jsonb[],boolean,text[])", "_schema_comment()",
+"_schema_functions()", "_schema_relations()", "_search_payload_index(text,jsonb,integer)",
+"_search_state_index(jsonb,integer)", "_seconds(double precision)",
+"_select_queues_to_sweep(integer)", "_serves_queue(text[],text)", "_set_budget(jsonb)",
+"_set_deferred_link_flags(bigint[])", "_set_import_lines_read(bigint)",
+"_set_initial_state(bigint[],jsonb)", "_set_keep_done(bigint[],bigint[],interval[],text[])",
+"_set_locks_left(integer)", "_set_next_maintenance(bigint,double precision)",
+"_set_queue_options(bigint,jsonb,text[])", "_set_registered_lanes(text)",
+"_set_run_time(job,timestamp with time zone)", "_set_started(bigint,boolean)",
+"_set_suspect_threshold(integer)", "_set_sweep_position(bigint,boolean)", "_set_tree_node(text)",
+"_setting_hint(text)", "_setting_name(text)",
+"_settle_before_claim(bigint[],bigint[],text[],jsonb[],text[],interval[],boolean[],jsonb[],interval[])",
+"_settle_mixed(bigint[],bigint[],text[],jsonb[],text[],interval[],boolean[],jsonb[])",
+"_side_rows_are_swept(timestamp with time zone)", "_side_rows_flag(jsonb)", "_skip_stored_jobs()",
+"_skipping_schedules(timestamp with time zone)", "_slice_size()",
+"_slot_holders(bigint,text,timestamp with time zone)", "_slot_item(bigint,text)",
+"_snapshot_findings()", "_sort_batch(bigint[])", "_spend_budget(text,bigint,bigint)",
+"_spend_locks(integer)", "_spread_clock(timestamp with time zone,integer)", "_stall_findings()",
+"_start_custom_lease(interval,bigint,bigint,timestamp with time zone)",
+"_start_dead_retention(bigint[])", "_start_epoch(bigint,bigint)",
+"_start_follow_up(job,text,text,bigint)", "_start_of_done(done_job)", "_state_names()",
+"_step_failure_value(step_failure)", "_steps_digest(bigint)", "_still_matching(jsonb,bigint[])",
+"_storage_classes(boolean)", "_storage_findings()", "_store_side_options(bigint[],jsonb)",
+"_stored_by_task(bigint,text,integer)", "_stored_job(bigint,timestamp with time zone)",
+"_subscribers(text)", "_substate(bigint,timestamp with time zone)", "_substate_names()",
+"_subtree_ids(bigint[])", "_successor(bigint)",
+"_sum_of_delays(text,double precision,double precision,double precision,double precision)",
+"_supersede(bigint)", "_suspect_delay(interval)", "_suspect_threshold()", "_suspend_job(bigint)",
+"_sweep_attempt_starts(integer)", "_sweep_batch(bigint,integer)",
+"_sweep_bounds(bigint,timestamp with time zone)", "_sweep_crash_counts(integer)",
+"_sweep_dropped_queue(bigint,integer)", "_sweep_errors(integer)", "_sweep_external_ids(integer)",
+"_sweep_failure_hooks(integer)", "_sweep_follow_ups(integer)", "_sweep_group_limits(integer)",
+"_sweep_history()", "_sweep_job_retentions(integer)", "_sweep_keys(bigint,integer,boolean)",
+"_sweep_lane(bigint,integer,boolean)", "_sweep_lanes(bigint,integer,boolean)",
+"_sweep_locks_tried()", "_sweep_position()", "_sweep_queue(bigint,integer,boolean)",
+"_sweep_queues(bigint[],integer)", "_sweep_run_limits(integer)", "_sweep_second(double precision)",
+"_sweep_side_rows(integer)", "_sweep_step_failures(integer)", "_sweep_steps(integer)",
+"_sweep_suspects(integer)", "_sweep_whole_queue(bigint,integer)", "_sync_access_grants()",
+"_take_death_counts(text)", "_take_dedup_key(queue,job_request)", "_take_free_key(bigint,text)",
+"_take_job_keys(queue,job_request)", "_take_new_external_id(bigint,text)", "_task_of(job,boolean)",
+"_tick_after_change(schedule,schedule,timestamp with time zone)",
+"_tick_headers(jsonb,text,timestamp with time zone)", "_time_bucket(timestamp with time zone)",
+"_time_to_resume(job,timestamp with time zone)", "_to_record(text,text,jsonb)", "_tombstone()",
+"_tracked_task(jsonb)", "_transfer_key(bigint,text,bigint)", "_tree_node()",
+"_tree_nodes(jsonb,integer,integer)", "_trim_to_bytes(tid[],bigint)",
+"_try_lock_in_order(tid[],tid[],integer,timestamp with time zone)", "_try_lock_jobs(bigint[])",
+"_try_lock_queue_table()", "_try_lock_ready(tid[],integer,timestamp with time zone)",
+"_try_share_limits(bigint)", "_try_sweep_lock(bigint,double precision)", "_turn_holds_slot()",
+"_turn_parked_dependency()", "_turn_parked_group()", "_turn_queued()", "_turn_unparked()",
+"_unambiguous_pattern(text,integer)", "_unblock_dead_jobs(bigint,integer)",
+"_undo_wait_times(job[],timestamp with time zone)", "_unpark_batch()",
+"_unpark_deferred_dependents(bigint,integer)", "_unpark_dependents(bigint[])",
+"_unpark_failed_in(bigint,bigint)", "_unpark_for_claim(bigint)", "_unpark_group_jobs(loose_end[])",
+"_unpark_waiting_jobs(bigint[],bigint[],integer)", "_unrecorded_capabilities()",
+"_unwrap_dead_letter(bigint,bigint[])",
+"_utc_offset_change(text,timestamp with time zone,timestamp with time zone)",
+"_version_timeout(bigint)",
+"_wait(text,bigint,bigint,text,text[],interval,timestamp with time zone,boolean,text[])",
+"_waiting_groups(bigint,timestamp with time zone)", "_waiting_parent_findings()",
+"_wake_groups(queue,text)", "_wake_job(bigint)",
+"_wake_postponed_jobs(bigint,text,timestamp with time zone)", "_wal_timeline()",
+"_warn_of_capped_delay(queue,interval,interval)", "_warn_of_dead_letters(bigint)",
+"_warn_of_failed_dependency(bigint)", "_warn_of_follow_up_queue(text,text)",
+"_warn_of_months(text,interval,text)", "_warn_of_repeated_work(bigint[])", "_was_claimed(bigint)",
+"_watermark(bigint)", "_within_lock_share(text,integer,integer)", "_without_causes(text)",
+"_without_keys(jsonb,text[])", "_without_obstacles(bigint[],bigint[])", "_worker_findings()",
+"_written_by_this_xact(xid)", "_yields_external_ids(bigint,bigint[])", "ack(bigint,bigint,jsonb)",
+"ack_and_keep(bigint,bigint,interval,jsonb)", "ack_many(bigint[],bigint[],jsonb[])",
+"alter_queue(text,integer,interval,text,double precision,interval,interval,numrange,interval,interval,interval,text,text,integer,integer,interval,integer,text,boolean,integer,text[],jsonb)",
+"begin_step(bigint,bigint)", "blocked_groups()", "cancel(bigint,boolean)", "cancel_tree(bigint)",
+"change_jobs(text,jsonb,text,integer,boolean,boolean)", "child_counts(bigint[])",
+"child_results(bigint)", "claim(text,text,integer,interval)", "claim_delay_ms(text,integer)",
+"claim_group(text,text,integer,interval)", "count_dead_by_error(text,integer)",
+"count_dead_letters(text,integer)", "count_jobs(text,text)", "count_matching(jsonb,integer)",
+"count_matching_by_error(jsonb,integer)", "count_retrying_by_error(jsonb,integer)",
+"count_substates(text,integer)", "crashing_jobs()",
+"create_queue(text,integer,interval,text,double precision,interval,interval,numrange,interval,interval,interval,text,text,integer,integer,interval,integer,text,boolean,integer,jsonb)",
+"dead_letter(bigint,bigint,text)", "dead_letter_job(bigint,text)",
+"dead_letter_many(bigint[],bigint[],text[])",
+"declare_schedules(text,jsonb[],text[],boolean,boolean)", "deliver_outbox(text,jsonb[],interval)",
+"discard_dead(bigint[],text,integer)", "discard_done(bigint)", "doctor()",
+"drop_queue(text,boolean)",
+"enqueue(text,jsonb,integer,interval,timestamp with time zone,integer,interval,interval,text,double precision,interval,interval,numrange,text,text,text,interval,interval,bigint,bigint[],text,jsonb,jsonb)",
+"enqueue_many(text,jsonb[],integer[],interval[],timestamp with time zone[],jsonb[],integer,interval,interval,text,double precision,interval,interval,numrange,text[],text[],text,interval,interval,bigint,bigint[],text,jsonb)",
+"enqueue_outbox(text,text,jsonb,jsonb,jsonb)", "enqueue_tree(jsonb,integer,integer)",
+"estimate_jobs(boolean)", "explain_job(bigint)", "explain_signal(bigint,text)",
+"export_jobs(text[],jsonb)", "fail_step(bigint,bigint,text,integer,text,text,jsonb,text)",
+"find_jobs(jsonb,bigint,integer)", "get_external_ids(bigint)", "get_job(bigint)",
+"get_job_by_external_id(text,text)", "get_job_errors(bigint)", "get_job_options(bigint)",
+"get_keep_dead(bigint)", "get_progress(bigint)", "get_result(bigint)", "get_started_at(bigint)",
+"get_step_failures(bigint)", "get_steps(bigint)", "get_waits(bigint)", "grant_access(name,text)",
+"heartbeat(bigint,bigint,interval,jsonb)", "heartbeat_many(bigint[],bigint[],interval[],jsonb[])",
+"import_jobs(text[],jsonb)", "job_links(bigint,integer)", "job_moved_to(bigint)",
+"largest_groups(text,integer,integer)", "list_jobs(text,text,text,jsonb,bigint,integer)",
+"list_workers(text)", "min_client_version()", "next_run_at(text)",
+"next_runs(text,interval,text,integer,timestamp with time zone)", "pause_children(bigint)",
+"pause_group(text,text,timestamp with time zone,interval)", "pause_queue(text)",
+"pause_queue_until(text,timestamp with time zone,interval)", "pause_schedule(text)",
+"poll_queues(text[])", "pop(text,integer)", "promote(bigint)",
+"publish(text,jsonb,integer,interval,timestamp with time zone,text,jsonb,text,text,interval,interval,interval,boolean,jsonb)",
+"purge_queue(text)", "queue_metrics()", "queue_series(text,interval,interval)",
+"queue_stats(text,integer)", "raise_epoch(bigint)", "redrive(bigint[],text,integer,boolean)",
+"redrive_queue(text,integer,boolean)", "release(bigint,bigint,interval)",
+"release_dedup_key(text,text)", "release_many(bigint[],bigint[],interval[])",
+"reopen_step(bigint,text)", "repair()",
+"report_worker(text,text[],text,bigint,text,bigint,text,integer,integer,jsonb,text,boolean,interval,jsonb)",
+"reprioritize(bigint,integer)", "require_lease(bigint,bigint)",
+"rerun_for_children(bigint,bigint,bigint,bigint[])",
+"reschedule(bigint,timestamp with time zone,interval)", "reserve_sweep(interval)",
+"restart_attempts(bigint,bigint)", "restore_job(bigint)", "resume(bigint)",
+"resume_children(bigint)", "resume_group(text,text)", "resume_queue(text)", "resume_schedule(text)",
+"retry(bigint,bigint,text,interval)", "retry_many(bigint[],bigint[],text[],interval[])",
+"retry_window(text)", "revoke_access(name,text)", "run_schedule(text)",
+"save_step(bigint,bigint,text,jsonb)",
+"schedule(text,text,text,interval,jsonb,text,text,interval,text,integer,integer,interval,interval,text,double precision,interval,interval,numrange,text,text,jsonb,jsonb)",
+"schema_version()", "set_group_limits(text,text,integer,integer,interval)",
+"set_remote_subscriptions(integer,text[])", "set_shard(integer)", "set_storage(text)",
+"settle_and_claim(text[],text,integer,bigint[],bigint[],text[],jsonb[],text[],interval[],boolean[],integer[],boolean[],bigint,interval,jsonb[],interval[],jsonb)",
+"shard_number()", "signal(bigint,text,jsonb)", "signal_by_external_id(text,text,text,jsonb)",
+"stall_metrics()", "subscribe(text,text)", "suspend(bigint)", "sweep(integer)",
+"sweep_queue(text,integer)", "task_stats(text,interval,integer)", "test_routing(text)",
+"unblock_group(text,text)", "unlimited()", "unschedule(text)", "unsubscribe(text,text)",
+"wait_begin(text)", "wait_end(text)", "wait_for(bigint,bigint,text,interval,text)",
+"wait_for_any(bigint,bigint,text,text[],interval,timestamp with time zone,jsonb)",
+"wait_for_children(bigint,bigint,text)"}';
+
+set local pgq_install.other_functions = '{
+"_absent(bigint)", "_add_done_day(timestamp with time zone)", "_adopt(bigint[],bigint)",
+"_advance_marks(bigint)", "_advance_watermarks(bigint)", "_ailing_schedules()", "_announce(bigint)",
+"_apply_group_limits(queue,group_state[],text[],timestamp with time zone)",
+"_at_hand(tid[],integer,timestamp with time zone)",
+"_batch_items(jsonb,integer,text[],interval[],timestamp with time zone[],text,interval,interval,jsonb)",
+"_bury(bigint[],text,text[])", "_bury_expired(integer,boolean)", "_bury_orphans(bigint,integer)",
+"_can_be_job(jsonb,jsonb,integer,interval,timestamp with time zone,integer,timestamp with time zone)",
+"_cancel_family(bigint,boolean)", "_candidates_within_bytes(tid[])", "_carry_on(job[])",
+"_change_live_batch(text,jsonb,bigint[],boolean)", "_change_queues(boolean)",
+"_check_batch(jsonb[],text[])", "_check_dead_letter(bigint,text,jsonb,jsonb)",
+"_check_items(bigint[],bigint[],text[])", "_check_key(text,text,interval,interval,boolean,bigint)",
+"_check_keys(text[],text,interval,interval,interval[],timestamp with time zone[],text[])",
+"_check_letter(bigint,text,jsonb,jsonb)",
+"_claim_grouped(text,text,integer,interval,boolean,boolean,integer)",
+"_claim_in_order(text,text,integer,interval,boolean,boolean,integer)",
+"_claim_limited(text,text,integer,interval,boolean,boolean)",
+"_claim_past_suspects(text,text,integer,integer,interval,boolean)",
+"_claim_within_bytes(text,text,integer,interval,boolean,boolean)",
+"_clock_change(text,timestamp with time zone,timestamp with time zone)",
+"_count_by_error(jsonb,integer)", "_dead_family(bigint[],boolean)",
+"_dead_ids(bigint[],text,integer)",
+"_debounced(timestamp with time zone,interval,timestamp with time zone,timestamp with time zone)",
+"_defer_suspects(bigint[],text)", "_depend(bigint[],bigint[])", "_descend(bigint[])",
+"_dims(anyarray)", "_done_day(timestamp with time zone)", "_enqueue_follow_up(job,text,text)",
+"_enqueue_items(queue,jsonb,text[],jsonb[],integer[],interval[],timestamp with time zone[],jsonb[],integer,interval,interval,text,double precision,interval,interval,numrange,text[],text[],text,interval,interval,bigint,bigint[],text,jsonb)",
+"_enqueue_job(queue,jsonb,integer,interval,timestamp with time zone,integer,interval,interval,text,double precision,interval,interval,numrange,text,text,text,interval,interval,bigint,bigint[],text,jsonb)",
+"_enter_timeline()", "_entomb(bigint[],text,text[],bigint[])", "_exact(interval)",
+"_exact_or_forever(interval)", "_expire_jobs(integer,boolean)",
+"_expire_queue_jobs(bigint,integer)", "_expired_until(integer)", "_expiry_cursor(integer)",
+"_fire(schedule,timestamp with time zone,integer)", "_fire_schedules(integer,bigint)",
+"_forget(bigint[])", "_free_keys(loose_end[],boolean)", "_free_places(queue,text)",
+"_give_key(bigint,text,bigint,timestamp with time zone,interval)",
+"_give_keys(bigint,bigint[],text[],bigint[],bigint[])", "_give_up(bigint[])",
+"_group_key(bigint,text)", "_has_begun(bigint)", "_has_done_day(timestamp with time zone)",
+"_head_is_behind()", "_held_up(job)", "_hold_back(bigint[])", "_idle_key(bigint)",
+"_in_id_order(bigint[])", "_in_turn(bigint[],tid[],boolean)",
+"_insert_batch(queue,job_request,jsonb[],integer[],interval[],timestamp with time zone[],jsonb[],text[])",
+"_insert_job(queue,job_request)", "_insert_job_with_options(queue,job_request)",
+"_insert_jobs(queue,jsonb[],integer[],interval[],timestamp with time zone[],jsonb[],text[],integer,interval,interval,text,double precision,interval,interval,numrange)",
+"_jobs_within_bytes(text,integer,bigint)", "_judge(bigint[])", "_judge_groups(queue,text[])",
+"_keep(job[],text,bigint[],jsonb[])", "_keep_house(bigint)", "_lane_key(bigint)",
+"_lapsed(bigint,timestamp with time zone,bigint,integer)", "_let_go(bigint[])",
+"_let_in(queue,text,boolean,boolean)", "_line_up(queue,integer)",
+"_link(bigint[],bigint,bigint[],text,job)", "_link_key()", "_lock_in_order(bigint[],bigint[])",
+"_look_again(loose_end[])", "_look_ahead(bigint,integer)",
+"_loose_end(bigint,bigint,text,text,boolean)", "_lost(bigint,text)", "_maintain_queue(bigint)",
+"_make_days(bigint)", "_mark_later(bigint)", "_mark_linked(bigint[])", "_max_bytes()",
+"_mend_links(integer)",
+"_merge_queue_settings(queue,integer,interval,text,double precision,interval,interval,numrange,interval,interval,interval,text,text,integer,integer,interval,integer,text,boolean,integer,text[])",
+"_must_wait(bigint,text)", "_need_read_committed(text)",
+"_next_run(bigint[],text,timestamp with time zone)",
+"_next_time(bigint[],timestamp without time zone)", "_nobody_waits(bigint)", "_ours(xid)",
+"_outbox_arguments(jsonb)", "_pass_key(bigint,text,bigint)", "_pick(anyarray,bigint[])",
+"_pick_up(bigint,integer)", "_plain_jobs_within_bytes(bigint,integer)",
+"_policy(queue,text,interval,text,text)", "_prepare_request(queue,job_request)",
+"_queues_to_sweep()", "_readmit(queue,jsonb,jsonb,text)", "_reopen(bigint[])",
+"_repair_links(integer)", "_report(bigint[],text,jsonb[],text[])",
+"_reschedule_batch(jsonb,bigint[],boolean,timestamp with time zone)",
+"_reserve_external_id(bigint,text)", "_resolve_dedup(queue,text,boolean,boolean)",
+"_restore_lanes()", "_revive(bigint[])", "_rotate_candidates(queue,integer,boolean,boolean)",
+"_round_robin_candidates(queue,integer,boolean)", "_routes(text)", "_routines()",
+"_run_maintenance(bigint,boolean,boolean)",
+"_run_of_group(queue,text,timestamp with time zone,integer)",
+"_scan_candidates(queue,integer,boolean,integer)",
+"_scan_lanes(queue,integer,boolean,integer,boolean)", "_seek_places(queue,bigint)",
+"_seen_alive(bigint[])", "_select_for_round(queue,integer,boolean,boolean,integer,boolean)",
+"_select_grouped(queue,integer,boolean,boolean,integer,boolean)",
+"_settings(queue,integer,interval,text,double precision,interval,interval,numrange,interval,interval,interval,text,text,integer,integer,interval,integer,text,boolean,integer,text[])",
+"_settled(bigint,timestamp with time zone)", "_slot(timestamp with time zone)",
+"_slot_key(bigint,timestamp with time zone)", "_spend_bytes(jsonb,jsonb)",
+"_stands_still(bigint,timestamp with time zone)",
+"_start_deadline(bigint,bigint,interval,timestamp with time zone)", "_state(bigint)",
+"_store_failure_hook(bigint[],jsonb)", "_store_job_options(bigint[],jsonb)",
+"_store_keep_dead(bigint[],interval)", "_store_run_limit(bigint[],interval)",
+"_surplus(bigint[],integer)", "_tail(bigint,timestamp with time zone)",
+"_take_key(bigint,text,boolean,boolean)", "_take_keys(bigint,text[],boolean,boolean)",
+"_tended(bigint)", "_throttle_key(bigint)", "_throttled(queue)", "_tie_up(loose_end[],boolean)",
+"_timeline()", "_too_large(bigint[],jsonb[])", "_unlink(job[],text,bigint[],jsonb[])",
+"_unmarked()", "_wake(bigint)", "_wake_queues(bigint[])", "_walk(queue,integer,boolean,integer)",
+"_was_claimed_since(queue,timestamp with time zone)", "_whole_trees(bigint[])", "_withdraw(bigint)"}';
+
+set local pgq_install.added_relations = '{
+{access_grant,5e3be9e588478a480c2330903f045044}, {all_jobs,1f64de857312e67b87aa4fcdfdbce38d},
+{attempt_start,82e3ca0688cd583c70d768bb44291c7a}, {claimed_job,281c85faa71cc4e19771f50b1ed4c9b7},
+{crash_count,18850b8220bc757d9cde1bcf5443ead5}, {custom_lease,6013bb9b4f0f7b94e06bcbc6cdeaeeda},
+{dead_job,7b9ef13b0d61165bc0c7717cc0895e5c}, {dead_jobs,06fc5fbdbcc954ba0087025a0688d43d},
+{dead_purge,63cfbf9fd21e74de4a0194b9e984ddd7}, {dead_scan,d6831bd89c3e2ee7fc55caa8d16278b1},
+{death_count,b7d035217419e862b8545de4f1bdca52}, {dedup,e6b4034e42c98ffc40632daafd582462},
+{dedup_keys,661ba8c39fcca46aa0825d43c3e8fae8}, {done_job,0db58fe07e06cbf60c14ca1ec479c4c8},
+{done_job_expiring,9f2465e1c46e603ba8bde09eb654ab58},
+{done_job_legacy,4f809686e2bdd7bcddf9510acefa16d0},
+{done_job_permanent,8bcaac69db0fec88ed8d1d4316b088b2}, {done_jobs,44ced73a744ccda6bee1a42f7da62766},
+{epoch,f13ebe6408fb043f6dbd8f1c820e7f40}, {failure_hook,86e9eb242d092ba06eaa7ca02e061711},
+{follow_up,4b8047672119c9ac311c3665cbec92e6}, {given_retry_limit,f95931e19ebffc2c97c10f6c926256a8},
+{group_cursor,dd67337c4e41d7f0db8dcbda1f34ac45}, {group_setting,c374ad1935fec4153980666fdfaaa717},
+{group_settings,5bed0578c9c3bc3c6986890569c2e56b}, {group_state,ac28f8db815f97df38804f3f889b4fee},
+{group_sweep,97f8bd7903fa1fe7a858928d9140b068}, {group_throttle,922daad4e8dbdc9165d5eae226e97291},
+{import_id,4c575e94f922c8f3db8a2f786ac008ed}, {import_line,1174dc0ffde7ff3fad0bfee80b40d01a},
+{job,0abade3b950e5f1a84b9daa2e5c5cd95}, {job_count,1a84947dc90810cf6f51aae200613cc0},
+{job_error,870ceb8e74e2eea71853a2c19c13cd1d}, {job_errors,c18f6a4319fa316b6801b6719d1da9df},
+{job_external_id,2ddad70b4655af6ff5eac05deb9ec5bd}, {job_id_seq,d41d8cd98f00b204e9800998ecf8427e},
+{job_link,85661f693c6778b10c431d68ca8dff12}, {job_request,fc2be251008e1633f91dfe64fba3c8df},
+{job_retention,47682c06cc57c8a6aebd2e4d1bb09c39}, {job_step,f11de2b4163aee8a59c387b4cc00e3b8},
+{job_wait,83aeff164f95a7a44bab57fbbc285b35}, {jobs,f9d3b2a6e3d210082e318a56e1d34fb0},
+{lane,11f23d1f779b56772fb1acb75207eeb7}, {last_sweep,7b75fa65f63fab22e8455ef62402d870},
+{link,c1073faac5aacd48a75467a452fd22ab}, {loose_end,190c85d7e65cffcaf8853c42ae939139},
+{lost_ids,e16a5a21b4ca992d5e93e442c2c9c086}, {mark,e9c752d862ee5af858b3b465afc6c1b2},
+{mark_seq_seq,d41d8cd98f00b204e9800998ecf8427e}, {moved_jobs,0dff23b8930049c72e73f31c193224f6},
+{passed_over,3e84f3c72b916ef1d2cab6c8b14fa408}, {postponed_job,96bfd95f5b46d6016459bf56ba450b88},
+{pruned_pause,b1ed7c5fa55162ada96a3d8634dff915}, {queue,0accc439407b9b278f1db6d4b310a61b},
+{queue_id_seq,d41d8cd98f00b204e9800998ecf8427e}, {queue_minute,18582ea2983ff51a2066faf75369a310},
+{queue_option,f64ed62fcf88e652c12341ea4cc30a62}, {queue_options,3e75c892a20a6af8c372143cc99c3642},
+{queue_pause,ae62fe7aed864a77da92bc544f49000b}, {queue_state,d71a61c6450c72c8b755d88fe016111e},
+{queue_version_seq,d41d8cd98f00b204e9800998ecf8427e}, {queues,41b3ae998a0fdfaa582b18a5e40adfa4},
+{remote_subscription,7529b1b7eab9613bf5c646fd352bc718},
+{remote_subscriptions,1b453abdff86186d05bda9c9ecb7282c},
+{replacement,82fcf54bbce26037b0c6f1aaf20a8a84},
+{replacement_seq_seq,d41d8cd98f00b204e9800998ecf8427e}, {routine,a13157d35246390dc8a1ba1d8716b79f},
+{run_limit,b371dbf0bba58d259f6c864b14258554}, {schedule,5d2445cec6a7a5a74a1892405e631438},
+{schedule_declaration,551df5aece522371fb74df04a12eb1d2},
+{schedule_option,2848c87ee632265a12ef999644659197},
+{schedule_options,7b9d4e8c596c03a72b373636da7d4290},
+{schedule_owner,a5777dbb65e798bcf1224d46dd77a6db}, {schedules,e045c4f93d40fe4c0ed609ddb4348e8f},
+{starts_known_from,9cc7e56b03126727bdd5a43f53900380},
+{step_failure,55b7dc5c2e38552dd65a7ea39f9d5aed}, {subscription,ab6aa406bc37c013e9aeea4f826c1393},
+{subscriptions,5b0f413218c992bdefc7ba24266ca0bc}, {substate_count,f5db349a6f4809c41f5f86cb87f3a989},
+{suspect,f328d3fc8c3e3ebca4e6cda9bd6494d8}, {sweep_cursor,3da1950f233146707b9870a64d69db72},
+{task_minute,73bbc6e8a7eb1e95765994b47d2ed13f}, {task_state,0dae5163d74efde9efd58460c38c06a4},
+{throttle,eb9cf0ff9894641fd6f103b394355502}, {throttle_seq_seq,d41d8cd98f00b204e9800998ecf8427e},
+{timeline,763e8f444e50332f3b56dc226bc3872c}, {worker_report,0b93226d33b25864ecd811ac0b724c2a},
+{workers,a35d8565dafc7b5143475f087f92be6e}}';
+
+-- Rejects a migration that would replace or drop an object of an application, or overload one of
+-- its functions. The caller has set these arrays:
+--
+--   pgq_install.added_functions  signatures of the functions that the migration adds
+--   pgq_install.other_functions  signatures that it creates on the way, or drops if they exist
+--   pgq_install.added_relations  {name, MD5 of the comment} of the tables, views, sequences and
+--                                types that it adds or drops
+--
+-- An earlier migration may have left such an object for running calls. Its comment identifies it.
+do $$
+declare
+  namespace constant oid := (select oid from pg_namespace where nspname = current_schema());
+  added constant text[] := current_setting('pgq_install.added_functions')::text[];
+  others constant text[] := current_setting('pgq_install.other_functions')::text[];
+  relations constant text[] := current_setting('pgq_install.added_relations')::text[];
+  -- After a restore without comments, the name has to suffice.
+  has_no_comments constant boolean := current_setting('pgq_install.release') <> 'base'
+    and obj_description(to_regprocedure('schema_version()'), 'pg_proc') is null;
+  conflicts text[];
+begin
+  conflicts := array(
+    select 'function ' || f.signature
+    from pg_proc p
+    cross join replace(p.oid::regprocedure::text, '"', '') f (signature)
+    where p.pronamespace = namespace
+      and (p.proname in (select split_part(s, '(', 1) from unnest(added) s)
+        or f.signature = any (others))
+      and not (f.signature = any (added || others) and starts_with(p.proname, '_')
+        and (has_no_comments or coalesce(obj_description(p.oid, 'pg_proc'), '') ~ 'Private'))
+    union all
+    select coalesce(pg_describe_object('pg_class'::regclass, c.oid, 0),
+      pg_describe_object('pg_type'::regclass, t.oid, 0))
+    from generate_subscripts(relations, 1) i
+    left join pg_class c on c.relnamespace = namespace and c.relname = relations[i][1]
+    left join pg_type t on t.typnamespace = namespace and t.typname = relations[i][1]
+    where coalesce(c.oid, t.oid) is not null and not has_no_comments
+      and md5(coalesce(obj_description(c.oid, 'pg_class'), obj_description(t.oid, 'pg_type')))
+        is distinct from relations[i][2]
+    order by 1);
+  if conflicts <> '{}' then
+    raise exception 'the queue needs the names of these objects in schema %: %',
+      quote_ident(current_schema()),
+      array_to_string(conflicts[1 : 10], ', ') || case when cardinality(conflicts) > 10
+        then format(' and %s more', cardinality(conflicts) - 10) else '' end
+      using errcode = 'duplicate_object',
+        hint = case current_setting('pgq_install.release')
+          when 'base' then 'Nothing was changed. Choose another schema name.'
+          else 'Nothing was changed. Rename the objects, or move them to another schema.' end;
+  end if;
+end $$;
+
+-- Collects the warnings of a first installation, before it creates an object.
+do $$
+declare
+  namespace constant oid := (select oid from pg_namespace where nspname = current_schema());
+  warnings text[] := current_setting('pgq_install.warnings')::text[];
+begin
+  if current_setting('pgq_install.had_objects')::boolean then
+    warnings := warnings || format('schema %I is not empty. Give the queue a schema of its own if '
+      'you can: a later release may need a name that your application uses', current_schema());
+  end if;
+  warnings := warnings || array(
+    select format('schema %1$I was renamed from %2$I, and its functions now use the new '
+      'installation. To repair it, run: pgq migrate --schema %1$L', n.nspname, current_schema())
+    from pg_proc p
+    join pg_namespace n on n.oid = p.pronamespace
+    where p.proname = '_finish_release' and n.oid <> namespace
+      and 'search_path=' || current_setting('search_path') = any (p.proconfig));
+  perform set_config('pgq_install.warnings', warnings::text, true);
 end $$;
 
 create table alembic_version (
@@ -3108,6 +3824,26 @@ $$;
 
 comment on function _check_caller is 'Private: rejects a caller that can execute a function only because it is open to PUBLIC.';
 
+-- _is_own_function: returns whether a signature, as in table routine, is in _own_objects.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  Each call reads the whole list. _schema_functions tests all functions at once.
+create or replace function _is_own_function(signature text)
+returns boolean
+language plpgsql
+immutable
+set search_path from current
+as $$
+begin
+  return exists (
+    select from _own_objects() o
+    where o.kind = 'function' and o.name = replace(signature, '"', ''));
+end
+$$;
+
+comment on function _is_own_function is 'Private: returns whether a signature, as in table routine, is in _own_objects.';
+
 -- _option_keys: returns one row for each key that the `options` of a job, batch or queue may have.
 --
 -- Locks:  none.
@@ -3148,30 +3884,1317 @@ $$;
 
 comment on function _option_keys is 'Private: returns one row for each key that the `options` of a job, batch or queue may have.';
 
--- _role_capabilities: returns the rows of access_grant whose role still exists.
+-- _own_objects: returns the signature of each function, and the name of each table, view, sequence
+-- and type, that this release or an earlier one installs.
 --
 -- Locks:  none.
 -- Raises: nothing.
--- Notes:  After a restore only the name is known, and another role may have taken it. If the
---         privileges were restored too, the role must hold one: schema_version is part of every
---         capability.
-create or replace function _role_capabilities()
-returns table (grantee oid, capability text)
-language sql
-stable
+-- Notes:  `make sql` generates this file. Do not edit it. A signature is written as regprocedure
+--         prints it, without quotes. A migration can leave objects of earlier releases in place.
+create or replace function _own_objects()
+returns table (kind text, name text)
+language plpgsql
+immutable
+rows 1000
 set search_path from current
 as $$
-  select r.oid, a.capability
-  from access_grant a
-  join pg_roles r on r.oid = to_regrole(a.role)
-  join pg_proc p on p.oid = to_regproc('schema_version')
-  where case when a.table_oid = a.tableoid then a.role_oid = r.oid
-    else has_function_privilege(r.oid, p.oid, 'execute')
-      or not exists (select from aclexplode(p.proacl) x where x.grantee <> p.proowner)
-    end
+begin
+  return query select 'function', unnest(array[
+    '_absent(bigint)',
+    '_ack_in_slices(bigint[],bigint[],jsonb[])',
+    '_ack_remaining(bigint[],bigint[],jsonb[],bigint[],bigint[],bigint[],bigint[])',
+    '_action_filter(text,jsonb)',
+    '_add_dead_scan(bigint,timestamp with time zone,timestamp with time zone,boolean)',
+    '_add_dependencies(bigint[],bigint[])',
+    '_add_done_day(timestamp with time zone)',
+    '_add_ended_children(bigint[],jsonb)',
+    '_add_error_details(bigint,jsonb)',
+    '_add_job(queue,job_request)',
+    '_add_lane(bigint,boolean,boolean)',
+    '_add_to_series(bigint,timestamp with time zone,jsonb)',
+    '_add_to_tasks(bigint,timestamp with time zone,jsonb)',
+    '_adopt(bigint[],bigint)',
+    '_advance_heads(bigint)',
+    '_advance_marks(bigint)',
+    '_advance_sweep_cursor(bigint[],boolean,boolean,bigint)',
+    '_advance_tail(bigint,mark,timestamp with time zone,timestamp with time zone,boolean)',
+    '_advance_watermarks(bigint)',
+    '_ailing_schedules()',
+    '_align_window(bigint,interval,interval)',
+    '_all_lanes()',
+    '_announce(bigint)',
+    '_apply_grants()',
+    '_apply_group_limits(queue,group_state[],text[],timestamp with time zone)',
+    '_apply_import()',
+    '_apply_item(job_request,jsonb)',
+    '_apply_job_options(queue,jsonb)',
+    '_apply_job_replacement(bigint)',
+    '_apply_on_dead(bigint[])',
+    '_apply_policy(queue,text,interval,text,text)',
+    '_apply_queue_settings(queue,queue,text,text[])',
+    '_apply_replacement(bigint,text)',
+    '_apply_retry_for(queue,job_request)',
+    '_apply_schedule_edit(schedule,schedule)',
+    '_apply_storage(boolean)',
+    '_argument_forms(text)',
+    '_argument_path(text,text)',
+    '_array_bounds(anyarray)',
+    '_array_select(anyarray,bigint[])',
+    '_assign_external_id(bigint,text,bigint)',
+    '_assign_key(bigint,text,bigint,timestamp with time zone,interval)',
+    '_assign_keys(bigint,bigint[],text[],bigint[],bigint[])',
+    '_assign_request_key(bigint,job_request,bigint,timestamp with time zone)',
+    '_at_hand(tid[],integer,timestamp with time zone)',
+    '_attach_children(bigint[],bigint)',
+    '_attempt_deadline(job,interval,timestamp with time zone,boolean)',
+    '_attempt_start(job)',
+    '_backlog(bigint,integer,timestamp with time zone)',
+    '_backlog_hint(bigint,text)',
+    '_backlogged_groups(queue,integer,timestamp with time zone,timestamp with time zone)',
+    '_backoff(integer,text,double precision,interval,interval,numrange)',
+    '_batch_items(jsonb,integer,text[],interval[],timestamp with time '
+    'zone[],text,interval,interval,jsonb)',
+    '_batch_requests(job_request,jsonb,jsonb[],integer[],interval[],timestamp with time '
+    'zone[],jsonb[],text[],text[])',
+    '_begin_sweep(text,integer)',
+    '_begin_wait(bigint,text,text[],interval,timestamp with time zone,boolean,timestamp with '
+    'time zone)',
+    '_blocked_in_group(job)',
+    '_broken_indexes()',
+    '_bucket_lock_key(bigint,timestamp with time zone)',
+    '_budget()',
+    '_budget_is_per_queue(integer)',
+    '_budget_is_spent()',
+    '_budget_left(text)',
+    '_bury(bigint[],text,text[])',
+    '_bury_expired(integer,boolean)',
+    '_bury_orphans(bigint,integer)',
+    '_call_enqueue(text,job_request)',
+    '_can_be_job(jsonb,jsonb,integer,interval,timestamp with time zone,integer,timestamp with '
+    'time zone)',
+    '_can_replay(jsonb)',
+    '_can_run(bigint)',
+    '_cancel_batch(jsonb,bigint[],boolean,boolean)',
+    '_cancel_dependent(job,bigint)',
+    '_cancel_family(bigint,boolean)',
+    '_cancel_locked(bigint[])',
+    '_cancel_subtree(bigint,boolean)',
+    '_cancelled_by(jsonb)',
+    '_cancelled_dependents(bigint[],integer)',
+    '_candidate_groups(bigint,timestamp with time zone)',
+    '_candidates_within_bytes(tid[])',
+    '_capabilities()',
+    '_capability_privileges()',
+    '_carry_crash_count(bigint,bigint)',
+    '_carry_on(job[])',
+    '_ceil_to_ms(double precision)',
+    '_change_dead_batch(text,jsonb,bigint[],boolean)',
+    '_change_live_batch(text,jsonb,bigint[],boolean)',
+    '_change_queued_batch(text,jsonb,bigint[],boolean,timestamp with time zone)',
+    '_change_queues(boolean)',
+    '_channel(bigint)',
+    '_check_access(name,text)',
+    '_check_alignment(jsonb,text,interval)',
+    '_check_arrays(text[],text[])',
+    '_check_batch(jsonb[],text[])',
+    '_check_batch_keys(text[],text,interval,interval,interval[],timestamp with time '
+    'zone[],text[])',
+    '_check_bound(integer)',
+    '_check_bulk_caller()',
+    '_check_caller(regproc)',
+    '_check_choice(text,text,text[])',
+    '_check_counts(jsonb)',
+    '_check_dead_letter(bigint,text,jsonb,jsonb)',
+    '_check_dead_selection(bigint[],text,integer)',
+    '_check_dedup(text,text,interval,interval,boolean,bigint)',
+    '_check_duration(text,interval,boolean)',
+    '_check_edited_job(schedule,schedule)',
+    '_check_filter(text,text)',
+    '_check_group(text,bigint)',
+    '_check_group_limit(text,integer,integer)',
+    '_check_import()',
+    '_check_items(bigint[],bigint[],text[])',
+    '_check_job(queue,jsonb,jsonb,integer,interval,timestamp with time zone)',
+    '_check_job_filter(jsonb)',
+    '_check_job_option(text,jsonb)',
+    '_check_jobs(queue,jsonb[],jsonb[],integer[],interval[],timestamp with time zone[])',
+    '_check_key(text,text,interval,interval,boolean,bigint)',
+    '_check_keys(text[],text,interval,interval,interval[],timestamp with time zone[],text[])',
+    '_check_lease(text,interval)',
+    '_check_letter(bigint,text,jsonb,jsonb)',
+    '_check_limits(text,integer,integer,interval,integer,text)',
+    '_check_links(bigint[],text)',
+    '_check_move(text[])',
+    '_check_node(jsonb,integer,integer)',
+    '_check_not_null(text,anyelement)',
+    '_check_options(jsonb)',
+    '_check_other_job_options(jsonb)',
+    '_check_pattern(text)',
+    '_check_queue_list(text[],integer[],boolean[])',
+    '_check_queue_name(text)',
+    '_check_queue_options(jsonb)',
+    '_check_record(text,jsonb,text[],text[])',
+    '_check_run_options(integer,interval,interval,text,double '
+    'precision,interval,interval,numrange)',
+    '_check_run_time(timestamp with time zone,interval)',
+    '_check_schedule(text,text,interval,text)',
+    '_check_schedule_runs(schedule,timestamp with time zone)',
+    '_check_settle_arrays(bigint[],bigint[],text[],text[])',
+    '_check_step_name(text,text)',
+    '_check_step_record(jsonb)',
+    '_check_task_counts(jsonb)',
+    '_check_times(text,interval,text)',
+    '_check_topic(text)',
+    '_checked_pause_end(timestamp with time zone,interval,timestamp with time zone)',
+    '_checked_request(job_request)',
+    '_choose_batch(queue,tid[],bigint[],integer,timestamp with time zone,timestamp with time '
+    'zone)',
+    '_choose_for_round(queue,integer,bigint,boolean,boolean,integer,boolean)',
+    '_claim_after_suspects(text,text,integer,interval,bigint,boolean,integer)',
+    '_claim_budget_bytes()',
+    '_claim_budget_rows()',
+    '_claim_from_queues(text[],text,integer,interval,bigint,integer[],boolean[])',
+    '_claim_grouped(text,text,integer,interval,boolean,boolean,integer)',
+    '_claim_in_order(text,text,integer,interval,boolean,boolean,integer)',
+    '_claim_in_rounds(text,text,integer,interval,bigint,boolean,boolean,boolean)',
+    '_claim_jobs(text,text,integer,interval,bigint,boolean,boolean,boolean)',
+    '_claim_limited(text,text,integer,interval,boolean,boolean)',
+    '_claim_listed_queue(text,text,integer,interval,bigint,boolean,boolean)',
+    '_claim_made_progress(bigint)',
+    '_claim_past_suspects(text,text,integer,integer,interval,boolean)',
+    '_claim_within_bytes(text,text,integer,interval,boolean,boolean)',
+    '_claim_within_limits(text,text,integer,interval,bigint,boolean,boolean,boolean)',
+    '_clean_up_acks(loose_end[],bigint[],bigint[],jsonb[])',
+    '_clean_up_jobs(text,loose_end[],bigint[],bigint[],jsonb[],text[])',
+    '_cleanup_item(bigint,bigint,text,text,boolean)',
+    '_clear_progress(bigint)',
+    '_clear_side_rows(bigint)',
+    '_clear_unfinished_maintenance(bigint)',
+    '_clock_change(text,timestamp with time zone,timestamp with time zone)',
+    '_column_write_privileges()',
+    '_complete_request(queue,job_request)',
+    '_copy_errors(bigint,bigint)',
+    '_count_by_error(jsonb,integer)',
+    '_count_deaths(text,bigint,timestamp with time zone)',
+    '_count_declined_lock()',
+    '_count_deferred_unparks(bigint,bigint)',
+    '_count_sweep_lock()',
+    '_count_within_bytes(bigint,integer,bigint)',
+    '_crash_count_applies(job,bigint,integer)',
+    '_crash_findings()',
+    '_crashes_until_isolated()',
+    '_cron_days(bigint[],date)',
+    '_cron_next_in_zone(bigint[],text,timestamp with time zone)',
+    '_cron_next_local(bigint[],timestamp without time zone)',
+    '_cron_value(text,text[])',
+    '_dead_family(bigint[],boolean)',
+    '_dead_ids(bigint[],text,integer)',
+    '_dead_letter_expired(bigint[])',
+    '_dead_letter_jobs(bigint[],text,text[])',
+    '_dead_member(bigint)',
+    '_dead_scan_start(bigint,timestamp with time zone)',
+    '_dead_tree_ids(bigint[],boolean)',
+    '_debounce_run_at(timestamp with time zone,interval,timestamp with time zone,timestamp with'
+    ' time zone)',
+    '_debounced(timestamp with time zone,interval,timestamp with time zone,timestamp with time '
+    'zone)',
+    '_declaration_status(schedule_declaration)',
+    '_declare_schedule(schedule_declaration,jsonb)',
+    '_declined_locks()',
+    '_dedup_window(text,interval)',
+    '_defer_group_unparks(queue,bigint)',
+    '_defer_link_flag(bigint)',
+    '_defer_replacement(queue,job_request)',
+    '_defer_suspects(bigint[],text)',
+    '_deferred_link_flags()',
+    '_delete_dead_jobs(bigint[])',
+    '_delete_done_job(bigint)',
+    '_delete_for_replace(bigint)',
+    '_delete_history(regclass,date)',
+    '_delete_links(bigint[])',
+    '_delete_moved_queues(bigint[],bigint[],integer)',
+    '_delete_moved_schedules(text[])',
+    '_delete_queue_rows(bigint,integer)',
+    '_delete_side_rows(bigint[])',
+    '_delete_steps(bigint[],bigint)',
+    '_depend(bigint[],bigint[])',
+    '_descend(bigint[])',
+    '_dims(anyarray)',
+    '_done_day(timestamp with time zone)',
+    '_doublings(double precision)',
+    '_drop_legacy_tables()',
+    '_due_before_wait(bigint,timestamp with time zone)',
+    '_duration_option(jsonb,text,boolean)',
+    '_earlier_version(text,text[],text[])',
+    '_empty_legacy_tables()',
+    '_end_of_waits(bigint,text[])',
+    '_end_wait(bigint,text,text,text)',
+    '_enforce_group_limits(queue,group_state[],text[],timestamp with time zone)',
+    '_enqueue_each(queue,job_request[],text[])',
+    '_enqueue_follow_up(job,text,text)',
+    '_enqueue_items(queue,jsonb,text[],jsonb[],integer[],interval[],timestamp with time '
+    'zone[],jsonb[],integer,interval,interval,text,double precision,interval,interval,numrange,'
+    'text[],text[],text,interval,interval,bigint,bigint[],text,jsonb)',
+    '_enqueue_job(queue,jsonb,integer,interval,timestamp with time '
+    'zone,integer,interval,interval,text,double precision,interval,interval,numrange,text,text,'
+    'text,interval,interval,bigint,bigint[],text,jsonb)',
+    '_enqueue_tick(schedule,timestamp with time zone)',
+    '_enter_timeline()',
+    '_entomb(bigint[],text,text[],bigint[])',
+    '_epoch_lock_key()',
+    '_error_group(text)',
+    '_error_message(text)',
+    '_error_pattern(text)',
+    '_evaluate_deps(bigint[])',
+    '_evaluate_group_heads(queue,text[])',
+    '_evaluate_lane_heads(bigint,integer)',
+    '_exact(interval)',
+    '_exact_or_forever(interval)',
+    '_excess_privileges()',
+    '_excess_slot_holders(bigint[],integer)',
+    '_exhaustion_errors(bigint[])',
+    '_expected_indexes()',
+    '_expire_in_batches(integer,integer)',
+    '_expire_in_queue(bigint,integer,boolean)',
+    '_expire_jobs(integer,boolean)',
+    '_expire_oldest_jobs(integer)',
+    '_expire_queue_jobs(bigint,integer)',
+    '_expired_at_export(timestamp with time zone,timestamp with time zone)',
+    '_expired_leases_past_head(bigint,timestamp with time zone,bigint,integer)',
+    '_expired_legacy_tables(date)',
+    '_expired_until(integer)',
+    '_expires_for(bigint,bigint)',
+    '_expiry_checked_at(bigint,timestamp with time zone)',
+    '_expiry_cursor(integer)',
+    '_expiry_days(regclass)',
+    '_expiry_error()',
+    '_expiry_errors(bigint[])',
+    '_expiry_overlap()',
+    '_explain_backlog(job,timestamp with time zone)',
+    '_explain_group(queue,job,timestamp with time zone)',
+    '_explain_limits(queue,timestamp with time zone)',
+    '_explain_links(bigint,bigint,text)',
+    '_explain_next_in_group(bigint,text,timestamp with time zone,timestamp with time zone)',
+    '_export_records(bigint[])',
+    '_export_schedules(text[])',
+    '_exported_jobs(bigint[],timestamp with time zone)',
+    '_external_id_holder(bigint,text)',
+    '_failed_dependency(bigint,text)',
+    '_failover_is_checked()',
+    '_failure_hook(bigint,integer)',
+    '_failure_of(bigint,bigint)',
+    '_failure_threshold()',
+    '_filter_direction(jsonb)',
+    '_filter_ids(jsonb)',
+    '_filter_run_time(jsonb)',
+    '_filter_sources(jsonb)',
+    '_find_queue(text)',
+    '_find_schedule(text)',
+    '_finish_jobs(job[],text,bigint[],jsonb[])',
+    '_finish_release()',
+    '_fire(schedule,timestamp with time zone,integer)',
+    '_fire_due_schedules(integer,bigint)',
+    '_fire_schedule(schedule,timestamp with time zone,integer)',
+    '_fire_schedules(integer,bigint)',
+    '_first_bit(bigint,integer)',
+    '_first_in_groups(queue,text[],timestamp with time zone,timestamp with time zone)',
+    '_first_job_is_locked(bigint,text,timestamp with time zone,timestamp with time zone)',
+    '_first_jobs(bigint,timestamp with time zone,timestamp with time zone,bigint)',
+    '_first_lane(bigint)',
+    '_first_signal(bigint,text[])',
+    '_fits(jsonb,integer)',
+    '_fixed_interval(interval)',
+    '_fixed_interval_or_inf(interval)',
+    '_flag_linked(bigint[])',
+    '_flag_links_on_replica()',
+    '_flag_queue_side_rows(bigint)',
+    '_flag_side_rows(bigint[])',
+    '_flush_wal()',
+    '_follow_up_findings()',
+    '_follow_up_option_names()',
+    '_follow_up_request(jsonb)',
+    '_forget(bigint[])',
+    '_forget_lost_jobs()',
+    '_forget_old_declarations(timestamp with time zone)',
+    '_forward_external_ids(bigint,bigint)',
+    '_forward_side_rows(bigint,bigint,boolean)',
+    '_forward_steps(bigint,bigint,integer)',
+    '_free_keys(loose_end[],boolean)',
+    '_free_places(queue,text)',
+    '_free_slots(queue,text)',
+    '_function_findings()',
+    '_function_hashes()',
+    '_give_key(bigint,text,bigint,timestamp with time zone,interval)',
+    '_give_keys(bigint,bigint[],text[],bigint[],bigint[])',
+    '_give_up(bigint[])',
+    '_granted_privileges()',
+    '_group_backlog(bigint,text,integer,timestamp with time zone,timestamp with time zone)',
+    '_group_can_start(queue,text,timestamp with time zone)',
+    '_group_findings()',
+    '_group_is_due(bigint,text,bigint,timestamp with time zone,timestamp with time zone)',
+    '_group_key(bigint,text)',
+    '_group_limits(queue,text,timestamp with time zone)',
+    '_group_limits_lock_key(bigint)',
+    '_group_limits_swept_until()',
+    '_group_lock_key(bigint,text)',
+    '_group_size(bigint,text,bigint,timestamp with time zone,timestamp with time zone)',
+    '_group_stall(queue,timestamp with time zone)',
+    '_groups_below(bigint,integer,bigint,text,integer,timestamp with time zone,timestamp with '
+    'time zone)',
+    '_handle_failover()',
+    '_has_application()',
+    '_has_begun(bigint)',
+    '_has_done_day(timestamp with time zone)',
+    '_has_given_retry_limit(bigint)',
+    '_has_group_limits(bigint)',
+    '_has_initial_state(jsonb)',
+    '_has_jobs()',
+    '_has_other_privileges(oid)',
+    '_has_outlasted_children(bigint)',
+    '_has_parked_jobs(bigint,text)',
+    '_has_pending_link_flags()',
+    '_has_queued_jobs(bigint,text,timestamp with time zone)',
+    '_has_recent_claims(queue,timestamp with time zone,timestamp with time zone)',
+    '_has_retry_formula(double precision)',
+    '_has_side_options(jsonb)',
+    '_has_side_rows(job)',
+    '_has_started(bigint)',
+    '_has_unknown_task(bigint,bigint,text,timestamp with time zone,timestamp with time zone)',
+    '_has_unmet_deps(bigint,text)',
+    '_head_is_behind()',
+    '_head_is_stalled(bigint,timestamp with time zone)',
+    '_held_up(job)',
+    '_history_findings()',
+    '_history_row(job,text,jsonb,timestamp with time zone)',
+    '_hold_back(bigint[])',
+    '_hold_group(queue,text,integer)',
+    '_holder_lookahead()',
+    '_id_as_number(jsonb)',
+    '_idle_key(bigint)',
+    '_idle_lock_key(bigint)',
+    '_ids_to_lock(bigint[],boolean)',
+    '_import_committed()',
+    '_import_expired_leases()',
+    '_import_external_ids()',
+    '_import_groups(bigint[])',
+    '_import_keys()',
+    '_import_lines_read()',
+    '_import_live_jobs(bigint[])',
+    '_import_lock_key(bigint)',
+    '_import_queues()',
+    '_import_schedules(jsonb)',
+    '_imported_id(bigint,text)',
+    '_imported_job(jsonb,bigint)',
+    '_in_id_order(bigint[])',
+    '_in_turn(bigint[],tid[],boolean)',
+    '_index_findings()',
+    '_index_repair(text,text,text,text)',
+    '_inherit_delay(job,interval,timestamp with time zone)',
+    '_input_index(bigint,bigint[],integer[])',
+    '_insert_batch(queue,job_request,jsonb[],integer[],interval[],timestamp with time '
+    'zone[],jsonb[],text[])',
+    '_insert_job(queue,job_request)',
+    '_insert_job_with_options(queue,job_request)',
+    '_insert_jobs(queue,jsonb[],integer[],interval[],timestamp with time '
+    'zone[],jsonb[],text[],integer,interval,interval,text,double '
+    'precision,interval,interval,numrange)',
+    '_insert_new_batch(queue,job_request,jsonb[],integer[],interval[],timestamp with time '
+    'zone[],jsonb[],text[])',
+    '_insert_new_job(queue,job_request,bigint)',
+    '_insert_plain_batch(queue,jsonb[])',
+    '_insert_restored_job(done_job)',
+    '_insert_step(bigint,boolean,text,jsonb,text,timestamp with time zone)',
+    '_installation_findings()',
+    '_interface()',
+    '_interleave_groups(queue,text[],integer,timestamp with time zone,timestamp with time zone)',
+    '_is_ascending(bigint[])',
+    '_is_dead_letter(jsonb)',
+    '_is_due_by_wait(timestamp with time zone,timestamp with time zone,timestamp with time '
+    'zone)',
+    '_is_due_soon(timestamp with time zone,timestamp with time zone)',
+    '_is_in_sorted(bigint,bigint[])',
+    '_is_in_wait(bigint)',
+    '_is_letter_link(boolean,text)',
+    '_is_number_between(jsonb,numeric,numeric,boolean)',
+    '_is_outbox_job(integer,jsonb)',
+    '_is_own_function(text)',
+    '_is_parked(smallint)',
+    '_is_paused(bigint,boolean)',
+    '_is_plain_follow_up(jsonb)',
+    '_is_postponed(bigint,text,timestamp with time zone,bigint)',
+    '_is_queue_pattern(text)',
+    '_is_read_committed()',
+    '_is_same_application(schedule_declaration,text,text[])',
+    '_is_small_json(jsonb)',
+    '_is_subscriber()',
+    '_is_superseded(bigint)',
+    '_is_unlogged()',
+    '_is_valid_batch(bigint[],bigint[])',
+    '_is_valid_content(jsonb,jsonb,integer)',
+    '_is_valid_duration(interval)',
+    '_is_valid_external_id(jsonb)',
+    '_is_valid_headers(jsonb,integer)',
+    '_is_valid_job(jsonb,jsonb,integer,interval,timestamp with time zone,integer,timestamp with'
+    ' time zone)',
+    '_is_valid_key(text)',
+    '_is_valid_position(integer,interval,timestamp with time zone,timestamp with time zone)',
+    '_is_valid_priority(integer)',
+    '_is_valid_retry_for(interval)',
+    '_is_valid_run_at(timestamp with time zone,timestamp with time zone)',
+    '_job_bytes(bigint)',
+    '_job_digest(bigint,timestamp with time zone,text,timestamp with time zone,jsonb,jsonb)',
+    '_job_findings()',
+    '_job_of_dead(dead_job)',
+    '_job_of_done(done_job)',
+    '_job_of_letter(bigint)',
+    '_job_option_names()',
+    '_job_settings(queue,jsonb)',
+    '_job_state(bigint)',
+    '_job_timeout(job,bigint,interval)',
+    '_job_updates()',
+    '_jobs_checked_past_head()',
+    '_jobs_with_external_id(text)',
+    '_jobs_within_budget(text,bigint[])',
+    '_jobs_within_bytes(text,integer,bigint)',
+    '_json_bytes(jsonb)',
+    '_json_digest(jsonb)',
+    '_json_field(text,jsonb)',
+    '_judge(bigint[])',
+    '_judge_groups(queue,text[])',
+    '_keep(job[],text,bigint[],jsonb[])',
+    '_keep_house(bigint)',
+    '_keep_key_until(bigint,timestamp with time zone)',
+    '_keep_links_for_replay(bigint[],bigint[])',
+    '_keeps_position(job,job_request,timestamp with time zone)',
+    '_kept_by_replacement(job,queue,job_request,timestamp with time zone)',
+    '_kept_lane(bigint)',
+    '_key_cursor_id(bigint)',
+    '_key_holders(text,bigint[])',
+    '_key_row(bigint,text)',
+    '_lane_has_side_rows(lane)',
+    '_lane_id(bigint,integer)',
+    '_lane_key(bigint)',
+    '_lane_lock_key(bigint)',
+    '_lane_sample_size()',
+    '_lane_sweep_is_due(mark,timestamp with time zone)',
+    '_lapsed(bigint,timestamp with time zone,bigint,integer)',
+    '_last_lane(bigint)',
+    '_last_replacement(bigint,text)',
+    '_latest_tick(bigint[],interval,text,timestamp with time zone,timestamp with time zone)',
+    '_lease_end(job)',
+    '_let_go(bigint[])',
+    '_let_in(queue,text,boolean,boolean)',
+    '_letter_of(bigint)',
+    '_letter_options(jsonb)',
+    '_letter_payload(job,text,text,timestamp with time zone)',
+    '_letter_settings(jsonb,queue)',
+    '_like_pattern(text)',
+    '_limit_lock_key(bigint)',
+    '_limited_until(queue)',
+    '_limits_lock_key_0003(bigint)',
+    '_line_up(queue,integer)',
+    '_link(bigint[],bigint,bigint[],text,job)',
+    '_link_committed()',
+    '_link_dead_letter(bigint,bigint,text)',
+    '_link_key()',
+    '_link_lock_key()',
+    '_link_new_jobs(bigint[],bigint,bigint[],text,job)',
+    '_link_request(bigint[],job_request,job)',
+    '_linked_children(bigint,bigint,integer,integer)',
+    '_linked_parent(bigint)',
+    '_listing_hint(jsonb)',
+    '_live_dead_or_gone(bigint)',
+    '_live_state(job,timestamp with time zone)',
+    '_lock_batch(bigint[],bigint[])',
+    '_lock_dead_jobs(bigint[],text,integer)',
+    '_lock_dead_members(bigint[])',
+    '_lock_dead_trees(bigint[])',
+    '_lock_for_move(bigint[])',
+    '_lock_group_batch(queue,text,timestamp with time zone,integer)',
+    '_lock_in_order(bigint[],bigint[])',
+    '_lock_is_free(bigint)',
+    '_lock_is_shareable(bigint)',
+    '_lock_jobs(bigint[],boolean)',
+    '_lock_jobs_to_recover(bigint,mark,integer,integer,timestamp with time zone)',
+    '_lock_limit_usage(queue)',
+    '_lock_limits(text,boolean,boolean)',
+    '_lock_oldest_dead_jobs(text,integer,bigint[])',
+    '_lock_queue_table(boolean)',
+    '_locks_left()',
+    '_long_running_jobs(bigint,timestamp with time zone)',
+    '_longest_duration()',
+    '_longest_retry_delay(double precision)',
+    '_look_again(loose_end[])',
+    '_look_ahead(bigint,integer)',
+    '_loose_end(bigint,bigint,text,text,boolean)',
+    '_lost(bigint,text)',
+    '_lost_or_gone(bigint)',
+    '_lowest_sufficient(double precision,text,double precision,double precision,double '
+    'precision,double precision,double precision,double precision,double precision)',
+    '_maintain_for_claim(bigint)',
+    '_maintain_queue(bigint)',
+    '_maintenance_failed_at(bigint)',
+    '_maintenance_interval()',
+    '_maintenance_is_due(bigint,timestamp with time zone)',
+    '_maintenance_is_unfinished(bigint)',
+    '_make_days(bigint)',
+    '_make_due(timestamp with time zone,timestamp with time zone,timestamp with time zone)',
+    '_mark_later(bigint)',
+    '_mark_linked(bigint[])',
+    '_matching_jobs(jsonb,bigint,integer)',
+    '_max_bytes()',
+    '_max_crashes_error(bigint)',
+    '_max_drained_lanes()',
+    '_max_expired_run()',
+    '_max_follow_up_bytes()',
+    '_max_groups_per_scan()',
+    '_max_integer()',
+    '_max_retry_delay(interval,interval,queue)',
+    '_max_tasks()',
+    '_may_be_suspect(text)',
+    '_may_have_substate(job,timestamp with time zone)',
+    '_mend_links(integer)',
+    '_merge_queue_settings(queue,integer,interval,text,double precision,interval,interval,numra'
+    'nge,interval,interval,interval,text,text,integer,integer,interval,integer,text,boolean,int'
+    'eger,text[])',
+    '_misfire_window(text,interval)',
+    '_missing_follow_up_queues(integer)',
+    '_move_group_cursor(bigint,bigint,text)',
+    '_move_to_dead(bigint[],text,text[],bigint[])',
+    '_must_wait(bigint,text)',
+    '_named_zone(text)',
+    '_need_read_committed(text)',
+    '_needs_evaluation(boolean,bigint)',
+    '_new_declaration(text,jsonb[],text[])',
+    '_new_run_time(timestamp with time zone,interval)',
+    '_next_claim(queue)',
+    '_next_due(queue)',
+    '_next_in_groups(queue,text[],integer[],timestamp with time zone,timestamp with time '
+    'zone,integer)',
+    '_next_job_id()',
+    '_next_maintenance_at(bigint)',
+    '_next_queues(bigint,bigint)',
+    '_next_run(bigint[],text,timestamp with time zone)',
+    '_next_tick(bigint[],interval,text,timestamp with time zone)',
+    '_next_time(bigint[],timestamp without time zone)',
+    '_next_token(bigint,bigint)',
+    '_next_within_limits(queue,text[],integer[],timestamp with time zone,timestamp with time '
+    'zone)',
+    '_no_idle_consumer(bigint)',
+    '_no_job()',
+    '_no_open_producer(bigint)',
+    '_nobody_waits(bigint)',
+    '_note_custom_lease(interval,bigint,text,timestamp with time zone)',
+    '_nothing_to_sweep(bigint,timestamp with time zone)',
+    '_notify_if_idle(bigint)',
+    '_notify_job_queues(bigint[])',
+    '_notify_running(bigint[])',
+    '_now()',
+    '_obtain_external_id(bigint,text,bigint[])',
+    '_old_xid_age(timestamp with time zone)',
+    '_oldest_orphans(text,integer)',
+    '_open_claim_budget()',
+    '_open_waits(bigint)',
+    '_option_keys()',
+    '_order_candidates(bigint[],tid[],boolean)',
+    '_ours(xid)',
+    '_outbox_arguments(jsonb)',
+    '_outbox_attempts()',
+    '_outbox_request(jsonb,jsonb,jsonb)',
+    '_outdated_versions(bigint[])',
+    '_oversized_results(bigint[],jsonb[])',
+    '_own_keep_dead(bigint,integer)',
+    '_own_objects()',
+    '_own_run_at(job)',
+    '_page_of_jobs(jsonb,bigint,integer)',
+    '_park_dependents(bigint[])',
+    '_park_group_backlog(queue,integer)',
+    '_park_group_jobs(queue,text,bigint[],integer,timestamp with time zone,timestamp with time '
+    'zone)',
+    '_parse_cron(text)',
+    '_parse_cron_field(text,integer)',
+    '_pass_key(bigint,text,bigint)',
+    '_pause_end(bigint)',
+    '_payload_bytes(jsonb,jsonb)',
+    '_pending_cancellations(bigint)',
+    '_pending_link_flags()',
+    '_pending_wait(bigint,timestamp with time zone,timestamp with time zone)',
+    '_pick(anyarray,bigint[])',
+    '_pick_up(bigint,integer)',
+    '_plain_jobs_within_bytes(bigint,integer)',
+    '_policy(queue,text,interval,text,text)',
+    '_policy_frees_key_on_claim(text)',
+    '_policy_serializes(text)',
+    '_postpone_suspects(bigint,integer,integer)',
+    '_prepare_claim(text,text,integer,interval,bigint)',
+    '_prepare_request(queue,job_request)',
+    '_priority_of(bigint)',
+    '_privilege_findings()',
+    '_producer_clock(bigint)',
+    '_producer_horizon(bigint,timestamp with time zone)',
+    '_prune_schedule(text,timestamp with time zone)',
+    '_publish_each(queue[],job_request)',
+    '_purge_by_own_retention(bigint,integer)',
+    '_purge_by_queue_retention(bigint,timestamp with time zone,integer)',
+    '_purge_dead_jobs(queue,integer)',
+    '_purge_dead_range(bigint,timestamp with time zone,timestamp with time zone,integer)',
+    '_queue_findings()',
+    '_queue_ids(text)',
+    '_queue_lanes(bigint,timestamp with time zone)',
+    '_queue_of(bigint)',
+    '_queue_of_job(bigint)',
+    '_queue_option_names()',
+    '_queue_run_limit(bigint)',
+    '_queue_tail(bigint,timestamp with time zone)',
+    '_queues_to_sweep()',
+    '_read_dead_letter(bigint)',
+    '_reader_findings()',
+    '_readmit(queue,jsonb,jsonb,text)',
+    '_ready_in_lane(queue,bigint,bigint,timestamp with time zone)',
+    '_ready_jobs(bigint,integer,timestamp with time zone)',
+    '_recent_outcomes(bigint,integer,timestamp with time zone)',
+    '_recheck_dead_jobs(bigint,timestamp with time zone,integer)',
+    '_recheck_groups(bigint,text[])',
+    '_reconfigure_batch(jsonb,bigint[],boolean)',
+    '_reconfigured_letter(jsonb)',
+    '_record_crashes(bigint[])',
+    '_record_deadline(bigint,bigint,interval,timestamp with time zone)',
+    '_record_declaration(schedule_declaration,text[],boolean,boolean,bytea,timestamp with time '
+    'zone)',
+    '_record_errors(bigint[],text[])',
+    '_record_expiry_check(bigint,timestamp with time zone)',
+    '_record_failed_attempts(bigint[],integer[],bigint[],text[],timestamp with time zone)',
+    '_record_failed_unpark(bigint,bigint)',
+    '_record_failover_check(bigint)',
+    '_record_fields(text)',
+    '_record_follow_up(bigint,bigint,text,bigint)',
+    '_record_group_limit_sweep(timestamp with time zone)',
+    '_record_link_outcome(bigint[],text,jsonb[],text[])',
+    '_record_maintenance_failure(bigint,timestamp with time zone)',
+    '_record_moved_jobs(bigint[],integer)',
+    '_record_progress(bigint)',
+    '_record_replacement(bigint,bigint,text)',
+    '_record_reported_failures(bigint[])',
+    '_record_side_row_sweep(timestamp with time zone)',
+    '_record_start(bigint,bigint,timestamp with time zone)',
+    '_record_suspects(bigint[])',
+    '_record_sweep(boolean)',
+    '_record_unfinished_maintenance(bigint)',
+    '_record_unknown_task(bigint,bigint)',
+    '_redrive_jobs(bigint[],boolean)',
+    '_redrive_obstacle(bigint)',
+    '_redrive_with_dependents(text,jsonb,bigint[],boolean)',
+    '_reenter_job(job,text,timestamp with time zone,interval)',
+    '_register_job_lanes(bigint[])',
+    '_register_producer(bigint)',
+    '_registered_lanes()',
+    '_reinsert_parents(job[])',
+    '_reject_remote_topic(text)',
+    '_rejoin_absent_parent(bigint[],bigint)',
+    '_release_keys(loose_end[],boolean)',
+    '_release_keys_and_slots(loose_end[],boolean)',
+    '_release_suspects(bigint[],text)',
+    '_release_to_wait(bigint,bigint,timestamp with time zone)',
+    '_remove_drained_lanes(bigint,integer)',
+    '_remove_jobs(bigint,boolean)',
+    '_renew_budget(text)',
+    '_renewable_rows(integer)',
+    '_reopen(bigint[])',
+    '_repair()',
+    '_repair_job_links(bigint[],integer)',
+    '_repair_links(integer)',
+    '_replace_job(job,queue,job_request)',
+    '_replacement_committed()',
+    '_replacement_timing(job_request,interval)',
+    '_replaces(text)',
+    '_replayed_id(bigint)',
+    '_report(bigint[],text,jsonb[],text[])',
+    '_requeue_parents(job[])',
+    '_requeue_swept_jobs(bigint,bigint[],bigint[],bigint[],text[])',
+    '_require_group_key(text)',
+    '_require_live_jobs(bigint[])',
+    '_require_read_committed(text)',
+    '_required_privileges()',
+    '_reschedule_batch(jsonb,bigint[],boolean,timestamp with time zone)',
+    '_reserve_external_id(bigint,text)',
+    '_reserve_key(bigint,text,boolean,boolean)',
+    '_reserve_keys(bigint,text[],boolean,boolean)',
+    '_reserve_outbox_keys(queue,jsonb[])',
+    '_reset_queue_settings(queue,text[])',
+    '_reset_side_rows(bigint[],boolean)',
+    '_reset_steps(job)',
+    '_resolve_dedup(queue,text,boolean,boolean)',
+    '_resolve_key(queue,text,boolean,boolean)',
+    '_resolve_request(queue,job_request)',
+    '_restore_lanes()',
+    '_restore_links(bigint[])',
+    '_restore_queue_lanes(bigint)',
+    '_retry_error(bigint,timestamp with time zone,text)',
+    '_retry_findings(bigint[])',
+    '_retry_for_option(jsonb)',
+    '_retry_formula(double precision,double precision)',
+    '_retry_settings(jsonb,interval,integer,text,double precision,interval,interval,numrange)',
+    '_retry_unparks(bigint,integer)',
+    '_retry_window_findings()',
+    '_revive(bigint[])',
+    '_revoke_reads(regrole,text,text[])',
+    '_role_capabilities()',
+    '_rollout_period()',
+    '_rotate_candidates(queue,integer,boolean,boolean)',
+    '_rotate_groups(queue,bigint,integer,text[],timestamp with time zone,timestamp with time '
+    'zone)',
+    '_round_robin_candidates(queue,integer,boolean)',
+    '_routes(text)',
+    '_routines()',
+    '_run_maintenance(bigint,boolean,boolean)',
+    '_run_maintenance_steps(bigint,boolean,boolean)',
+    '_run_of_group(queue,text,timestamp with time zone,integer)',
+    '_run_time(timestamp with time zone,interval,timestamp with time zone)',
+    '_running_jobs(bigint,integer,timestamp with time zone,timestamp with time zone)',
+    '_sample_queues()',
+    '_scan_candidates(queue,integer,boolean,integer)',
+    '_scan_dead_letters(bigint,integer)',
+    '_scan_in_order(queue,integer,boolean,integer,boolean)',
+    '_scan_jobs(jsonb,bigint[],bigint,integer,text[])',
+    '_scan_lanes(queue,integer,boolean,integer,boolean)',
+    '_scan_round_robin(queue,integer,boolean,boolean)',
+    '_scan_substates(bigint[],integer,boolean)',
+    '_schedule_dead_purges(bigint[])',
+    '_schedule_edited()',
+    '_schedule_findings()',
+    '_schedule_from_json(jsonb)',
+    '_schedule_retries(bigint[],integer[],bigint[],text[],interval[],timestamp with time zone)',
+    '_schedules_to_declare(schedule_declaration,jsonb[],boolean,text[])',
+    '_schema_comment()',
+    '_schema_functions()',
+    '_schema_relations()',
+    '_search_payload_index(text,jsonb,integer)',
+    '_search_state_index(jsonb,integer)',
+    '_seconds(double precision)',
+    '_seek_places(queue,bigint)',
+    '_seen_alive(bigint[])',
+    '_select_for_round(queue,integer,boolean,boolean,integer,boolean)',
+    '_select_grouped(queue,integer,boolean,boolean,integer,boolean)',
+    '_select_queues_to_sweep(integer)',
+    '_serves_queue(text[],text)',
+    '_set_budget(jsonb)',
+    '_set_deferred_link_flags(bigint[])',
+    '_set_import_lines_read(bigint)',
+    '_set_initial_state(bigint[],jsonb)',
+    '_set_keep_done(bigint[],bigint[],interval[],text[])',
+    '_set_locks_left(integer)',
+    '_set_next_maintenance(bigint,double precision)',
+    '_set_queue_options(bigint,jsonb,text[])',
+    '_set_registered_lanes(text)',
+    '_set_run_time(job,timestamp with time zone)',
+    '_set_started(bigint,boolean)',
+    '_set_suspect_threshold(integer)',
+    '_set_sweep_position(bigint,boolean)',
+    '_set_tree_node(text)',
+    '_setting_hint(text)',
+    '_setting_name(text)',
+    '_settings(queue,integer,interval,text,double precision,interval,interval,numrange,interval'
+    ',interval,interval,text,text,integer,integer,interval,integer,text,boolean,integer,text[])',
+    '_settle_before_claim(bigint[],bigint[],text[],jsonb[],text[],interval[],boolean[],jsonb[],'
+    'interval[])',
+    '_settle_mixed(bigint[],bigint[],text[],jsonb[],text[],interval[],boolean[],jsonb[])',
+    '_settled(bigint,timestamp with time zone)',
+    '_side_rows_are_swept(timestamp with time zone)',
+    '_side_rows_flag(jsonb)',
+    '_skip_stored_jobs()',
+    '_skipping_schedules(timestamp with time zone)',
+    '_slice_size()',
+    '_slot(timestamp with time zone)',
+    '_slot_holders(bigint,text,timestamp with time zone)',
+    '_slot_item(bigint,text)',
+    '_slot_key(bigint,timestamp with time zone)',
+    '_snapshot_findings()',
+    '_sort_batch(bigint[])',
+    '_spend_budget(text,bigint,bigint)',
+    '_spend_bytes(jsonb,jsonb)',
+    '_spend_locks(integer)',
+    '_spread_clock(timestamp with time zone,integer)',
+    '_stall_findings()',
+    '_stands_still(bigint,timestamp with time zone)',
+    '_start_custom_lease(interval,bigint,bigint,timestamp with time zone)',
+    '_start_dead_retention(bigint[])',
+    '_start_deadline(bigint,bigint,interval,timestamp with time zone)',
+    '_start_epoch(bigint,bigint)',
+    '_start_follow_up(job,text,text,bigint)',
+    '_start_of_done(done_job)',
+    '_state(bigint)',
+    '_state_names()',
+    '_step_failure_value(step_failure)',
+    '_steps_digest(bigint)',
+    '_still_matching(jsonb,bigint[])',
+    '_storage_classes(boolean)',
+    '_storage_findings()',
+    '_store_failure_hook(bigint[],jsonb)',
+    '_store_job_options(bigint[],jsonb)',
+    '_store_keep_dead(bigint[],interval)',
+    '_store_run_limit(bigint[],interval)',
+    '_store_side_options(bigint[],jsonb)',
+    '_stored_by_task(bigint,text,integer)',
+    '_stored_job(bigint,timestamp with time zone)',
+    '_subscribers(text)',
+    '_substate(bigint,timestamp with time zone)',
+    '_substate_names()',
+    '_subtree_ids(bigint[])',
+    '_successor(bigint)',
+    '_sum_of_delays(text,double precision,double precision,double precision,double precision)',
+    '_supersede(bigint)',
+    '_surplus(bigint[],integer)',
+    '_suspect_delay(interval)',
+    '_suspect_threshold()',
+    '_suspend_job(bigint)',
+    '_sweep_attempt_starts(integer)',
+    '_sweep_batch(bigint,integer)',
+    '_sweep_bounds(bigint,timestamp with time zone)',
+    '_sweep_crash_counts(integer)',
+    '_sweep_dropped_queue(bigint,integer)',
+    '_sweep_errors(integer)',
+    '_sweep_external_ids(integer)',
+    '_sweep_failure_hooks(integer)',
+    '_sweep_follow_ups(integer)',
+    '_sweep_group_limits(integer)',
+    '_sweep_history()',
+    '_sweep_job_retentions(integer)',
+    '_sweep_keys(bigint,integer,boolean)',
+    '_sweep_lane(bigint,integer,boolean)',
+    '_sweep_lanes(bigint,integer,boolean)',
+    '_sweep_locks_tried()',
+    '_sweep_position()',
+    '_sweep_queue(bigint,integer,boolean)',
+    '_sweep_queues(bigint[],integer)',
+    '_sweep_run_limits(integer)',
+    '_sweep_second(double precision)',
+    '_sweep_side_rows(integer)',
+    '_sweep_step_failures(integer)',
+    '_sweep_steps(integer)',
+    '_sweep_suspects(integer)',
+    '_sweep_whole_queue(bigint,integer)',
+    '_sync_access_grants()',
+    '_tail(bigint,timestamp with time zone)',
+    '_take_death_counts(text)',
+    '_take_dedup_key(queue,job_request)',
+    '_take_free_key(bigint,text)',
+    '_take_job_keys(queue,job_request)',
+    '_take_key(bigint,text,boolean,boolean)',
+    '_take_keys(bigint,text[],boolean,boolean)',
+    '_take_new_external_id(bigint,text)',
+    '_task_of(job,boolean)',
+    '_tended(bigint)',
+    '_throttle_key(bigint)',
+    '_throttled(queue)',
+    '_tick_after_change(schedule,schedule,timestamp with time zone)',
+    '_tick_headers(jsonb,text,timestamp with time zone)',
+    '_tie_up(loose_end[],boolean)',
+    '_time_bucket(timestamp with time zone)',
+    '_time_to_resume(job,timestamp with time zone)',
+    '_timeline()',
+    '_to_record(text,text,jsonb)',
+    '_tombstone()',
+    '_too_large(bigint[],jsonb[])',
+    '_tracked_task(jsonb)',
+    '_transfer_key(bigint,text,bigint)',
+    '_tree_node()',
+    '_tree_nodes(jsonb,integer,integer)',
+    '_trim_to_bytes(tid[],bigint)',
+    '_try_lock_in_order(tid[],tid[],integer,timestamp with time zone)',
+    '_try_lock_jobs(bigint[])',
+    '_try_lock_queue_table()',
+    '_try_lock_ready(tid[],integer,timestamp with time zone)',
+    '_try_share_limits(bigint)',
+    '_try_sweep_lock(bigint,double precision)',
+    '_turn_holds_slot()',
+    '_turn_parked_dependency()',
+    '_turn_parked_group()',
+    '_turn_queued()',
+    '_turn_unparked()',
+    '_unambiguous_pattern(text,integer)',
+    '_unblock_dead_jobs(bigint,integer)',
+    '_undo_wait_times(job[],timestamp with time zone)',
+    '_unlink(job[],text,bigint[],jsonb[])',
+    '_unmarked()',
+    '_unpark_batch()',
+    '_unpark_deferred_dependents(bigint,integer)',
+    '_unpark_dependents(bigint[])',
+    '_unpark_failed_in(bigint,bigint)',
+    '_unpark_for_claim(bigint)',
+    '_unpark_group_jobs(loose_end[])',
+    '_unpark_waiting_jobs(bigint[],bigint[],integer)',
+    '_unrecorded_capabilities()',
+    '_unwrap_dead_letter(bigint,bigint[])',
+    '_utc_offset_change(text,timestamp with time zone,timestamp with time zone)',
+    '_version_timeout(bigint)',
+    '_wait(text,bigint,bigint,text,text[],interval,timestamp with time zone,boolean,text[])',
+    '_waiting_groups(bigint,timestamp with time zone)',
+    '_waiting_parent_findings()',
+    '_wake(bigint)',
+    '_wake_groups(queue,text)',
+    '_wake_job(bigint)',
+    '_wake_postponed_jobs(bigint,text,timestamp with time zone)',
+    '_wake_queues(bigint[])',
+    '_wal_timeline()',
+    '_walk(queue,integer,boolean,integer)',
+    '_warn_of_capped_delay(queue,interval,interval)',
+    '_warn_of_dead_letters(bigint)',
+    '_warn_of_failed_dependency(bigint)',
+    '_warn_of_follow_up_queue(text,text)',
+    '_warn_of_months(text,interval,text)',
+    '_warn_of_repeated_work(bigint[])',
+    '_was_claimed(bigint)',
+    '_was_claimed_since(queue,timestamp with time zone)',
+    '_watermark(bigint)',
+    '_whole_trees(bigint[])',
+    '_withdraw(bigint)',
+    '_within_lock_share(text,integer,integer)',
+    '_without_causes(text)',
+    '_without_keys(jsonb,text[])',
+    '_without_obstacles(bigint[],bigint[])',
+    '_worker_findings()',
+    '_written_by_this_xact(xid)',
+    '_yields_external_ids(bigint,bigint[])',
+    'ack(bigint,bigint,jsonb)',
+    'ack_and_keep(bigint,bigint,interval,jsonb)',
+    'ack_many(bigint[],bigint[],jsonb[])',
+    'alter_queue(text,integer,interval,text,double precision,interval,interval,numrange,interva'
+    'l,interval,interval,text,text,integer,integer,interval,integer,text,boolean,integer,text[]'
+    ',jsonb)',
+    'begin_step(bigint,bigint)',
+    'blocked_groups()',
+    'cancel(bigint,boolean)',
+    'cancel_tree(bigint)',
+    'change_jobs(text,jsonb,text,integer,boolean,boolean)',
+    'child_counts(bigint[])',
+    'child_results(bigint)',
+    'claim(text,text,integer,interval)',
+    'claim_delay_ms(text,integer)',
+    'claim_group(text,text,integer,interval)',
+    'count_dead_by_error(text,integer)',
+    'count_dead_letters(text,integer)',
+    'count_jobs(text,text)',
+    'count_matching(jsonb,integer)',
+    'count_matching_by_error(jsonb,integer)',
+    'count_retrying_by_error(jsonb,integer)',
+    'count_substates(text,integer)',
+    'crashing_jobs()',
+    'create_queue(text,integer,interval,text,double precision,interval,interval,numrange,interv'
+    'al,interval,interval,text,text,integer,integer,interval,integer,text,boolean,integer,jsonb'
+    ')',
+    'dead_letter(bigint,bigint,text)',
+    'dead_letter_job(bigint,text)',
+    'dead_letter_many(bigint[],bigint[],text[])',
+    'declare_schedules(text,jsonb[],text[],boolean,boolean)',
+    'deliver_outbox(text,jsonb[],interval)',
+    'discard_dead(bigint[],text,integer)',
+    'discard_done(bigint)',
+    'doctor()',
+    'drop_queue(text,boolean)',
+    'enqueue(text,jsonb,integer,interval,timestamp with time '
+    'zone,integer,interval,interval,text,double precision,interval,interval,numrange,text,text,'
+    'text,interval,interval,bigint,bigint[],text,jsonb,jsonb)',
+    'enqueue_many(text,jsonb[],integer[],interval[],timestamp with time '
+    'zone[],jsonb[],integer,interval,interval,text,double precision,interval,interval,numrange,'
+    'text[],text[],text,interval,interval,bigint,bigint[],text,jsonb)',
+    'enqueue_outbox(text,text,jsonb,jsonb,jsonb)',
+    'enqueue_tree(jsonb,integer,integer)',
+    'estimate_jobs(boolean)',
+    'explain_job(bigint)',
+    'explain_signal(bigint,text)',
+    'export_jobs(text[],jsonb)',
+    'fail_step(bigint,bigint,text,integer,text,text,jsonb,text)',
+    'find_jobs(jsonb,bigint,integer)',
+    'get_external_ids(bigint)',
+    'get_job(bigint)',
+    'get_job_by_external_id(text,text)',
+    'get_job_errors(bigint)',
+    'get_job_options(bigint)',
+    'get_keep_dead(bigint)',
+    'get_progress(bigint)',
+    'get_result(bigint)',
+    'get_started_at(bigint)',
+    'get_step_failures(bigint)',
+    'get_steps(bigint)',
+    'get_waits(bigint)',
+    'grant_access(name,text)',
+    'heartbeat(bigint,bigint,interval,jsonb)',
+    'heartbeat_many(bigint[],bigint[],interval[],jsonb[])',
+    'import_jobs(text[],jsonb)',
+    'job_links(bigint,integer)',
+    'job_moved_to(bigint)',
+    'largest_groups(text,integer,integer)',
+    'list_jobs(text,text,text,jsonb,bigint,integer)',
+    'list_workers(text)',
+    'min_client_version()',
+    'next_run_at(text)',
+    'next_runs(text,interval,text,integer,timestamp with time zone)',
+    'pause_children(bigint)',
+    'pause_group(text,text,timestamp with time zone,interval)',
+    'pause_queue(text)',
+    'pause_queue_until(text,timestamp with time zone,interval)',
+    'pause_schedule(text)',
+    'poll_queues(text[])',
+    'pop(text,integer)',
+    'promote(bigint)',
+    'publish(text,jsonb,integer,interval,timestamp with time '
+    'zone,text,jsonb,text,text,interval,interval,interval,boolean,jsonb)',
+    'purge_queue(text)',
+    'queue_metrics()',
+    'queue_series(text,interval,interval)',
+    'queue_stats(text,integer)',
+    'raise_epoch(bigint)',
+    'redrive(bigint[],text,integer,boolean)',
+    'redrive_queue(text,integer,boolean)',
+    'release(bigint,bigint,interval)',
+    'release_dedup_key(text,text)',
+    'release_many(bigint[],bigint[],interval[])',
+    'reopen_step(bigint,text)',
+    'repair()',
+    'report_worker(text,text[],text,bigint,text,bigint,text,integer,integer,jsonb,text,boolean,'
+    'interval,jsonb)',
+    'reprioritize(bigint,integer)',
+    'require_lease(bigint,bigint)',
+    'rerun_for_children(bigint,bigint,bigint,bigint[])',
+    'reschedule(bigint,timestamp with time zone,interval)',
+    'reserve_sweep(interval)',
+    'restart_attempts(bigint,bigint)',
+    'restore_job(bigint)',
+    'resume(bigint)',
+    'resume_children(bigint)',
+    'resume_group(text,text)',
+    'resume_queue(text)',
+    'resume_schedule(text)',
+    'retry(bigint,bigint,text,interval)',
+    'retry_many(bigint[],bigint[],text[],interval[])',
+    'retry_window(text)',
+    'revoke_access(name,text)',
+    'run_schedule(text)',
+    'save_step(bigint,bigint,text,jsonb)',
+    'schedule(text,text,text,interval,jsonb,text,text,interval,text,integer,integer,interval,in'
+    'terval,text,double precision,interval,interval,numrange,text,text,jsonb,jsonb)',
+    'schema_version()',
+    'set_group_limits(text,text,integer,integer,interval)',
+    'set_remote_subscriptions(integer,text[])',
+    'set_shard(integer)',
+    'set_storage(text)',
+    'settle_and_claim(text[],text,integer,bigint[],bigint[],text[],jsonb[],text[],interval[],bo'
+    'olean[],integer[],boolean[],bigint,interval,jsonb[],interval[],jsonb)',
+    'shard_number()',
+    'signal(bigint,text,jsonb)',
+    'signal_by_external_id(text,text,text,jsonb)',
+    'stall_metrics()',
+    'subscribe(text,text)',
+    'suspend(bigint)',
+    'sweep(integer)',
+    'sweep_queue(text,integer)',
+    'task_stats(text,interval,integer)',
+    'test_routing(text)',
+    'unblock_group(text,text)',
+    'unlimited()',
+    'unschedule(text)',
+    'unsubscribe(text,text)',
+    'wait_begin(text)',
+    'wait_end(text)',
+    'wait_for(bigint,bigint,text,interval,text)',
+    'wait_for_any(bigint,bigint,text,text[],interval,timestamp with time zone,jsonb)',
+    'wait_for_children(bigint,bigint,text)']);
+  return query select 'relation', unnest(array[
+    'access_grant',
+    'alembic_version',
+    'all_jobs',
+    'attempt_start',
+    'claimed_job',
+    'crash_count',
+    'custom_lease',
+    'dead_job',
+    'dead_jobs',
+    'dead_purge',
+    'dead_scan',
+    'death_count',
+    'dedup',
+    'dedup_keys',
+    'done_job',
+    'done_job_expiring',
+    'done_job_forever',
+    'done_job_legacy',
+    'done_job_permanent',
+    'done_jobs',
+    'epoch',
+    'failure_hook',
+    'follow_up',
+    'given_retry_limit',
+    'group_cursor',
+    'group_setting',
+    'group_settings',
+    'group_state',
+    'group_sweep',
+    'group_throttle',
+    'import_id',
+    'import_line',
+    'job',
+    'job_count',
+    'job_error',
+    'job_errors',
+    'job_external_id',
+    'job_id_seq',
+    'job_link',
+    'job_request',
+    'job_retention',
+    'job_step',
+    'job_wait',
+    'jobs',
+    'lane',
+    'last_sweep',
+    'link',
+    'loose_end',
+    'lost_ids',
+    'mark',
+    'mark_seq_seq',
+    'moved_jobs',
+    'passed_over',
+    'postponed_job',
+    'pruned_pause',
+    'queue',
+    'queue_id_seq',
+    'queue_minute',
+    'queue_option',
+    'queue_options',
+    'queue_pause',
+    'queue_state',
+    'queue_version_seq',
+    'queues',
+    'remote_subscription',
+    'remote_subscriptions',
+    'replacement',
+    'replacement_seq_seq',
+    'routine',
+    'run_limit',
+    'schedule',
+    'schedule_declaration',
+    'schedule_option',
+    'schedule_options',
+    'schedule_owner',
+    'schedules',
+    'starts_known_from',
+    'step_failure',
+    'subscription',
+    'subscriptions',
+    'substate_count',
+    'suspect',
+    'sweep_cursor',
+    'task_minute',
+    'task_state',
+    'throttle',
+    'throttle_seq_seq',
+    'timeline',
+    'worker_report',
+    'workers']);
+end
 $$;
 
-comment on function _role_capabilities is 'Private: returns the rows of access_grant whose role still exists.';
+comment on function _own_objects is 'Private: returns the signature of each function, and the name of each table, view, sequence and type, that this release or an earlier one installs.';
+
+-- schema_version: returns the installed release.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  A constant, so it describes the installed functions rather than the migration table. The
+--         name `version` would always resolve to PostgreSQL's own function when unqualified.
+create or replace function schema_version()
+returns text
+language plpgsql
+immutable
+security definer
+set search_path from current
+as $$
+begin
+  return '0007';
+end
+$$;
+
+comment on function schema_version is $comment$
+Returns the installed release of the schema.
+
+Example:
+  select pgq_sql.schema_version();
+  -- 0007
+$comment$;
+
+-- _schema_functions: returns the functions and procedures in this schema, and whether each belongs
+-- to the queue. The others belong to an application that shares the schema.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  object is written as GRANT expects it for a function. Sequential scans are enabled as in
+--         _function_hashes.
+create or replace function _schema_functions()
+returns table (id oid, name name, object text, owner oid, acl aclitem[], is_own boolean)
+language plpgsql
+stable
+set search_path from current
+set quote_all_identifiers = off
+set enable_seqscan = on
+set jit = off
+as $$
+declare
+  namespace constant oid := to_regnamespace(quote_ident(current_schema()))::oid;
+begin
+  return query
+  select p.oid, p.proname, 'function ' || p.signature, p.proowner,
+    coalesce(p.proacl, acldefault('f', p.proowner)),
+    replace(p.signature, '"', '') in (select o.name from _own_objects() o where o.kind = 'function')
+  from (
+    select x.oid, x.proname, x.proowner, x.proacl, x.oid::regprocedure::text as signature
+    from pg_proc x
+    where x.pronamespace = namespace
+    offset 0
+  ) p;
+end
+$$;
+
+comment on function _schema_functions is 'Private: returns the functions and procedures in this schema, and whether each belongs to the queue. The others belong to an application that shares the schema.';
+
+-- _schema_relations: returns the tables, views and sequences in this schema, and whether each
+-- belongs to the queue. The others belong to an application that shares the schema.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  object is written as GRANT expects it. Sequential scans are enabled as in
+--         _function_hashes.
+create or replace function _schema_relations()
+returns table (id oid, name name, object text, owner oid, acl aclitem[], is_own boolean)
+language plpgsql
+stable
+set search_path from current
+set quote_all_identifiers = off
+set enable_seqscan = on
+set jit = off
+as $$
+declare
+  namespace constant oid := to_regnamespace(quote_ident(current_schema()))::oid;
+  names constant name[] := array(
+    select o.name::name from _own_objects() o where o.kind = 'relation');
+begin
+  return query
+  with relations as materialized (
+    select c.oid, c.relname, c.relkind, c.relowner, c.relacl
+    from pg_class c
+    where c.relnamespace = namespace and c.relkind in ('r', 'p', 'v', 'm', 'f', 'S')
+  )
+  select r.oid, r.relname,
+    format('%s %I', case r.relkind when 'S' then 'sequence' else 'table' end, r.relname),
+    r.relowner, r.relacl,
+    -- The partitions of the history have generated names.
+    r.relname = any (names) or exists (
+      select from pg_inherits i
+      where i.inhrelid = r.oid
+        and i.inhparent in (select p.oid from relations p where p.relname = any (names)))
+  from relations r;
+end
+$$;
+
+comment on function _schema_relations is 'Private: returns the tables, views and sequences in this schema, and whether each belongs to the queue. The others belong to an application that shares the schema.';
 
 -- _setting_hint: returns a hint that says where a rejected setting belongs, or null if no public
 -- function has an argument or option of that name.
@@ -3242,32 +5265,6 @@ Example:
   -- 0.1.0
 $comment$;
 
--- schema_version: returns the installed release.
---
--- Locks:  none.
--- Raises: nothing.
--- Notes:  A constant, so it describes the installed functions rather than the migration table. The
---         name `version` would always resolve to PostgreSQL's own function when unqualified.
-create or replace function schema_version()
-returns text
-language plpgsql
-immutable
-security definer
-set search_path from current
-as $$
-begin
-  return '0007';
-end
-$$;
-
-comment on function schema_version is $comment$
-Returns the installed release of the schema.
-
-Example:
-  select pgq_sql.schema_version();
-  -- 0007
-$comment$;
-
 -- _capabilities: returns the functions and views that each capability may use.
 --
 -- Locks:  none.
@@ -3285,6 +5282,31 @@ as $$
 $$;
 
 comment on function _capabilities is 'Private: returns the functions and views that each capability may use.';
+
+-- _role_capabilities: returns the rows of access_grant whose role still exists.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  After a restore only the name is known, and another role may have taken it. If the
+--         privileges were restored too, the role must hold one: schema_version is part of every
+--         capability.
+create or replace function _role_capabilities()
+returns table (grantee oid, capability text)
+language sql
+stable
+set search_path from current
+as $$
+  select r.oid, a.capability
+  from access_grant a
+  join pg_roles r on r.oid = to_regrole(a.role)
+  join pg_proc p on p.oid = to_regprocedure('schema_version()')
+  where case when a.table_oid = a.tableoid then a.role_oid = r.oid
+    else has_function_privilege(r.oid, p.oid, 'execute')
+      or not exists (select from aclexplode(p.proacl) x where x.grantee <> p.proowner)
+    end
+$$;
+
+comment on function _role_capabilities is 'Private: returns the rows of access_grant whose role still exists.';
 
 -- _cron_days: returns the days of a month that a cron expression matches, as a bit mask. times is
 -- the result of _parse_cron.
@@ -28789,7 +30811,7 @@ Example:
 $comment$;
 
 -- _apply_grants: grants what the recorded capabilities call for, and revokes all other privileges
--- except read privileges.
+-- on the queue's objects except read privileges.
 --
 -- Locks:  catalog rows. The caller has locked access_grant with _sync_access_grants.
 -- Raises: nothing.
@@ -28839,7 +30861,7 @@ begin
 end
 $$;
 
-comment on function _apply_grants is 'Private: grants what the recorded capabilities call for, and revokes all other privileges except read privileges.';
+comment on function _apply_grants is 'Private: grants what the recorded capabilities call for, and revokes all other privileges on the queue''s objects except read privileges.';
 
 -- _capability_privileges: returns the privileges that each capability consists of, with objects
 -- written as in _granted_privileges.
@@ -28853,10 +30875,15 @@ stable
 set search_path from current
 set quote_all_identifiers = off
 as $$
-  select c.capability, c.name, format('function %s', p.oid::regprocedure), 'EXECUTE'
+  with functions as materialized (
+    select split_part(o.name, '(', 1) as name, to_regprocedure(o.name) as id
+    from _own_objects() o
+    where o.kind = 'function' and not starts_with(o.name, '_') or o.name = '_now()'
+  )
+  select c.capability, c.name, format('function %s', f.id), 'EXECUTE'
   from _capabilities() c
-  join pg_proc p on p.oid = to_regproc(quote_ident(c.name))
-  where c.kind = 'function'
+  join functions f on f.name = c.name
+  where c.kind = 'function' and f.id is not null
   union all
   select c.capability, c.name, format('table %I', c.name), 'SELECT'
   from _capabilities() c
@@ -28899,35 +30926,34 @@ $$;
 
 comment on function _check_access is 'Private: rejects an unknown capability, an unknown role, and the owner.';
 
--- _column_write_privileges: returns the privileges other than SELECT that were granted on columns.
+-- _column_write_privileges: returns the privileges other than SELECT that were granted on columns
+-- of the queue's tables and views.
 --
 -- Locks:  none.
 -- Raises: nothing.
 -- Notes:  Grantee 0 is PUBLIC. No capability gives such a privilege.
---         Sequential scans are enabled as in _function_hashes.
 create or replace function _column_write_privileges()
 returns table (grantee oid, table_name name, column_name name, privilege text)
 language sql
 stable
 set search_path from current
-set enable_seqscan = on
 set jit = off
 as $$
-  select distinct x.grantee, c.relname, a.attname, x.privilege_type
-  from pg_namespace n
-  join pg_class c on c.relnamespace = n.oid and c.relkind in ('r', 'p', 'v')
+  select distinct x.grantee, r.name, a.attname, x.privilege_type
+  from _schema_relations() r
   cross join lateral (
     select t.attname, t.attacl from pg_attribute t
-    where t.attrelid = c.oid and not t.attisdropped
+    where t.attrelid = r.id and not t.attisdropped
     offset 0
   ) a
   cross join lateral aclexplode(a.attacl) x
-  where n.nspname = current_schema() and x.grantee <> c.relowner and x.privilege_type <> 'SELECT'
+  where r.is_own and x.grantee <> r.owner and x.privilege_type <> 'SELECT'
 $$;
 
-comment on function _column_write_privileges is 'Private: returns the privileges other than SELECT that were granted on columns.';
+comment on function _column_write_privileges is 'Private: returns the privileges other than SELECT that were granted on columns of the queue''s tables and views.';
 
--- _granted_privileges: returns the privileges that roles other than the owner hold in this schema.
+-- _granted_privileges: returns the privileges that roles other than the owner hold on the schema
+-- and on the queue's objects.
 --
 -- Locks:  none.
 -- Raises: nothing.
@@ -28935,46 +30961,68 @@ comment on function _column_write_privileges is 'Private: returns the privileges
 --         that a DBA may grant directly. EXECUTE is not one of them for PUBLIC, or for a role that
 --         can execute private functions: it then comes from a default or from a grant on all
 --         functions, which was not meant to expose payloads.
---         Sequential scans are enabled as in _function_hashes.
 create or replace function _granted_privileges()
 returns table (grantee oid, object text, privilege text, reads boolean)
 language sql
 stable
 set search_path from current
 set quote_all_identifiers = off
-set enable_seqscan = on
 set jit = off
 as $$
-  with blanket as materialized (
+  with functions as materialized (select * from _schema_functions() f where f.is_own),
+  blanket as materialized (
     select b.grantee
-    from pg_proc p
-    cross join lateral aclexplode(p.proacl) b
-    where p.pronamespace = to_regnamespace(quote_ident(current_schema()))
-      and p.proname ~ '^_'
-      and p.proname <> '_now'
+    from functions f
+    cross join lateral aclexplode(f.acl) b
+    where f.name ~ '^_' and f.name <> '_now'
   )
   select x.grantee, o.object, x.privilege_type,
     x.privilege_type = o.read_privilege
       and not (x.privilege_type = 'EXECUTE' and (x.grantee = 0 or x.grantee in (table blanket)))
-  from pg_namespace n
-  cross join lateral (
-    select format('function %s', p.oid::regprocedure), p.proowner,
-      coalesce(p.proacl, acldefault('f', p.proowner)),
-      case when p.proname in (select c.name from _capabilities() c where c.capability = 'observer')
+  from (
+    select f.object, f.owner, f.acl,
+      case when f.name in (select c.name from _capabilities() c where c.capability = 'observer')
         then 'EXECUTE' else '' end
-    from pg_proc p where p.pronamespace = n.oid
+    from functions f
     union all
-    select format('%s %I', case c.relkind when 'S' then 'sequence' else 'table' end, c.relname),
-      c.relowner, c.relacl, 'SELECT'
-    from pg_class c where c.relnamespace = n.oid and c.relkind in ('r', 'p', 'v', 'S')
+    select r.object, r.owner, r.acl, 'SELECT' from _schema_relations() r where r.is_own
     union all
     select format('schema %I', n.nspname), n.nspowner, n.nspacl, 'USAGE'
+    from pg_namespace n where n.nspname = current_schema()
   ) o (object, owner, acl, read_privilege)
   cross join lateral aclexplode(o.acl) x
-  where n.nspname = current_schema() and x.grantee <> o.owner
+  where x.grantee <> o.owner
 $$;
 
-comment on function _granted_privileges is 'Private: returns the privileges that roles other than the owner hold in this schema.';
+comment on function _granted_privileges is 'Private: returns the privileges that roles other than the owner hold on the schema and on the queue''s objects.';
+
+-- _has_other_privileges: returns whether a role was granted a privilege on an object of an
+-- application that shares the schema.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _has_other_privileges(role oid)
+returns boolean
+language sql
+stable
+set search_path from current
+set jit = off
+as $$
+  with relations as (select r.id, r.acl from _schema_relations() r where not r.is_own)
+  select exists (
+    select
+    from (
+      select f.acl from _schema_functions() f where not f.is_own
+      union all
+      select r.acl from relations r
+      union all
+      select a.attacl from relations r join pg_attribute a on a.attrelid = r.id
+    ) o
+    cross join lateral aclexplode(o.acl) x
+    where x.grantee = role)
+$$;
+
+comment on function _has_other_privileges is 'Private: returns whether a role was granted a privilege on an object of an application that shares the schema.';
 
 -- _is_subscriber: returns whether this installation receives its rows by logical replication.
 --
@@ -29021,8 +31069,8 @@ begin
       and not (reads_tables and p.privilege = 'SELECT')
     order by p.privilege = 'USAGE'
   loop
-    continue when unused.privilege = 'USAGE' and exists (
-      select from _granted_privileges() g where g.grantee = role and g.object <> unused.object);
+    continue when unused.privilege = 'USAGE' and (_has_other_privileges(role) or exists (
+      select from _granted_privileges() g where g.grantee = role and g.object <> unused.object));
     execute format('revoke %s on %s from %s cascade', unused.privilege, unused.object, role);
   end loop;
 end
@@ -29103,8 +31151,9 @@ Grants a capability to a role.
 
 A role may have several capabilities. Only the owner of the schema may call this function.
 
-This function, `revoke_access` and upgrades revoke direct grants. They keep `USAGE`, `SELECT`, and a
-named role's `EXECUTE` on the observer's functions, unless that role was granted all functions.
+This function, `revoke_access` and upgrades revoke direct grants on the queue's objects, and
+`CREATE` on the schema. They keep `USAGE`, `SELECT`, and a named role's `EXECUTE` on the observer's
+functions, unless that role was granted all functions.
 
 After you rename a role, grant again: a dump without privileges identifies roles by name.
 
@@ -29254,11 +31303,10 @@ as $$
     select n.oid, n.nspowner from pg_namespace n where n.nspname = current_schema()
   ),
   grantable as (
-    select x.grantee, format('function %s', p.oid::regprocedure) as object
-    from installation n
-    join pg_proc p on p.pronamespace = n.oid
-    cross join lateral aclexplode(p.proacl) x
-    where x.is_grantable
+    select x.grantee, f.object
+    from _schema_functions() f
+    cross join lateral aclexplode(f.acl) x
+    where f.is_own and x.is_grantable
   ),
   granted as materialized (
     select distinct g.grantee, g.object, g.privilege from _granted_privileges() g where not g.reads
@@ -32232,7 +34280,9 @@ comment on function _finish_release is 'Private: applies the recorded capabiliti
 --
 -- Locks:  none.
 -- Raises: nothing.
--- Notes:  For an SQL-standard body only the attributes are hashed, because its stored parse tree
+-- Notes:  An application's functions are included, so that doctor can tell which ones are new.
+--         follow_rename.sql repeats the hash.
+--         For an SQL-standard body only the attributes are hashed, because its stored parse tree
 --         differs between PostgreSQL versions. No index of pg_proc begins with the schema, so a
 --         sequential scan is cheapest, although doctor disables it.
 create or replace function _function_hashes()
@@ -32372,9 +34422,9 @@ comment on function repair is $comment$
 Restores the privileges and the installation record after a restore or `TRUNCATE`.
 
 It closes the functions to PUBLIC, gives each role the privileges of its capabilities, and revokes
-all others except read privileges. If the record of the release is missing, it records the functions
-as they are now. It changes no job, queue, index or function, and can be called at any time. Only
-the owner of the schema may call it.
+all others on the queue's objects except read privileges. If the record of the release is missing,
+it records the functions as they are now. It changes no job, queue, index or function, and can be
+called at any time. Only the owner of the schema may call it.
 
 Also call it after you load a data-only dump into a new installation. That dump must exclude the
 tables `alembic_version` and `routine`.
@@ -36641,46 +38691,26 @@ $$;
 
 comment on function _follow_up_findings is 'Private: returns the findings of doctor about on_failure.';
 
--- _function_findings: returns doctor's findings about functions that were changed, added or
--- dropped.
+-- _has_application: returns whether an application is known to share the schema, because it has a
+-- table or view there, or a function that table routine records.
 --
 -- Locks:  none.
 -- Raises: nothing.
--- Notes:  The database has no copy of the released definitions, so the hint names the source file.
---         A function that is created again is open to PUBLIC until repair has run.
-create or replace function _function_findings()
-returns table (severity text, finding text, subject text, detail text, hint text)
+create or replace function _has_application()
+returns boolean
 language sql
 stable
 set search_path from current
 set jit = off
 as $$
-  select 'error', 'function changed', coalesce(i.signature, r.signature),
-    case when r.signature is null then 'new since the release was installed'
-      when i.signature is null then 'missing' else 'not as the release installed it' end,
-    case when r.signature is null
-      then format('Keep your own functions in another schema. To drop this one, run: '
-        'drop routine %s;',
-        (pg_identify_object('pg_proc'::regclass, to_regprocedure(i.signature), 0)).identity)
-      when r.signature ~ '_(committed|edited)[(][)]$'
-      then format('Find out why this trigger function changed. As the owner of the schema, set '
-        'search_path to %I, pg_temp. Then repeat its definition from sql/tables of release %s with '
-        'CREATE OR REPLACE, and call repair.', current_schema(), schema_version())
-      else format('Find out why the function changed. To restore it, start psql as the owner of '
-        'the schema in the folder of sql/functions that has %1$s.sql of release %2$s (or of the '
-        'last release that had this file), and run: '
-        'begin; set local search_path = %3$I, pg_temp; %4$si %1$s.sql %4$s%4$s '
-        'select %3$I.repair(); commit;',
-        substring(r.signature from '([a-z0-9_]+)"?[(]'), schema_version(), current_schema(),
-        -- A backslash in a literal would depend on standard_conforming_strings.
-        chr(92))
-    end
-  from _function_hashes() i
-  full join routine r on r.signature = i.signature
-  where i.hash is distinct from r.hash and exists (select from routine)
+  select exists (select from _schema_relations() r where not r.is_own)
+    or exists (
+      select replace(r.signature, '"', '') from routine r
+      except
+      select o.name from _own_objects() o)
 $$;
 
-comment on function _function_findings is 'Private: returns doctor''s findings about functions that were changed, added or dropped.';
+comment on function _has_application is 'Private: returns whether an application is known to share the schema, because it has a table or view there, or a function that table routine records.';
 
 -- _group_backlog: returns when the waiting jobs of a group became due, for its first n jobs in each
 -- state. Running, scheduled and suspended jobs do not count.
@@ -36999,13 +39029,14 @@ begin
     offset 0
   ) c
   cross join lateral (
-    select r.relname, greatest(r.reltuples::bigint,
+    select r.oid, r.relname, greatest(r.reltuples::bigint,
       pg_stat_get_live_tuples(r.oid) + pg_stat_get_dead_tuples(r.oid)) as tuples
     from pg_class r
     where r.oid = (select i.indrelid from pg_index i where i.indexrelid = c.oid and i.indisvalid)
     offset 0
   ) t
   where c.bytes >= 10 * 2 ^ 20
+    and t.oid in (select r.id from _schema_relations() r where r.is_own)
     and c.bytes > 5 * t.tuples * (64 + (
       select coalesce(sum(coalesce((
         select max(s.avg_width) from pg_stats s
@@ -37216,12 +39247,21 @@ set quote_all_identifiers = off
 set enable_seqscan = on
 set jit = off
 as $$
-  with found as materialized (
+  with functions as materialized (select * from _schema_functions()),
+  installation as materialized (
+    select n.nspowner,
+      exists (select from functions f where not f.is_own)
+        or exists (select from _schema_relations() r where not r.is_own) as is_shared
+    from pg_namespace n
+    where n.nspname = current_schema()
+  ),
+  found as materialized (
     select x.*
-    from _excess_privileges() x
-    join pg_namespace n on n.nspname = current_schema()
+    from _excess_privileges() x, installation n
     -- A grant adds nothing for a superuser or a role that inherits the owner's privileges.
-    where x.grantee = 0 or not pg_has_role(x.grantee, n.nspowner, 'usage')
+    where (x.grantee = 0 or not pg_has_role(x.grantee, n.nspowner, 'usage'))
+      -- An application needs its default privileges. A migration revokes what they give the queue.
+      and not (n.is_shared and x.kind = 'default')
   ),
   excess as materialized (
     select x.*, case x.grantee when 0 then 'public' else x.grantee::regrole::text end as role
@@ -37232,13 +39272,13 @@ as $$
         and f.object in (select p.object from _capability_privileges() p where p.name <> '_now'))
   ),
   routines as materialized (
-    select p.proacl, format('function %s', p.oid::regprocedure) as object,
-      case when to_regproc(quote_ident(p.proname)) = p.oid
-        then format('%I.%I', current_schema(), p.proname)
-        else (pg_identify_object('pg_proc'::regclass, p.oid, 0)).identity
+    select f.object,
+      case when to_regproc(quote_ident(f.name)) = f.id
+        then format('%I.%I', current_schema(), f.name)
+        else (pg_identify_object('pg_proc'::regclass, f.id, 0)).identity
       end as name
-    from pg_proc p
-    where p.pronamespace = to_regnamespace(quote_ident(current_schema()))
+    from functions f
+    where f.is_own
   ),
   callers as materialized (
     select x.grantee, x.role, count(*) > 10 as revoke_all,
@@ -37272,7 +39312,7 @@ as $$
     union all
     select x.grantee, 2,
       format('alter default privileges for role %I in schema %I revoke %s on %s from %s;',
-        (select pg_get_userbyid(n.nspowner) from pg_namespace n where n.nspname = current_schema()),
+        (select pg_get_userbyid(n.nspowner) from installation n),
         current_schema(), lower(string_agg(x.privilege, ', ' order by x.privilege)), x.object,
         x.role)
     from excess x
@@ -37300,7 +39340,15 @@ as $$
   select 'warning', 'excess privileges',
     case d.grantee when 0 then 'PUBLIC' else format('role "%s"', pg_get_userbyid(d.grantee)) end,
     'no capability gives its privileges on ' || d.objects,
-    'As the owner of the schema, run: ' || h.hint
+    'As the owner of the schema, run: ' || case
+      -- A statement on all objects of a shared schema would include those of the application.
+      when (select n.is_shared from installation n) then concat(
+        (select format('revoke grant option for execute on routine %s from %s cascade; ',
+            c.held_names, c.role)
+          from callers c where c.grantee = d.grantee and c.held_names is not null),
+        format('select %I.repair();', current_schema()))
+      else h.hint
+    end
   from (
     select c.grantee, string_agg(
         case c.kind when 'schema' then 'the schema' when 'default' then 'future objects'
@@ -37417,6 +39465,75 @@ end
 $$;
 
 comment on function _queue_findings is 'Private: returns doctor''s findings about open producers, unswept leases and backlogs.';
+
+-- _reader_findings: returns a finding of doctor for each role that can read payloads without the
+-- capability observer or admin.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  Backups and monitoring need such access, so the severity fails no deployment. Besides a
+--         grant, it can come from a default privilege or from pg_read_all_data.
+create or replace function _reader_findings()
+returns table (severity text, finding text, subject text, detail text, hint text)
+language plpgsql
+stable
+set search_path from current
+set enable_seqscan = on
+set jit = off
+as $$
+declare
+  namespace constant oid := to_regnamespace(quote_ident(current_schema()))::oid;
+  observers constant oid[] := array(
+    select r.grantee from _role_capabilities() r where r.capability in ('observer', 'admin'));
+  tables constant oid[] := array(
+    select r.id
+    from _schema_relations() r
+    cross join lateral (
+      select from pg_attribute a where a.attrelid = r.id and a.attname = 'payload' offset 0
+    ) payload
+    where r.is_own);
+  -- _installation_findings reports the functions that are open to PUBLIC.
+  functions constant oid[] := array(
+    select f.id
+    from _schema_functions() f
+    where case when f.is_own and f.name in ('export_jobs', 'find_jobs', 'get_job', 'list_jobs')
+      then not has_function_privilege('public', f.id, 'execute') end);
+begin
+  return query
+  with candidates (name, subject) as (
+    select 'public'::name, 'PUBLIC'
+    union all
+    select r.rolname, format('role "%s"', r.rolname)
+    from pg_roles r
+    -- current_user is the owner. A superuser has the privileges of every role.
+    where not starts_with(r.rolname, 'pg_')
+      and not pg_has_role(r.oid, current_user, 'usage')
+      and not exists (select from unnest(observers) o (id) where pg_has_role(r.oid, o.id, 'usage'))
+  ),
+  readers as materialized (
+    select c.name, c.subject
+    from candidates c
+    where case when has_schema_privilege(c.name, namespace, 'usage') then
+      exists (
+        select from unnest(tables) t (id)
+        where has_column_privilege(c.name, t.id, 'payload', 'select'))
+      or exists (
+        select from unnest(functions) f (id) where has_function_privilege(c.name, f.id, 'execute'))
+    end
+  )
+  select 'info', 'reads without capability', r.subject,
+    'it can read the payloads of all jobs without the capability observer',
+    'If that is not intended, revoke its SELECT and EXECUTE privileges on the queue''s objects, '
+      'the default privileges that grant them, and its membership in pg_read_all_data.'
+  from readers r
+  -- Every role has the privileges of PUBLIC.
+  where r.name = 'public' or not exists (select from readers p where p.name = 'public')
+  order by r.name
+  limit 100;
+end
+$$;
+
+comment on function _reader_findings is 'Private: returns a finding of doctor for each role that can read payloads without the capability observer or admin.';
 
 -- _recent_outcomes: returns how many attempts in a queue the workers have reported as completed and
 -- as retried, in the last `minutes` minutes including the current one.
@@ -38007,11 +40124,13 @@ begin
   from pg_stat_user_tables t
   where t.schemaname = current_schema()
     and t.n_dead_tup > 100000
-    and t.n_dead_tup > t.n_live_tup;
+    and t.n_dead_tup > t.n_live_tup
+    and t.relid in (select r.id from _schema_relations() r where r.is_own);
 
   return query select * from _function_findings();
   return query select * from _installation_findings();
   return query select * from _privilege_findings();
+  return query select * from _reader_findings();
   return query select * from _storage_findings();
   return query select * from _index_findings();
 
@@ -38196,6 +40315,61 @@ Example:
   select duration from pgq_sql.stall_metrics() where queue = 'emails' and kind = 'group';
   -- 00:00:00
 $comment$;
+
+-- _function_findings: returns doctor's findings about functions that were changed, added,
+-- dropped or overloaded.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  The database has no copy of the released definitions, so the hint names the source file.
+--         A function that is created again is open to PUBLIC until repair has run.
+create or replace function _function_findings()
+returns table (severity text, finding text, subject text, detail text, hint text)
+language sql
+stable
+set search_path from current
+set jit = off
+as $$
+  with differences as materialized (
+    select coalesce(i.signature, r.signature) as signature, i.hash, r.hash as recorded_hash
+    from _function_hashes() i
+    full join routine r on r.signature = i.signature
+    where i.hash is distinct from r.hash and exists (select from routine)
+  )
+  select 'error', 'function changed', r.signature,
+    case when r.recorded_hash is null then 'new since the release was installed'
+      when r.hash is null then 'missing' else 'not as the release installed it' end,
+    case when r.recorded_hash is null
+      then format('Find out who added the function. If it belongs to your application, record it '
+        'as the owner of the schema, and run: insert into %I.routine values (%L, %L);',
+        current_schema(), r.signature, r.hash)
+      when r.signature ~ '_(committed|edited)[(][)]$'
+      then format('Find out why this trigger function changed. As the owner of the schema, set '
+        'search_path to %I, pg_temp. Then repeat its definition from sql/tables of release %s with '
+        'CREATE OR REPLACE, and call repair.', current_schema(), schema_version())
+      else format('Find out why the function changed. To restore it, start psql as the owner of '
+        'the schema in the folder of sql/functions that has %1$s.sql of release %2$s (or of the '
+        'last release that had this file), and run: '
+        'begin; set local search_path = %3$I, pg_temp; %4$si %1$s.sql %4$s%4$s '
+        'select %3$I.repair(); commit;',
+        substring(r.signature from '([a-z0-9_]+)"?[(]'), schema_version(), current_schema(),
+        -- A backslash in a literal would depend on standard_conforming_strings.
+        chr(92))
+    end
+  from differences r
+  -- An application that shares the schema adds and changes its own functions.
+  where case when _is_own_function(r.signature) then true
+    when r.recorded_hash is null then not (select _has_application()) end
+  union all
+  -- _check_caller looks up a public function by its name alone.
+  select 'error', 'function overloaded', substr(f.object, length('function ') + 1),
+    format('calls of the queue''s function %s can fail, because its name is not unique', f.name),
+    'Rename this function, or move it to another schema.'
+  from _schema_functions() f
+  where not f.is_own and f.name in (select i.name from _interface() i where i.kind = 'function')
+$$;
+
+comment on function _function_findings is 'Private: returns doctor''s findings about functions that were changed, added, dropped or overloaded.';
 
 -- _long_running_jobs: returns the jobs of a queue that have run far longer than is usual, with one
 -- row for each task. usual is the task's mean run time, or null if too few runs were reported.
@@ -41480,5 +43654,48 @@ comment on function _job_timeout is 'Private: returns a job''s own visibility ti
 do $$ begin perform _finish_release(); end $$;
 
 insert into alembic_version (version_num) values ('0007');
+
+-- Rejects a renamed schema whose functions the migration does not replace.
+do $$
+declare
+  target constant text := current_setting('pgq_install.schema');
+  former_name constant text := current_setting('pgq_install.former_name');
+begin
+  if former_name <> '' then
+    raise exception 'schema % was renamed, and its functions still use schema %',
+      quote_ident(target), quote_ident(former_name)
+      using errcode = 'JQ006',
+        hint = format('Restore its former name, or run: pgq migrate --schema %L', target);
+  end if;
+end $$;
+
+-- Ends every migration: repairs the installation if necessary, sends the collected warnings, and
+-- restores the settings of the transaction, which may belong to an application and continue.
+do $$
+declare
+  item text;
+begin
+  -- After a removal, a function of that name is the application's.
+  if to_regclass('alembic_version') is not null then
+    if to_regprocedure('_repair()') is not null then
+      perform _repair();
+    end if;
+    -- remove.sql reads this comment. It needs none if the role cannot create schemas.
+    if current_setting('pgq_install.schema_is_given')::boolean
+      and has_database_privilege(current_database(), 'create')
+    then
+      comment on table alembic_version is
+        'The schema existed before the queue was installed, so a removal keeps it.';
+    end if;
+  end if;
+  foreach item in array current_setting('pgq_install.grants')::text[] loop
+    execute item;
+  end loop;
+  foreach item in array current_setting('pgq_install.warnings')::text[] loop
+    raise warning '%', item using errcode = '01JQ1';
+  end loop;
+  perform set_config('search_path', current_setting('pgq_install.search_path'), true);
+  perform set_config('lock_timeout', current_setting('pgq_install.lock_timeout'), true);
+end $$;
 
 commit;

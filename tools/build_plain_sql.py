@@ -1,9 +1,10 @@
 """Build the files for migration tools in sql/plain from migrations/releases.
 
 When a release is frozen, sql/plain gets its installation and the upgrade from the release before
-it. The upgrade files of earlier releases stay as they are. --check fails if the current release is
-frozen and its files are out of date. --archive writes an archive with the installation of the
-current release and the upgrades to it from all earlier ones.
+it, which has only the changed definitions. The upgrade files of earlier releases stay as they are.
+--check fails if the current release is frozen and its files are out of date. --archive writes an
+archive with the installation of the current release and the complete upgrades to it from all
+earlier ones.
 """
 
 from __future__ import annotations
@@ -28,16 +29,22 @@ PLAIN = ROOT / "sql/plain"
 def scripts(starts: Iterable[str]) -> dict[str, bytes]:
     """Return the scripts that lead from the given releases to the current one, by file name."""
     return {
-        "install.sql" if start == BASE else f"upgrade_from_{start}.sql": (
-            _plain.script(_install.SCHEMA, start, CURRENT).encode("ascii") + b"\n"
-        )
-        for start in starts
+        _name(start): _content(_plain.script(_install.SCHEMA, start, CURRENT)) for start in starts
     }
+
+
+def _name(start: str) -> str:
+    return "install.sql" if start == BASE else f"upgrade_from_{start}.sql"
+
+
+def _content(script: str) -> bytes:
+    return script.encode("ascii") + b"\n"
 
 
 def release_files() -> dict[str, bytes]:
     """Return the files that the current release writes to sql/plain."""
-    return scripts([BASE, EARLIER[-1]])
+    upgrade = _plain.script_of_changes(_install.SCHEMA, CURRENT)
+    return scripts([BASE]) | {_name(EARLIER[-1]): _content(upgrade)}
 
 
 def write(folder: Path, files: dict[str, bytes]) -> None:

@@ -21,7 +21,7 @@ from functools import cached_property
 from graphlib import TopologicalSorter
 from pathlib import Path
 
-from pgq_sql._schema import _definitions, _install, _releases
+from pgq_sql._schema import _definitions, _install, _objects, _releases, _shared_schema
 from pgq_sql._schema._definitions import CHANGES, Definitions
 from pgq_sql._schema._releases import BASE, FINISH, FIRST, locks_in
 from pgq_sql._schema._split import split
@@ -182,14 +182,34 @@ def build(root: Path) -> dict[str, str]:
     files[SINGLE] = _join([
         BANNER + HEADER.format(release=release),
         prelude,
+        *_install.state_checks(sorted({release, *(each.name for each in _folders(root))})),
         _install.expect(BASE),
+        *_protection(root, tables, routines),
         _install.VERSION_TABLE,
         tables,
         routines,
         _install.stamp(BASE, release),
+        *_install.postlude(),
         "commit;",
     ])  # fmt: skip
     return files
+
+
+def _protection(root: Path, tables: str, routines: str) -> Iterator[str]:
+    """Yield the checks of a first installation, for the objects of the sources."""
+    definitions = _definitions.parse(tables + routines)
+    added = _objects.functions(definitions)
+    yield from _shared_schema.reject_conflicts(
+        added=added,
+        others=earlier_functions(root) - added,
+        relations=_objects.relations(split(tables), definitions),
+    )
+    yield from _releases.read("first_installation.sql")
+
+
+def earlier_functions(root: Path) -> set[str]:
+    """Return the signatures of the functions of all releases before the current one."""
+    return {one for release in _earlier(root) for one in _objects.functions(release)}
 
 
 def _without_comments(text: str) -> Iterator[str]:
@@ -198,12 +218,17 @@ def _without_comments(text: str) -> Iterator[str]:
     return (statement for statement in bare if not statement.startswith("comment on "))
 
 
+def _earlier(root: Path) -> list[Definitions]:
+    """Return the definitions of base and of each release before the current one."""
+    releases: list[Definitions] = [{}]
+    for each in _folders(root)[:-1]:
+        releases.append(_definitions.load(each, releases[-1]))
+    return releases
+
+
 def _previous(root: Path) -> Definitions:
     """Return the definitions of the release before the current one."""
-    old: Definitions = {}
-    for each in _folders(root)[:-1]:
-        old = _definitions.load(each, old)
-    return old
+    return _earlier(root)[-1]
 
 
 def _retired(root: Path, text: str) -> Iterator[str]:

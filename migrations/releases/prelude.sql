@@ -7,6 +7,8 @@ declare
   other_roles text;
   release text;
   committed constant text := 'pgq_install.committed_' || md5(target);
+  created constant text := 'pgq_install.created_' || md5(target);
+  has_objects boolean;
 begin
   if target = '' then
     raise exception 'no schema to install into'
@@ -41,6 +43,7 @@ begin
   if owner is null then
     begin
       execute format('create schema %I', target);
+      perform set_config(created, 'on', true);
     exception when insufficient_privilege then
       raise exception 'role % may not create a schema in database %',
         quote_ident(current_user), quote_ident(current_database())
@@ -70,7 +73,12 @@ begin
           target, other_roles);
   end if;
 
-  if obj_description((select oid from pg_namespace where nspname = target), 'pg_namespace') is null
+  -- A schema with other objects is the application's, and so is its comment.
+  has_objects := exists (
+    select from pg_depend d
+    join pg_namespace n on n.oid = d.refobjid
+    where d.refclassid = 'pg_namespace'::regclass and d.deptype = 'n' and n.nspname = target);
+  if not has_objects and obj_description(quote_ident(target)::regnamespace, 'pg_namespace') is null
   then
     execute format('comment on schema %I is %L', target,
       'The job queue pgq_sql: its functions and views are the interface, its tables are private.');
@@ -86,7 +94,7 @@ begin
       from %I.alembic_version', target) into release;
   end if;
   -- After TRUNCATE or a schema-only restore that table is empty, so read it from the functions.
-  if release is null and to_regproc('_finish_release') is not null then
+  if release is null and to_regprocedure('_finish_release()') is not null then
     release := schema_version();
     insert into alembic_version (version_num) values (release);
   end if;
@@ -98,5 +106,13 @@ begin
     perform set_config(committed, current_setting('pgq_install.release'), true);
   end if;
   perform set_config('pgq_install.committed', current_setting(committed), true);
+
+  perform set_config('pgq_install.had_objects', has_objects::text, true);
+  perform set_config('pgq_install.schema_is_given',
+    (release is null and current_setting(created, true) is distinct from 'on')::text, true);
+  -- Later statements of the migration can set these.
   perform set_config('pgq_install.locks', '', true);
+  perform set_config('pgq_install.target', '', true);
+  perform set_config('pgq_install.grants', '{}', true);
+  perform set_config('pgq_install.warnings', '{}', true);
 end $$;

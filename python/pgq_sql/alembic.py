@@ -28,6 +28,7 @@ from typing import Any, Protocol
 
 from ._schema import _search_path
 from ._schema._install import SCHEMA, InstallError, apply, at_least, at_most, resolve, script
+from ._schema._objects import VERSION_TABLE
 from ._schema._releases import BASE, after
 from ._schema._storage import UNCHANGED, Storage
 
@@ -66,7 +67,7 @@ def upgrade(
 def downgrade(
     op: Operations, to: str = BASE, *, from_: str | None = None, schema: str = SCHEMA
 ) -> None:
-    """Downgrade the schema to release `to`; the default removes the schema.
+    """Downgrade the schema to release `to`; the default removes the queue and all its jobs.
 
     Online, the downgrade starts at the installed release. Offline, it starts at `from_` (default:
     the release after `to`), and the script rejects any other release.
@@ -76,7 +77,7 @@ def downgrade(
 
 
 def configure(context: Any, /, connection: Any = None, **options: Any) -> None:
-    """Call `context.configure` so that Alembic ignores every queue schema in the database.
+    """Call `context.configure` so that Alembic ignores the tables of every queue in the database.
 
     Takes the arguments of `context.configure`. Adds a filter to `include_name`, and sets
     `version_table_schema` unless the caller names a version table or its schema. Without a
@@ -85,11 +86,11 @@ def configure(context: Any, /, connection: Any = None, **options: Any) -> None:
     if connection is not None and connection.dialect.name == "postgresql":
         # Alembic does not commit a transaction that is already open when it is configured.
         with nullcontext() if connection.in_transaction() else connection.begin():
-            excluded = set(_search_path.queue_tables(connection))
+            excluded = set(_search_path.queue_tables(connection, _models(options)))
             if _uses_default_version_table(options):
                 options["version_table_schema"] = _search_path.version_table_schema(connection)
         # Autogenerate does not recognize a qualified version table under its unqualified name.
-        excluded.add((None, options.get("version_table", _search_path.VERSION_TABLE)))
+        excluded.add((None, options.get("version_table", VERSION_TABLE)))
         own_filter = options.get("include_name")
 
         def include(name: str | None, type_: str, parent_names: Mapping[str, str | None]) -> bool:
@@ -101,9 +102,16 @@ def configure(context: Any, /, connection: Any = None, **options: Any) -> None:
     context.configure(connection=connection, **options)
 
 
+def _models(options: Mapping[str, Any]) -> set[_search_path.Table]:
+    """Return the tables of `target_metadata`, which is one MetaData or a sequence of them."""
+    given = options.get("target_metadata") or ()
+    metadata = [given] if hasattr(given, "tables") else given
+    return {(table.schema, table.name) for one in metadata for table in one.tables.values()}
+
+
 def _uses_default_version_table(options: Mapping[str, Any]) -> bool:
-    name: str = options.get("version_table", _search_path.VERSION_TABLE)
-    return name == _search_path.VERSION_TABLE and options.get("version_table_schema") is None
+    name: str = options.get("version_table", VERSION_TABLE)
+    return name == VERSION_TABLE and options.get("version_table_schema") is None
 
 
 def execute(context: Any, statement: str) -> Any:
@@ -147,6 +155,7 @@ def include_name(
 ) -> bool:
     """For `context.configure(include_name=…)`: exclude the queue's schema from autogenerate.
 
-    Does not exclude tables that Alembic finds through the search_path; `configure` does.
+    Does not exclude tables that Alembic finds through the search_path, and excludes those of an
+    application that shares the schema. `configure` handles both.
     """
     return schema not in (name if type_ == "schema" else None, parent_names.get("schema_name"))

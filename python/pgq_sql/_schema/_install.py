@@ -14,7 +14,7 @@ from psycopg import sql
 from .._db._conninfo import CONNECT_TIMEOUT, resolve_dsn
 from .._db._timeouts import LIFT_DURATION_LIMITS
 from ..errors import PgqError, VersionMismatch
-from . import _releases
+from . import _releases, _shared_schema, _warnings
 from ._releases import BASE
 from ._storage import FIRST_RELEASE, UNCHANGED, Storage
 from ._versions import require_supported
@@ -58,6 +58,8 @@ class Change:
     start: str
     end: str
     repaired: bool = False
+    former_name: str = ""
+    """The name that the functions of a renamed schema used before the migration."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -69,6 +71,8 @@ class Status:
     """A restore or TRUNCATE has removed privileges or installation records."""
     unused_tables: bool = False
     """Empty history tables of release 0001 can be dropped."""
+    former_name: str = ""
+    """If the schema was renamed, the name that its functions still use."""
 
 
 def resolve(release: str) -> str:
@@ -108,6 +112,13 @@ def is_newer(run: Run, schema: str, found: str) -> bool:
 
 def reported(run: Run, schema: str) -> str:
     """Return the release that the schema's functions report; `base` if they cannot be called."""
+    # An application that has the schema to itself can have a function of that name too.
+    has_queue = run(
+        "select 1 from pg_type t join pg_namespace n on n.oid = t.typnamespace"
+        f" where n.nspname = {literal(schema)} and t.typname = 'claimed_job'"
+    )
+    if has_queue.fetchone() is None:
+        return BASE
     return _call(run, schema, "schema_version") or BASE
 
 
@@ -131,22 +142,42 @@ def _number(release: str) -> int:
     return 0 if release == BASE else int(release)
 
 
-def prelude(schema: str) -> Iterator[str]:
-    """Yield the first statements of a migration: checks, lock, schema and search_path."""
-    yield f"set local pgq_install.schema = {literal(schema)};"
-    yield from checks()
+def prelude(schema: str, *, stamping: bool = False) -> Iterator[str]:
+    """Yield the first statements of a migration: checks, lock, schema and search_path.
+
+    `stamping` accepts a version table that is wrong, because the caller is about to set it.
+    """
+    yield _select(schema)
+    yield from checks(stamping=stamping)
 
 
-def checks() -> tuple[str, ...]:
-    """Return the statements of the prelude that follow the choice of the schema."""
-    return _releases.read("prelude.sql")
+def _select(schema: str) -> str:
+    return f"set local pgq_install.schema = {literal(schema)};"
+
+
+def checks(*, stamping: bool = False) -> Iterator[str]:
+    """Yield the statements of the prelude that follow the choice of the schema."""
+    yield from _releases.read("prelude.sql")
+    yield from state_checks(() if stamping else _releases.path()[1:])
+
+
+def state_checks(releases: Iterable[str]) -> Iterator[str]:
+    """Yield the statements that compare the version table with the objects of these releases."""
+    yield f"set local pgq_install.releases = '{{{','.join(releases)}}}';"
+    yield from _releases.read("state.sql")
+
+
+def prepare(start: str, end: str) -> Iterator[str]:
+    """Yield the statements between the prelude and the first step."""
+    yield from _shared_schema.protect(start, end)
+    yield from _releases.announce(start, end)
 
 
 def changes(start: str, end: str) -> Iterator[str]:
     """Yield the statements between prelude and postlude."""
+    yield from prepare(start, end)
     if start == BASE != end:
         yield VERSION_TABLE
-    yield from _releases.combine_locks(start, end)
     for step in _releases.steps(start, end):
         yield from step.statements
         yield stamp(step.start, step.end)
@@ -157,8 +188,15 @@ def changes(start: str, end: str) -> Iterator[str]:
 def script_changes(start: str, end: str) -> Iterable[str]:
     """Like `changes`, but install the newest release directly, which halves a script's length."""
     if start == BASE and end == resolve(HEAD):
-        return VERSION_TABLE, _releases.direct_installation(), stamp(start, end)
+        direct = _releases.direct_installation()
+        return *prepare(start, end), VERSION_TABLE, direct, stamp(start, end)
     return changes(start, end)
+
+
+def only_changes(release: str) -> Iterable[str]:
+    """Like `changes` from the release before, but without the definitions that stay the same."""
+    start = _releases.before(release)
+    return *prepare(start, release), *_releases.upgrade_of_changes(release), stamp(start, release)
 
 
 def configure(storage: Storage, release: str) -> Iterator[str]:
@@ -172,13 +210,13 @@ def configure(storage: Storage, release: str) -> Iterator[str]:
 
 
 def remove() -> tuple[str, ...]:
-    """Return the statements that drop the version table and, if it is empty, the schema."""
+    """Return the statements that drop the version table and, if possible, the schema."""
     return _releases.read("remove.sql")
 
 
 def postlude() -> tuple[str, ...]:
     """Return the last statements of a migration, which repair it and restore the settings."""
-    return _releases.read("postlude.sql")
+    return *_releases.read("reject_rename.sql"), *_releases.read("postlude.sql")
 
 
 def script(schema: str, start: str, end: str, storage: Storage = UNCHANGED) -> Iterator[str]:
@@ -198,14 +236,23 @@ def apply(
     for statement in prelude(schema):
         run(statement)
     found = run("select current_setting('pgq_install.release')").fetchone()[0]
+    former_name = _former_name(run)
     if is_newer(run, schema, found) and choose(found) == found:
         steps: Iterable[str] = ()
     else:
         reject_unknown(found, schema)
         steps = changes(found, choose(found))
+        if former_name:
+            steps = chain(_shared_schema.follow_rename(), steps)
     for statement in _compose(run, chain(steps, configure(storage, choose(found)), postlude())):
         run(statement)
-    return Change(found, choose(found))
+    _warnings.report(run)
+    return Change(found, choose(found), former_name=former_name)
+
+
+def _former_name(run: Run) -> str:
+    """Return the result of state.sql."""
+    return str(run("select current_setting('pgq_install.former_name')").fetchone()[0])
 
 
 def _compose(run: Run, statements: Iterable[str]) -> list[str]:
@@ -229,9 +276,9 @@ def migrate(
 ) -> Change:
     """Migrate a database in one transaction. An older target requires `downgrade`.
 
-    Also repairs the privileges and records that a restore or TRUNCATE removed. Any number of
-    processes and threads can call this concurrently. `dsn` defaults to PGQ_DSN, then to libpq's
-    variables.
+    Also repairs the privileges and records that a restore or TRUNCATE removed, and the functions of
+    a renamed schema. Any number of processes and threads can call this concurrently. `dsn` defaults
+    to PGQ_DSN, then to libpq's variables.
 
     `shard` calls `set_shard`, and `unlogged` calls `set_storage('unlogged')`. Without them, the
     installation keeps its shard number and storage.
@@ -258,7 +305,7 @@ def migrate(
         with suppress(psycopg.DatabaseError):
             state = status(conn, schema)
             damaged = state.damaged
-            has_work = damaged or state.unused_tables or storage != UNCHANGED
+            has_work = damaged or state.former_name or state.unused_tables or storage != UNCHANGED
             if choose(state.release) == state.release and not has_work:
                 return Change(state.release, state.release)
         conn.rollback()  # Releases the read locks, which another migration may be waiting for.
@@ -267,9 +314,17 @@ def migrate(
 
 
 def status(conn: psycopg.Connection[Any], schema: str) -> Status:
-    """Return the state of an installation. Raises VersionMismatch as `is_newer` does."""
+    """Return the state of an installation. Raises as `is_newer` and state.sql do."""
     run = runner(conn)
+    with conn.transaction():
+        for statement in (_select(schema), *state_checks(_releases.path()[1:])):
+            run(statement)
+        former_name = _former_name(run)
     recorded = installed(conn, schema)
+    # The other functions of a renamed schema would fail, or examine another installation.
+    if former_name:
+        release = reported(run, schema) if recorded == BASE else recorded
+        return Status(release, former_name=former_name)
     if recorded == BASE:
         _reject_router(run, schema)
         if not can_call(run, schema, "_finish_release"):
@@ -323,14 +378,20 @@ def _call(run: Run, schema: str, function: str) -> str | None:
 
 
 def installed(conn: psycopg.Connection[Any], schema: str = SCHEMA) -> str:
-    """Return the release that the version table records."""
+    """Return the release in the version table, or that of the functions if it is unreadable."""
     version_table = sql.SQL("select string_agg(version_num, ', ' order by version_num) from {}")
     query = version_table.format(sql.Identifier(_named(schema), "alembic_version"))
     # A check for existence would race with a concurrent downgrade.
     gone = suppress(psycopg.errors.UndefinedTable, psycopg.errors.InvalidSchemaName)
-    with gone, conn.transaction():
-        ((release,),) = conn.execute(query).fetchall()
-        return release or BASE
+    try:
+        with gone, conn.transaction():
+            ((release,),) = conn.execute(query).fetchall()
+            return release or BASE
+    except psycopg.errors.InsufficientPrivilege:
+        # Every capability allows schema_version().
+        if (release := reported(runner(conn), schema)) == BASE:
+            raise
+        return release
     return BASE
 
 

@@ -3,8 +3,9 @@
 from __future__ import annotations
 
 import re
+from collections.abc import Iterable
 
-from . import _install
+from . import _install, _releases
 from ._releases import BASE
 from ._storage import UNCHANGED, Storage
 
@@ -35,9 +36,6 @@ installed := current_setting('pgq_install.release');
 if to_regproc('queue_shard') is not null then
   raise exception 'schema % is a router', quote_ident(schema_name)
     using errcode = 'JQ006', hint = 'Connect to a shard.';
-elsif installed <> 'base' and to_regproc('schema_version') is null then
-  raise exception 'schema % has the migrations of another application', quote_ident(schema_name)
-    using errcode = 'JQ006', hint = 'Choose another schema name.';
 elsif installed = '{start}' then
 -- DROP IF EXISTS would send hundreds of notices.
 perform set_config('client_min_messages', '{messages}', true);
@@ -69,14 +67,25 @@ end $pgq_sql$;"""
 _UPGRADE_HINT = """case installed
       when 'base' then 'Run install.sql. If the queue is in another schema, edit schema_name at '
         'the top of this file.'
-      else format('Run upgrade_from_%s.sql.', installed) end"""
+      else format('Run upgrade_from_%s.sql of the archive that make dist builds, or the script '
+        'that this command prints: pgq sql --no-transaction --from %s', installed, installed) end"""
 _DOWNGRADE_HINT = "format('Generate a script with: pgq sql --from %s.', installed)"
 
 
 def script(schema: str, start: str, end: str, storage: Storage = UNCHANGED) -> str:
     """Return the statement. It accepts a schema at `start`, and one that has reached `end`."""
+    return _statement(schema, start, end, storage, _install.script_changes(start, end))
+
+
+def script_of_changes(schema: str, release: str) -> str:
+    """Like `script` from the release before, but with only the definitions that change."""
+    start = _releases.before(release)
+    return _statement(schema, start, release, UNCHANGED, _install.only_changes(release))
+
+
+def _statement(schema: str, start: str, end: str, storage: Storage, steps: Iterable[str]) -> str:
     is_upgrade = _install.at_least(start, end) == end != BASE
-    changes = "\n\n".join(_install.script_changes(start, end))
+    changes = "\n\n".join(steps)
     if _install.at_least("0004", end) == end:  # which replaces the functions that this changes
         changes = _DELETE_ALL.sub(r"\1 where true;", changes)
     # The prelude has created the schema if it was missing.

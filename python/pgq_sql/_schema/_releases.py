@@ -15,7 +15,7 @@ from importlib.resources.abc import Traversable
 from itertools import groupby, pairwise, takewhile
 from typing import NamedTuple
 
-from . import _definitions
+from . import _definitions, _objects
 from ._definitions import Definitions, Key, in_creation_order
 from ._split import split
 
@@ -38,6 +38,10 @@ _AFTER_DEFINITIONS = "-- After the definitions."
 
 # In down.sql, this line precedes the statements that drop what running calls still need.
 _AT_NEXT_DOWNGRADE = "-- At the next downgrade."
+
+_NAMES_A_FUNCTION = re.compile(
+    r"(?P<command>(?:--.*\n\s*)*(?:comment on|drop) function )(?P<name>\w+)(?=[\s;])"
+)
 
 
 class Step(NamedTuple):
@@ -88,6 +92,13 @@ def direct_installation() -> str:
     ))  # fmt: skip
 
 
+def announce(start: str, end: str) -> Iterator[str]:
+    """Yield the statements that tell each step about the whole migration."""
+    if start != end:
+        yield f"set local pgq_install.target = '{end}';"
+    yield from combine_locks(start, end)
+
+
 def combine_locks(start: str, end: str) -> Iterator[str]:
     """Yield a statement that makes the first step of a migration take the locks of all its steps.
 
@@ -116,8 +127,20 @@ def upgrade(release: str, *, first_step: bool = True) -> list[str]:
 
     `first_step=False` omits statements that only the first step of a migration would run.
     """
-    changes = (*_install(before(release), release, first_step), *_drop_retired(release))
+    changes = (*_install(before(release), release, _restored(first_step)), *_drop_retired(release))
     return [_online(read(f"{release}/up.sql"), changes, release)]
+
+
+def upgrade_of_changes(release: str) -> list[str]:
+    """Like `upgrade`, but leave the unchanged definitions alone, and warn of edited ones."""
+    start = before(release)
+    changes = (*_install(start, release, restored=()), *_drop_retired(release))
+    return [
+        *read("reject_rename.sql"),
+        *read("find_edits.sql"),
+        _online(read(f"{release}/up.sql"), changes, release),
+        *read("keep_edits.sql"),
+    ]
 
 
 def downgrade(release: str, *, removing: bool = False, first_step: bool = True) -> list[str]:
@@ -129,11 +152,14 @@ def downgrade(release: str, *, removing: bool = False, first_step: bool = True) 
     script, keeps, _ = _text(f"{release}/down.sql").partition(_AT_NEXT_DOWNGRADE)
     tables = (*(drop_kept(after(release)) if after(release) != release else ()), *split(script))
     if release == FIRST:
-        return [*tables]
+        return [
+            *read("count_jobs.sql"),
+            *(_with_signature(one, definitions(FIRST)) for one in tables),
+        ]
     tables = (f"set local pgq_install.removing = {'on' if removing else 'off'};", *tables)
     previous = before(release)
     kept = {*definitions(previous), *(_private_functions(release) if keeps else ())}
-    changes = (*_install(release, previous, first_step), *_drop(release, kept))
+    changes = (*_install(release, previous, _restored(first_step)), *_drop(release, kept))
     return [_online(tables, changes, previous)]
 
 
@@ -169,28 +195,57 @@ def _with_retired(release: str) -> Definitions:
     return {} if release == BASE else definitions(release) | retired(release)
 
 
-def _install(start: str, end: str, first_step: bool) -> Iterator[str]:
-    """Yield the statements that replace the definitions of one release with those of a neighbour.
+def functions(release: str) -> set[str]:
+    """Return the signatures of the functions that a release installs."""
+    return _objects.functions(_with_retired(release))
 
-    The first step of a migration also replaces the unchanged functions. That restores a function
-    that was edited or dropped, before _finish_release records its hash as correct, and it pins the
+
+def added_relations(release: str) -> _objects.Relations:
+    """Return the tables, views, sequences and types that a release adds."""
+    found = _objects.relations(read(f"{release}/up.sql"), definitions(release))
+    earlier = definitions(before(release))
+    return {name: text for name, text in found.items() if Key("view", name) not in earlier}
+
+
+def _restored(first_step: bool) -> tuple[str, ...]:
+    """Return the kinds of unchanged definitions that a step restores.
+
+    The first step of a migration replaces the unchanged functions. That restores a function that
+    was edited or dropped, before _finish_release records its hash as correct, and it pins the
     search_path again. An unchanged view is only created if it is missing, because replacing it
     would block its readers.
     """
+    return ("view", "function") if first_step else ("view",)
+
+
+def _install(start: str, end: str, restored: Collection[str]) -> Iterator[str]:
+    """Yield the statements that replace the definitions of one release with a neighbour's."""
     complete = _definitions.is_complete(_folder().joinpath(max(start, end, key=path().index)))
     old, new = {} if complete else _with_retired(start), _with_retired(end)
     statements: dict[Key, list[str]] = defaultdict(list)
     for key in sorted(new, key=lambda key: key.kind == "comment"):
-        statements[key.subject].append(new[key])
+        statements[key.subject].append(_with_signature(new[key], new))
     replaced = {key for key in new if key.kind != "comment" and new[key] != old.get(key)}
     for key in in_creation_order(new):
         if key in replaced:
             yield from statements[key]
+        elif key.kind not in restored:
+            continue
         elif key.kind == "view":
             yield _when(f"to_regclass('{key.name}') is null", statements[key])
-        elif first_step:
+        else:
             yield _when(f"{_COMMITTED} = '{start}'", statements[key])
-    yield from (new[key] for key in new if key.subject not in replaced and new[key] != old.get(key))
+    for key in new:
+        if key.subject not in replaced and new[key] != old.get(key):
+            yield _with_signature(new[key], new)
+
+
+def _with_signature(statement: str, known: Definitions) -> str:
+    """Add the argument types to a COMMENT or DROP, because an application can overload a name."""
+    found = _NAMES_A_FUNCTION.match(statement)
+    if found is None or (definition := known.get(Key("function", found["name"]))) is None:
+        return statement
+    return f"{found['command']}{_objects.signature(definition)}{statement[found.end() :]}"
 
 
 def _drop_retired(release: str) -> Iterator[str]:
@@ -209,9 +264,11 @@ def _drop_retired(release: str) -> Iterator[str]:
 
 def _drop(release: str, kept: Collection[Key]) -> Iterator[str]:
     """Yield the statements that drop the functions and views of a release, except `kept`."""
-    keys = [key for key in reversed(in_creation_order(definitions(release))) if key not in kept]
+    texts = definitions(release)
+    keys = [key for key in reversed(in_creation_order(texts)) if key not in kept]
     for kind, group in groupby(keys, key=lambda key: key.kind):
-        yield f"drop {kind} if exists\n  " + ",\n  ".join(key.name for key in group) + ";"
+        names = (key.name if kind == "view" else _objects.signature(texts[key]) for key in group)
+        yield f"drop {kind} if exists\n  " + ",\n  ".join(names) + ";"
 
 
 def _when(condition: str, statements: Iterable[str]) -> str:
@@ -238,7 +295,12 @@ def _online(tables: tuple[str, ...], changes: tuple[str, ...], end: str) -> str:
         "perform set_config('check_function_bodies', check_bodies, true);",
         *tables[len(first) :],
         "drop function _lock_for_migration;",
-        *(read("finish_0001.sql") if end == FIRST else [FINISH]),
+        "set local pgq_install.former_name = '';",  # the functions now have the current path
+        # Releases before 0007 would revoke an application's privileges, so only the last step runs.
+        _when(
+            f"current_setting('pgq_install.target') in ('', '{end}')",
+            read("finish_0001.sql") if end == FIRST else [FINISH],
+        ),
         "end $release$;",
     ))  # fmt: skip
 

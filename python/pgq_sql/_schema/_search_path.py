@@ -1,4 +1,4 @@
-"""Finds the queue tables that an application's Alembic could error for its own.
+"""Finds the queue tables that an application's Alembic could mistake for its own.
 
 The functions take a SQLAlchemy connection. They read only the system catalogs, so they need no
 privileges on the queue's schema.
@@ -6,14 +6,14 @@ privileges on the queue's schema.
 
 from __future__ import annotations
 
-import re
-from functools import cache
+from collections.abc import Collection
 from typing import Any
 
-from . import _releases
 from ._install import InstallError
+from ._shared_schema import own_relations
 
-VERSION_TABLE = "alembic_version"
+Table = tuple[str | None, str]
+"""The schema and the name of a table."""
 
 ADVICE = (
     "In env.py, replace context.configure(...) with pgq_sql.alembic.configure(context, ...), "
@@ -61,15 +61,18 @@ _VERSION_TABLE_SCHEMA = f"""
     limit 1"""  # noqa: S608
 
 
-def queue_tables(connection: Any) -> dict[tuple[str | None, str], str]:
-    """Map each queue table, as (schema, name), to its schema.
+def queue_tables(connection: Any, models: Collection[Table] = ()) -> dict[Table, str]:
+    """Map each queue table to its schema. `models` are the tables that the application declares.
 
     A table that is visible in the search_path is also listed as (None, name), as in Alembic.
     """
-    tables: dict[tuple[str | None, str], str] = {}
+    tables: dict[Table, str] = {}
+    own = own_relations()
     for schema, name, root, visible, is_current in connection.exec_driver_sql(_TABLES):
-        # An unqualified CREATE TABLE puts the application's tables into the current schema.
-        if is_current and root not in _released_tables():
+        # An unqualified CREATE TABLE puts the application's tables into the current schema. In
+        # another one, an unknown table without a model may belong to a later release of the queue.
+        has_model = (schema, name) in models or (visible and (None, name) in models)
+        if root not in own and (is_current or has_model):
             continue
         tables[schema, name] = schema
         if visible:
@@ -86,14 +89,3 @@ def version_table_schema(connection: Any) -> str:
             hint="Add a schema that is not a queue schema, or set version_table to another name.",
         )
     return schema
-
-
-@cache
-def _released_tables() -> set[str]:
-    script = "\n".join(
-        statement
-        for release in _releases.path()[1:]
-        for statement in _releases.read(f"{release}/up.sql")
-    )
-    pattern = r"(?:create (?:unlogged )?table(?: if not exists)?|alter table \w+ rename to) (\w+)"
-    return {VERSION_TABLE, *re.findall(pattern, script)}

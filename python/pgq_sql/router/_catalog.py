@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+from collections.abc import Set
 from dataclasses import dataclass
 
 from psycopg import sql
 
 from .._db._conninfo import Connection
+from .._schema._shared_schema import own_functions, own_relations
 from ..errors import InvalidArgument, NotAllowed, VersionMismatch
 
 Columns = list[list[str]]
@@ -86,7 +88,24 @@ def read(conn: Connection, schema: str) -> Catalog:
     ((shard, release, min_client),) = conn.execute(identity).fetchall()
     if shard is None:
         raise InvalidArgument("the shard's connection string names a router")
-    views, types = (dict(conn.execute(_RELATIONS, [kind]).fetchall()) for kind in "vc")
     query = "select name, array_agg(capability) from _capabilities() group by 1 order by 1"
     capabilities = dict(conn.execute(query).fetchall())
+    # An application can share the schema. The shard lists the names of a later release itself.
+    relations = own_relations() | capabilities.keys()
+    views, types = (
+        {name: columns for name, columns in conn.execute(_RELATIONS, [kind]) if name in relations}
+        for kind in "vc"
+    )
+    functions = _of_the_queue(functions, capabilities.keys())
     return Catalog(shard, release, min_client, functions, views, types, capabilities)
+
+
+def _of_the_queue(functions: list[Function], public_names: Set[str]) -> list[Function]:
+    """Omit the functions of an application, also those that overload one of the queue's."""
+    signatures = own_functions()
+    later_names = public_names - {signature.partition("(")[0] for signature in signatures}
+    return [
+        one
+        for one in functions
+        if f"{one.name}({','.join(one.input_types)})" in signatures or one.name in later_names
+    ]

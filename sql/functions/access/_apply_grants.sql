@@ -1,5 +1,5 @@
 -- _apply_grants: grants what the recorded capabilities call for, and revokes all other privileges
--- except read privileges.
+-- on the queue's objects except read privileges.
 --
 -- Locks:  catalog rows. The caller has locked access_grant with _sync_access_grants.
 -- Raises: nothing.

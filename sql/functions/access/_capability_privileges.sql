@@ -10,10 +10,15 @@ stable
 set search_path from current
 set quote_all_identifiers = off
 as $$
-  select c.capability, c.name, format('function %s', p.oid::regprocedure), 'EXECUTE'
+  with functions as materialized (
+    select split_part(o.name, '(', 1) as name, to_regprocedure(o.name) as id
+    from _own_objects() o
+    where o.kind = 'function' and not starts_with(o.name, '_') or o.name = '_now()'
+  )
+  select c.capability, c.name, format('function %s', f.id), 'EXECUTE'
   from _capabilities() c
-  join pg_proc p on p.oid = to_regproc(quote_ident(c.name))
-  where c.kind = 'function'
+  join functions f on f.name = c.name
+  where c.kind = 'function' and f.id is not null
   union all
   select c.capability, c.name, format('table %I', c.name), 'SELECT'
   from _capabilities() c

@@ -1,25 +1,23 @@
--- _column_write_privileges: returns the privileges other than SELECT that were granted on columns.
+-- _column_write_privileges: returns the privileges other than SELECT that were granted on columns
+-- of the queue's tables and views.
 --
 -- Locks:  none.
 -- Raises: nothing.
 -- Notes:  Grantee 0 is PUBLIC. No capability gives such a privilege.
---         Sequential scans are enabled as in _function_hashes.
 create or replace function _column_write_privileges()
 returns table (grantee oid, table_name name, column_name name, privilege text)
 language sql
 stable
 set search_path from current
-set enable_seqscan = on
 set jit = off
 as $$
-  select distinct x.grantee, c.relname, a.attname, x.privilege_type
-  from pg_namespace n
-  join pg_class c on c.relnamespace = n.oid and c.relkind in ('r', 'p', 'v')
+  select distinct x.grantee, r.name, a.attname, x.privilege_type
+  from _schema_relations() r
   cross join lateral (
     select t.attname, t.attacl from pg_attribute t
-    where t.attrelid = c.oid and not t.attisdropped
+    where t.attrelid = r.id and not t.attisdropped
     offset 0
   ) a
   cross join lateral aclexplode(a.attacl) x
-  where n.nspname = current_schema() and x.grantee <> c.relowner and x.privilege_type <> 'SELECT'
+  where r.is_own and x.grantee <> r.owner and x.privilege_type <> 'SELECT'
 $$;

@@ -21,11 +21,10 @@ as $$
     select n.oid, n.nspowner from pg_namespace n where n.nspname = current_schema()
   ),
   grantable as (
-    select x.grantee, format('function %s', p.oid::regprocedure) as object
-    from installation n
-    join pg_proc p on p.pronamespace = n.oid
-    cross join lateral aclexplode(p.proacl) x
-    where x.is_grantable
+    select x.grantee, f.object
+    from _schema_functions() f
+    cross join lateral aclexplode(f.acl) x
+    where f.is_own and x.is_grantable
   ),
   granted as materialized (
     select distinct g.grantee, g.object, g.privilege from _granted_privileges() g where not g.reads

@@ -25,8 +25,8 @@ begin
       and not (reads_tables and p.privilege = 'SELECT')
     order by p.privilege = 'USAGE'
   loop
-    continue when unused.privilege = 'USAGE' and exists (
-      select from _granted_privileges() g where g.grantee = role and g.object <> unused.object);
+    continue when unused.privilege = 'USAGE' and (_has_other_privileges(role) or exists (
+      select from _granted_privileges() g where g.grantee = role and g.object <> unused.object));
     execute format('revoke %s on %s from %s cascade', unused.privilege, unused.object, role);
   end loop;
 end

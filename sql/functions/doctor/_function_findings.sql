@@ -1,5 +1,5 @@
--- _function_findings: returns doctor's findings about functions that were changed, added or
--- dropped.
+-- _function_findings: returns doctor's findings about functions that were changed, added,
+-- dropped or overloaded.
 --
 -- Locks:  none.
 -- Raises: nothing.
@@ -12,13 +12,19 @@ stable
 set search_path from current
 set jit = off
 as $$
-  select 'error', 'function changed', coalesce(i.signature, r.signature),
-    case when r.signature is null then 'new since the release was installed'
-      when i.signature is null then 'missing' else 'not as the release installed it' end,
-    case when r.signature is null
-      then format('Keep your own functions in another schema. To drop this one, run: '
-        'drop routine %s;',
-        (pg_identify_object('pg_proc'::regclass, to_regprocedure(i.signature), 0)).identity)
+  with differences as materialized (
+    select coalesce(i.signature, r.signature) as signature, i.hash, r.hash as recorded_hash
+    from _function_hashes() i
+    full join routine r on r.signature = i.signature
+    where i.hash is distinct from r.hash and exists (select from routine)
+  )
+  select 'error', 'function changed', r.signature,
+    case when r.recorded_hash is null then 'new since the release was installed'
+      when r.hash is null then 'missing' else 'not as the release installed it' end,
+    case when r.recorded_hash is null
+      then format('Find out who added the function. If it belongs to your application, record it '
+        'as the owner of the schema, and run: insert into %I.routine values (%L, %L);',
+        current_schema(), r.signature, r.hash)
       when r.signature ~ '_(committed|edited)[(][)]$'
       then format('Find out why this trigger function changed. As the owner of the schema, set '
         'search_path to %I, pg_temp. Then repeat its definition from sql/tables of release %s with '
@@ -32,7 +38,15 @@ as $$
         -- A backslash in a literal would depend on standard_conforming_strings.
         chr(92))
     end
-  from _function_hashes() i
-  full join routine r on r.signature = i.signature
-  where i.hash is distinct from r.hash and exists (select from routine)
+  from differences r
+  -- An application that shares the schema adds and changes its own functions.
+  where case when _is_own_function(r.signature) then true
+    when r.recorded_hash is null then not (select _has_application()) end
+  union all
+  -- _check_caller looks up a public function by its name alone.
+  select 'error', 'function overloaded', substr(f.object, length('function ') + 1),
+    format('calls of the queue''s function %s can fail, because its name is not unique', f.name),
+    'Rename this function, or move it to another schema.'
+  from _schema_functions() f
+  where not f.is_own and f.name in (select i.name from _interface() i where i.kind = 'function')
 $$;

@@ -48,13 +48,14 @@ begin
     offset 0
   ) c
   cross join lateral (
-    select r.relname, greatest(r.reltuples::bigint,
+    select r.oid, r.relname, greatest(r.reltuples::bigint,
       pg_stat_get_live_tuples(r.oid) + pg_stat_get_dead_tuples(r.oid)) as tuples
     from pg_class r
     where r.oid = (select i.indrelid from pg_index i where i.indexrelid = c.oid and i.indisvalid)
     offset 0
   ) t
   where c.bytes >= 10 * 2 ^ 20
+    and t.oid in (select r.id from _schema_relations() r where r.is_own)
     and c.bytes > 5 * t.tuples * (64 + (
       select coalesce(sum(coalesce((
         select max(s.avg_width) from pg_stats s

@@ -15,12 +15,21 @@ set quote_all_identifiers = off
 set enable_seqscan = on
 set jit = off
 as $$
-  with found as materialized (
+  with functions as materialized (select * from _schema_functions()),
+  installation as materialized (
+    select n.nspowner,
+      exists (select from functions f where not f.is_own)
+        or exists (select from _schema_relations() r where not r.is_own) as is_shared
+    from pg_namespace n
+    where n.nspname = current_schema()
+  ),
+  found as materialized (
     select x.*
-    from _excess_privileges() x
-    join pg_namespace n on n.nspname = current_schema()
+    from _excess_privileges() x, installation n
     -- A grant adds nothing for a superuser or a role that inherits the owner's privileges.
-    where x.grantee = 0 or not pg_has_role(x.grantee, n.nspowner, 'usage')
+    where (x.grantee = 0 or not pg_has_role(x.grantee, n.nspowner, 'usage'))
+      -- An application needs its default privileges. A migration revokes what they give the queue.
+      and not (n.is_shared and x.kind = 'default')
   ),
   excess as materialized (
     select x.*, case x.grantee when 0 then 'public' else x.grantee::regrole::text end as role
@@ -31,13 +40,13 @@ as $$
         and f.object in (select p.object from _capability_privileges() p where p.name <> '_now'))
   ),
   routines as materialized (
-    select p.proacl, format('function %s', p.oid::regprocedure) as object,
-      case when to_regproc(quote_ident(p.proname)) = p.oid
-        then format('%I.%I', current_schema(), p.proname)
-        else (pg_identify_object('pg_proc'::regclass, p.oid, 0)).identity
+    select f.object,
+      case when to_regproc(quote_ident(f.name)) = f.id
+        then format('%I.%I', current_schema(), f.name)
+        else (pg_identify_object('pg_proc'::regclass, f.id, 0)).identity
       end as name
-    from pg_proc p
-    where p.pronamespace = to_regnamespace(quote_ident(current_schema()))
+    from functions f
+    where f.is_own
   ),
   callers as materialized (
     select x.grantee, x.role, count(*) > 10 as revoke_all,
@@ -71,7 +80,7 @@ as $$
     union all
     select x.grantee, 2,
       format('alter default privileges for role %I in schema %I revoke %s on %s from %s;',
-        (select pg_get_userbyid(n.nspowner) from pg_namespace n where n.nspname = current_schema()),
+        (select pg_get_userbyid(n.nspowner) from installation n),
         current_schema(), lower(string_agg(x.privilege, ', ' order by x.privilege)), x.object,
         x.role)
     from excess x
@@ -99,7 +108,15 @@ as $$
   select 'warning', 'excess privileges',
     case d.grantee when 0 then 'PUBLIC' else format('role "%s"', pg_get_userbyid(d.grantee)) end,
     'no capability gives its privileges on ' || d.objects,
-    'As the owner of the schema, run: ' || h.hint
+    'As the owner of the schema, run: ' || case
+      -- A statement on all objects of a shared schema would include those of the application.
+      when (select n.is_shared from installation n) then concat(
+        (select format('revoke grant option for execute on routine %s from %s cascade; ',
+            c.held_names, c.role)
+          from callers c where c.grantee = d.grantee and c.held_names is not null),
+        format('select %I.repair();', current_schema()))
+      else h.hint
+    end
   from (
     select c.grantee, string_agg(
         case c.kind when 'schema' then 'the schema' when 'default' then 'future objects'

@@ -38,11 +38,13 @@ begin
   from pg_stat_user_tables t
   where t.schemaname = current_schema()
     and t.n_dead_tup > 100000
-    and t.n_dead_tup > t.n_live_tup;
+    and t.n_dead_tup > t.n_live_tup
+    and t.relid in (select r.id from _schema_relations() r where r.is_own);
 
   return query select * from _function_findings();
   return query select * from _installation_findings();
   return query select * from _privilege_findings();
+  return query select * from _reader_findings();
   return query select * from _storage_findings();
   return query select * from _index_findings();
 

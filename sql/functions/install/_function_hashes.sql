@@ -2,7 +2,9 @@
 --
 -- Locks:  none.
 -- Raises: nothing.
--- Notes:  For an SQL-standard body only the attributes are hashed, because its stored parse tree
+-- Notes:  An application's functions are included, so that doctor can tell which ones are new.
+--         follow_rename.sql repeats the hash.
+--         For an SQL-standard body only the attributes are hashed, because its stored parse tree
 --         differs between PostgreSQL versions. No index of pg_proc begins with the schema, so a
 --         sequential scan is cheapest, although doctor disables it.
 create or replace function _function_hashes()

@@ -14,7 +14,7 @@ as $$
   select r.oid, a.capability
   from access_grant a
   join pg_roles r on r.oid = to_regrole(a.role)
-  join pg_proc p on p.oid = to_regproc('schema_version')
+  join pg_proc p on p.oid = to_regprocedure('schema_version()')
   where case when a.table_oid = a.tableoid then a.role_oid = r.oid
     else has_function_privilege(r.oid, p.oid, 'execute')
       or not exists (select from aclexplode(p.proacl) x where x.grantee <> p.proowner)

@@ -1,6 +1,7 @@
 """An application's Alembic migrations with the queue's schema on the search_path."""
 
 import io
+import logging
 import sys
 from datetime import timedelta
 
@@ -115,6 +116,27 @@ class TestConfigure:
         with pytest.raises(CommandError, match=r"remove_table', Table\('job'") as caught:
             command.check(config)
         assert str(caught.value).count("remove_table") == 1
+
+    @pytest.mark.parametrize("path", ["public", "public, pgq_sql"])
+    def test_a_model_in_the_queues_schema_is_compared(self, project, database, conn, path):
+        conn.execute("create table pgq_sql.invoices (id int); create table pgq_sql.unknown ()")
+        metadata = sa.MetaData()
+        schema = None if "pgq_sql" in path else "pgq_sql"
+        invoices = sa.Table("invoices", metadata, sa.Column("id", sa.Integer), schema=schema)
+        config = project(database, path, target_metadata=metadata, include_schemas=bool(schema))
+        command.upgrade(config, "head")
+        command.check(config)
+        invoices.append_column(sa.Column("total", sa.Integer))
+        with pytest.raises(CommandError, match=r"add_column.*invoices"):
+            command.check(config)
+
+    def test_a_removal_warns_although_env_py_has_disabled_the_loggers(
+        self, project, database, conn, caplog, monkeypatch
+    ):
+        monkeypatch.setattr(logging.getLogger("pgq_sql.migration"), "disabled", True)
+        conn.execute("select pgq_sql.create_queue('q'), pgq_sql.enqueue('q')")
+        command.upgrade(project(database, "public", second="pgq_sql.alembic.downgrade(op)"), "head")
+        assert "deletes 1 job: 1 live" in caplog.text
 
     def test_existing_version_table_is_kept(self, project, database, conn):
         command.upgrade(project(database, "public", configured=False), "0001")

@@ -15,6 +15,7 @@ import pytest
 from pgq_sql._db._launcher import installations
 from pgq_sql._schema import _install, _releases
 from support.fixtures import CHOICE
+from support.install import plain_sql
 from support.install.install_methods import INSTALL_METHODS
 from support.install.restore import (
     assert_queues_work,
@@ -166,6 +167,15 @@ def test_an_upgraded_schema_dumps_like_a_new_one(
         found = re.match(r"(?:FUNCTION |COLUMN )?(?:(_\w+)\(|done_job_\d{8}[ _.;])", entry)
         assert found, entry
         assert found[1] is None or found[1] in skipped, entry
+
+
+def test_the_file_of_changes_dumps_like_a_new_installation(server, conn, database, role, bindir):
+    setup = f"select pgq_sql.grant_access('{login(role())[0]}', 'admin')"
+    conn.execute(setup)
+    with installed(server, PREVIOUS, setup) as name:
+        with psycopg.connect(dsn := server.dsn(name, server.owner)) as old:
+            old.execute(plain_sql.upgrade())
+        assert dump_entries(dsn, bindir) == dump_entries(database, bindir)
 
 
 @pytest.mark.parametrize("method", ["pgq sql", "plain SQL"])

@@ -1,5 +1,6 @@
 """The files in sql/plain run through a driver, in the transaction of a migration tool."""
 
+import re
 import sys
 import tarfile
 from concurrent.futures import ThreadPoolExecutor
@@ -8,6 +9,7 @@ import psycopg
 import pytest
 import sqlalchemy
 
+from pgq_sql._schema import _releases
 from pgq_sql._schema._versions import PACKAGE
 from support.install import plain_sql
 from support.install.install_methods import NEWEST, pgq, psql, run
@@ -69,6 +71,28 @@ def test_an_upgrade_rolls_back_and_can_be_repeated(empty):
     assert column(empty, SETTINGS) == settings
     assert value(empty, "select pgq_sql.schema_version()") == NEWEST
     assert value(empty, "select payload from pgq_sql.claim('q', 'w')") == 7
+
+
+def test_the_upgrade_has_only_the_changed_functions():
+    defined = set(re.findall(r"(?m)^create or replace function (\w+)", UPGRADE.decode()))
+    old, new = _releases.definitions(PREVIOUS), _releases.definitions(NEWEST)
+    changed = {key.name for key in new if key.kind == "function" and new[key] != old.get(key)}
+    assert defined == changed
+
+
+def test_the_upgrade_warns_of_the_edits_that_it_keeps(empty):
+    migrate(empty, PREVIOUS)
+    empty.execute("""
+        alter function pgq_sql.next_runs set jit = on;
+        drop function pgq_sql.pause_children;
+        alter function pgq_sql.schema_version set jit = on""")
+    notices = []
+    empty.add_notice_handler(lambda notice: notices.append(notice.message_primary))
+    empty.execute(UPGRADE)
+    (warning,) = notices
+    assert "edited or dropped functions: next_runs, pause_children." in warning
+    reported = column(empty, warning.partition("run: ")[2])
+    assert sorted(one.partition("(")[0] for one in reported) == ["next_runs", "pause_children"]
 
 
 def test_an_error_does_not_quote_the_script(empty_database, empty):

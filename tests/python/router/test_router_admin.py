@@ -13,6 +13,7 @@ from pgq_sql._schema._install import InstallError, migrate
 from pgq_sql.cli._app import app
 from support.commands import cli
 from support.fixtures import dbname_of
+from support.install.shared_schema import add_application, application
 from support.postgres.cluster import new_shard
 
 
@@ -33,6 +34,14 @@ def member(server, router_server):
             stack.callback(router_server.drop_role, name)
         server.execute(f"alter role {name} password 'it''s \\ x'")
         yield name
+
+
+def test_an_application_in_the_schema_of_a_shard_is_not_routed(router_server, database, conn, role):
+    add_application(conn, conninfo_to_dict(role())["user"])
+    with router_server.database() as name, router_server.admin(name) as routed:
+        router.install(router_server.dsn(name), database)
+        assert routed.execute("select pgq_sql.create_queue('q')").fetchone() == (True,)
+        assert application(routed) == {}
 
 
 def test_printed_sql_and_upgrade_in_a_quoted_schema(router_server, empty_database):

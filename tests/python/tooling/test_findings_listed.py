@@ -28,6 +28,7 @@ PROVOKED_BY = {
     "python/install/test_restore.py": (
         *("functions open to PUBLIC", "privileges missing", "installation record missing"),
     ),
+    "python/install/test_shared_schema.py": ("function overloaded",),
     "python/router/test_move_recovery.py": ("unfinished move",),
     "python/router/test_router_shards.py": (
         *("unreachable shard", "shard release", "misplaced queue", "duplicate schedule"),
@@ -36,6 +37,7 @@ PROVOKED_BY = {
     "python/router/test_router_topics.py": ("outdated subscriptions",),
     "python/schema/test_doctor.py": ("long transaction", "cannot see transactions"),
     "python/schema/test_doctor_jobs.py": ("blocked group", "outbox fails", "unknown task"),
+    "python/schema/test_readers.py": ("reads without capability",),
     "python/schema/test_stalls.py": (
         *("backlog behind group", "long-running job", "schedule skips ticks"),
     ),

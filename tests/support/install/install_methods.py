@@ -102,33 +102,33 @@ def psql(dsn: str, *arguments: str | Path, text: str | None = None, fails: bool 
 class InstallMethod:
     """The commands that install, remove and migrate a schema."""
 
-    up: Callable[[str, str, Path], object]
-    down: Callable[[str, str, Path], object]
-    migrate: Callable[[str, str, str, Path], object]
+    up: Callable[[str, str, Path], Done]
+    down: Callable[[str, str, Path], Done]
+    migrate: Callable[[str, str, str, Path], Done]
     """Upgrades or downgrades schema pgq_sql. Arguments: DSN, start release, end release, folder."""
 
 
-def _migrate_sql(dsn: str, start: str, end: str, _: Path) -> None:
-    _sql(dsn, "pgq_sql", "--from", start, "--to", end)
+def _migrate_sql(dsn: str, start: str, end: str, _: Path) -> Done:
+    return _sql(dsn, "pgq_sql", "--from", start, "--to", end)
 
 
-def _migrate_plain(dsn: str, start: str, end: str, _: Path) -> None:
-    _plain(dsn, "pgq_sql", "--from", start, "--to", end)
+def _migrate_plain(dsn: str, start: str, end: str, _: Path) -> Done:
+    return _plain(dsn, "pgq_sql", "--from", start, "--to", end)
 
 
-def _migrate_cli(dsn: str, start: str, end: str, _: Path) -> None:
-    pgq(dsn, "migrate", "--to", end, *(["--downgrade"] if end < start else []))
+def _migrate_cli(dsn: str, start: str, end: str, _: Path) -> Done:
+    return pgq(dsn, "migrate", "--to", end, *(["--downgrade"] if end < start else []))
 
 
-def _migrate_alembic(dsn: str, start: str, end: str, _: Path) -> None:
-    alembic(dsn, _direction(start, end), end)
+def _migrate_alembic(dsn: str, start: str, end: str, _: Path) -> Done:
+    return alembic(dsn, _direction(start, end), end)
 
 
-def _migrate_alembic_offline(dsn: str, start: str, end: str, _: Path) -> None:
-    _alembic_offline(dsn, "pgq_sql", _direction(start, end), f"{start}:{end}")
+def _migrate_alembic_offline(dsn: str, start: str, end: str, _: Path) -> Done:
+    return _alembic_offline(dsn, "pgq_sql", _direction(start, end), f"{start}:{end}")
 
 
-def _migrate_application(driver: str, dsn: str, start: str, end: str, folder: Path) -> None:
+def _migrate_application(driver: str, dsn: str, start: str, end: str, folder: Path) -> Done:
     """Apply or revert an application's revision. A downgrade must follow the matching upgrade."""
     old, new = sorted((start, end))
     project = folder / "upgrading_application"
@@ -142,27 +142,29 @@ def _migrate_application(driver: str, dsn: str, start: str, end: str, folder: Pa
         if start < end:
             psql(dsn, "-c", "drop table if exists public.alembic_version")
         span = "head" if start < end else "app_1:base"
-        psql(dsn, text=alembic(None, _direction(start, end), span, "--sql", cwd=project).out)
-    else:
-        alembic(dsn, _direction(start, end), "head" if start < end else "base", cwd=project)
+        return psql(dsn, text=alembic(None, _direction(start, end), span, "--sql", cwd=project).out)
+    return alembic(dsn, _direction(start, end), "head" if start < end else "base", cwd=project)
 
 
 def _direction(start: str, end: str) -> str:
     return "upgrade" if start < end else "downgrade"
 
 
-def _sql(dsn: str, schema: str, *arguments: str) -> None:
-    psql(dsn, text=pgq(None, "sql", "--schema", schema, *arguments).out)
+def _sql(dsn: str, schema: str, *arguments: str) -> Done:
+    return psql(dsn, text=pgq(None, "sql", "--schema", schema, *arguments).out)
 
 
-def _plain(dsn: str, schema: str, *arguments: str) -> None:
+def _plain(dsn: str, schema: str, *arguments: str) -> Done:
     script = pgq(None, "sql", "--no-transaction", "--schema", schema, *arguments).out
+    notices = []
     with psycopg.connect(dsn) as conn:
+        conn.add_notice_handler(lambda notice: notices.append(notice.message_primary))
         conn.execute(script.encode())
+    return Done(0, "", "\n".join(notices))
 
 
-def _alembic_offline(dsn: str, schema: str, *arguments: str) -> None:
-    psql(dsn, text=alembic(None, "-x", f"schema={schema}", *arguments, "--sql").out)
+def _alembic_offline(dsn: str, schema: str, *arguments: str) -> Done:
+    return psql(dsn, text=alembic(None, "-x", f"schema={schema}", *arguments, "--sql").out)
 
 
 def _application(driver: str) -> InstallMethod:
@@ -177,9 +179,9 @@ def _application(driver: str) -> InstallMethod:
     )
 
 
-def _application_offline(dsn: str, schema: str, folder: Path, *arguments: str) -> None:
+def _application_offline(dsn: str, schema: str, folder: Path, *arguments: str) -> Done:
     project = application(folder, schema, "none")
-    psql(dsn, text=alembic(None, *arguments, "--sql", cwd=project).out)
+    return psql(dsn, text=alembic(None, *arguments, "--sql", cwd=project).out)
 
 
 INSTALL_METHODS = {

@@ -28,7 +28,9 @@ Check = Annotated[
 ]
 Downgrade = Annotated[
     bool,
-    typer.Option("--downgrade", help="Allow a downgrade, which loses data. base drops the schema."),
+    typer.Option(
+        "--downgrade", help="Allow a downgrade, which loses data. base removes the queue."
+    ),
 ]
 Shard = Annotated[
     int | None,
@@ -80,6 +82,8 @@ def migrate(
     if host:
         host.after_migrate()
     indexes, complete = _repair_indexes(ctx)
+    if change.former_name:
+        options.append(f'repaired its functions after a rename from "{escape(change.former_name)}"')
     options += [f"repaired index {escape(name)}" for name in indexes]
     options += [] if complete else ["indexes still need repair"]
     if change.start == change.end:
@@ -88,7 +92,7 @@ def migrate(
     else:
         text = f"went from {change.start} to {change.end}"
         text += f": {', '.join(options)}" if options else ""
-    repaired = {"repaired": True} if change.repaired or indexes else {}
+    repaired = {"repaired": True} if change.repaired or change.former_name or indexes else {}
     return Result(
         {"schema": ctx.schema, "start": change.start, "end": change.end, **repaired},
         f'schema "{escape(ctx.schema)}" {text}',
@@ -119,9 +123,12 @@ def _check(ctx: Invocation, target: str) -> None:
         except VersionMismatch:
             report(_install.installed(conn, ctx.schema))
             raise
-        broken = _indexes.broken(conn, ctx.schema)
+        broken = [] if state.former_name else _indexes.broken(conn, ctx.schema)
     report(state.release)
     hint = "Run: pgq migrate"
+    if state.former_name:
+        former = escape(state.former_name)
+        fail(f'the schema was renamed, and its functions still use "{former}". {hint}', FAILED)
     if state.release != target and state.release in path():
         fail(f"the schema is not at {target}. {hint}", FAILED)
     if state.damaged:

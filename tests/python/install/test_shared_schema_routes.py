@@ -1,0 +1,123 @@
+"""No route of installation, upgrade or removal changes an application in the queue's schema."""
+
+from functools import partial
+from itertools import pairwise
+
+import psycopg
+import pytest
+
+from pgq_sql._schema import _install
+from support.install import plain_sql
+from support.install.install_methods import INSTALL_METHODS, NEWEST, psql
+from support.install.shared_schema import add_application, application
+from support.install.upgrade import OLDER, PREVIOUS, column, value
+from support.integrations.django_project import Project
+from support.postgres.servers import ROOT
+
+pytestmark = pytest.mark.one_version
+
+NOT_EMPTY = "schema pgq_sql is not empty"
+DELETES = "the removal of the queue from schema pgq_sql deletes 3 jobs: 1 live, 1 dead and 1 done"
+
+
+@pytest.fixture
+def conn(empty_database):
+    with psycopg.connect(empty_database, autocommit=True) as conn:
+        yield conn
+
+
+@pytest.fixture
+def role(server, empty_database):
+    name, _ = server.create_role()
+    yield name
+    server.drop_role(name, psycopg.conninfo.conninfo_to_dict(empty_database)["dbname"])
+
+
+def django(dsn, start, end, folder):
+    """Migrate as a project does whose earlier migrations another tool has run."""
+    return Project(folder, dsn).manage("migrate", "pgq_sql", end, "--skip-checks")
+
+
+UPGRADES = {name: method.migrate for name, method in INSTALL_METHODS.items()} | {"django": django}
+del UPGRADES["psql -f pgq_sql.sql"]  # It only installs.
+
+
+def assert_healthy(conn):
+    assert value(conn, "select pgq_sql.schema_version()") == NEWEST
+    assert column(conn, "select finding from pgq_sql.doctor() where subject !~ '^pid'") == []
+
+
+@pytest.mark.parametrize("name", INSTALL_METHODS)
+def test_installation_and_removal(name, empty_database, conn, role, tmp_path):
+    method, before = INSTALL_METHODS[name], add_application(conn, role)
+
+    done = method.up(empty_database, "pgq_sql", tmp_path)
+    assert (done.out + done.err).count(NOT_EMPTY) == 1
+    assert application(conn) == before
+    assert_healthy(conn)
+
+    conn.execute("""
+        select pgq_sql.create_queue('q', keep_done => '1 day'), pgq_sql.enqueue('q');
+        select pgq_sql.cancel(job_id) from pgq_sql.enqueue('q');
+        select pgq_sql.dead_letter_job(job_id) from pgq_sql.enqueue('q')""")
+    done = method.down(empty_database, "pgq_sql", tmp_path)
+    assert (done.out + done.err).count(DELETES) == 1
+    assert application(conn) == before
+    functions = (
+        "select proname from pg_proc where pronamespace = 'pgq_sql'::regnamespace order by 1"
+    )
+    assert column(conn, functions) == ["_settings", "app_close", "app_secret", "app_vat"]
+    assert value(conn, "select obj_description('pgq_sql'::regnamespace)") is None
+
+
+def test_installation_and_removal_with_django(empty_database, conn, role, tmp_path):
+    before, project = add_application(conn, role), Project(tmp_path, empty_database)
+    assert project.manage("migrate").stderr.count(NOT_EMPTY) == 1
+    assert application(conn) == before
+    assert_healthy(conn)
+    project.manage("migrate", "pgq_sql", "zero")
+    assert application(conn) == before
+
+
+# The step of CI's sample is prime to the number of releases, so it covers each route and release.
+@pytest.mark.sample(5)
+@pytest.mark.parametrize("start", OLDER)
+@pytest.mark.parametrize("route", UPGRADES)
+def test_upgrade(route, start, empty_database, conn, role, tmp_path):
+    _install.migrate(empty_database, to=start)
+    before = add_application(conn, role)
+    UPGRADES[route](empty_database, start, NEWEST, tmp_path)
+    assert application(conn) == before
+    assert_healthy(conn)
+
+
+def test_upgrade_with_the_file_of_changes(empty_database, conn, role):
+    _install.migrate(empty_database, to=PREVIOUS)
+    before = add_application(conn, role)
+    conn.execute(plain_sql.upgrade())
+    assert application(conn) == before
+    assert_healthy(conn)
+
+
+@pytest.mark.parametrize("route", ["pgq migrate", "alembic", "plain SQL"])
+@pytest.mark.sample(3)
+def test_migrations_that_end_at_earlier_releases(route, empty_database, conn, role, tmp_path):
+    """An application's revisions name each release, and a new database runs all of them."""
+    _install.migrate(empty_database, to="0001")
+    add_application(conn, role)
+    conn.execute("drop function pgq_sql._settings(uuid)")  # Release 0001 needs the name.
+    before = application(conn)
+    migrate = partial(UPGRADES[route], empty_database)
+    stops = [*OLDER, NEWEST, PREVIOUS, "0003", "0001"]
+    for start, end in pairwise(stops):
+        done = migrate(start, end, tmp_path)
+        assert application(conn) == before, end
+        assert ("Upgrade to 0007" in done.out + done.err) == (end < "0007")
+
+
+@pytest.mark.parametrize("start", ["0003", "0004", "0005"])
+def test_a_frozen_file_revokes_privileges_as_the_guide_warns(start, empty_database, conn, role):
+    _install.migrate(empty_database, to=start)
+    conn.execute(f"create table pgq_sql.orders (); grant insert on pgq_sql.orders to {role}")
+    psql(empty_database, "-f", ROOT / f"sql/plain/upgrade_from_{start}.sql")
+    assert not value(conn, "select has_table_privilege(%s, 'pgq_sql.orders', 'insert')", role)
