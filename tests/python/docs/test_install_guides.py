@@ -1,9 +1,11 @@
 """The commands and the revision with which the manual installs and upgrades the schema."""
 
+import os
 import re
 import shlex
 import shutil
 import sys
+from pathlib import Path
 
 import psycopg
 import pytest
@@ -11,7 +13,7 @@ import pytest
 from support.install import plain_sql
 from support.install.install_methods import NEWEST, alembic, pgq, run
 from support.install.releases import tree
-from support.install.upgrade import PREVIOUS, value
+from support.install.upgrade import OLDER, PREVIOUS, value
 from support.pages import code
 from support.postgres import servers
 from support.schema import catalog
@@ -63,16 +65,63 @@ def test_alembic_asks_to_reinstall_an_older_package(empty_database, tmp_path, pa
         assert catalog.leftovers(conn) == {}
 
 
-@pytest.mark.skipif(not servers.psql(), reason="psql is not installed")
-def test_psql_upgrade_of_another_schema(empty_database, tmp_path):
+def follow(commands, dsn, folder):
+    """Run commands of the upgrade page in a shell that stops at the first failure."""
+    programs = (Path(servers.psql()).parent, Path(sys.executable).parent, os.environ["PATH"])
+    env = {"PATH": os.pathsep.join(map(str, programs))}
+    run("sh", "-ec", "\n".join(commands), dsn=dsn, cwd=folder, env=env)
+
+
+def psql_commands():
+    """Return the commands with `pgq sql`, the check of the release, and those without Python."""
+    text = code("docs/howto/upgrade.md#With psql", "console")
+    *generated, check, plain = re.findall(r"(?m)^\$ (.*)", text)
+    return generated, check, [plain]
+
+
+@pytest.fixture
+def released_files(tmp_path):
+    """A folder with sql/plain as the freeze of the current release leaves it."""
+    shutil.copytree(servers.ROOT / "sql/plain", tmp_path / "sql/plain")
+    (tmp_path / f"sql/plain/upgrade_from_{PREVIOUS}.sql").write_bytes(plain_sql.upgrade())
+    return tmp_path
+
+
+needs_psql = pytest.mark.skipif(not servers.psql(), reason="psql is not installed")
+
+
+@needs_psql
+@pytest.mark.parametrize("start", OLDER)
+def test_psql_upgrade(empty_database, tmp_path, start):
+    pgq(empty_database, "migrate", "--to", start)
+    generated, check, _ = psql_commands()
+    with pytest.raises(AssertionError):
+        follow([check], empty_database, tmp_path)
+    follow([*generated, check], empty_database, tmp_path)
+    assert installed_release(empty_database) == NEWEST
+
+
+@needs_psql
+@pytest.mark.parametrize("start", OLDER)
+def test_psql_upgrade_without_python(empty_database, released_files, start):
+    pgq(empty_database, "migrate", "--to", start)
+    _, check, plain = psql_commands()
+    if start < "0003":
+        with pytest.raises(AssertionError, match=f"schema pgq_sql is at {start}"):
+            follow(plain, empty_database, released_files)
+    else:
+        follow([*plain, check], empty_database, released_files)
+    assert installed_release(empty_database) == (start if start < "0003" else NEWEST)
+
+
+@needs_psql
+def test_psql_upgrade_of_another_schema(empty_database, released_files):
     pgq(empty_database, "migrate", "--schema", "jobs", "--to", PREVIOUS)
-    _dsn, *options, _file = arguments_of("psql", "docs/howto/upgrade.md#With psql")
-    copy = tmp_path / "upgrade.sql"
-    command = (servers.psql(), "-X", empty_database, *options, copy)
+    *_, plain = psql_commands()
+    with pytest.raises(AssertionError, match="schema pgq_sql is at base"):
+        follow(plain, empty_database, released_files)
 
-    copy.write_bytes(plain_sql.upgrade())
-    assert "edit schema_name" in run(*command, fails=True).err
-
-    copy.write_bytes(plain_sql.upgrade().replace(b":= 'pgq_sql';", b":= 'jobs';", 1))
-    run(*command)
+    for file in released_files.glob("sql/plain/*"):
+        file.write_bytes(file.read_bytes().replace(b":= 'pgq_sql';", b":= 'jobs';", 1))
+    follow(plain, empty_database, released_files)
     assert installed_release(empty_database, "jobs") == NEWEST
