@@ -1,0 +1,183 @@
+"""Runs the pitfalls and remedies of other-languages.md with the real npm packages.
+
+CI runs those of `pg` and postgres.js. `make lab` also runs those of Prisma and Drizzle.
+"""
+
+import json
+import re
+import shutil
+
+import pytest
+from psycopg.conninfo import conninfo_to_dict
+
+from support.install.install_methods import run
+from support.install.migration_tools import LIBPQ, Knex, NodeProject
+from support.install.programs import require
+from support.pages import text_of
+from support.postgres.sql import scalar
+
+VALUES = [{"a": 1}, [], [1, 2], "text", 5, True, None]
+
+PRISMA_SCHEMA = """\
+generator client {
+  provider = "prisma-client-js"
+  output   = "./client"
+}
+datasource db {
+  provider = "postgresql"
+}
+"""
+
+
+def pitfall(driver, words):
+    """Return the first code span of a row's problem, and that of its remedy."""
+    table = text_of("docs/howto/other-languages.md#Driver pitfalls")
+    rows = re.findall(rf"(?m)^\| {re.escape(driver)} \| (.*) \| (.*) \|$", table)
+    (row,) = (row for row in rows if words in row[0])
+    return [re.search(r"`(.*?)`", cell)[1] for cell in row]
+
+
+def folder_with(package, tool, folder):
+    modules = tool.packages / "node_modules"
+    require(shutil.which("node") and (modules / package).exists(), f"run `{tool.remedy}`")
+    (folder / "node_modules").symlink_to(modules)
+    return folder
+
+
+def node(folder, dsn, program, *, fails=False):
+    env = {LIBPQ[key]: str(value) for key, value in conninfo_to_dict(dsn).items()}
+    return run("node", "--input-type=module", text=program, cwd=folder, env=env, fails=fails)
+
+
+@pytest.fixture(autouse=True)
+def queue(conn):
+    conn.execute("select pgq_sql.create_queue('q')")
+
+
+def take_payloads(conn):
+    return [payload for (payload,) in conn.execute("select payload from pgq_sql.pop('q', 99)")]
+
+
+def test_pg_needs_json_text(conn, database, tmp_path):
+    folder = folder_with("pg", Knex, tmp_path)
+    problem, remedy = pitfall("`pg`", "as `jsonb`")
+    program = f"""
+        import pg from "pg";
+        const pool = new pg.Pool();
+        const enqueue = (value) => pool.query("select pgq_sql.enqueue('q', $1)", [value]);
+        await enqueue({problem});
+        for (const value of {json.dumps(VALUES)}) await enqueue({remedy});
+        await pool.end();"""
+
+    node(folder, database, program)
+
+    assert take_payloads(conn) == [{}, *VALUES]
+
+
+def test_postgres_js_encodes_json_text_again(conn, database, tmp_path):
+    folder = folder_with("postgres", Knex, tmp_path)
+    texts = [json.dumps(value, separators=(",", ":")) for value in VALUES]
+
+    for argument, expected in zip(pitfall("postgres.js", "jsonb"), (texts, VALUES), strict=True):
+        program = f"""
+            import postgres from "postgres";
+            const sql = postgres();
+            for (const value of {json.dumps(VALUES)})
+              await sql`select * from pgq_sql.enqueue('q', {argument})`;
+            await sql.end();"""
+        node(folder, database, program)
+
+        assert take_payloads(conn) == expected
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("jobs", [1, 2])
+def test_drizzle_expands_an_array(conn, database, tmp_path, jobs):
+    folder = folder_with("drizzle-orm", NodeProject, tmp_path)
+    conn.execute("select pgq_sql.enqueue('q') from generate_series(1, %s)", [jobs])
+    conn.execute("select pgq_sql.claim('q', 'w', 9, '1 h')")
+    problem, remedy = (
+        f"""
+        import {{ sql }} from "drizzle-orm";
+        import {{ drizzle }} from "drizzle-orm/node-postgres";
+        import pg from "pg";
+        const db = drizzle(new pg.Pool());
+        const {{ rows }} = await db.execute(sql`select job_id, token from pgq_sql.jobs`);
+        const ids = rows.map((row) => row.job_id), tokens = rows.map((row) => row.token);
+        await db.execute(
+          sql`select * from pgq_sql.ack_many({array}, {array.replace("ids", "tokens")})`);
+        await db.$client.end();"""
+        for array in pitfall("Drizzle", "array")
+    )
+
+    failed = node(folder, database, problem, fails=True)
+    assert re.search(r"malformed array literal|ack_many\(record, record\) does not", failed.err)
+
+    node(folder, database, remedy)
+    assert scalar(conn, "select count(*) from pgq_sql.jobs") == 0
+
+
+@pytest.fixture(scope="module")
+def prisma(tmp_path_factory):
+    """Runs a raw query with Prisma's adapter for `pg`. The output is its rows as JSON."""
+    folder = folder_with("prisma", NodeProject, tmp_path_factory.mktemp("prisma"))
+    (folder / "schema.prisma").write_text(PRISMA_SCHEMA)
+    # Prisma would otherwise check for updates, and download an engine that only migrations use.
+    offline = {"CHECKPOINT_DISABLE": "1", "PRISMA_SCHEMA_ENGINE_BINARY": shutil.which("false")}
+    run("node_modules/.bin/prisma", "generate", cwd=folder, env=offline)
+
+    def query(dsn, statement, *, fails=False):
+        program = f"""
+            import {{ PrismaPg }} from "@prisma/adapter-pg";
+            import {{ PrismaClient }} from "./client/index.js";
+            const prisma = new PrismaClient({{ adapter: new PrismaPg({{}}) }});
+            const rows = await prisma.$queryRaw`{statement}`;
+            console.log(JSON.stringify(rows, (_, v) => typeof v === "bigint" ? Number(v) : v));
+            await prisma.$disconnect();"""
+        done = node(folder, dsn, program, fails=fails)
+        return done.err if fails else json.loads(done.out)
+
+    return query
+
+
+@pytest.mark.slow
+def test_prisma_throws_on_a_record_after_the_commit(conn, database, prisma):
+    problem, remedy = (call.replace("...", "'q'") for call in pitfall("Prisma", "enqueue"))
+
+    assert "column of type 'record'" in prisma(database, problem, fails=True)
+    assert take_payloads(conn) == [{}]
+
+    assert prisma(database, remedy) == [{"job_id": 2, "outcome": "inserted"}]
+
+
+@pytest.mark.slow
+def test_prisma_throws_on_an_interval(conn, database, prisma):
+    job = scalar(conn, "select job_id from pgq_sql.enqueue('q')")
+    problem, seconds = pitfall("Prisma", "get_job")
+    problem = problem.replace("...", str(job))
+    columns = f"state, {seconds.replace(' i)', ' visibility_timeout)')} as lease"
+
+    assert "column of type 'interval'" in prisma(database, problem, fails=True)
+    assert prisma(database, problem.replace("*", columns)) == [{"state": "ready", "lease": "30"}]
+
+
+@pytest.mark.slow
+def test_prisma_shifts_a_date(conn, role, connect, prisma):
+    dsn, noon = role(), "2100-01-01T12:00:00.000Z"
+    user = conninfo_to_dict(dsn)["user"]
+    conn.execute("select pgq_sql.grant_access(%s, 'producer')", [user])
+    conn.execute(f"alter database {conn.info.dbname} set timezone = 'Etc/GMT+3'")
+
+    def stored_and_returned():
+        (row,) = prisma(
+            dsn,
+            f"select job_id, timestamptz '{noon}' as noon"
+            f" from pgq_sql.enqueue('q', run_at => ${{new Date('{noon}')}})",
+        )
+        hour = "select extract(hour from run_at at time zone 'UTC') from pgq_sql.get_job(%s)"
+        return scalar(conn, hour, row["job_id"]), row["noon"]
+
+    assert stored_and_returned() == (15, noon.replace("T12", "T09"))
+
+    connect(dsn).execute(pitfall("Prisma", "`Date`")[1].replace("...", user))
+    assert stored_and_returned() == (12, noon)
