@@ -10,7 +10,7 @@ from collections.abc import Collection
 from typing import Any
 
 from ._install import InstallError
-from ._shared_schema import own_relations
+from ._shared_schema import own_tables
 
 Table = tuple[str | None, str]
 """The schema and the name of a table."""
@@ -67,7 +67,7 @@ def queue_tables(connection: Any, models: Collection[Table] = ()) -> dict[Table,
     A table that is visible in the search_path is also listed as (None, name), as in Alembic.
     """
     tables: dict[Table, str] = {}
-    own = own_relations()
+    own = own_tables()
     for schema, name, root, visible, is_current in connection.exec_driver_sql(_TABLES):
         # An unqualified CREATE TABLE puts the application's tables into the current schema. In
         # another one, an unknown table without a model may belong to a later release of the queue.

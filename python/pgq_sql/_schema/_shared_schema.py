@@ -6,7 +6,7 @@ from collections.abc import Collection, Iterable, Iterator
 from hashlib import md5
 from textwrap import fill
 
-from . import _releases
+from . import _objects, _releases
 from ._objects import VERSION_TABLE, Relations
 from ._releases import BASE
 
@@ -68,6 +68,12 @@ def own_relations(last: str | None = None) -> set[str]:
     """Like `own_functions`, for the names of the tables, views, sequences and types."""
     added = (name for release in _up_to(last) for name in _releases.added_relations(release))
     return {VERSION_TABLE, *added}
+
+
+def own_tables() -> set[str]:
+    """Like `own_relations`, but without the views, so that it need not read any function."""
+    statements = (one for release in _up_to(None) for one in _releases.read(f"{release}/up.sql"))
+    return {VERSION_TABLE, *_objects.relations(statements, definitions={})}
 
 
 def _up_to(last: str | None) -> list[str]:
