@@ -109,8 +109,24 @@ def test_a_replay_continues_after_a_locked_tree(database, client, monkeypatch):
     later = [kill(client) for _ in range(4)]
     with psycopg.connect(database) as other:
         client.cancel(client.list_jobs(queue="dlq")[1].job_id, conn=other)
-        replayed = pgq_json(database, "redrive", "--letters", "dlq")
-    assert [row["job_id"] for row in replayed] == later
+        first = pgq(database, "redrive", "--letters", "dlq", "-n", "1")
+        replayed = pgq(database, "redrive", "--letters", "dlq", "--json")
+    assert "no dead letters" not in first.out + first.err
+    assert [row["job_id"] for row in json.loads(replayed.out)] == later
+    assert "still has ready dead letters" in first.err
+    assert "still has ready dead letters" in replayed.err
+
+
+def test_a_locked_tree_behind_an_orphan_fails_the_redrive(database, client):
+    orphans(client, 1)
+    parent = client.enqueue("q", {}).job_id
+    child = kill(client, parent_id=parent)
+    client.dead_letter_job(parent)
+    kill(client)
+    with psycopg.connect(database) as other:
+        client.discard_dead([parent], conn=other)
+        result = pgq(database, "redrive", "-q", "q", "-n", "2", fails=True)
+    assert f"(locked by another transaction): {child}\n" in result.err
 
 
 @pytest.mark.parametrize("release", ["0001", "0002"])

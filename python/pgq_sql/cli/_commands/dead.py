@@ -128,19 +128,25 @@ def _replay(ctx: Invocation, letters: str, n: int | None, dry_run: bool) -> Resu
         results = _in_batches(ctx, "replayed", _count_ready(ctx.client, letters, n), step)
     names = ("letter", "target queue") if dry_run else ("letter", "queue", "new id")
     rows = ((item.letter_id, item.queue, item.job_id)[: len(names)] for item in results)
-    left = {}
+    left, has_ready = {}, False
     if n is None or len(results) < n:
         left = skipped.letters_not_ready(ctx.client, letters, [item.letter_id for item in results])
+        # After a dry run, the selected dead letters are still ready too.
+        has_ready = not (dry_run and results) and skipped.has_ready_letters(ctx.client, letters)
     skipped.report_skipped(left, dry_run=dry_run)
+    if has_ready:
+        print_note(
+            f"{letters} still has ready dead letters, which are locked or new. Run this again"
+        )
     note_follow_ups(ctx.client, [item.job_id or item.letter_id for item in results])
-    if not results and not left:
+    if not (results or left or has_ready):
         # The user may have named the queue in which the jobs died.
         counts = compatibility.dead_letters(ctx.client)
         elsewhere = (one for one in counts if one.dead_letter_queue != letters)
         note_dead_letters(elsewhere, letters, REPLAY_HINT)
         if skipped.oldest_dead(ctx.client, letters, 1):
             print_note(f"the dead jobs of {letters} stay dead. Run: pgq redrive --queue {letters}")
-    if_empty = "no dead letter replayed" if left else "no dead letters"
+    if_empty = "no dead letter replayed" if left or has_ready else "no dead letters"
     table = Table(names, rows, if_empty=if_empty)
     return Result(results, table, failed=skipped.repeat_may_help(left))
 

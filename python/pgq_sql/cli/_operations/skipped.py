@@ -60,7 +60,9 @@ def left_dead(
     if others := {job_id for job_id, why in outcomes.items() if why not in obstacles}:
         outcomes |= dict.fromkeys(others & _died_before_creation(client, queue), QUEUE_DROPPED)
     reasons = {job_id: why for job_id, why in outcomes.items() if why in obstacles}
-    return dict.fromkeys(outcomes, LOCKED) | reasons if missing > len(reasons) else reasons
+    # From release 0007 on, a redrive selects later jobs in place of those that cannot return.
+    explained = 0 if action == "redrive" and client.schema_version() >= "0007" else len(reasons)
+    return dict.fromkeys(outcomes, LOCKED) | reasons if missing > explained else reasons
 
 
 def _died_before_creation(client: Client, queue: str) -> set[int]:
@@ -101,6 +103,11 @@ def _ended(client: Client, job_id: int | None) -> bool:
         return False
     job = client.get_job(job_id)
     return job is None or job.state in ("done", "cancelled")
+
+
+def has_ready_letters(client: Client, queue: str) -> bool:
+    """Return whether a queue has a dead letter that is ready."""
+    return bool(client.list_jobs(queue=queue, state="ready", payload_has=_LETTER, n=1))
 
 
 def letters_not_ready(client: Client, queue: str, replayed: Iterable[int]) -> dict[int, str]:
