@@ -13,9 +13,14 @@ declare
   added constant text[] := current_setting('pgq_install.added_functions')::text[];
   others constant text[] := current_setting('pgq_install.other_functions')::text[];
   relations constant text[] := current_setting('pgq_install.added_relations')::text[];
-  -- After a restore without comments, the name has to suffice.
+  -- After a restore without comments, the name has to suffice. No migration changes this comment.
   has_no_comments constant boolean := current_setting('pgq_install.release') <> 'base'
-    and obj_description(to_regprocedure('schema_version()'), 'pg_proc') is null;
+    and obj_description(to_regclass('routine'), 'pg_class') is null;
+  -- A migration that has left a relation has also left functions.
+  has_leftovers constant boolean := exists (
+    select from pg_proc p
+    where p.pronamespace = namespace
+      and replace(p.oid::regprocedure::text, '"', '') = any (added || others));
   conflicts text[];
 begin
   conflicts := array(
@@ -33,7 +38,7 @@ begin
     from generate_subscripts(relations, 1) i
     left join pg_class c on c.relnamespace = namespace and c.relname = relations[i][1]
     left join pg_type t on t.typnamespace = namespace and t.typname = relations[i][1]
-    where coalesce(c.oid, t.oid) is not null and not has_no_comments
+    where coalesce(c.oid, t.oid) is not null and not (has_no_comments and has_leftovers)
       and md5(coalesce(obj_description(c.oid, 'pg_class'), obj_description(t.oid, 'pg_type')))
         is distinct from relations[i][2]
     order by 1);

@@ -128,6 +128,14 @@ def has_reached(run: Run, schema: str, release: str) -> bool:
     return is_newer(run, schema, found) or at_least(release, found) == found
 
 
+def is_renamed(run: Run, schema: str) -> bool:
+    """Return whether the schema's functions still use a former name. This needs a transaction."""
+    # Without the lock, a concurrent migration could make the version table appear to be wrong.
+    for statement in (_select(schema), *state_checks(releases=())):
+        run(statement)
+    return bool(_former_name(run))
+
+
 def at_least(target: str, found: str) -> str:
     """Return the release at which an upgrade ends; it never goes back."""
     return max(target, found, key=_number)

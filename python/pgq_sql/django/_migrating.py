@@ -152,7 +152,7 @@ def upgrade(connection: BaseDatabaseWrapper, end: str) -> None:
         for statement in _begin(schema):
             run(statement)
         # Without work to do, the role does not have to own the schema.
-        if not _install.has_reached(run, schema, end):
+        if not _install.has_reached(run, schema, end) or _install.is_renamed(run, schema):
             _install.apply(run, schema, partial(_install.at_least, end))
 
 

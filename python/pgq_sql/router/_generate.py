@@ -6,6 +6,7 @@ calls the PL/Proxy function `_proxy_f(shard, ...)` and translates its errors.
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterator
 from importlib.resources import files
 from itertools import count
@@ -37,10 +38,17 @@ def generate(catalog: Catalog, schema: str) -> str:
             f"this package has no route for {', '.join(sorted(unknown))}",
             hint="Upgrade the package to the version that migrated the shard.",
         )
-    return "\n".join(_statements(catalog, schema))
+    definitions = "\n".join(_definitions(catalog, schema))
+    access = _source("access").format(objects=",\n      ".join(_restricted(catalog)))
+    return "\n".join((
+        definitions,
+        _open_to_public(re.findall(r"create (?:or replace )?function (\w+)", definitions + access)),
+        access,
+        "do $$ begin perform _share_all_patterns(); end $$;",
+    ))  # fmt: skip
 
 
-def _statements(catalog: Catalog, schema: str) -> Iterator[str]:
+def _definitions(catalog: Catalog, schema: str) -> Iterator[str]:
     quoted = sql.Identifier(schema).as_string(None)
     yield "select pg_advisory_xact_lock(hashtext('pgq_sql router'));"
     yield "create extension if not exists plproxy schema pg_catalog;"
@@ -69,10 +77,14 @@ def _statements(catalog: Catalog, schema: str) -> Iterator[str]:
             f"returns {function.result}\nlanguage plpgsql\nset search_path from current\n"
             f"set jit = off\nas $$\n{_body(function, columns, catalog)}$$;\n"
         )
-    # Functions run as their caller, who needs the private ones too. The shards check every call.
-    yield f"grant execute on all functions in schema {quoted} to public;"
-    yield _source("access").format(objects=",\n      ".join(_restricted(catalog)))
-    yield "do $$ begin perform _share_all_patterns(); end $$;"
+
+
+def _open_to_public(functions: list[str]) -> str:
+    """Return the statement that lets every role call these functions, but not an application's.
+
+    Functions run as their caller, who needs the private ones too. The shards check every call.
+    """
+    return _source("open").format(names=",".join(functions))
 
 
 def _restricted(catalog: Catalog) -> Iterator[str]:

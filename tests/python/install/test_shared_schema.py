@@ -7,8 +7,9 @@ import pytest
 
 import build_sql_objects
 from pgq_sql._schema import _install, _releases, _shared_schema
-from support.install.install_methods import NEWEST, pgq
-from support.install.restore import login
+from support.fixtures import CHOICE
+from support.install.install_methods import NEWEST, pgq, psql, run
+from support.install.restore import login, programs
 from support.install.shared_schema import add_application, application
 from support.install.upgrade import OLDER, column, value
 from support.schema import catalog
@@ -103,13 +104,13 @@ class TestConflicts:
         with pytest.raises(psycopg.errors.DuplicateObject, match=r"function repair\(\)"):
             _install.migrate(empty_database)
 
-    def test_what_a_downgrade_has_kept_is_no_conflict_without_comments(self, database, conn):
-        _install.migrate(database, to="0005", downgrade=True)
-        conn.execute("""
-            comment on function pgq_sql.schema_version is null;
-            comment on function pgq_sql._schema_comment is null;
-            comment on table pgq_sql.follow_up is null""")
-        assert _install.migrate(database).end == NEWEST
+    def test_what_a_downgrade_keeps_is_no_conflict_without_comments(
+        self, pytestconfig, database, empty_database
+    ):
+        pg_dump = programs(pytestconfig.stash[CHOICE]) / "pg_dump"
+        psql(empty_database, text=run(pg_dump, "--no-comments", database).out)
+        _install.migrate(empty_database, to="0005", downgrade=True)
+        assert _install.migrate(empty_database).end == NEWEST
 
     @pytest.mark.parametrize("rows", ["('3f2a9c1b7d10')", "('0003')", f"('{NEWEST}')", None])
     def test_the_version_table_of_an_application(self, empty_database, empty, rows):

@@ -10,6 +10,7 @@ from support.install import plain_sql
 from support.install.install_methods import NEWEST, ODD_SCHEMA, alembic, pgq, psql
 from support.install.restore import login
 from support.install.upgrade import PREVIOUS, column, value
+from support.integrations.django_project import Project
 from support.schema import catalog
 
 
@@ -75,7 +76,8 @@ def test_a_worker_can_wait_for_the_schema(database, conn, role):
     _install.migrate(database)
     pgq(dsn, "migrate", "--check")
     rename(conn, "other")
-    assert "renamed" in pgq(dsn, "migrate", "--check", "--schema", "other", fails=True).err
+    renamed = pgq(dsn, "migrate", "--check", "--schema", "other", fails=True)
+    assert renamed.err.endswith("Run: pgq migrate --schema other\n")
 
 
 class TestRenamedSchema:
@@ -114,6 +116,14 @@ class TestRenamedSchema:
         rename(conn, "background")
         refused = alembic(database, "-x", "schema=background", "upgrade", "head", fails=True)
         assert "pgq migrate --schema 'background'" in refused.out + refused.err
+
+    def test_django_repairs_it(self, database, conn, tmp_path):
+        project = Project(tmp_path, database)
+        project.manage("migrate")
+        rename(conn, "background")
+        project.write("settings.py", 'PGQ = {"SCHEMA": "background"}')
+        project.manage("migrate")
+        assert value(conn, "select background.create_queue('q')")
 
     def test_a_complete_upgrade_repairs_it(self, empty_database, empty):
         _install.migrate(empty_database, to=PREVIOUS)

@@ -44,6 +44,16 @@ def test_an_application_in_the_schema_of_a_shard_is_not_routed(router_server, da
         assert application(routed) == {}
 
 
+def test_an_upgrade_leaves_an_added_function_closed(router_server, database):
+    with router_server.database() as name, router_server.admin(name) as routed:
+        router.install(router_server.dsn(name), database)
+        routed.execute("create function pgq_sql.mine() returns integer security definer return 1")
+        routed.execute("revoke all on function pgq_sql.mine from public")
+        pgq("upgrade", "--dsn", router_server.dsn(name))
+        is_open = "select has_function_privilege('public', 'pgq_sql.mine()', 'execute')"
+        assert routed.execute(is_open).fetchone() == (False,)
+
+
 def test_printed_sql_and_upgrade_in_a_quoted_schema(router_server, empty_database):
     schema = "My 'q'; $$ {x}"
     migrate(empty_database, schema=schema)

@@ -1,5 +1,6 @@
 """Commands that install the schema, report versions, and grant and revoke capabilities."""
 
+import shlex
 from typing import Annotated
 
 import typer
@@ -128,6 +129,8 @@ def _check(ctx: Invocation, target: str) -> None:
     hint = "Run: pgq migrate"
     if state.former_name:
         former = escape(state.former_name)
+        # Without the option, the command would install another queue under the former name.
+        hint += f" --schema {escape(shlex.quote(ctx.schema))}"
         fail(f'the schema was renamed, and its functions still use "{former}". {hint}', FAILED)
     if state.release != target and state.release in path():
         fail(f"the schema is not at {target}. {hint}", FAILED)
