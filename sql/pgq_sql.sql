@@ -162,8 +162,9 @@ begin
       raise exception 'schema % has the migrations of another application', quote_ident(target)
         using errcode = 'JQ006',
           detail = 'it has a table alembic_version, but no queue',
-          hint = 'Choose another schema name. If alembic stamp has created the table for the '
-            'queue, drop it.';
+          hint = format('Choose another schema name. Or set version_table="app_version" in your '
+            'env.py, and run: alter table %1$I.alembic_version rename to app_version; '
+            'alter index %1$I.alembic_version_pkc rename to app_version_pkc;', target);
     end if;
     return;
   end if;
@@ -30819,7 +30820,7 @@ $comment$;
 -- on the queue's objects except read privileges.
 --
 -- Locks:  catalog rows. The caller has locked access_grant with _sync_access_grants.
--- Raises: nothing.
+-- Raises: the warning 01JQ1 if it revokes CREATE on the schema.
 -- Notes:  A new function is open to PUBLIC, and default privileges may open it to other roles. Read
 --         privileges stay because backups and monitoring depend on them. GRANT takes no parameters;
 --         the names come from the catalog and are quoted.
@@ -30835,8 +30836,20 @@ declare
   known_roles constant oid[] := array(
     select a.grantee from pg_namespace n, aclexplode(n.nspacl) a
     where n.nspname = current_schema());
+  creator text;
   statement text;
 begin
+  -- This is the one privilege that a role loses although it also applies to other objects.
+  for creator in
+    select case x.grantee when 0 then 'PUBLIC' else format('role %s', x.grantee::regrole) end
+    from pg_namespace n, aclexplode(n.nspacl) x
+    where n.nspname = current_schema() and x.privilege_type = 'CREATE' and x.grantee <> n.nspowner
+  loop
+    raise warning '% loses CREATE on schema %', creator, quote_ident(current_schema())
+      using errcode = '01JQ1',
+        detail = 'its objects could gain the privileges of the queue''s functions',
+        hint = 'If it must create objects there, give the queue a schema of its own.';
+  end loop;
   for statement in
     select format('revoke %s on %s from %s cascade', x.privilege, x.object,
       case x.grantee when 0 then 'public' else x.grantee::regrole::text end)
@@ -31156,9 +31169,9 @@ Grants a capability to a role.
 
 A role may have several capabilities. Only the owner of the schema may call this function.
 
-This function, `revoke_access` and upgrades revoke direct grants on the queue's objects, and
-`CREATE` on the schema. They keep `USAGE`, `SELECT`, and a named role's `EXECUTE` on the observer's
-functions, unless that role was granted all functions.
+This function, `revoke_access` and upgrades revoke direct grants on the queue's objects. They keep
+`USAGE`, `SELECT`, and a named role's `EXECUTE` on the observer's functions, unless that role was
+granted all functions. The two functions also revoke `CREATE` on the schema, with a warning.
 
 After you rename a role, grant again: a dump without privileges identifies roles by name.
 

@@ -24,8 +24,9 @@ begin
       raise exception 'schema % has the migrations of another application', quote_ident(target)
         using errcode = 'JQ006',
           detail = 'it has a table alembic_version, but no queue',
-          hint = 'Choose another schema name. If alembic stamp has created the table for the '
-            'queue, drop it.';
+          hint = format('Choose another schema name. Or set version_table="app_version" in your '
+            'env.py, and run: alter table %1$I.alembic_version rename to app_version; '
+            'alter index %1$I.alembic_version_pkc rename to app_version_pkc;', target);
     end if;
     return;
   end if;

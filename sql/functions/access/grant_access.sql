@@ -37,9 +37,9 @@ Grants a capability to a role.
 
 A role may have several capabilities. Only the owner of the schema may call this function.
 
-This function, `revoke_access` and upgrades revoke direct grants on the queue's objects, and
-`CREATE` on the schema. They keep `USAGE`, `SELECT`, and a named role's `EXECUTE` on the observer's
-functions, unless that role was granted all functions.
+This function, `revoke_access` and upgrades revoke direct grants on the queue's objects. They keep
+`USAGE`, `SELECT`, and a named role's `EXECUTE` on the observer's functions, unless that role was
+granted all functions. The two functions also revoke `CREATE` on the schema, with a warning.
 
 After you rename a role, grant again: a dump without privileges identifies roles by name.
 

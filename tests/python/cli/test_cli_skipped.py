@@ -97,6 +97,8 @@ def test_orphans_do_not_use_up_n(database, client):
     redriven = pgq(database, "redrive", "-q", "q", "-n", "2", "--json")
     assert [row["job_id"] for row in json.loads(redriven.out)] == later[:2]
     assert "(parent ended)" in redriven.err
+    filtered = pgq(database, "redrive", "--error-has", "time", "-n", "2", fails=True)
+    assert "have used up -n" in filtered.err
 
 
 def test_a_replay_continues_after_a_locked_tree(database, client, monkeypatch):

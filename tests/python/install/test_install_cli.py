@@ -61,7 +61,8 @@ def test_check_without_permission(server: Server, database: str) -> None:
     finally:
         server.drop_role(name)
     assert result.err == (
-        "pgq: permission denied for schema pgq_sql. Connect as the owner of the schema.\n"
+        "pgq: permission denied for schema pgq_sql. The role needs a capability, which the owner"
+        " can give with pgq grant.\n"
     )
 
 

@@ -124,6 +124,11 @@ class TestConflicts:
             assert "has the migrations of another application" in refused.err
         assert value(empty, "select count(*) from pgq_sql.alembic_version") == bool(rows)
 
+    def test_the_hint_makes_room_for_the_version_table(self, empty_database, empty):
+        empty.execute(f"create schema pgq_sql; set search_path = pgq_sql; {_install.VERSION_TABLE}")
+        empty.execute(pgq(empty_database, "migrate", fails=True).err.partition("run: ")[2])
+        assert _install.migrate(empty_database).end == NEWEST
+
 
 def test_an_extension_in_the_schema_is_left_alone(server, empty_database, empty, caplog):
     if not server.execute("select 1 from pg_available_extensions where name = 'citext'"):
@@ -165,6 +170,12 @@ class TestAccess:
         conn.execute(f"create table pgq_sql.t (id int); grant {privilege} on pgq_sql.t to {name}")
         conn.execute("select pgq_sql.revoke_access(%s, 'producer')", [name])
         assert value(conn, "select has_schema_privilege(%s, 'pgq_sql', 'usage')", name)
+
+    def test_a_role_that_loses_create_is_named(self, conn, name):
+        warnings = []
+        conn.add_notice_handler(lambda notice: warnings.append(notice.message_primary))
+        conn.execute(f"grant create on schema pgq_sql to {name}; select pgq_sql.repair()")
+        assert warnings == [f"role {name} loses CREATE on schema pgq_sql"]
 
     def test_the_hint_for_excess_privileges_spares_the_application(self, conn, name):
         before = add_application(conn, name)

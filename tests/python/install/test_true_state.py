@@ -69,6 +69,7 @@ def test_every_capability_can_check(database, conn, role, capability):
 
 def test_a_worker_can_wait_for_the_schema(database, conn, role):
     dsn = role()
+    assert "needs a capability" in pgq(dsn, "migrate", "--check", fails=True).err
     conn.execute("select pgq_sql.grant_access(%s, 'worker')", [login(dsn)[0]])
     _install.migrate(database, to="0001", downgrade=True)
     waiting = pgq(dsn, "migrate", "--check", fails=True)

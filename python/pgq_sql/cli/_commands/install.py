@@ -3,6 +3,7 @@
 import shlex
 from typing import Annotated
 
+import psycopg
 import typer
 
 from ..._schema import _indexes, _install, _plain
@@ -30,7 +31,7 @@ Check = Annotated[
 Downgrade = Annotated[
     bool,
     typer.Option(
-        "--downgrade", help="Allow a downgrade, which loses data. base removes the queue."
+        "--downgrade", help="Allow a downgrade, which can lose data. base removes the queue."
     ),
 ]
 Shard = Annotated[
@@ -124,6 +125,9 @@ def _check(ctx: Invocation, target: str) -> None:
         except VersionMismatch:
             report(_install.installed(conn, ctx.schema))
             raise
+        except psycopg.errors.InsufficientPrivilege as error:
+            hint = "The role needs a capability, which the owner can give with pgq grant."
+            raise _install.InstallError(str(error.diag.message_primary), hint=hint) from error
         broken = [] if state.former_name else _indexes.broken(conn, ctx.schema)
     report(state.release)
     hint = "Run: pgq migrate"

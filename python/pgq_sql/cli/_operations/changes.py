@@ -153,6 +153,8 @@ def change_matching(
     finally:
         reasons = {job_id: why.replace("skipped", _STALE) for job_id, why in skipped.items()}
         report_skipped(reasons, dry_run=dry_run)
+    if n and len(skipped) >= n and not changed:
+        print_note("pgq: the skipped jobs have used up -n. Raise it to reach later jobs")
     if action == "promote" and not dry_run:
         note_waiting_jobs(client, changed)
     if action in ("redrive", "replay"):
