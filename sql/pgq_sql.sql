@@ -191,9 +191,9 @@ begin
     raise exception 'the version table of schema % says %, but its functions are those of '
       'release %', quote_ident(target), recorded, reported
       using errcode = 'JQ006',
-        hint = format('If alembic stamp or a restore of data has changed the table, correct it as '
-          'the owner of the schema, and migrate again: update %I.alembic_version set version_num = '
-          '%L;', target, reported);
+        hint = 'If alembic stamp or a restore of data has changed the table, correct it as '
+          'the owner of the schema, and migrate again: '
+          || format('update %I.alembic_version set version_num = %L where true;', target, reported);
   end if;
 end $$;
 

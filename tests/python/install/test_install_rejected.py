@@ -151,7 +151,8 @@ def test_a_server_that_is_too_old(empty_database: str, monkeypatch: pytest.Monke
     (prelude,) = _releases.read("prelude.sql")
     assert prelude.count("150000") == 1
     asking_more = (prelude.replace("150000", "990000"),)
-    monkeypatch.setattr(_releases, "read", {"prelude.sql": asking_more}.__getitem__)
+    files = {"prelude.sql": asking_more, "state.sql": _releases.read("state.sql")}
+    monkeypatch.setattr(_releases, "read", files.__getitem__)
     with pytest.raises(psycopg.NotSupportedError, match="PostgreSQL 15 or newer is needed"):
         _install.migrate(empty_database)
 

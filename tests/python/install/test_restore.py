@@ -99,13 +99,14 @@ def test_restore_without_privileges(database, conn, admin, as_role, dump):
     conn.execute("select pgq_sql.create_queue('q'), pgq_sql.enqueue('q')")
     dump(database, "-x")(database, "--clean", "--if-exists", "-1")
 
-    assert findings(conn) == {"functions open to PUBLIC", "privileges missing"}
+    readers = {"reads without capability"}
+    assert findings(conn) == {"functions open to PUBLIC", "privileges missing"} | readers
     with pytest.raises(psycopg.errors.InsufficientPrivilege):
         reader.execute("select pgq_sql.purge_queue('q')")
     assert "need repair" in pgq(database, "migrate", "--check", fails=True).err
     assert "repaired" in pgq(database, "migrate").out
 
-    assert findings(conn) == set()
+    assert findings(conn) == readers
     with pytest.raises(psycopg.errors.InsufficientPrivilege):
         reader.execute("select pgq_sql.pop('q')")
     assert producer.execute("select job_id from pgq_sql.enqueue('q')").fetchone() == (2,)

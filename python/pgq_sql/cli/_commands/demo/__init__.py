@@ -15,6 +15,7 @@ from typing import TYPE_CHECKING, Annotated, Any, TypeAlias
 
 import typer
 
+from ...._db._server_warnings import collected_warnings
 from ...._schema import _install
 from ...._schema._releases import BASE
 from ....client import Client
@@ -252,7 +253,9 @@ def _print_next_steps(console: Console, server: DemoServer, queue: str, cluster:
 
 def _clean_up(console: Console, server: DemoServer, *, installed: bool, web: bool) -> None:
     if installed:
-        _install.migrate(server.dsn, to=BASE, downgrade=True)
+        # The removal warns that it deletes jobs, but those are the demo's own.
+        with collected_warnings():
+            _install.migrate(server.dsn, to=BASE, downgrade=True)
         console.print("Removed the schema pgq_sql.")
     elif web:
         console.print("Dropped the demo's queues. Their finished jobs are kept for one hour.")
