@@ -115,6 +115,8 @@ def test_a_burst_fills_every_slot_of_an_idle_worker(client, conn):
 
 
 def test_a_downgrade_does_not_interrupt_the_claims(client, conn, caplog):
+    # Only a downgrade by one release keeps the functions of a claim that is running at its commit.
+    migrate(conn, "0005")
     record = Record()
     with running(Worker(client, {"q": record}, poll_interval=FOREVER, report_interval=None)):
         wait_until(lambda: listening(conn), WAIT_TIMEOUT)
