@@ -86,6 +86,7 @@ def _quoted(signatures: Iterable[str]) -> Iterator[str]:
 
 def _setting(name: str, elements: Iterable[str]) -> str:
     """Return a statement that sets an array. Lines break only between its elements."""
+    # A type such as "double precision" has a space, which ~ hides from the line breaking.
     words = " ".join(f"{element.replace(' ', '~')}," for element in sorted(elements))
     text = fill(words.removesuffix(","), 100, break_long_words=False).replace("~", " ")
     return f"set local pgq_install.{name} = '{{\n{text}}}';"

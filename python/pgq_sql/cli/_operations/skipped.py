@@ -61,8 +61,11 @@ def left_dead(
         outcomes |= dict.fromkeys(others & _died_before_creation(client, queue), QUEUE_DROPPED)
     reasons = {job_id: why for job_id, why in outcomes.items() if why in obstacles}
     # From release 0007 on, a redrive selects later jobs in place of those that cannot return.
-    explained = 0 if action == "redrive" and client.schema_version() >= "0007" else len(reasons)
-    return dict.fromkeys(outcomes, LOCKED) | reasons if missing > explained else reasons
+    replaces_obstacles = action == "redrive" and client.schema_version() >= "0007"
+    missing_for_obstacles = 0 if replaces_obstacles else len(reasons)
+    if missing > missing_for_obstacles:
+        return dict.fromkeys(outcomes, LOCKED) | reasons
+    return reasons
 
 
 def _died_before_creation(client: Client, queue: str) -> set[int]:
