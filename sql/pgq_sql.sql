@@ -232,20 +232,23 @@ set local pgq_install.added_functions = '{
 "_assign_request_key(bigint,job_request,bigint,timestamp with time zone)",
 "_attach_children(bigint[],bigint)",
 "_attempt_deadline(job,interval,timestamp with time zone,boolean)", "_attempt_start(job)",
-"_backlog(bigint,integer,timestamp with time zone)", "_backlog_hint(bigint,text)",
+"_awaits_commit(bigint)", "_backlog(bigint,integer,timestamp with time zone)",
+"_backlog_hint(bigint,text)",
 "_backlogged_groups(queue,integer,timestamp with time zone,timestamp with time zone)",
 "_backoff(integer,text,double precision,interval,interval,numrange)",
 "_batch_requests(job_request,jsonb,jsonb[],integer[],interval[],timestamp with time zone[],jsonb[],text[],text[])",
 "_begin_sweep(text,integer)",
 "_begin_wait(bigint,text,text[],interval,timestamp with time zone,boolean,timestamp with time zone)",
-"_blocked_in_group(job)", "_broken_indexes()", "_bucket_lock_key(bigint,timestamp with time zone)",
-"_budget()", "_budget_is_per_queue(integer)", "_budget_is_spent()", "_budget_left(text)",
-"_call_enqueue(text,job_request)", "_can_replay(jsonb)", "_can_run(bigint)",
-"_cancel_batch(jsonb,bigint[],boolean,boolean)", "_cancel_dependent(job,bigint)",
-"_cancel_locked(bigint[])", "_cancel_subtree(bigint,boolean)", "_cancelled_by(jsonb)",
-"_cancelled_dependents(bigint[],integer)", "_candidate_groups(bigint,timestamp with time zone)",
-"_capabilities()", "_capability_privileges()", "_carry_crash_count(bigint,bigint)",
-"_ceil_to_ms(double precision)", "_change_dead_batch(text,jsonb,bigint[],boolean)",
+"_blocked_in_group(job)", "_boolean_option(jsonb,text)", "_broken_indexes()",
+"_bucket_is_free(bigint,timestamp with time zone)",
+"_bucket_lock_key(bigint,timestamp with time zone)", "_budget()", "_budget_is_per_queue(integer)",
+"_budget_is_spent()", "_budget_left(text)", "_call_enqueue(text,job_request)", "_can_replay(jsonb)",
+"_can_run(bigint)", "_cancel_batch(jsonb,bigint[],boolean,boolean)",
+"_cancel_dependent(job,bigint)", "_cancel_locked(bigint[])", "_cancel_subtree(bigint,boolean)",
+"_cancelled_by(jsonb)", "_cancelled_dependents(bigint[],integer)",
+"_candidate_groups(bigint,timestamp with time zone)", "_capabilities()", "_capability_privileges()",
+"_carry_crash_count(bigint,bigint)", "_ceil_to_ms(double precision)",
+"_change_dead_batch(text,jsonb,bigint[],boolean)",
 "_change_queued_batch(text,jsonb,bigint[],boolean,timestamp with time zone)", "_channel(bigint)",
 "_check_access(name,text)", "_check_alignment(jsonb,text,interval)", "_check_arrays(text[],text[])",
 "_check_batch_keys(text[],text,interval,interval,interval[],timestamp with time zone[],text[])",
@@ -285,7 +288,7 @@ set local pgq_install.added_functions = '{
 "_clean_up_jobs(text,loose_end[],bigint[],bigint[],jsonb[],text[])",
 "_cleanup_item(bigint,bigint,text,text,boolean)", "_clear_progress(bigint)",
 "_clear_side_rows(bigint)", "_clear_unfinished_maintenance(bigint)", "_column_write_privileges()",
-"_complete_request(queue,job_request)", "_copy_errors(bigint,bigint)",
+"_commit_check_interval()", "_complete_request(queue,job_request)", "_copy_errors(bigint,bigint)",
 "_count_deaths(text,bigint,timestamp with time zone)", "_count_declined_lock()",
 "_count_deferred_unparks(bigint,bigint)", "_count_sweep_lock()",
 "_count_within_bytes(bigint,integer,bigint)", "_crash_count_applies(job,bigint,integer)",
@@ -297,9 +300,9 @@ set local pgq_install.added_functions = '{
 "_debounce_run_at(timestamp with time zone,interval,timestamp with time zone,timestamp with time zone)",
 "_declaration_status(schedule_declaration)", "_declare_schedule(schedule_declaration,jsonb)",
 "_declined_locks()", "_dedup_window(text,interval)", "_defer_group_unparks(queue,bigint)",
-"_defer_link_flag(bigint)", "_defer_replacement(queue,job_request)", "_deferred_link_flags()",
-"_delete_dead_jobs(bigint[])", "_delete_done_job(bigint)", "_delete_for_replace(bigint)",
-"_delete_history(regclass,date)", "_delete_links(bigint[])",
+"_defer_link_flag(bigint)", "_defer_maintenance(text)", "_defer_replacement(queue,job_request)",
+"_deferred_link_flags()", "_delete_dead_jobs(bigint[])", "_delete_done_job(bigint)",
+"_delete_for_replace(bigint)", "_delete_history(regclass,date)", "_delete_links(bigint[])",
 "_delete_moved_queues(bigint[],bigint[],integer)", "_delete_moved_schedules(text[])",
 "_delete_queue_rows(bigint,integer)", "_delete_side_rows(bigint[])",
 "_delete_steps(bigint[],bigint)", "_doublings(double precision)", "_drop_legacy_tables()",
@@ -343,6 +346,7 @@ set local pgq_install.added_functions = '{
 "_function_hashes()", "_granted_privileges()",
 "_group_backlog(bigint,text,integer,timestamp with time zone,timestamp with time zone)",
 "_group_can_start(queue,text,timestamp with time zone)", "_group_findings()",
+"_group_is_blocked(bigint,text)",
 "_group_is_due(bigint,text,bigint,timestamp with time zone,timestamp with time zone)",
 "_group_limits(queue,text,timestamp with time zone)", "_group_limits_lock_key(bigint)",
 "_group_limits_swept_until()", "_group_lock_key(bigint,text)",
@@ -351,8 +355,9 @@ set local pgq_install.added_functions = '{
 "_groups_below(bigint,integer,bigint,text,integer,timestamp with time zone,timestamp with time zone)",
 "_handle_failover()", "_has_application()", "_has_given_retry_limit(bigint)",
 "_has_group_limits(bigint)", "_has_initial_state(jsonb)", "_has_jobs()",
-"_has_other_privileges(oid)", "_has_outlasted_children(bigint)", "_has_parked_jobs(bigint,text)",
-"_has_pending_link_flags()", "_has_queued_jobs(bigint,text,timestamp with time zone)",
+"_has_open_producer(bigint)", "_has_other_privileges(oid)", "_has_outlasted_children(bigint)",
+"_has_parked_jobs(bigint,text)", "_has_pending_link_flags()",
+"_has_queued_jobs(bigint,text,timestamp with time zone)",
 "_has_recent_claims(queue,timestamp with time zone,timestamp with time zone)",
 "_has_retry_formula(double precision)", "_has_side_options(jsonb)", "_has_side_rows(job)",
 "_has_started(bigint)",
@@ -374,8 +379,8 @@ set local pgq_install.added_functions = '{
 "_interleave_groups(queue,text[],integer,timestamp with time zone,timestamp with time zone)",
 "_is_ascending(bigint[])", "_is_dead_letter(jsonb)",
 "_is_due_by_wait(timestamp with time zone,timestamp with time zone,timestamp with time zone)",
-"_is_due_soon(timestamp with time zone,timestamp with time zone)", "_is_in_sorted(bigint,bigint[])",
-"_is_in_wait(bigint)", "_is_letter_link(boolean,text)",
+"_is_due_soon(timestamp with time zone,timestamp with time zone)", "_is_held_back(queue,text)",
+"_is_in_sorted(bigint,bigint[])", "_is_in_wait(bigint)", "_is_letter_link(boolean,text)",
 "_is_number_between(jsonb,numeric,numeric,boolean)", "_is_outbox_job(integer,jsonb)",
 "_is_own_function(text)", "_is_parked(smallint)", "_is_paused(bigint,boolean)",
 "_is_plain_follow_up(jsonb)", "_is_postponed(bigint,text,timestamp with time zone,bigint)",
@@ -424,9 +429,10 @@ set local pgq_install.added_functions = '{
 "_maintain_for_claim(bigint)", "_maintenance_failed_at(bigint)", "_maintenance_interval()",
 "_maintenance_is_due(bigint,timestamp with time zone)", "_maintenance_is_unfinished(bigint)",
 "_make_due(timestamp with time zone,timestamp with time zone,timestamp with time zone)",
-"_matching_jobs(jsonb,bigint,integer)", "_max_crashes_error(bigint)", "_max_drained_lanes()",
-"_max_expired_run()", "_max_follow_up_bytes()", "_max_groups_per_scan()", "_max_integer()",
-"_max_retry_delay(interval,interval,queue)", "_max_tasks()", "_may_be_suspect(text)",
+"_matching_jobs(jsonb,bigint,integer)", "_matching_queues(text)", "_max_crashes_error(bigint)",
+"_max_drained_lanes()", "_max_expired_run()", "_max_follow_up_bytes()", "_max_groups_per_scan()",
+"_max_integer()", "_max_retry_delay(interval,interval,queue)", "_max_tasks()",
+"_max_tested_buckets()", "_may_be_suspect(text)",
 "_may_have_substate(job,timestamp with time zone)", "_misfire_window(text,interval)",
 "_missing_follow_up_queues(integer)", "_move_group_cursor(bigint,bigint,text)",
 "_move_to_dead(bigint[],text,text[],bigint[])", "_named_zone(text)",
@@ -439,7 +445,8 @@ set local pgq_install.added_functions = '{
 "_no_idle_consumer(bigint)", "_no_job()", "_no_open_producer(bigint)",
 "_note_custom_lease(interval,bigint,text,timestamp with time zone)",
 "_nothing_to_sweep(bigint,timestamp with time zone)", "_notify_if_idle(bigint)",
-"_notify_job_queues(bigint[])", "_notify_running(bigint[])", "_now()",
+"_notify_job_queues(bigint[])", "_notify_of_jobs(bigint,boolean)",
+"_notify_queue_change(queue,boolean)", "_notify_running(bigint[])", "_now()",
 "_obtain_external_id(bigint,text,bigint[])", "_old_xid_age(timestamp with time zone)",
 "_oldest_orphans(text,integer)", "_open_claim_budget()", "_open_waits(bigint)", "_option_keys()",
 "_order_candidates(bigint[],tid[],boolean)", "_outbox_attempts()",
@@ -477,13 +484,15 @@ set local pgq_install.added_functions = '{
 "_record_group_limit_sweep(timestamp with time zone)",
 "_record_link_outcome(bigint[],text,jsonb[],text[])",
 "_record_maintenance_failure(bigint,timestamp with time zone)",
-"_record_moved_jobs(bigint[],integer)", "_record_progress(bigint)",
-"_record_replacement(bigint,bigint,text)", "_record_reported_failures(bigint[])",
-"_record_side_row_sweep(timestamp with time zone)",
+"_record_moved_jobs(bigint[],integer)",
+"_record_passed_producers(bigint,timestamp with time zone,timestamp with time zone)",
+"_record_progress(bigint)", "_record_replacement(bigint,bigint,text)",
+"_record_reported_failures(bigint[])", "_record_side_row_sweep(timestamp with time zone)",
 "_record_start(bigint,bigint,timestamp with time zone)", "_record_suspects(bigint[])",
 "_record_sweep(boolean)", "_record_unfinished_maintenance(bigint)",
-"_record_unknown_task(bigint,bigint)", "_redrive_jobs(bigint[],boolean)",
-"_redrive_obstacle(bigint)", "_redrive_with_dependents(text,jsonb,bigint[],boolean)",
+"_record_unknown_task(bigint,bigint)", "_recover_late_jobs(bigint,integer)",
+"_redrive_jobs(bigint[],boolean)", "_redrive_obstacle(bigint)",
+"_redrive_with_dependents(text,jsonb,bigint[],boolean)",
 "_reenter_job(job,text,timestamp with time zone,interval)", "_register_job_lanes(bigint[])",
 "_register_producer(bigint)", "_registered_lanes()", "_reinsert_parents(job[])",
 "_reject_remote_topic(text)", "_rejoin_absent_parent(bigint[],bigint)",
@@ -493,11 +502,12 @@ set local pgq_install.added_functions = '{
 "_renewable_rows(integer)", "_repair()", "_repair_job_links(bigint[],integer)",
 "_replace_job(job,queue,job_request)", "_replacement_committed()",
 "_replacement_timing(job_request,interval)", "_replaces(text)", "_replayed_id(bigint)",
-"_requeue_parents(job[])", "_requeue_swept_jobs(bigint,bigint[],bigint[],bigint[],text[])",
-"_require_group_key(text)", "_require_live_jobs(bigint[])", "_require_read_committed(text)",
-"_required_privileges()", "_reserve_key(bigint,text,boolean,boolean)",
-"_reserve_keys(bigint,text[],boolean,boolean)", "_reserve_outbox_keys(queue,jsonb[])",
-"_reset_queue_settings(queue,text[])", "_reset_side_rows(bigint[],boolean)", "_reset_steps(job)",
+"_request_may_wait(job_request)", "_requeue_parents(job[])",
+"_requeue_swept_jobs(bigint,bigint[],bigint[],bigint[],text[])", "_require_group_key(text)",
+"_require_live_jobs(bigint[])", "_require_read_committed(text)", "_required_privileges()",
+"_reserve_key(bigint,text,boolean,boolean)", "_reserve_keys(bigint,text[],boolean,boolean)",
+"_reserve_outbox_keys(queue,jsonb[])", "_reset_queue_settings(queue,text[])",
+"_reset_side_rows(bigint[],boolean)", "_reset_steps(job)",
 "_resolve_key(queue,text,boolean,boolean)", "_resolve_request(queue,job_request)",
 "_restore_links(bigint[])", "_restore_queue_lanes(bigint)",
 "_retry_error(bigint,timestamp with time zone,text)", "_retry_findings(bigint[])",
@@ -751,11 +761,12 @@ set local pgq_install.added_relations = '{
 {link,c1073faac5aacd48a75467a452fd22ab}, {loose_end,190c85d7e65cffcaf8853c42ae939139},
 {lost_ids,e16a5a21b4ca992d5e93e442c2c9c086}, {mark,e9c752d862ee5af858b3b465afc6c1b2},
 {mark_seq_seq,d41d8cd98f00b204e9800998ecf8427e}, {moved_jobs,0dff23b8930049c72e73f31c193224f6},
-{passed_over,3e84f3c72b916ef1d2cab6c8b14fa408}, {postponed_job,96bfd95f5b46d6016459bf56ba450b88},
-{pruned_pause,b1ed7c5fa55162ada96a3d8634dff915}, {queue,0accc439407b9b278f1db6d4b310a61b},
-{queue_id_seq,d41d8cd98f00b204e9800998ecf8427e}, {queue_minute,18582ea2983ff51a2066faf75369a310},
-{queue_option,f64ed62fcf88e652c12341ea4cc30a62}, {queue_options,3e75c892a20a6af8c372143cc99c3642},
-{queue_pause,ae62fe7aed864a77da92bc544f49000b}, {queue_state,d71a61c6450c72c8b755d88fe016111e},
+{passed_over,3e84f3c72b916ef1d2cab6c8b14fa408}, {passed_producer,087d7d864df8c46f0e3ab0aeeb28de14},
+{postponed_job,96bfd95f5b46d6016459bf56ba450b88}, {pruned_pause,b1ed7c5fa55162ada96a3d8634dff915},
+{queue,0accc439407b9b278f1db6d4b310a61b}, {queue_id_seq,d41d8cd98f00b204e9800998ecf8427e},
+{queue_minute,18582ea2983ff51a2066faf75369a310}, {queue_option,f64ed62fcf88e652c12341ea4cc30a62},
+{queue_options,3e75c892a20a6af8c372143cc99c3642}, {queue_pause,ae62fe7aed864a77da92bc544f49000b},
+{queue_state,d71a61c6450c72c8b755d88fe016111e},
 {queue_version_seq,d41d8cd98f00b204e9800998ecf8427e}, {queues,41b3ae998a0fdfaa582b18a5e40adfa4},
 {remote_subscription,7529b1b7eab9613bf5c646fd352bc718},
 {remote_subscriptions,1b453abdff86186d05bda9c9ecb7282c},
@@ -1006,6 +1017,26 @@ comment on column mark.made_at is
 comment on column mark.sweep_at is 'When claims should next sweep the lane (_advance_tail).';
 comment on column mark.busy is
   'Whether claims had progressed. An idle lane gets one final row with false.';
+
+-- passed_producer: the time buckets that a lane's head has passed while they had an open producer.
+--
+-- The jobs of such a producer commit below the head, where claims do not look. A row makes idle
+-- consumers keep claiming (_awaits_commit), and makes a claim recover those jobs as soon as the
+-- producer has ended (_recover_late_jobs). A missing row only delays the jobs, because the sweep of
+-- the lane finds them too. Rows are never updated, and the table is usually empty.
+create table passed_producer (
+  lane_id bigint not null,
+  bucket timestamptz not null,
+  passed_at timestamptz not null,
+  primary key (lane_id, bucket, passed_at)
+);
+
+comment on table passed_producer is
+  'Producers whose jobs commit below a head. Processed and deleted by _recover_late_jobs.';
+comment on column passed_producer.lane_id is 'Id of the lane.';
+comment on column passed_producer.bucket is 'The time bucket in which the producers registered.';
+comment on column passed_producer.passed_at is
+  'Database time of the insert. It keeps concurrent inserts from waiting for each other.';
 
 -- job: every live job. docs/internals/job-states.md describes how the columns encode its state.
 --
@@ -3954,6 +3985,7 @@ begin
     '_attach_children(bigint[],bigint)',
     '_attempt_deadline(job,interval,timestamp with time zone,boolean)',
     '_attempt_start(job)',
+    '_awaits_commit(bigint)',
     '_backlog(bigint,integer,timestamp with time zone)',
     '_backlog_hint(bigint,text)',
     '_backlogged_groups(queue,integer,timestamp with time zone,timestamp with time zone)',
@@ -3966,7 +3998,9 @@ begin
     '_begin_wait(bigint,text,text[],interval,timestamp with time zone,boolean,timestamp with '
     'time zone)',
     '_blocked_in_group(job)',
+    '_boolean_option(jsonb,text)',
     '_broken_indexes()',
+    '_bucket_is_free(bigint,timestamp with time zone)',
     '_bucket_lock_key(bigint,timestamp with time zone)',
     '_budget()',
     '_budget_is_per_queue(integer)',
@@ -4078,6 +4112,7 @@ begin
     '_clear_unfinished_maintenance(bigint)',
     '_clock_change(text,timestamp with time zone,timestamp with time zone)',
     '_column_write_privileges()',
+    '_commit_check_interval()',
     '_complete_request(queue,job_request)',
     '_copy_errors(bigint,bigint)',
     '_count_by_error(jsonb,integer)',
@@ -4110,6 +4145,7 @@ begin
     '_dedup_window(text,interval)',
     '_defer_group_unparks(queue,bigint)',
     '_defer_link_flag(bigint)',
+    '_defer_maintenance(text)',
     '_defer_replacement(queue,job_request)',
     '_defer_suspects(bigint[],text)',
     '_deferred_link_flags()',
@@ -4237,6 +4273,7 @@ begin
     '_group_backlog(bigint,text,integer,timestamp with time zone,timestamp with time zone)',
     '_group_can_start(queue,text,timestamp with time zone)',
     '_group_findings()',
+    '_group_is_blocked(bigint,text)',
     '_group_is_due(bigint,text,bigint,timestamp with time zone,timestamp with time zone)',
     '_group_key(bigint,text)',
     '_group_limits(queue,text,timestamp with time zone)',
@@ -4255,6 +4292,7 @@ begin
     '_has_group_limits(bigint)',
     '_has_initial_state(jsonb)',
     '_has_jobs()',
+    '_has_open_producer(bigint)',
     '_has_other_privileges(oid)',
     '_has_outlasted_children(bigint)',
     '_has_parked_jobs(bigint,text)',
@@ -4318,6 +4356,7 @@ begin
     '_is_due_by_wait(timestamp with time zone,timestamp with time zone,timestamp with time '
     'zone)',
     '_is_due_soon(timestamp with time zone,timestamp with time zone)',
+    '_is_held_back(queue,text)',
     '_is_in_sorted(bigint,bigint[])',
     '_is_in_wait(bigint)',
     '_is_letter_link(boolean,text)',
@@ -4448,6 +4487,7 @@ begin
     '_mark_later(bigint)',
     '_mark_linked(bigint[])',
     '_matching_jobs(jsonb,bigint,integer)',
+    '_matching_queues(text)',
     '_max_bytes()',
     '_max_crashes_error(bigint)',
     '_max_drained_lanes()',
@@ -4457,6 +4497,7 @@ begin
     '_max_integer()',
     '_max_retry_delay(interval,interval,queue)',
     '_max_tasks()',
+    '_max_tested_buckets()',
     '_may_be_suspect(text)',
     '_may_have_substate(job,timestamp with time zone)',
     '_mend_links(integer)',
@@ -4494,6 +4535,8 @@ begin
     '_nothing_to_sweep(bigint,timestamp with time zone)',
     '_notify_if_idle(bigint)',
     '_notify_job_queues(bigint[])',
+    '_notify_of_jobs(bigint,boolean)',
+    '_notify_queue_change(queue,boolean)',
     '_notify_running(bigint[])',
     '_now()',
     '_obtain_external_id(bigint,text,bigint[])',
@@ -4578,6 +4621,7 @@ begin
     '_record_link_outcome(bigint[],text,jsonb[],text[])',
     '_record_maintenance_failure(bigint,timestamp with time zone)',
     '_record_moved_jobs(bigint[],integer)',
+    '_record_passed_producers(bigint,timestamp with time zone,timestamp with time zone)',
     '_record_progress(bigint)',
     '_record_replacement(bigint,bigint,text)',
     '_record_reported_failures(bigint[])',
@@ -4587,6 +4631,7 @@ begin
     '_record_sweep(boolean)',
     '_record_unfinished_maintenance(bigint)',
     '_record_unknown_task(bigint,bigint)',
+    '_recover_late_jobs(bigint,integer)',
     '_redrive_jobs(bigint[],boolean)',
     '_redrive_obstacle(bigint)',
     '_redrive_with_dependents(text,jsonb,bigint[],boolean)',
@@ -4615,6 +4660,7 @@ begin
     '_replaces(text)',
     '_replayed_id(bigint)',
     '_report(bigint[],text,jsonb[],text[])',
+    '_request_may_wait(job_request)',
     '_requeue_parents(job[])',
     '_requeue_swept_jobs(bigint,bigint[],bigint[],bigint[],text[])',
     '_require_group_key(text)',
@@ -5059,6 +5105,7 @@ begin
     'mark_seq_seq',
     'moved_jobs',
     'passed_over',
+    'passed_producer',
     'postponed_job',
     'pruned_pause',
     'queue',
@@ -7583,7 +7630,8 @@ return run_at < clock + interval '1 minute';
 
 comment on function _is_due_soon is 'Private: returns whether a new job is due soon enough to notify idle consumers of it.';
 
--- _notify_if_idle: sends a notification if the queue has an idle consumer and notify is on.
+-- _notify_of_jobs: sends a notification if the queue has an idle consumer and notify is on. Its
+-- payload is empty if a job can start, and otherwise `later`.
 --
 -- Locks:  tries the queue's idle lock and releases it at once.
 -- Raises: nothing.
@@ -7592,7 +7640,8 @@ comment on function _is_due_soon is 'Private: returns whether a new job is due s
 --         unavailable even in shared mode, because another producer then has it exclusively. The
 --         test runs three times because another producer's shared attempt looks like a consumer. A
 --         consumer that becomes idle after the test finds the job by polling.
-create or replace function _notify_if_idle(queue_id bigint)
+--         A consumer that gets no job after an empty payload can conclude that another was quicker.
+create or replace function _notify_of_jobs(queue_id bigint, can_start boolean)
 returns void
 language plpgsql
 volatile
@@ -7608,19 +7657,19 @@ begin
     end if;
   end loop;
   if exists (
-    select from queue q where q.id = _notify_if_idle.queue_id and q.current and q.notify)
+    select from queue q where q.id = _notify_of_jobs.queue_id and q.current and q.notify)
   then
-    perform pg_notify(_channel(queue_id), '');
+    perform pg_notify(_channel(queue_id), case when can_start then '' else 'later' end);
   end if;
 end
 $$;
 
-comment on function _notify_if_idle is 'Private: sends a notification if the queue has an idle consumer and notify is on.';
+comment on function _notify_of_jobs is 'Private: sends a notification if the queue has an idle consumer and notify is on. Its payload is empty if a job can start, and otherwise `later`.';
 
 -- _notify_job_queues: notifies the idle consumers of those jobs that are due within a minute, or
 -- that no longer count toward max_running.
 --
--- Locks:  as _notify_if_idle.
+-- Locks:  as _notify_of_jobs.
 -- Raises: nothing.
 create or replace function _notify_job_queues(ids bigint[])
 returns void
@@ -7634,22 +7683,47 @@ set jit = off
 as $$
 declare
   queue_id bigint;
+  can_start boolean;
 begin
-  for queue_id in
-    select distinct q.id
+  for queue_id, can_start in
+    select q.id, bool_or(j.run_at <= _now() or slot.is_freed)
     from job j
     cross join lateral (select * from queue v where v.version = j.settings offset 0) q
-    where j.id = any (ids)
-      and (j.run_at < _now() + interval '1 minute'
-        or j.awaited
-          and (select c.max_running is not null from queue c where c.id = q.id and c.current))
+    cross join lateral (
+      select j.awaited
+        and (select c.max_running is not null from queue c where c.id = q.id and c.current)
+    ) slot (is_freed)
+    where j.id = any (ids) and (_is_due_soon(j.run_at, _now()) or slot.is_freed)
+    group by q.id
   loop
-    perform _notify_if_idle(queue_id);
+    perform _notify_of_jobs(queue_id, can_start);
   end loop;
 end
 $$;
 
 comment on function _notify_job_queues is 'Private: notifies the idle consumers of those jobs that are due within a minute, or that no longer count toward max_running.';
+
+-- _notify_queue_change: tells workers that a queue was created or dropped. The payload is empty for
+-- a new queue, and the channel of a dropped one.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  A queue that is created again has another channel and idle lock. A notification only
+--         makes a worker call wait_begin again, so all installations can share the channel.
+create or replace function _notify_queue_change(changed queue, dropped boolean)
+returns void
+language plpgsql
+volatile
+set search_path from current
+as $$
+begin
+  if changed.notify then
+    perform pg_notify('pgq_queues', case when dropped then _channel(changed.id) else '' end);
+  end if;
+end
+$$;
+
+comment on function _notify_queue_change is 'Private: tells workers that a queue was created or dropped. The payload is empty for a new queue, and the channel of a dropped one.';
 
 -- _notify_running: tells workers which running jobs the caller is about to end.
 --
@@ -7683,7 +7757,7 @@ comment on function _notify_running is 'Private: tells workers which running job
 -- Locks:  tries the queue's idle lock exclusively and releases it at once.
 -- Raises: nothing.
 -- Notes:  Idle consumers hold the lock in shared mode (wait_begin). False can also mean that
---         another producer is testing the lock; _notify_if_idle distinguishes the two.
+--         another producer is testing the lock; _notify_of_jobs distinguishes the two.
 create or replace function _no_idle_consumer(queue_id bigint)
 returns boolean
 language sql
@@ -7692,6 +7766,18 @@ return pg_try_advisory_lock(_idle_lock_key(queue_id))
   and pg_advisory_unlock(_idle_lock_key(queue_id));
 
 comment on function _no_idle_consumer is 'Private: returns true only if no consumer of the queue is idle.';
+
+-- _notify_if_idle: tells the idle consumers of a queue that a job can start.
+--
+-- Locks:  as _notify_of_jobs.
+-- Raises: nothing.
+create or replace function _notify_if_idle(queue_id bigint)
+returns void
+language sql
+volatile
+return _notify_of_jobs(queue_id, can_start => true);
+
+comment on function _notify_if_idle is 'Private: tells the idle consumers of a queue that a job can start.';
 
 -- _budget_is_per_queue: returns whether sweep(n) gives each queue its own n rows.
 --
@@ -8026,6 +8112,26 @@ end
 $$;
 
 comment on function _apply_retry_for is 'Private: returns a request with the retry settings that its option retry_for chooses. The option has passed _apply_job_options.';
+
+-- _boolean_option: returns the value of a boolean option, or false if it is absent.
+--
+-- Locks:  none.
+-- Raises: 22023 for any other value, including null.
+create or replace function _boolean_option(options jsonb, name text)
+returns boolean
+language plpgsql
+immutable
+set search_path from current
+as $$
+begin
+  if jsonb_typeof(options -> name) <> 'boolean' then
+    raise exception '% must be true or false', name using errcode = '22023';
+  end if;
+  return (options -> name = 'true') is true;
+end
+$$;
+
+comment on function _boolean_option is 'Private: returns the value of a boolean option, or false if it is absent.';
 
 -- _check_alignment: rejects the options dedup_aligned and dedup_offset where they cannot apply.
 --
@@ -9469,7 +9575,8 @@ comment on function _is_valid_job is 'Private: returns whether _check_job would 
 
 -- _add_lane: inserts a lane unless it exists with the given flags.
 --
--- Locks:  as _kept_lane. Concurrent producers may insert the same lane twice.
+-- Locks:  as _kept_lane; for a new lane, the lock of the queue's lane of priority 0 in shared mode.
+--         Concurrent producers may insert the same lane twice.
 -- Raises: nothing.
 create or replace function _add_lane(
   lane_id bigint,
@@ -9492,6 +9599,13 @@ begin
     select from _kept_lane(lane_id) l
     where (l.ordered or not _add_lane.ordered)
       and (l.linked or not _add_lane.linked));
+  -- Other sessions do not see a new lane before the commit, so _has_open_producer would miss this
+  -- transaction. It does test the lock for all lanes, and that of the lane of priority 0.
+  if found and _priority_of(lane_id) <> 0
+    and _all_lanes()::text <> all (string_to_array(_registered_lanes(), ','))
+  then
+    perform pg_advisory_xact_lock_shared(_lane_lock_key(_lane_id(_queue_of(lane_id))));
+  end if;
 end
 $$;
 
@@ -9516,6 +9630,7 @@ as $$
 #variable_conflict use_column
 declare
   clock constant timestamptz := _now();
+  waits_from constant timestamptz := clock - interval '2 seconds';
   lane record;
   horizon timestamptz;
   first_ready record;
@@ -9557,7 +9672,7 @@ begin
     exit when not _lock_is_free(_import_lock_key(_advance_heads.queue_id));
     -- The head waits only 2 seconds for an open producer. Sweeps find the jobs of a slower one,
     -- because the tail never passes them.
-    horizon := _producer_horizon(lane.id, greatest(lane.head, clock - interval '2 seconds'));
+    horizon := _producer_horizon(lane.id, greatest(lane.head, waits_from));
 
     -- This new snapshot sees the commits before the horizon. The statement must not skip locked
     -- jobs, because an uncommitted claim can roll back.
@@ -9598,6 +9713,11 @@ begin
       case when behind then clock - interval '100 ms' else clock end,
       coalesce(lane.sweep_at, clock), lane.passed
     );
+    -- The horizon has ignored the producers before those 2 seconds.
+    if lane.head < waits_from and not _no_open_producer(lane.id) then
+      perform _record_passed_producers(
+        lane.id, lane.head, least(coalesce(first_ready.run_at, horizon), waits_from));
+    end if;
   end loop;
   return any_behind;
 end
@@ -9607,7 +9727,7 @@ comment on function _advance_heads is 'Private: advances the head of each lane o
 
 -- _advance_tail: appends the watermark that ends a lane sweep, and prunes old watermarks.
 --
--- Locks:  watermark rows older than 10 seconds (SKIP LOCKED).
+-- Locks:  watermark rows older than 10 seconds (SKIP LOCKED); as _record_passed_producers.
 -- Raises: nothing.
 -- Notes:  last is the watermark that the sweep used, and clock its start time.
 create or replace function _advance_tail(
@@ -9655,6 +9775,10 @@ begin
       else _now() + greatest(interval '1 second', 20 * (_now() - clock)) end,
     coalesce(last.busy, false)
   );
+  -- After a long idle time, the head can have passed this producer without testing its bucket.
+  if horizon < last.head then
+    perform _record_passed_producers(_advance_tail.lane_id, horizon, horizon);
+  end if;
   delete from mark k
   where k.ctid = any (array(
     select m.ctid
@@ -9681,6 +9805,18 @@ immutable
 return 0::bigint;
 
 comment on function _all_lanes is 'Private: the lane id under which a producer registers for every lane.';
+
+-- _lock_is_free: returns whether no other session holds an advisory lock.
+--
+-- Locks:  tries the lock exclusively and releases it at once.
+-- Raises: nothing.
+create or replace function _lock_is_free(key bigint)
+returns boolean
+language sql
+volatile
+return pg_try_advisory_lock(key) and pg_advisory_unlock(key);
+
+comment on function _lock_is_free is 'Private: returns whether no other session holds an advisory lock.';
 
 -- _lane_lock_key: returns the key of the advisory lock that every open producer of a lane holds.
 --
@@ -9782,18 +9918,6 @@ return (watermark.tail, watermark.tail_id) < (watermark.head, watermark.head_id)
 
 comment on function _lane_sweep_is_due is 'Private: returns whether a claim should sweep the lane with this watermark.';
 
--- _lock_is_free: returns whether no other session holds an advisory lock.
---
--- Locks:  tries the lock exclusively and releases it at once.
--- Raises: nothing.
-create or replace function _lock_is_free(key bigint)
-returns boolean
-language sql
-volatile
-return pg_try_advisory_lock(key) and pg_advisory_unlock(key);
-
-comment on function _lock_is_free is 'Private: returns whether no other session holds an advisory lock.';
-
 -- _lock_is_shareable: returns whether no other session holds or awaits an advisory lock in
 -- exclusive mode.
 --
@@ -9832,6 +9956,19 @@ immutable
 return 50000;
 
 comment on function _max_expired_run is 'Private: the number of expired jobs that one scan of a lane may pass.';
+
+-- _max_tested_buckets: the number of time buckets whose locks one call tests. They span ten
+-- minutes.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _max_tested_buckets()
+returns integer
+language sql
+immutable
+return 6000;
+
+comment on function _max_tested_buckets is 'Private: the number of time buckets whose locks one call tests. They span ten minutes.';
 
 -- _next_job_id: returns a new job id to a caller that has not registered as a producer yet.
 --
@@ -9945,13 +10082,12 @@ begin
   if _no_open_producer(lane_id) then
     return greatest(since, current_bucket);
   end if;
-  -- One call tests the buckets of at most ten minutes, and the next continues from there.
-  for i in 1..6000 loop
+  -- If this call does not reach the current bucket, the next continues from there.
+  for i in 1.._max_tested_buckets() loop
     exit when bucket >= current_bucket;
     -- A past bucket whose lock is free is final: its producers have ended, and _register_producer
     -- admits no new ones.
-    exit when not (_lock_is_free(_bucket_lock_key(lane_id, bucket))
-      and _lock_is_free(_bucket_lock_key(_all_lanes(), bucket)));
+    exit when not _bucket_is_free(lane_id, bucket);
     bucket := bucket + interval '100 ms';
   end loop;
   return greatest(since, bucket);
@@ -10006,6 +10142,43 @@ end
 $$;
 
 comment on function _queue_tail is 'Private: returns a lower bound on run_at for all committed and uncommitted jobs of a queue.';
+
+-- _record_passed_producers: records the open producers of a lane that registered between `since`
+-- and `until`. The caller has moved the head to `until` or beyond.
+--
+-- Locks:  as _bucket_is_free.
+-- Raises: nothing.
+-- Notes:  Only the end of a long range is tested. _advance_tail records an earlier producer.
+create or replace function _record_passed_producers(
+  lane_id bigint,
+  since timestamptz,
+  until timestamptz
+)
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_variable
+declare
+  first_bucket constant timestamptz :=
+    _time_bucket(greatest(since, until - _max_tested_buckets() * interval '100 ms'));
+begin
+  insert into passed_producer (lane_id, bucket, passed_at)
+  select lane_id, b.bucket, _now()
+  from generate_series(first_bucket, until, interval '100 ms') b (bucket)
+  where case when _bucket_is_free(lane_id, b.bucket) then false
+    else not exists (
+      select from passed_producer p where p.lane_id = lane_id and p.bucket = b.bucket offset 0) end
+  on conflict do nothing;
+end
+$$;
+
+comment on function _record_passed_producers is 'Private: records the open producers of a lane that registered between `since` and `until`. The caller has moved the head to `until` or beyond.';
 
 -- _register_job_lanes: calls _register_producer for the lanes of the jobs and returns a safe
 -- run_at.
@@ -10195,18 +10368,6 @@ return _lane_lock_key(-queue_id);
 
 comment on function _import_lock_key is 'Private: returns the advisory lock key with which an import stops a queue''s heads.';
 
--- _bucket_lock_key: returns the advisory lock key for the producers of a lane in one time bucket.
---
--- Locks:  none.
--- Raises: nothing.
-create or replace function _bucket_lock_key(lane_id bigint, instant timestamptz)
-returns bigint
-language sql
-stable
-return hashfloat8extended(date_part('epoch', _time_bucket(instant)), _lane_lock_key(lane_id));
-
-comment on function _bucket_lock_key is 'Private: returns the advisory lock key for the producers of a lane in one time bucket.';
-
 -- _no_open_producer: returns true only if no other transaction is a producer of a lane.
 --
 -- Locks:  as _lock_is_free.
@@ -10218,6 +10379,18 @@ volatile
 return _lock_is_free(_lane_lock_key(lane_id)) and _lock_is_free(_lane_lock_key(_all_lanes()));
 
 comment on function _no_open_producer is 'Private: returns true only if no other transaction is a producer of a lane.';
+
+-- _bucket_lock_key: returns the advisory lock key for the producers of a lane in one time bucket.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _bucket_lock_key(lane_id bigint, instant timestamptz)
+returns bigint
+language sql
+stable
+return hashfloat8extended(date_part('epoch', _time_bucket(instant)), _lane_lock_key(lane_id));
+
+comment on function _bucket_lock_key is 'Private: returns the advisory lock key for the producers of a lane in one time bucket.';
 
 -- _queue_lanes: returns the lanes of a queue, each with the position from which to read its jobs.
 --
@@ -10239,6 +10412,20 @@ as $$
 $$;
 
 comment on function _queue_lanes is 'Private: returns the lanes of a queue, each with the position from which to read its jobs.';
+
+-- _bucket_is_free: returns true only if no other transaction is a producer that has registered for
+-- a lane in a time bucket.
+--
+-- Locks:  as _lock_is_free.
+-- Raises: nothing.
+create or replace function _bucket_is_free(lane_id bigint, bucket timestamptz)
+returns boolean
+language sql
+volatile
+return _lock_is_free(_bucket_lock_key(lane_id, bucket))
+  and _lock_is_free(_bucket_lock_key(_all_lanes(), bucket));
+
+comment on function _bucket_is_free is 'Private: returns true only if no other transaction is a producer that has registered for a lane in a time bucket.';
 
 -- _producer_clock: does the same as _register_producer, in a form that the planner inlines.
 --
@@ -11675,6 +11862,32 @@ $$;
 
 comment on function _free_slots is 'Private: returns the number of a group''s slots not taken by holders or due unparked jobs. It returns 0 while the group is paused, exhausted or blocked by a dead job.';
 
+-- _group_is_blocked: returns true only if a new job of a group would wait behind parked ones.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  Producers call this to choose the payload of a notification. Above READ COMMITTED it
+--         reads nothing, because that could make concurrent producers fail to serialize.
+create or replace function _group_is_blocked(queue_id bigint, key text)
+returns boolean
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  if not _is_read_committed() then
+    return false;
+  end if;
+  return (select * from _has_parked_jobs(queue_id, key));
+end
+$$;
+
+comment on function _group_is_blocked is 'Private: returns true only if a new job of a group would wait behind parked ones.';
+
 -- _group_is_due: returns whether the first unparked or queued job of a group is due in a lane.
 --
 -- Locks:  none.
@@ -11956,7 +12169,7 @@ begin
     select target.id, key, until, unnest(postponed)
     on conflict do nothing;
     -- Another consumer may be asleep until a later time.
-    perform _notify_if_idle(target.id);
+    perform _notify_of_jobs(target.id, can_start => false);
   elsif not parked then
     return false;
   end if;
@@ -16211,7 +16424,7 @@ begin
     perform _store_side_options(array[new_id], r.options);
   end if;
   perform _record_follow_up(failed.id, letter_id, target.name, new_id);
-  perform _notify_if_idle(target.id);
+  perform _notify_of_jobs(target.id, can_start => due <= clock);
 end
 $$;
 
@@ -16631,6 +16844,9 @@ begin
   delete from mark d where d.ctid = any (array(
     select x.ctid from mark x where x.lane_id = _key_cursor_id(queue_id)
     limit n for update skip locked));
+  delete from passed_producer d where d.ctid = any (array(
+    select x.ctid from passed_producer x
+    where x.lane_id between first_lane and last_lane limit n for update skip locked));
   delete from queue_option d where d.ctid = any (array(
     select x.ctid from queue_option x where x.queue_id = queue_id limit n for update skip locked));
   delete from queue_pause d where d.ctid = any (array(
@@ -17846,7 +18062,10 @@ begin
     perform _check_jobs(target, payloads, headers, priorities, delays, run_ats);
   end if;
   if _is_due_soon(first_due, clock) and not _no_idle_consumer(target.id) then
-    perform _notify_if_idle(target.id);
+    perform _notify_of_jobs(target.id, can_start =>
+      first_due <= _now() and not _request_may_wait(shared) and exists (
+        select from unnest(coalesce(group_keys, '{null}')) k (group_key)
+        where not _is_held_back(target, k.group_key)));
   end if;
   return ids;
 end
@@ -17917,7 +18136,9 @@ begin
 
   -- A busy queue has no idle consumer, so its producers do not serialize on NOTIFY.
   if not _no_idle_consumer(target.id) then
-    perform _notify_if_idle(target.id) where _is_due_soon(run_at, clock);
+    perform _notify_of_jobs(target.id, can_start =>
+      run_at <= clock and not _request_may_wait(r) and not _is_held_back(target, r.group_key))
+    where _is_due_soon(run_at, clock);
   end if;
   return job_id;
 end
@@ -17957,13 +18178,27 @@ begin
     perform _check_jobs(target, payloads, null, null, null, null);
   end if;
   if not _no_idle_consumer(target.id) then
-    perform _notify_if_idle(target.id);
+    perform _notify_of_jobs(target.id, can_start => not _is_held_back(target, null));
   end if;
   return ids;
 end
 $$;
 
 comment on function _insert_plain_batch is 'Private: does the same as _insert_new_batch for jobs that have only a payload.';
+
+-- _is_held_back: returns true only if a new job must wait for the end of its queue's pause, or for
+-- its group.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _is_held_back(target queue, group_key text)
+returns boolean
+language sql
+stable
+return _is_paused(target.id, target.paused)
+  or group_key is not null and _group_is_blocked(target.id, group_key);
+
+comment on function _is_held_back is 'Private: returns true only if a new job must wait for the end of its queue''s pause, or for its group.';
 
 -- _kept_by_replacement: returns the columns of a new job that depend on the job that it replaces:
 -- enqueued_at, run_at, resume_at, expires_at, turn, token and keep_done.
@@ -18271,7 +18506,8 @@ begin
       replaced.id, coalesce((_last_replacement(target.id, r.dedup_key)).calls, 0) + 1, timing);
   end if;
   if not _no_idle_consumer(target.id) then
-    perform _notify_if_idle(target.id)
+    perform _notify_of_jobs(target.id, can_start =>
+      kept.run_at <= clock and not _request_may_wait(r) and not _is_held_back(target, r.group_key))
     where _is_due_soon(coalesce(kept.resume_at, kept.run_at), clock);
   end if;
   return replaced.id;
@@ -18279,6 +18515,18 @@ end
 $$;
 
 comment on function _replace_job is 'Private: stores a request in place of the job that _resolve_key has deleted, and returns the job''s id, which stays the same.';
+
+-- _request_may_wait: returns whether the job of a request is suspended or depends on other jobs.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _request_may_wait(r job_request)
+returns boolean
+language sql
+immutable
+return (cardinality(r.depends_on) > 0 or r.options -> 'suspended' = 'true') is true;
+
+comment on function _request_may_wait is 'Private: returns whether the job of a request is suspended or depends on other jobs.';
 
 -- _reserve_outbox_keys: reserves the external ids and dedup keys of outbox messages, so that
 -- concurrent deliveries do not deadlock.
@@ -21641,7 +21889,7 @@ begin
   if edited.tick_at <> before.tick_at then
     edited.due_at := edited.tick_at;
     edited.last_error := null;
-    perform _notify_if_idle(q.id) from queue q
+    perform _notify_of_jobs(q.id, can_start => edited.tick_at <= clock) from queue q
     where q.name = edited.queue and q.current and edited.tick_at < clock + interval '1 minute';
   end if;
 
@@ -23112,7 +23360,7 @@ begin
   delete from schedule_option o where o.schedule = updated.name;
   insert into schedule_option select name, options where options is not null;
   if updated.tick_at < clock + interval '1 minute' then
-    perform _notify_if_idle(target.id);
+    perform _notify_of_jobs(target.id, can_start => updated.tick_at <= clock);
   end if;
   return true;
 end
@@ -23516,7 +23764,8 @@ begin
     t.keep_done, group_key, headers, payload
   from unnest(targets) t;
   if run_at < clock + interval '1 minute' then
-    perform _notify_if_idle(t.id) from unnest(targets) t;
+    perform _notify_of_jobs(t.id, can_start => run_at <= clock and not _is_held_back(t, group_key))
+    from unnest(targets) t;
   end if;
   return cardinality(targets)::bigint;
 end
@@ -27364,6 +27613,7 @@ begin
   perform _warn_of_capped_delay(created, retry_delay, retry_max_delay);
   insert into lane (id) values (_lane_id(created.id));
   perform _set_queue_options(created.id, options, '{}');
+  perform _notify_queue_change(created, dropped => false);
   return true;
 end
 $$;
@@ -27491,6 +27741,7 @@ begin
   perform _warn_of_follow_up_queue(m.queue, m.named_by)
   from _missing_follow_up_queues(10000) m
   where m.queue = target.name;
+  perform _notify_queue_change(target, dropped => true);
   return dropped;
 end
 $$;
@@ -32121,7 +32372,7 @@ begin
     perform _unpark_group_jobs(items);
   end if;
   if subject.run_at < 'infinity' then
-    perform _notify_if_idle(_queue_of(subject.lane_id));
+    perform _notify_of_jobs(_queue_of(subject.lane_id), can_start => subject.run_at <= stamp);
   end if;
 end
 $$;
@@ -34146,6 +34397,8 @@ as $$
       '(last_id)'),
     ('passed_over_queue', 'passed_over', 'plain',
       '(queue_id, job_id)'),
+    ('passed_producer_pkey', 'passed_producer', 'primary',
+      '(lane_id, bucket, passed_at)'),
     ('postponed_job_pkey', 'postponed_job', 'primary',
       '(queue_id, group_key, run_at, job_id)'),
     ('postponed_job_sweep', 'postponed_job', 'plain',
@@ -34535,7 +34788,7 @@ as $$
           'job_retention', 'dead_purge', 'dead_scan', 'failure_hook', 'follow_up', 'crash_count',
           'mark', 'mark_seq_seq', 'throttle', 'throttle_seq_seq', 'replacement',
           'replacement_seq_seq', 'attempt_start', 'custom_lease', 'group_throttle',
-          'postponed_job', 'job_step', 'job_wait', 'step_failure']),
+          'passed_producer', 'postponed_job', 'job_step', 'job_wait', 'step_failure']),
         ('logged', array[
           'queue', 'queue_id_seq', 'queue_version_seq', 'queue_option', 'lane', 'schedule',
           'schedule_declaration', 'schedule_owner', 'moved_jobs', 'remote_subscription',
@@ -36085,6 +36338,10 @@ begin
     returning id, current
   )
   insert into lane (id) select _lane_id(i.id) from inserted i where i.current;
+  perform _notify_queue_change(q, dropped => false)
+  from import_id i
+  cross join lateral (select * from queue v where v.id = i.new_id and v.current offset 0) q
+  where i.kind = 'queue' and q.id <> all (existing);
   insert into given_retry_limit
   select _imported_id((l.fields ->> 'version')::bigint, 'settings')
   from import_line l
@@ -36836,6 +37093,47 @@ $$;
 
 comment on function _dead_letter_expired is 'Private: dead-letters as many of these expired jobs as the budget allows, and returns their number.';
 
+-- _defer_maintenance: makes this session's next claim from a queue skip its maintenance, if that
+-- would only advance the heads.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  The conditions are those under which _run_maintenance_steps neither sweeps nor fires
+--         schedules. A session sweeps in each second, so the heads still advance once a second.
+--         _set_next_maintenance needs extra_float_digits.
+create or replace function _defer_maintenance(queue text)
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+set extra_float_digits = 1
+as $$
+declare
+  clock constant timestamptz := _now();
+  unix_time constant double precision := date_part('epoch', clock);
+begin
+  -- Any time within the interval makes _maintenance_is_due false.
+  perform _set_next_maintenance(q.id, unix_time + _maintenance_interval() / 2)
+  from queue q
+  where q.name = _defer_maintenance.queue collate "C"
+    and q.current
+    -- The session has finished its sweep of the current second.
+    and floor(_next_maintenance_at(q.id)) = _sweep_second(unix_time)
+    and not exists (
+      select
+      from lane l
+      cross join _watermark(l.id) m
+      where l.id between _first_lane(q.id) and _last_lane(q.id) and _lane_sweep_is_due(m, clock)
+      offset 0);
+end
+$$;
+
+comment on function _defer_maintenance is 'Private: makes this session''s next claim from a queue skip its maintenance, if that would only advance the heads.';
+
 -- _exhaustion_errors: returns the errors of jobs that die of an expired lease, in id order.
 --
 -- Locks:  none. The caller has locked the jobs, whose ids ascend.
@@ -37451,7 +37749,10 @@ begin
             (select m.head from _watermark(_key_cursor_id(q.id)) m where m.head <= clock),
             '-infinity')
         union all
-        select from passed_over p where p.queue_id = q.id));
+        select from passed_over p where p.queue_id = q.id
+        union all
+        select from passed_producer p
+        where p.lane_id between _first_lane(q.id) and _last_lane(q.id)));
 end
 $$;
 
@@ -37524,6 +37825,74 @@ volatile
 return set_config(_setting_name('tended') || '_' || queue_id::text, unix_time::text, false);
 
 comment on function _set_next_maintenance is 'Private: sets the time that _next_maintenance_at returns.';
+
+-- _recover_late_jobs: recovers up to n jobs that the ended producers in passed_producer have
+-- committed below the heads of a queue, and returns their number.
+--
+-- Locks:  as _bucket_is_free; the rows of passed_producer and of the jobs (SKIP LOCKED); as
+--         _requeue_swept_jobs.
+-- Raises: nothing.
+-- Notes:  _sweep_lane finds these jobs too, but it starts at the tail and pauses after a slow
+--         search. This search starts at the producer's bucket and is not repeated, so it needs no
+--         pause.
+create or replace function _recover_late_jobs(queue_id bigint, n integer)
+returns bigint
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+  lane record;
+  bounds mark;
+  late bigint[];
+  total bigint := 0::bigint;
+begin
+  for lane in
+    select ended.lane_id as id, min(ended.bucket) as since, array_agg(ended.ctid) as producers
+    from (
+      select p.ctid, p.lane_id, p.bucket
+      from passed_producer p
+      where p.lane_id between _first_lane(queue_id) and _last_lane(queue_id)
+        and _bucket_is_free(p.lane_id, p.bucket)
+      limit n
+      for update skip locked
+    ) ended
+    group by ended.lane_id
+    order by ended.lane_id desc
+  loop
+    -- The snapshots of these statements see the commits of the producers.
+    bounds := _sweep_bounds(lane.id, clock);
+    late := array(
+      select j.id
+      from job j
+      where j.lane_id = lane.id
+        and j.lane_id > 0
+        and j.run_at >= greatest(lane.since, bounds.tail)
+        and (j.run_at, j.id) < (bounds.head, bounds.head_id)
+        and j.lease_until is null
+        -- Jobs past expires_at are left to _dead_letter_expired.
+        and (j.expires_at is null or j.expires_at > clock)
+      order by j.run_at, j.id
+      limit n - total
+      for update skip locked);
+    if late <> '{}' then
+      perform _requeue_swept_jobs(lane.id, null, late, null, null);
+      total := total + cardinality(late);
+    end if;
+    -- At the limit, the rows stay for the next call.
+    exit when total = n;
+    delete from passed_producer p where p.ctid = any (lane.producers);
+  end loop;
+  return total;
+end
+$$;
+
+comment on function _recover_late_jobs is 'Private: recovers up to n jobs that the ended producers in passed_producer have committed below the heads of a queue, and returns their number.';
 
 -- _repair_job_links: removes stale links and repairs the jobs that they affect. It handles up to n
 -- of each kind and returns the number of jobs repaired.
@@ -38061,7 +38430,7 @@ comment on function _sweep_lane is 'Private: recovers a lane''s expired leases a
 
 -- _sweep_lanes: recovers expired leases and late commits in the lanes of a queue.
 --
--- Locks:  as _sweep_lane.
+-- Locks:  as _recover_late_jobs and _sweep_lane.
 -- Raises: nothing.
 -- Notes:  Handles the lanes that are due, or with `whole` every lane, from the highest priority
 --         down until the call's budget is spent. n limits the jobs of each lane.
@@ -38089,7 +38458,10 @@ declare
 begin
   recovered := 0::bigint;
   exhausted := 0::bigint;
-  late := 0::bigint;
+  late := _recover_late_jobs(queue_id, least(n, (_budget_left('leases')).n));
+  if late > 0 then
+    perform _spend_budget('leases', late);
+  end if;
   for lane in
     select l.id
     from (
@@ -41739,6 +42111,67 @@ $$;
 
 comment on function _unpark_for_claim is 'Private: unparks a batch of a queue''s deferred dependents, and returns whether it unparked any.';
 
+-- _awaits_commit: returns whether a job of a queue may become claimable without a notification,
+-- because its producer is still open or has committed it below the head.
+--
+-- Locks:  as _has_open_producer.
+-- Raises: nothing.
+create or replace function _awaits_commit(queue_id bigint)
+returns boolean
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  return (select * from _has_open_producer(queue_id))
+    or exists (
+      select from passed_producer p
+      where p.lane_id between _first_lane(queue_id) and _last_lane(queue_id));
+end
+$$;
+
+comment on function _awaits_commit is 'Private: returns whether a job of a queue may become claimable without a notification, because its producer is still open or has committed it below the head.';
+
+-- _commit_check_interval: the time between the claims of an idle consumer while _awaits_commit is
+-- true.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _commit_check_interval()
+returns interval
+language sql
+immutable
+return interval '500 ms';
+
+comment on function _commit_check_interval is 'Private: the time between the claims of an idle consumer while _awaits_commit is true.';
+
+-- _has_open_producer: returns one row, which is true if another transaction may be adding jobs to a
+-- queue.
+--
+-- Locks:  as _no_open_producer.
+-- Raises: nothing.
+-- Notes:  Such a producer does not notify if no consumer was idle when it enqueued. The caller must
+--         read the jobs in a later statement, which sees those of a producer that has just ended.
+--         The planner inlines only a function that is not volatile. It then applies the caller's
+--         settings.
+create or replace function _has_open_producer(queue_id bigint)
+returns setof boolean
+language sql
+stable
+as $$
+  select exists (
+    select from lane l
+    where l.id between _first_lane(queue_id) and _last_lane(queue_id)
+      and not _no_open_producer(l.id)
+    offset 0)
+$$;
+
+comment on function _has_open_producer is 'Private: returns one row, which is true if another transaction may be adding jobs to a queue.';
+
 -- _limited_until: returns when rate_limit and max_running next allow a start, if no lease is
 -- settled or renewed. The result is null or in the past if they allow one now.
 --
@@ -41789,9 +42222,32 @@ $$;
 
 comment on function _limited_until is 'Private: returns when rate_limit and max_running next allow a start, if no lease is settled or renewed. The result is null or in the past if they allow one now.';
 
--- _next_claim: tells a consumer that has just claimed from a queue when to claim again.
+-- _matching_queues: returns the current queues that match a name or pattern, ordered by name.
 --
 -- Locks:  none.
+-- Raises: nothing.
+-- Notes:  No name contains ~, which sorts last. The planner inlines this function, so the caller's
+--         settings apply.
+create or replace function _matching_queues(pattern text)
+returns setof queue
+language sql
+stable
+as $$
+  select *
+  from queue q
+  where q.current
+    and q.name >= split_part(pattern, '*', 1) collate "C"
+    and q.name <= replace(pattern, '*', '~') collate "C"
+    and q.name like _like_pattern(pattern) collate "C" escape '!'
+  order by q.name
+  offset 0
+$$;
+
+comment on function _matching_queues is 'Private: returns the current queues that match a name or pattern, ordered by name.';
+
+-- _next_claim: tells a consumer that has just claimed from a queue when to claim again.
+--
+-- Locks:  as _awaits_commit.
 -- Raises: nothing.
 -- Notes:  outcome and run_at are as in settle_and_claim, and delay_ms as in claim_delay_ms.
 create or replace function _next_claim(
@@ -41814,7 +42270,11 @@ begin
   if stopped_early then
     perform _clear_unfinished_maintenance(target.id);
   else
-    run_at := next_run_at(target.name);
+    -- This comes first, so that next_run_at sees the jobs of a producer that has just ended.
+    if not target.paused and _awaits_commit(target.id) then
+      run_at := _now() + _commit_check_interval();
+    end if;
+    run_at := least(run_at, next_run_at(target.name));
     -- Dependents whose unpark is deferred are still parked, so next_run_at ignores them.
     deferred := exists (
       select from passed_over p
@@ -41853,7 +42313,7 @@ comment on function _next_claim is 'Private: tells a consumer that has just clai
 
 -- claim_delay_ms: returns how many milliseconds a consumer should sleep after an empty claim.
 --
--- Locks:  none.
+-- Locks:  as _next_claim.
 -- Raises: JQ001 if the queue does not exist; 22023 if it is null, or max_ms is null or below 1.
 create or replace function claim_delay_ms(queue text, max_ms integer default 1000)
 returns integer
@@ -41890,10 +42350,12 @@ comment on function claim_delay_ms is $comment$
 Returns how many milliseconds to sleep after an empty claim, unless a notification arrives first.
 
 The result is between 1 and `max_ms`, and is never null. It is the time until the next schedule
-tick, or until a job is due and `rate_limit` and `max_running` allow it to start. There are three
+tick, or until a job is due and `rate_limit` and `max_running` allow it to start. There are four
 special cases:
 
 * 50 if that time has passed.
+* At most 500 while another transaction has enqueued jobs that a claim cannot reach yet, because its
+  commit may send no notification. The queue's pause and limits still apply.
 * `max_ms` if the queue is empty or paused without an end, or all its jobs are blocked.
 * 1 if this session's claim stopped at a limit on its work, so that the next claim reaches further.
 
@@ -41983,11 +42445,11 @@ $comment$;
 
 -- poll_queues: finds the queues that match names or patterns, and when each next needs a claim.
 --
--- Locks:  none.
+-- Locks:  as _has_open_producer.
 -- Raises: 22023 if queues is null, is not one-dimensional or contains a null.
 -- Notes:  Claims also run maintenance, so a queue is due if any of its tasks may have
 --         work. A running job counts, because only a sweep checks its lease. This costs a few index
---         probes per queue, a small part of an empty claim. No name contains ~, which sorts last.
+--         probes per queue, a small part of an empty claim.
 --         An expired job also makes its dead-letter queue due, in case only that has a consumer.
 create or replace function poll_queues(queues text[])
 returns table (ordinal bigint, queue text, due_in interval)
@@ -42010,22 +42472,20 @@ declare
       select _queue_of(j.lane_id) from job j
       where j.expires_at <= clock order by j.expires_at desc limit 100
     ) e (id));
+  with_open_producer bigint[];
 begin
   perform _check_queue_list(queues);
+  -- This comes first, so that the next statement sees the jobs of a producer that has just ended.
+  with_open_producer := array(
+    select q.id
+    from unnest(queues) u (pattern)
+    cross join _matching_queues(u.pattern) q
+    where (select * from _has_open_producer(q.id)) and not _is_paused(q.id, q.paused));
   return query
   select u.ordinal, q.name::text collate "default",
     case when due.at < 'infinity' then greatest(due.at, clock) - clock end
   from unnest(queues) with ordinality u (pattern, ordinal)
-  cross join lateral (
-    select c.id, c.name, c.paused, c.keep_dead
-    from queue c
-    where c.current
-      and c.name >= split_part(u.pattern, '*', 1) collate "C"
-      and c.name <= replace(u.pattern, '*', '~') collate "C"
-      and c.name like _like_pattern(u.pattern) collate "C" escape '!'
-    order by c.name
-    offset 0
-  ) q
+  cross join _matching_queues(u.pattern) q
   cross join lateral (
     select least(
       (select min(oldest.run_at)
@@ -42056,6 +42516,7 @@ begin
        where k.queue_id = q.id and k.sweep_at is not null
        order by k.sweep_at limit 1),
       (select clock from passed_over p where p.queue_id = q.id limit 1),
+      case when q.id = any (with_open_producer) then clock + _commit_check_interval() end,
       case when q.id = any (expiring) then clock end) as at
     offset 0
   ) due;
@@ -42068,7 +42529,8 @@ Returns the queues that match names or patterns, and when each next needs a clai
 This is much cheaper than a claim from each queue. `ordinal` is the position in `queues`, and an
 element without a match has no row. Unless a job is added, a claim from the queue is unnecessary for
 the interval `due_in`, or indefinitely if that is null. Zero means that the queue has ready or
-running jobs, or needs maintenance.
+running jobs, or needs maintenance. It is at most 0.5 seconds while another transaction has enqueued
+to a queue that is not paused.
 
 Arguments:
   queues: Queue names, and patterns in which `*` stands for any characters.
@@ -42110,6 +42572,11 @@ Registers the session as an idle consumer, so that producers of a queue send not
 Returns the channel to `LISTEN` on, which must be quoted as an identifier. Claim once more before
 you sleep, and keep polling, because a notification can be missed. Pair each call with one
 `wait_end`. A rollback does not undo the registration.
+
+Only an enqueue in another session notifies: a session does not see its own registration. The
+payload is `later` if the job is delayed or probably has to wait, and otherwise empty. Claim after
+either. If the queue is dropped and created again, call `wait_begin` again, because its channel
+changes.
 
 Arguments:
   queue: The name of the queue.
@@ -43541,15 +44008,18 @@ as $$
 declare
   outcomes text[];
   with_next_claim boolean := false;
+  defers_maintenance boolean := false;
+  listed text;
   next_claim record;
 begin
   -- 1. Read the options. Any key that remains is rejected in stage 3.
   if options -> 'next_claim' is not null then
-    if jsonb_typeof(options -> 'next_claim') <> 'boolean' then
-      raise exception 'next_claim must be true or false' using errcode = '22023';
-    end if;
-    with_next_claim := options -> 'next_claim' = 'true';
+    with_next_claim := _boolean_option(options, 'next_claim');
     options := options - 'next_claim';
+  end if;
+  if options -> 'defer_maintenance' is not null then
+    defers_maintenance := _boolean_option(options, 'defer_maintenance');
+    options := options - 'defer_maintenance';
   end if;
 
   -- 2. Settle. This comes first, so that the claim can use the slots that the jobs held.
@@ -43562,7 +44032,18 @@ begin
     return next;
   end loop;
 
-  -- 3. Claim. A single named queue has no list to check and no limits to share.
+  -- A call that only settles has no list of queues to check.
+  if queues = '{}' and num_nonnulls(limits, by_group) = 0 and options = '{}' then
+    return;
+  end if;
+
+  -- 3. Claim.
+  if defers_maintenance then
+    foreach listed in array coalesce(queues, '{}') loop
+      perform _defer_maintenance(listed);
+    end loop;
+  end if;
+  -- A single named queue has no list to check and no limits to share.
   if queues = array[queues[1]] and not _is_queue_pattern(queues[1])
     and num_nonnulls(limits, by_group) = 0 and options = '{}'
     -- If n is 0, only this branch rejects a missing queue. Released versions do not reject it in a
@@ -43611,7 +44092,8 @@ With the option `next_claim`, the result instead ends with a row for each queue 
 It has the queue's first `ordinal`, `queue`, `observed_at`, and one of these outcomes:
 
 * `idle`: no job is due before `run_at`, which is null if none is pending. A new job notifies an
-  idle consumer; see `wait_begin`. Keep polling for delayed jobs, expired leases and late commits.
+  idle consumer; see `wait_begin`. Keep polling for delayed jobs and expired leases. While another
+  transaction has enqueued jobs that a claim cannot reach yet, `run_at` is at most 0.5 seconds away.
 * `poll`: the same, but the next job may not notify, for example because `notify` is off.
 * `blocked`: a job is due. If a limit of the queue delays it, `run_at` is when it may start.
   Otherwise claim again at once if you got all the jobs that you asked for, or else in 50 ms.
@@ -43644,6 +44126,9 @@ Arguments:
 
 Options:
   next_claim: If true, also returns when to claim again.
+  defer_maintenance: If true, the claims from named queues run maintenance only if a sweep or
+    schedules are due, which is about once a second. Use it after a notification, to start the job
+    sooner. Do not use it for a backlog, in which each claim would scan the jobs of that second.
 
 Errors: JQ001, JQ005, 22023; 25001 as in `claim`.
 

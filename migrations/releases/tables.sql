@@ -64,6 +64,13 @@ create table mark (
   autovacuum_vacuum_threshold = 500
 );
 
+create table passed_producer (
+  lane_id bigint not null,
+  bucket timestamptz not null,
+  passed_at timestamptz not null,
+  primary key (lane_id, bucket, passed_at)
+);
+
 create table job (
   id bigint generated always as identity primary key,
   lane_id bigint not null,

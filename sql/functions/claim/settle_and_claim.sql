@@ -50,15 +50,18 @@ as $$
 declare
   outcomes text[];
   with_next_claim boolean := false;
+  defers_maintenance boolean := false;
+  listed text;
   next_claim record;
 begin
   -- 1. Read the options. Any key that remains is rejected in stage 3.
   if options -> 'next_claim' is not null then
-    if jsonb_typeof(options -> 'next_claim') <> 'boolean' then
-      raise exception 'next_claim must be true or false' using errcode = '22023';
-    end if;
-    with_next_claim := options -> 'next_claim' = 'true';
+    with_next_claim := _boolean_option(options, 'next_claim');
     options := options - 'next_claim';
+  end if;
+  if options -> 'defer_maintenance' is not null then
+    defers_maintenance := _boolean_option(options, 'defer_maintenance');
+    options := options - 'defer_maintenance';
   end if;
 
   -- 2. Settle. This comes first, so that the claim can use the slots that the jobs held.
@@ -71,7 +74,18 @@ begin
     return next;
   end loop;
 
-  -- 3. Claim. A single named queue has no list to check and no limits to share.
+  -- A call that only settles has no list of queues to check.
+  if queues = '{}' and num_nonnulls(limits, by_group) = 0 and options = '{}' then
+    return;
+  end if;
+
+  -- 3. Claim.
+  if defers_maintenance then
+    foreach listed in array coalesce(queues, '{}') loop
+      perform _defer_maintenance(listed);
+    end loop;
+  end if;
+  -- A single named queue has no list to check and no limits to share.
   if queues = array[queues[1]] and not _is_queue_pattern(queues[1])
     and num_nonnulls(limits, by_group) = 0 and options = '{}'
     -- If n is 0, only this branch rejects a missing queue. Released versions do not reject it in a
@@ -120,7 +134,8 @@ With the option `next_claim`, the result instead ends with a row for each queue 
 It has the queue's first `ordinal`, `queue`, `observed_at`, and one of these outcomes:
 
 * `idle`: no job is due before `run_at`, which is null if none is pending. A new job notifies an
-  idle consumer; see `wait_begin`. Keep polling for delayed jobs, expired leases and late commits.
+  idle consumer; see `wait_begin`. Keep polling for delayed jobs and expired leases. While another
+  transaction has enqueued jobs that a claim cannot reach yet, `run_at` is at most 0.5 seconds away.
 * `poll`: the same, but the next job may not notify, for example because `notify` is off.
 * `blocked`: a job is due. If a limit of the queue delays it, `run_at` is when it may start.
   Otherwise claim again at once if you got all the jobs that you asked for, or else in 50 ms.
@@ -153,6 +168,9 @@ Arguments:
 
 Options:
   next_claim: If true, also returns when to claim again.
+  defer_maintenance: If true, the claims from named queues run maintenance only if a sweep or
+    schedules are due, which is about once a second. Use it after a notification, to start the job
+    sooner. Do not use it for a backlog, in which each claim would scan the jobs of that second.
 
 Errors: JQ001, JQ005, 22023; 25001 as in `claim`.
 

@@ -71,7 +71,7 @@ begin
     perform _unpark_group_jobs(items);
   end if;
   if subject.run_at < 'infinity' then
-    perform _notify_if_idle(_queue_of(subject.lane_id));
+    perform _notify_of_jobs(_queue_of(subject.lane_id), can_start => subject.run_at <= stamp);
   end if;
 end
 $$;

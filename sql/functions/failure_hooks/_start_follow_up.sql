@@ -72,6 +72,6 @@ begin
     perform _store_side_options(array[new_id], r.options);
   end if;
   perform _record_follow_up(failed.id, letter_id, target.name, new_id);
-  perform _notify_if_idle(target.id);
+  perform _notify_of_jobs(target.id, can_start => due <= clock);
 end
 $$;

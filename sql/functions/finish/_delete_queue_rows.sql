@@ -33,6 +33,9 @@ begin
   delete from mark d where d.ctid = any (array(
     select x.ctid from mark x where x.lane_id = _key_cursor_id(queue_id)
     limit n for update skip locked));
+  delete from passed_producer d where d.ctid = any (array(
+    select x.ctid from passed_producer x
+    where x.lane_id between first_lane and last_lane limit n for update skip locked));
   delete from queue_option d where d.ctid = any (array(
     select x.ctid from queue_option x where x.queue_id = queue_id limit n for update skip locked));
   delete from queue_pause d where d.ctid = any (array(

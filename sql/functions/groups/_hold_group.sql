@@ -100,7 +100,7 @@ begin
     select target.id, key, until, unnest(postponed)
     on conflict do nothing;
     -- Another consumer may be asleep until a later time.
-    perform _notify_if_idle(target.id);
+    perform _notify_of_jobs(target.id, can_start => false);
   elsif not parked then
     return false;
   end if;

@@ -1,6 +1,6 @@
 -- _next_claim: tells a consumer that has just claimed from a queue when to claim again.
 --
--- Locks:  none.
+-- Locks:  as _awaits_commit.
 -- Raises: nothing.
 -- Notes:  outcome and run_at are as in settle_and_claim, and delay_ms as in claim_delay_ms.
 create or replace function _next_claim(
@@ -23,7 +23,11 @@ begin
   if stopped_early then
     perform _clear_unfinished_maintenance(target.id);
   else
-    run_at := next_run_at(target.name);
+    -- This comes first, so that next_run_at sees the jobs of a producer that has just ended.
+    if not target.paused and _awaits_commit(target.id) then
+      run_at := _now() + _commit_check_interval();
+    end if;
+    run_at := least(run_at, next_run_at(target.name));
     -- Dependents whose unpark is deferred are still parked, so next_run_at ignores them.
     deferred := exists (
       select from passed_over p

@@ -1,6 +1,6 @@
 -- claim_delay_ms: returns how many milliseconds a consumer should sleep after an empty claim.
 --
--- Locks:  none.
+-- Locks:  as _next_claim.
 -- Raises: JQ001 if the queue does not exist; 22023 if it is null, or max_ms is null or below 1.
 create or replace function claim_delay_ms(queue text, max_ms integer default 1000)
 returns integer
@@ -37,10 +37,12 @@ comment on function claim_delay_ms is $comment$
 Returns how many milliseconds to sleep after an empty claim, unless a notification arrives first.
 
 The result is between 1 and `max_ms`, and is never null. It is the time until the next schedule
-tick, or until a job is due and `rate_limit` and `max_running` allow it to start. There are three
+tick, or until a job is due and `rate_limit` and `max_running` allow it to start. There are four
 special cases:
 
 * 50 if that time has passed.
+* At most 500 while another transaction has enqueued jobs that a claim cannot reach yet, because its
+  commit may send no notification. The queue's pause and limits still apply.
 * `max_ms` if the queue is empty or paused without an end, or all its jobs are blocked.
 * 1 if this session's claim stopped at a limit on its work, so that the next claim reaches further.
 

@@ -1,10 +1,10 @@
 -- poll_queues: finds the queues that match names or patterns, and when each next needs a claim.
 --
--- Locks:  none.
+-- Locks:  as _has_open_producer.
 -- Raises: 22023 if queues is null, is not one-dimensional or contains a null.
 -- Notes:  Claims also run maintenance, so a queue is due if any of its tasks may have
 --         work. A running job counts, because only a sweep checks its lease. This costs a few index
---         probes per queue, a small part of an empty claim. No name contains ~, which sorts last.
+--         probes per queue, a small part of an empty claim.
 --         An expired job also makes its dead-letter queue due, in case only that has a consumer.
 create or replace function poll_queues(queues text[])
 returns table (ordinal bigint, queue text, due_in interval)
@@ -27,22 +27,20 @@ declare
       select _queue_of(j.lane_id) from job j
       where j.expires_at <= clock order by j.expires_at desc limit 100
     ) e (id));
+  with_open_producer bigint[];
 begin
   perform _check_queue_list(queues);
+  -- This comes first, so that the next statement sees the jobs of a producer that has just ended.
+  with_open_producer := array(
+    select q.id
+    from unnest(queues) u (pattern)
+    cross join _matching_queues(u.pattern) q
+    where (select * from _has_open_producer(q.id)) and not _is_paused(q.id, q.paused));
   return query
   select u.ordinal, q.name::text collate "default",
     case when due.at < 'infinity' then greatest(due.at, clock) - clock end
   from unnest(queues) with ordinality u (pattern, ordinal)
-  cross join lateral (
-    select c.id, c.name, c.paused, c.keep_dead
-    from queue c
-    where c.current
-      and c.name >= split_part(u.pattern, '*', 1) collate "C"
-      and c.name <= replace(u.pattern, '*', '~') collate "C"
-      and c.name like _like_pattern(u.pattern) collate "C" escape '!'
-    order by c.name
-    offset 0
-  ) q
+  cross join _matching_queues(u.pattern) q
   cross join lateral (
     select least(
       (select min(oldest.run_at)
@@ -73,6 +71,7 @@ begin
        where k.queue_id = q.id and k.sweep_at is not null
        order by k.sweep_at limit 1),
       (select clock from passed_over p where p.queue_id = q.id limit 1),
+      case when q.id = any (with_open_producer) then clock + _commit_check_interval() end,
       case when q.id = any (expiring) then clock end) as at
     offset 0
   ) due;
@@ -85,7 +84,8 @@ Returns the queues that match names or patterns, and when each next needs a clai
 This is much cheaper than a claim from each queue. `ordinal` is the position in `queues`, and an
 element without a match has no row. Unless a job is added, a claim from the queue is unnecessary for
 the interval `due_in`, or indefinitely if that is null. Zero means that the queue has ready or
-running jobs, or needs maintenance.
+running jobs, or needs maintenance. It is at most 0.5 seconds while another transaction has enqueued
+to a queue that is not paused.
 
 Arguments:
   queues: Queue names, and patterns in which `*` stands for any characters.

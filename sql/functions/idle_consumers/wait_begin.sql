@@ -29,6 +29,11 @@ Returns the channel to `LISTEN` on, which must be quoted as an identifier. Claim
 you sleep, and keep polling, because a notification can be missed. Pair each call with one
 `wait_end`. A rollback does not undo the registration.
 
+Only an enqueue in another session notifies: a session does not see its own registration. The
+payload is `later` if the job is delayed or probably has to wait, and otherwise empty. Claim after
+either. If the queue is dropped and created again, call `wait_begin` again, because its channel
+changes.
+
 Arguments:
   queue: The name of the queue.
 

@@ -127,6 +127,8 @@ as $$
       '(last_id)'),
     ('passed_over_queue', 'passed_over', 'plain',
       '(queue_id, job_id)'),
+    ('passed_producer_pkey', 'passed_producer', 'primary',
+      '(lane_id, bucket, passed_at)'),
     ('postponed_job_pkey', 'postponed_job', 'primary',
       '(queue_id, group_key, run_at, job_id)'),
     ('postponed_job_sweep', 'postponed_job', 'plain',

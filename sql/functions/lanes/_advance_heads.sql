@@ -17,6 +17,7 @@ as $$
 #variable_conflict use_column
 declare
   clock constant timestamptz := _now();
+  waits_from constant timestamptz := clock - interval '2 seconds';
   lane record;
   horizon timestamptz;
   first_ready record;
@@ -58,7 +59,7 @@ begin
     exit when not _lock_is_free(_import_lock_key(_advance_heads.queue_id));
     -- The head waits only 2 seconds for an open producer. Sweeps find the jobs of a slower one,
     -- because the tail never passes them.
-    horizon := _producer_horizon(lane.id, greatest(lane.head, clock - interval '2 seconds'));
+    horizon := _producer_horizon(lane.id, greatest(lane.head, waits_from));
 
     -- This new snapshot sees the commits before the horizon. The statement must not skip locked
     -- jobs, because an uncommitted claim can roll back.
@@ -99,6 +100,11 @@ begin
       case when behind then clock - interval '100 ms' else clock end,
       coalesce(lane.sweep_at, clock), lane.passed
     );
+    -- The horizon has ignored the producers before those 2 seconds.
+    if lane.head < waits_from and not _no_open_producer(lane.id) then
+      perform _record_passed_producers(
+        lane.id, lane.head, least(coalesce(first_ready.run_at, horizon), waits_from));
+    end if;
   end loop;
   return any_behind;
 end

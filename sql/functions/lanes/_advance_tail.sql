@@ -1,6 +1,6 @@
 -- _advance_tail: appends the watermark that ends a lane sweep, and prunes old watermarks.
 --
--- Locks:  watermark rows older than 10 seconds (SKIP LOCKED).
+-- Locks:  watermark rows older than 10 seconds (SKIP LOCKED); as _record_passed_producers.
 -- Raises: nothing.
 -- Notes:  last is the watermark that the sweep used, and clock its start time.
 create or replace function _advance_tail(
@@ -48,6 +48,10 @@ begin
       else _now() + greatest(interval '1 second', 20 * (_now() - clock)) end,
     coalesce(last.busy, false)
   );
+  -- After a long idle time, the head can have passed this producer without testing its bucket.
+  if horizon < last.head then
+    perform _record_passed_producers(_advance_tail.lane_id, horizon, horizon);
+  end if;
   delete from mark k
   where k.ctid = any (array(
     select m.ctid

@@ -19,13 +19,12 @@ begin
   if _no_open_producer(lane_id) then
     return greatest(since, current_bucket);
   end if;
-  -- One call tests the buckets of at most ten minutes, and the next continues from there.
-  for i in 1..6000 loop
+  -- If this call does not reach the current bucket, the next continues from there.
+  for i in 1.._max_tested_buckets() loop
     exit when bucket >= current_bucket;
     -- A past bucket whose lock is free is final: its producers have ended, and _register_producer
     -- admits no new ones.
-    exit when not (_lock_is_free(_bucket_lock_key(lane_id, bucket))
-      and _lock_is_free(_bucket_lock_key(_all_lanes(), bucket)));
+    exit when not _bucket_is_free(lane_id, bucket);
     bucket := bucket + interval '100 ms';
   end loop;
   return greatest(since, bucket);

@@ -43,6 +43,9 @@ begin
             (select m.head from _watermark(_key_cursor_id(q.id)) m where m.head <= clock),
             '-infinity')
         union all
-        select from passed_over p where p.queue_id = q.id));
+        select from passed_over p where p.queue_id = q.id
+        union all
+        select from passed_producer p
+        where p.lane_id between _first_lane(q.id) and _last_lane(q.id)));
 end
 $$;

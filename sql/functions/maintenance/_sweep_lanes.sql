@@ -1,6 +1,6 @@
 -- _sweep_lanes: recovers expired leases and late commits in the lanes of a queue.
 --
--- Locks:  as _sweep_lane.
+-- Locks:  as _recover_late_jobs and _sweep_lane.
 -- Raises: nothing.
 -- Notes:  Handles the lanes that are due, or with `whole` every lane, from the highest priority
 --         down until the call's budget is spent. n limits the jobs of each lane.
@@ -28,7 +28,10 @@ declare
 begin
   recovered := 0::bigint;
   exhausted := 0::bigint;
-  late := 0::bigint;
+  late := _recover_late_jobs(queue_id, least(n, (_budget_left('leases')).n));
+  if late > 0 then
+    perform _spend_budget('leases', late);
+  end if;
   for lane in
     select l.id
     from (

@@ -1,31 +1,9 @@
--- _notify_if_idle: sends a notification if the queue has an idle consumer and notify is on.
+-- _notify_if_idle: tells the idle consumers of a queue that a job can start.
 --
--- Locks:  tries the queue's idle lock and releases it at once.
+-- Locks:  as _notify_of_jobs.
 -- Raises: nothing.
--- Notes:  NOTIFY serializes commits on a server-wide lock, so a busy queue must not send any.
---         No consumer is idle if the lock is available exclusively. The same holds if it is
---         unavailable even in shared mode, because another producer then has it exclusively. The
---         test runs three times because another producer's shared attempt looks like a consumer. A
---         consumer that becomes idle after the test finds the job by polling.
 create or replace function _notify_if_idle(queue_id bigint)
 returns void
-language plpgsql
+language sql
 volatile
-set search_path from current
-as $$
-begin
-  for i in 1..3 loop
-    if _no_idle_consumer(queue_id)
-      or not (pg_try_advisory_lock_shared(_idle_lock_key(queue_id))
-        and pg_advisory_unlock_shared(_idle_lock_key(queue_id)))
-    then
-      return;
-    end if;
-  end loop;
-  if exists (
-    select from queue q where q.id = _notify_if_idle.queue_id and q.current and q.notify)
-  then
-    perform pg_notify(_channel(queue_id), '');
-  end if;
-end
-$$;
+return _notify_of_jobs(queue_id, can_start => true);

@@ -30,7 +30,7 @@ begin
     perform _check_jobs(target, payloads, null, null, null, null);
   end if;
   if not _no_idle_consumer(target.id) then
-    perform _notify_if_idle(target.id);
+    perform _notify_of_jobs(target.id, can_start => not _is_held_back(target, null));
   end if;
   return ids;
 end

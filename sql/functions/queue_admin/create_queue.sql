@@ -79,6 +79,7 @@ begin
   perform _warn_of_capped_delay(created, retry_delay, retry_max_delay);
   insert into lane (id) values (_lane_id(created.id));
   perform _set_queue_options(created.id, options, '{}');
+  perform _notify_queue_change(created, dropped => false);
   return true;
 end
 $$;

@@ -59,6 +59,7 @@ begin
   perform _warn_of_follow_up_queue(m.queue, m.named_by)
   from _missing_follow_up_queues(10000) m
   where m.queue = target.name;
+  perform _notify_queue_change(target, dropped => true);
   return dropped;
 end
 $$;

@@ -130,7 +130,7 @@ begin
   delete from schedule_option o where o.schedule = updated.name;
   insert into schedule_option select name, options where options is not null;
   if updated.tick_at < clock + interval '1 minute' then
-    perform _notify_if_idle(target.id);
+    perform _notify_of_jobs(target.id, can_start => updated.tick_at <= clock);
   end if;
   return true;
 end

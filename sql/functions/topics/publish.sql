@@ -102,7 +102,8 @@ begin
     t.keep_done, group_key, headers, payload
   from unnest(targets) t;
   if run_at < clock + interval '1 minute' then
-    perform _notify_if_idle(t.id) from unnest(targets) t;
+    perform _notify_of_jobs(t.id, can_start => run_at <= clock and not _is_held_back(t, group_key))
+    from unnest(targets) t;
   end if;
   return cardinality(targets)::bigint;
 end

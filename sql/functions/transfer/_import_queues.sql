@@ -68,6 +68,10 @@ begin
     returning id, current
   )
   insert into lane (id) select _lane_id(i.id) from inserted i where i.current;
+  perform _notify_queue_change(q, dropped => false)
+  from import_id i
+  cross join lateral (select * from queue v where v.id = i.new_id and v.current offset 0) q
+  where i.kind = 'queue' and q.id <> all (existing);
   insert into given_retry_limit
   select _imported_id((l.fields ->> 'version')::bigint, 'settings')
   from import_line l

@@ -15,6 +15,7 @@ QUEUE_ROWS = {
     "throttle": ("throttle", "1, default, '{}', '{}', '{}', '{}'"),
     "custom_lease": ("custom_lease", "1, now(), now()"),
     "passed_over": ("passed_over", "1, 'g'"),
+    "passed_producer": ("passed_producer", "_lane_id(1), now(), now()"),
     "group_setting": ("group_setting", "1, 'g', 2"),
     "group_throttle": ("group_throttle", "1, 'g', now(), '{}', '{}'"),
     "postponed_job": ("postponed_job", "1, 'g', now(), 1"),
@@ -82,6 +83,13 @@ def test_sweep_skips_a_locked_record_of_deferred_dependents(stage):
     stage.conn.execute("insert into passed_over (queue_id, job_id) values (1, 1)")
     sweep, left = "count(*) > 0 from sweep()", "count(*) from passed_over"
     stage.race(Race([], lock_all("passed_over"), sweep, True, [], then={left: 1}))
+    assert stage.select(sweep, left) == 0
+
+
+def test_sweep_skips_a_locked_record_of_a_producer(stage):
+    stage.conn.execute("insert into passed_producer values (_lane_id(1), now(), now())")
+    sweep, left = "count(*) > 0 from sweep()", "count(*) from passed_producer"
+    stage.race(Race([], lock_all("passed_producer"), sweep, True, [], then={left: 1}))
     assert stage.select(sweep, left) == 0
 
 

@@ -43,8 +43,24 @@ def test_a_ready_job_and_a_free_slot_meet(loss, bound):
         assert simulation.longest_wait <= bound + ROUND_TRIPS
 
 
-def test_delayed_jobs_hardly_hold_up_a_ready_one():
+@pytest.mark.parametrize("workers", [1, 8])
+@pytest.mark.parametrize("is_delayed", [False, True])
+def test_delayed_and_blocked_jobs_do_not_hold_up_a_ready_one(workers, is_delayed):
+    simulation = Simulation(workers=workers)
+    for _ in range(5):
+        for _ in range(40):
+            simulation.enqueue(delay=30) if is_delayed else simulation.notify()
+            simulation.run(random.uniform(0, 0.1))
+        simulation.enqueue()
+
+    simulation.run(1)
+    assert simulation.counts["jobs"] == 5
+    assert simulation.longest_wait <= ROUND_TRIPS
+
+
+def test_delayed_jobs_of_an_earlier_schema_hardly_hold_up_a_ready_one():
     simulation = Simulation()
+    simulation.has_later_payload = False
     for _ in range(5):
         offer(simulation, 20, 2, delay=30)
         simulation.enqueue()
@@ -100,8 +116,11 @@ def test_notifications_of_delayed_jobs_cause_twenty_claims_per_second_at_most():
 
 
 @pytest.mark.parametrize("workers", [1, 8])
-def test_a_job_of_a_light_queue_costs_about_one_claim(workers):
+@pytest.mark.parametrize("has_delayed_job", [False, True])
+def test_a_job_of_a_light_queue_costs_about_one_claim(workers, has_delayed_job):
     simulation = Simulation(workers=workers, slots=16)
+    if has_delayed_job:
+        simulation.enqueue(delay=50)
     offer(simulation, 50, 3)
 
     counts = offer(simulation, 50, 10)

@@ -8,7 +8,14 @@ import pytest
 from pgq_sql import Consumer
 from pgq_sql.worker._core import _poll_policy
 from pgq_sql.worker._core._next_claim import next_claim
-from pgq_sql.worker._core._poll_policy import NOTIFIED, OUTDATED, TRANSITIONS, Answer, PollPolicy
+from pgq_sql.worker._core._poll_policy import (
+    NOTIFIED,
+    NOTIFIED_OF_LATER,
+    OUTDATED,
+    TRANSITIONS,
+    Answer,
+    PollPolicy,
+)
 from pgq_sql.worker._core._polling import QueuePoller
 from pgq_sql.worker._runtime._timings import Timings
 from support.postgres.servers import ROOT
@@ -107,6 +114,28 @@ def test_notifications_that_bring_no_jobs_do_not_prevent_the_end(queue):
 
     policy.request_poll(OUTDATED)
     assert not policy.is_drained
+
+
+def test_notifications_of_waiting_jobs_cause_a_claim_soon_and_no_deferral(queue):
+    policy = queue.policy
+    for _ in range(10):
+        policy.request_poll(NOTIFIED_OF_LATER)
+        assert policy.is_drained
+        assert policy.poll_at() == queue.now + 0.05
+        queue.timed()
+    policy.request_poll(NOTIFIED)
+    assert policy.poll_at() <= queue.now
+
+
+@pytest.mark.parametrize(
+    ("outcome", "reason", "defers"),
+    [("idle", NOTIFIED, True), ("idle", OUTDATED, False), ("blocked", NOTIFIED, False)],
+)
+def test_only_an_announced_claim_defers_maintenance(queue, outcome, reason, defers):
+    queue.notified(outcome)
+    queue.policy.request_poll(reason)
+    poller = QueuePoller("q", queue.policy, Consumer(print))
+    assert poller.claim_request(1, may_finish=False, is_settling=False).is_announced is defers
 
 
 def test_an_older_schema_is_asked_for_the_due_time_while_a_deferral_lasts(queue):

@@ -10,11 +10,12 @@ from types import SimpleNamespace
 
 from pgq_sql import Consumer
 from pgq_sql.worker._core._messages import Poll
-from pgq_sql.worker._core._poll_policy import DUE_SOON
+from pgq_sql.worker._core._next_claim import DUE_SOON, limit_deferral
+from pgq_sql.worker._core._poll_policy import NOTIFIED, NOTIFIED_OF_LATER
 from pgq_sql.worker._core._polling import Queues
 from pgq_sql.worker._runtime._timings import Timings
 
-ACK = SimpleNamespace(verb="ack", job=SimpleNamespace(group_key=None, parent_id=None))
+ACK = SimpleNamespace(verb="ack", job=SimpleNamespace(queue="q", group_key=None, parent_id=None))
 
 
 class Simulation:
@@ -24,6 +25,7 @@ class Simulation:
         self.now = 0.0
         self.loss, self.round_trip = loss, round_trip
         self.is_blocked = False
+        self.has_later_payload = True
         self.counts = Counter()
         self.longest_wait = 0.0
         """The longest time for which a job was ready while one worker had a free slot."""
@@ -51,10 +53,15 @@ class Simulation:
 
     def enqueue(self, queue="q", delay=0.0, duration=0.005):
         heapq.heappush(self._jobs[queue], (self.now + delay, duration))
-        if delay < DUE_SOON and any(one.policy(queue).is_listening for one in self.workers):
+        if delay < DUE_SOON:
+            self.notify(queue, can_start=not delay)
+
+    def notify(self, queue="q", can_start=False):
+        if any(one.policy(queue).is_listening for one in self.workers):
             self.counts["notifications"] += 1
+            reason = NOTIFIED_OF_LATER if self.has_later_payload and not can_start else NOTIFIED
             for worker in self.receivers():
-                worker.queues.notify(self.now, [queue])
+                worker.queues.notify(self.now, [queue], reason)
 
     def receivers(self):
         return [one for one in self.workers if random.random() >= self.loss]
@@ -112,6 +119,8 @@ class SimulatedWorker:
         server, self._awaits_reply = self._server, False
         for poll in polls:
             self.queues.record(server.now, poll, sent_at)
+            if not server.has_later_payload:
+                limit_deferral(self.policy(poll.request.queue))
             for duration in poll.jobs:
                 self._free -= 1
                 server.after(duration, self._finish)

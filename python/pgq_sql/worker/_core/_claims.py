@@ -15,10 +15,12 @@ from ...client._internal import Row
 from .._job._held_job import HeldJob, ids_and_tokens
 from .._job._settlements import ACKED_WITHOUT_RESULT, Settlement
 from .._runtime._log import log_job
-from ._messages import PREFETCH_BYTES, SMALL_CLAIM, Poll, Reply
+from ._features import Feature, Features
+from ._messages import PREFETCH_BYTES, SMALL_CLAIM, ClaimRequest, Poll, Reply
 from ._session import Session
 
 NEXT_CLAIM = JsonText('{"next_claim": true}')
+AFTER_NOTIFICATION = JsonText('{"next_claim": true, "defer_maintenance": true}')
 _RUN_AT, _OBSERVED_AT = map(FUNCTIONS["settle_and_claim"].columns.index, ("run_at", "observed_at"))
 
 # The outcome of a resent call whose first attempt was committed, by verb and response.
@@ -49,10 +51,9 @@ def combined_call(
     polls: Sequence[Poll],
     lock_timeout: float,
     reply: Reply,
-    *,
-    has_next_claim: bool,
+    features: Features,
 ) -> None:
-    """Make one call of `settle_and_claim`. `has_next_claim` says whether it has that option."""
+    """Make one call of `settle_and_claim`, with those of its options that the schema has."""
     # A queue may have been empty because those before it used up the work of the call.
     polls = sorted(polls, key=lambda poll: not poll.request.was_empty)
     entries = [poll for poll in polls for _ in range(poll.request.batches)]
@@ -65,8 +66,7 @@ def combined_call(
         arguments["delays"] = [one.delay for one in settlements]
         arguments["resent"] = [one.resent for one in settlements]
         arguments["error_details"] = _unless_all_none([one.error_details for one in settlements])
-    # While a backlog lasts, the next claim is due at once.
-    asks = has_next_claim and not all(poll.request.has_backlog for poll in polls)
+    options = _options([poll.request for poll in polls], features)
     rows = session.call(
         "settle_and_claim",
         lock_timeout,
@@ -78,10 +78,10 @@ def combined_call(
         max_bytes=PREFETCH_BYTES // len(entries) if sum(limits) > SMALL_CLAIM else None,
         visibility_timeout=claimer.lease,
         keep_dones=_unless_all_none([one.keep_done for one in settlements]),
-        options=NEXT_CLAIM if asks else None,
+        options=options,
         **arguments,
     )
-    for _ in polls if asks else ():
+    for _ in polls if options else ():
         row = rows.pop()
         run_at, observed_at = row[_RUN_AT], row[_OBSERVED_AT]
         poll = entries[row[1] - 1]
@@ -96,6 +96,15 @@ def combined_call(
     for poll, batch in zip(entries, batches, strict=True):
         poll.batches.append(list(starmap(claimer.make_job, batch)))
         poll.size += int(job_bytes * len(batch))
+
+
+def _options(requests: Sequence[ClaimRequest], features: Features) -> JsonText | None:
+    # While a backlog lasts, the next claim is due at once.
+    if Feature.NEXT_CLAIM not in features or all(one.has_backlog for one in requests):
+        return None
+    if Feature.DEFERRED_MAINTENANCE in features and all(one.is_announced for one in requests):
+        return AFTER_NOTIFICATION
+    return NEXT_CLAIM
 
 
 def separate_calls(

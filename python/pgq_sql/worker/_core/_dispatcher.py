@@ -33,7 +33,8 @@ from ._leases import Leases
 from ._listener import Listener
 from ._messages import Cause, ClaimRequest, ExchangeFailure, Poll, Reply
 from ._missing_options import MissingOptions
-from ._poll_policy import OUTDATED, Answer
+from ._next_claim import limit_deferral
+from ._poll_policy import NOTIFIED, NOTIFIED_OF_LATER, OUTDATED, Answer
 from ._polling import Queues
 from ._progress_writer import ProgressWriter
 from ._resender import Resender
@@ -195,9 +196,13 @@ class Dispatcher:
         poller, consumer, jobs = self._pollers[poll.request.queue], poll.request.consumer, poll.jobs
         if poller.failure_logged:
             log.info("queue %s: claiming resumed", poller.name)
+            if self._listener:
+                self._listener.renew(poller.name)  # the queue may have been created again
         poller.failure_logged, poller.locked_claims = False, 0
         with self._lock:
             self._pollers.record(time.monotonic(), poll, sent_at)
+            if Feature.LATER_PAYLOAD not in self._access.features:
+                limit_deferral(poller.policy)
             if not jobs:
                 return
             self._counts["claimed"] += len(jobs)
@@ -445,9 +450,10 @@ class Dispatcher:
                 policy.set_listening(is_watching)
         self._bell.ring()
 
-    def wake(self, queues: Collection[str]) -> None:
+    def wake(self, queues: Collection[str], can_start: bool = True) -> None:
+        reason = NOTIFIED if can_start else NOTIFIED_OF_LATER
         with self._lock:
-            self._pollers.notify(time.monotonic(), queues)
+            self._pollers.notify(time.monotonic(), queues, reason)
         self._bell.ring()
 
     def handed_over(self, queues: Collection[str]) -> None:

@@ -54,7 +54,7 @@ class Exchange:
     ) -> Reply:
         """Settle and then claim. Wait up to `lock_timeout` for each lock, unless it is 0."""
         reply = Reply(time.monotonic(), [Poll(request) for request in requests])
-        had_next_claim = Feature.NEXT_CLAIM in self._features
+        had_options = self._claim_options()
         try:
             self._send(settlements, lock_timeout, reply, open_session or self._access.session)
         except Exception as error:
@@ -64,14 +64,15 @@ class Exchange:
             reply.failure = ExchangeFailure(
                 error, self._cause(error, unsettled), unsettled, unanswered
             )
-            if (
-                isinstance(error, UnknownOption)
-                and had_next_claim
-                and Feature.NEXT_CLAIM not in self._features
-            ):
+            if isinstance(error, UnknownOption) and self._claim_options() < had_options:
                 # The schema was downgraded, and has rolled the call back.
                 return self.send(settlements, requests, lock_timeout, open_session)
         return reply
+
+    def _claim_options(self) -> set[Feature]:
+        """Return the options of `settle_and_claim` that the schema had at the last check."""
+        options = Feature.NEXT_CLAIM, Feature.DEFERRED_MAINTENANCE
+        return {one for one in options if one in self._features}
 
     def _send(
         self,
@@ -98,7 +99,7 @@ class Exchange:
                 _drop_unstorable_results(session, pending)
                 call = session, self._claimer, pending, claims, lock_timeout, reply
                 if Feature.COMBINED_CALL in self._features:
-                    combined_call(*call, has_next_claim=Feature.NEXT_CLAIM in self._features)
+                    combined_call(*call, self._features)
                 else:
                     separate_calls(*call)
             # Only the session that claimed knows whether the claim stopped early.

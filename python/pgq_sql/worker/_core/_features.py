@@ -7,7 +7,8 @@ from enum import Enum
 from ._session import Session
 
 # Calling a function to find out would write an error to the server's log. A worker does not call
-# task_stats. That it exists shows that report_worker accepts task_counts. next_claim is an option.
+# task_stats. That it exists shows that report_worker accepts task_counts. The last rows stand
+# for the options of settle_and_claim and for the payload of notifications.
 _CALLABLE = """\
 select name from (
   select p.proname::text as name
@@ -17,6 +18,9 @@ select name from (
     and (p.proname = 'task_stats' or pg_catalog.has_function_privilege(p.oid, 'execute'))
   union all
   select 'next_claim' where {schema}.schema_version() >= '0005'
+  union all
+  select pg_catalog.unnest(array['defer_maintenance', 'later'])
+  where {schema}.schema_version() >= '0007'
 ) callable"""
 
 
@@ -25,6 +29,8 @@ class Feature(Enum):
 
     COMBINED_CALL = ("settle_and_claim", "poll_queues")
     NEXT_CLAIM = ("settle_and_claim", "poll_queues", "next_claim")
+    DEFERRED_MAINTENANCE = ("settle_and_claim", "poll_queues", "defer_maintenance")
+    LATER_PAYLOAD = ("later",)
     CLAIM_DELAY = ("claim_delay_ms",)
     PAUSES = ("pause_group",)
     REPORTS = ("report_worker",)

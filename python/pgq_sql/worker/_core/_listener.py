@@ -29,8 +29,14 @@ PROBE_CHANNEL = "pgq_sql.trial"
 """The probe channel. Its name is fixed because a pooled session may stay subscribed to it."""
 ENDED_CHANNEL = "pgq_ended"
 """The channel on which the database sends the id of a running job that another session ends."""
+QUEUES_CHANNEL = "pgq_queues"
+"""The channel that reports new queues, and the channels of dropped ones."""
 HANDOVER = "full"
 """The payload with which a worker tells the others that it cannot start the queue's next job."""
+LATER = "later"
+"""The payload with which the database announces a delayed or blocked job."""
+MAX_ORPHANED_LOCKS = 100
+"""The idle locks of dropped queues at which the listener reconnects, which alone releases them."""
 
 
 class ListenerEvents(Protocol):
@@ -39,7 +45,7 @@ class ListenerEvents(Protocol):
     def connected(self) -> None:
         """Called when `ended` begins to report jobs. Any job may have ended before that."""
 
-    def wake(self, queues: Collection[str]) -> None:
+    def wake(self, queues: Collection[str], can_start: bool) -> None:
         """Called for queues that may have new jobs, with one element for each notification."""
 
     def watching(self, queues: Collection[str], is_watching: bool) -> None:
@@ -65,6 +71,7 @@ class Listener:
         self._connect = connect
         self._events = events
         self._handovers: deque[str] = deque()
+        self._renewals: deque[str] = deque()
         self._wanted: frozenset[str] = frozenset()
         self._closed = False
         self._failure_logged = False
@@ -89,6 +96,11 @@ class Listener:
         if queues:
             self._handovers.extend(queues)
             self._interrupt()
+
+    def renew(self, queue: str) -> None:
+        """Register for a watched queue again, because it may have been dropped or created."""
+        self._renewals.append(queue)
+        self._interrupt()
 
     def close(self, timeout: float) -> None:
         """Stop the thread and close its connection, waiting up to `timeout` seconds."""
@@ -146,15 +158,18 @@ class _Listening:
         self._received: list[tuple[str, str]] = []
         self._held: set[str] = set()
         self._queues: dict[str, str] = {}
+        self._missing: dict[str, float] = {}
+        """The wanted queues that did not exist, each with the time of the next attempt."""
+        self._orphaned_locks = 0
         # Notifications can arrive with the response to any statement.
         conn.add_notify_handler(
             lambda notify: self._received.append((notify.channel, notify.payload))
         )
 
     def serve(self) -> None:
-        """Deliver notifications until the listener is closed or the session is stale."""
-        listener, sessions = self._listener, self._access.database.sessions
-        sessions.register(self._conn)
+        """Deliver notifications until the listener is closed or needs a new session."""
+        listener = self._listener
+        self._access.database.sessions.register(self._conn)
         self._ping()
         with selectors.DefaultSelector() as selector:
             selector.register(listener._wakeup_reader, selectors.EVENT_READ)
@@ -162,9 +177,10 @@ class _Listening:
             self._probe(selector)
             if not listener._closed:  # otherwise the probe may not have succeeded
                 self._listen(ENDED_CHANNEL)
+                self._listen(QUEUES_CHANNEL)
                 listener._events.connected()
             try:
-                while not listener._closed and not sessions.is_stale(self._conn):
+                while not listener._closed and not self._needs_new_session:
                     self._update_idle_locks(listener._wanted)
                     self._send_handovers()
                     self._deliver_notifications()
@@ -175,6 +191,11 @@ class _Listening:
                 self._send_handovers()  # a worker without running jobs stops at once
             finally:
                 listener._events.watching(self._held, False)
+
+    @property
+    def _needs_new_session(self) -> bool:
+        is_stale = self._access.database.sessions.is_stale(self._conn)
+        return is_stale or self._orphaned_locks >= MAX_ORPHANED_LOCKS
 
     def _listen(self, channel: str) -> None:
         with self._call_timeout():
@@ -214,24 +235,40 @@ class _Listening:
     def _update_idle_locks(self, wanted: frozenset[str]) -> None:
         """Acquire the idle locks of the `wanted` queues and release the others."""
         for name in self._held - wanted:
-            self._held.discard(name)
             self._listener._events.watching([name], False)
-            with (
-                suppress(QueueNotFound, InvalidState),
-                self._call_timeout(),
-                read_committed(self._conn),
-            ):
+            self._release(name)
+        while self._listener._renewals:
+            name = self._listener._renewals.popleft()
+            self._missing.pop(name, None)
+            if name in self._held:
+                self._release(name)
+        now = time.monotonic()
+        self._missing = {name: at for name, at in self._missing.items() if at > now}
+        for name in wanted - self._held - self._missing.keys():
+            self._acquire(name)
+
+    def _acquire(self, name: str) -> None:
+        try:
+            with self._call_timeout(), read_committed(self._conn):
+                channel = self._access.client.wait_begin(name, conn=self._conn)
+        except QueueNotFound:
+            # The dispatcher logs that and keeps polling. Each attempt writes to the server's log.
+            self._missing[name] = time.monotonic() + self._access.timings.ping_interval
+            return
+        self._held.add(name)
+        if channel not in self._queues:
+            self._listen(channel)
+            self._queues[channel] = name
+        self._listener._events.watching([name], True)
+
+    def _release(self, name: str) -> None:
+        self._held.discard(name)
+        try:
+            with self._call_timeout(), read_committed(self._conn):
                 self._access.client.wait_end(name, conn=self._conn)
-        for name in wanted - self._held:
-            # If the queue was dropped, the dispatcher logs that and keeps polling.
-            with suppress(QueueNotFound), self._call_timeout():
-                with read_committed(self._conn):
-                    channel = self._access.client.wait_begin(name, conn=self._conn)
-                self._held.add(name)
-                if channel not in self._queues:
-                    self._conn.execute(sql.SQL("listen {}").format(sql.Identifier(channel)))
-                    self._queues[channel] = name
-                self._listener._events.watching([name], True)
+        except (QueueNotFound, InvalidState):
+            self._orphaned_locks += 1  # the queue was dropped, and perhaps created again
+            self._listener._interrupt()  # `serve` checks the limit before it sleeps again
 
     def _send_handovers(self) -> None:
         while self._listener._handovers:
@@ -243,18 +280,36 @@ class _Listening:
     def _deliver_notifications(self) -> None:
         """Pass on the notifications that have arrived."""
         self._read_notifications()
-        woken: list[str] = []
+        ready: list[str] = []
+        later: list[str] = []
         handed_over: list[str] = []
+        ended: list[str] = []
+        by_payload = {LATER: later, HANDOVER: handed_over}
         for channel, payload in self._received:
             if channel in self._queues:
-                (handed_over if payload == HANDOVER else woken).append(self._queues[channel])
-        if ended := [payload for channel, payload in self._received if channel == ENDED_CHANNEL]:
-            self._listener._events.ended(ended)
+                by_payload.get(payload, ready).append(self._queues[channel])
+            elif channel == ENDED_CHANNEL:
+                ended.append(payload)
+            elif channel == QUEUES_CHANNEL:
+                self._follow_queue_change(payload)
         self._received.clear()
+        events = self._listener._events
+        if ended:
+            events.ended(ended)
         if handed_over:
-            self._listener._events.handed_over(handed_over)
-        if woken:
-            self._listener._events.wake(woken)
+            events.handed_over(handed_over)
+        if ready:
+            events.wake(ready, can_start=True)
+        if later:
+            events.wake(later, can_start=False)
+
+    def _follow_queue_change(self, dropped_channel: str) -> None:
+        if dropped_channel in self._queues:
+            self._listener.renew(self._queues[dropped_channel])
+        elif not dropped_channel and self._missing:
+            # The notification of a new queue has no name, because any role can listen to it.
+            self._missing.clear()
+            self._listener._interrupt()
 
     def _read_notifications(self) -> None:
         pgconn = self._conn.pgconn

@@ -28,6 +28,8 @@ class ClaimRequest:
     """Whether the queue's previous poll returned no jobs."""
     has_backlog: bool = False
     """Whether this claim will probably be full, so that the next one is due at once."""
+    is_announced: bool = False
+    """Whether a notification has ended an idle time, so that the claim can defer maintenance."""
     reasons: set[Reason] = field(default_factory=set)
 
     @property

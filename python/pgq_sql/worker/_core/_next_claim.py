@@ -1,11 +1,12 @@
-"""Produces the answer of the option `next_claim` on schemas that do not have it."""
+"""Supplies what earlier schemas do not say about the next claim."""
 
 from __future__ import annotations
 
+import math
 from collections.abc import Sequence
 
 from ._messages import Poll
-from ._poll_policy import Outcome
+from ._poll_policy import Outcome, PollPolicy
 from ._session import Session
 
 _QUERY = """\
@@ -17,10 +18,15 @@ STOPPED_EARLY_MS = 1
 """The result of `claim_delay_ms` after a claim that stopped at a limit on its work."""
 UNKNOWN_DELAY_MS = 50
 """Its result if a job is due but could not be claimed, for example because it is locked."""
+DUE_SOON = 60.0
+"""A producer also notifies for a delayed job that is due within this time; see `_is_due_soon`."""
 
 
 def ask_next_claim(session: Session, polls: Sequence[Poll], *, has_delay: bool) -> None:
-    """Complete the polls that this session has just made. Schema 0001 has no `claim_delay_ms`."""
+    """Complete the polls that this session has just made without the option `next_claim`.
+
+    Schema 0001 has no `claim_delay_ms`.
+    """
     query = _QUERY.replace("{delay}", _DELAY if has_delay else "null::float8")
     rows = session.select(query, queues=" ".join(poll.request.queue for poll in polls))
     for poll, row in zip(polls, rows, strict=True):
@@ -36,3 +42,14 @@ def next_claim(due_in: float | None, delay_ms: float | None) -> tuple[Outcome, f
     if delay_ms is None or delay_ms == UNKNOWN_DELAY_MS:
         return "blocked", None
     return "blocked", delay_ms / 1000
+
+
+def limit_deferral(policy: PollPolicy) -> None:
+    """Keep the deferral short if the notifications may have announced delayed jobs.
+
+    Before schema 0007, those have the payload of ready jobs. An empty claim then does not show that
+    another worker is there to take the next ready job.
+    """
+    outcome, due_in, has_jobs, _ = policy.answer
+    if outcome != "blocked" and not has_jobs and (due_in or math.inf) < DUE_SOON:
+        policy.deferral = min(policy.deferral, policy.timings.short_deferral)

@@ -15,8 +15,6 @@ from .._runtime._timings import Timings
 
 MIN_PAUSE = 0.001
 """The shortest wait for a job that is almost due."""
-DUE_SOON = 60.0
-"""A producer also notifies for a delayed job that is due within this time; see `_is_due_soon`."""
 
 
 class State(StrEnum):
@@ -48,7 +46,7 @@ class Event(StrEnum):
     EMPTY = auto()
     """It got no job."""
     FALSE_WAKEUP = auto()
-    """It got no job although it followed a notification. Usually another worker was quicker."""
+    """It got no job although a ready one was announced. Usually another worker was quicker."""
     FAILED = auto()
     """It met a lock or an error."""
     HANDOVER = auto()
@@ -76,7 +74,9 @@ class Reason(StrEnum):
     """Why a poll is needed before its planned time."""
 
     NOTIFIED = auto()
-    """A notification has arrived."""
+    """A notification has announced a ready job."""
+    NOTIFIED_OF_LATER = auto()
+    """A notification has announced a delayed or blocked job."""
     OUTDATED = auto()
     """A job may have become ready since the last answer, without a notification."""
     WORK_FOUND = auto()
@@ -85,7 +85,8 @@ class Reason(StrEnum):
     """The claim is sent with settlements, which have freed its slots."""
 
 
-NOTIFIED, OUTDATED, WORK_FOUND, SETTLING = Reason
+NOTIFIED, NOTIFIED_OF_LATER, OUTDATED, WORK_FOUND, SETTLING = Reason
+NOTIFICATIONS = frozenset({NOTIFIED, NOTIFIED_OF_LATER})
 
 Outcome = Literal["idle", "poll", "blocked", "again", "locked", "rejected", "unknown"]
 """The first four are those of the option `next_claim`. The next two are failed claims."""
@@ -130,9 +131,12 @@ class PollPolicy:
         """Return the time of the next poll."""
         if not self.reasons:
             return self.planned_at
-        if self.state is DEFERRING and self.reasons == {NOTIFIED}:
-            return min(self.planned_at, self.answered_at + self.deferral)
-        return -math.inf
+        if not self.reasons <= NOTIFICATIONS:
+            return -math.inf
+        delay = self.deferral if self.state is DEFERRING else 0.0
+        if NOTIFIED not in self.reasons:
+            delay = max(delay, self.timings.short_deferral)
+        return min(self.planned_at, self.answered_at + delay)
 
     @property
     def should_listen(self) -> bool:
@@ -161,9 +165,9 @@ class PollPolicy:
     def is_drained(self) -> bool:
         """Whether `run(until_idle=True)` may end, as far as this queue is concerned."""
         # `poll_queues` also counts the running jobs of other workers as work.
-        ignored = {WORK_FOUND}
+        ignored = {WORK_FOUND, NOTIFIED_OF_LATER}
         if self.state is DEFERRING:
-            # The producers of delayed jobs or of a paused queue may notify during every poll.
+            # Notifications that bring no job may arrive during every poll.
             ignored.add(NOTIFIED)
         if self.answer.has_jobs or not self.reasons <= ignored:
             return False
@@ -209,7 +213,7 @@ class PollPolicy:
         """Choose the state and the time of the next poll from the answer to this one."""
         event = self._event(now, answer, reasons, under_load)
         self._apply(event)
-        self.deferral = self._next_deferral(event, answer)
+        self.deferral = self._next_deferral(event)
         self.pause = self._next_pause(event, answer)
         self.answer, self.answered_at = answer, now
         self.planned_at = now + self._time_to_next_poll()
@@ -230,20 +234,16 @@ class PollPolicy:
             # Jobs that have waited for every freed slot show that the queue is busy.
             return TOOK_SOME if answer.is_full else TOOK_ALL
         # A planned poll that finds an unexpected job shows that notifications get lost.
-        was_announced = NOTIFIED in reasons or not self.expects_notification
+        was_announced = reasons & NOTIFICATIONS or not self.expects_notification
         was_due = self.answer.due_in is not None and now >= self.answered_at + self.answer.due_in
         return TOOK_ALL if was_announced or was_due else TOOK_SOME
 
     def _apply(self, event: Event) -> None:
         self.state = TRANSITIONS[self.state].get(event, self.state)
 
-    def _next_deferral(self, event: Event, answer: Answer) -> float:
+    def _next_deferral(self, event: Event) -> float:
         if event is FALSE_WAKEUP or event is FAILED:
-            # The notification may have announced a delayed job, and not one that another worker
-            # took. Then no other worker may be there to take the next ready job either.
-            is_due_soon = answer.outcome != "blocked" and (answer.due_in or math.inf) < DUE_SOON
-            limit = self.timings.short_deferral if is_due_soon else self.timings.max_deferral
-            return min(self._doubled(self.deferral), limit)
+            return min(self._doubled(self.deferral), self.timings.max_deferral)
         # The deferral outlasts short gaps between notifications.
         if event is EMPTY and self.pause < self.timings.max_short_poll_pause:
             return self.deferral

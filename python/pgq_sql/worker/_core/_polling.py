@@ -13,7 +13,7 @@ from .._job._settlements import Settlement
 from .._options import Options
 from ._messages import SMALL_CLAIM, ClaimRequest, Poll
 from ._notification_load import NotificationLoad
-from ._poll_policy import BUSY, LIGHT, NOTIFIED, SETTLING, Answer, PollPolicy
+from ._poll_policy import BUSY, LIGHT, NOTIFICATIONS, NOTIFIED, SETTLING, Answer, PollPolicy, Reason
 
 MAX_CLAIM_SIZE = 1000
 """The most jobs that one poll claims, which limits its transaction to tens of milliseconds."""
@@ -46,8 +46,12 @@ class QueuePoller:
         if policy.poll_at() <= now:
             return True
         # With settlements, a claim needs no round trip of its own, so it may come early.
-        if not (settlements and policy.answer.has_jobs):
+        if not settlements:
             return False
+        if not policy.answer.has_jobs:
+            # The end of a job frees a place under the queue's max_running.
+            is_blocked = policy.answer.outcome == "blocked"
+            return is_blocked and any(one.job.queue == self.name for one in settlements)
         return policy.state is not LIGHT or any(map(_may_free_a_job, settlements))
 
     def check_request(self) -> ClaimRequest:
@@ -64,8 +68,8 @@ class QueuePoller:
             n = min(n, SMALL_CLAIM)  # the server then need not measure the jobs first
         # An older schema needs a second statement for its answer, which pays only without jobs.
         # Without that answer, a job with a short delay would wait for the whole deferral.
-        is_announced = NOTIFIED in reasons and not policy.deferral
-        expects_jobs = previous.has_jobs or (is_announced and previous.outcome != "again")
+        is_promised = NOTIFIED in reasons and not policy.deferral
+        expects_jobs = previous.has_jobs or (is_promised and previous.outcome != "again")
         return ClaimRequest(
             self.name,
             self.consumer,
@@ -73,6 +77,7 @@ class QueuePoller:
             with_due_time=may_finish or not expects_jobs,
             was_empty=not previous.has_jobs,
             has_backlog=previous.is_full and policy.state is BUSY,
+            is_announced=policy.expects_notification and bool(reasons & NOTIFICATIONS),
             reasons=reasons,
         )
 
@@ -129,11 +134,11 @@ class Queues(dict[str, QueuePoller]):
         first = islice(self.values(), len(self._consumers) + MAX_WATCHED_MATCHES)
         return frozenset([one.name for one in first if one.policy.should_listen]) - self._patterns
 
-    def notify(self, now: float, names: Collection[str]) -> None:
+    def notify(self, now: float, names: Collection[str], reason: Reason = NOTIFIED) -> None:
         """Record one notification for each element."""
         self._load.add_notifications(now, len(names))
         for policy in self.policies(names):
-            policy.request_poll(NOTIFIED)
+            policy.request_poll(reason)
 
     def plan(
         self,

@@ -23,7 +23,7 @@ class Timings:
     max_deferral: float = 1.0
     """The longest delay of the claim after a notification, if earlier ones have found no job."""
     short_deferral: float = 0.05
-    """Replaces that limit if the notifications may have announced delayed jobs."""
+    """The time between the claims that follow notifications of delayed or blocked jobs."""
     max_prefetch_wait: float = 0.5
     """The time after which the worker releases a job that has not started."""
     cancel_grace: float = 1.0

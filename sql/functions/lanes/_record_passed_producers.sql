@@ -1,0 +1,34 @@
+-- _record_passed_producers: records the open producers of a lane that registered between `since`
+-- and `until`. The caller has moved the head to `until` or beyond.
+--
+-- Locks:  as _bucket_is_free.
+-- Raises: nothing.
+-- Notes:  Only the end of a long range is tested. _advance_tail records an earlier producer.
+create or replace function _record_passed_producers(
+  lane_id bigint,
+  since timestamptz,
+  until timestamptz
+)
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_variable
+declare
+  first_bucket constant timestamptz :=
+    _time_bucket(greatest(since, until - _max_tested_buckets() * interval '100 ms'));
+begin
+  insert into passed_producer (lane_id, bucket, passed_at)
+  select lane_id, b.bucket, _now()
+  from generate_series(first_bucket, until, interval '100 ms') b (bucket)
+  where case when _bucket_is_free(lane_id, b.bucket) then false
+    else not exists (
+      select from passed_producer p where p.lane_id = lane_id and p.bucket = b.bucket offset 0) end
+  on conflict do nothing;
+end
+$$;

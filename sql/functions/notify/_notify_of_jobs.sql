@@ -1,0 +1,33 @@
+-- _notify_of_jobs: sends a notification if the queue has an idle consumer and notify is on. Its
+-- payload is empty if a job can start, and otherwise `later`.
+--
+-- Locks:  tries the queue's idle lock and releases it at once.
+-- Raises: nothing.
+-- Notes:  NOTIFY serializes commits on a server-wide lock, so a busy queue must not send any.
+--         No consumer is idle if the lock is available exclusively. The same holds if it is
+--         unavailable even in shared mode, because another producer then has it exclusively. The
+--         test runs three times because another producer's shared attempt looks like a consumer. A
+--         consumer that becomes idle after the test finds the job by polling.
+--         A consumer that gets no job after an empty payload can conclude that another was quicker.
+create or replace function _notify_of_jobs(queue_id bigint, can_start boolean)
+returns void
+language plpgsql
+volatile
+set search_path from current
+as $$
+begin
+  for i in 1..3 loop
+    if _no_idle_consumer(queue_id)
+      or not (pg_try_advisory_lock_shared(_idle_lock_key(queue_id))
+        and pg_advisory_unlock_shared(_idle_lock_key(queue_id)))
+    then
+      return;
+    end if;
+  end loop;
+  if exists (
+    select from queue q where q.id = _notify_of_jobs.queue_id and q.current and q.notify)
+  then
+    perform pg_notify(_channel(queue_id), case when can_start then '' else 'later' end);
+  end if;
+end
+$$;

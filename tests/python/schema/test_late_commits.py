@@ -1,0 +1,177 @@
+"""A consumer that sleeps as the server says starts a job about a second after its commit."""
+
+from datetime import timedelta
+
+import pytest
+
+from support.postgres.sql import scalar
+from support.schema.cost import STOPPED_CLOCK
+from support.schema.injection import inject
+
+FOREVER = 10**9
+NEXT_CLAIM = """
+    select outcome, run_at - observed_at
+    from settle_and_claim('{q}', 'w', 0, options => '{"next_claim": true}')"""
+PASSED = "select count(*) from passed_producer"
+
+
+class Queue:
+    """The queue "q" with one consumer, on a clock that only `sleep` moves."""
+
+    def __init__(self, connect):
+        self._connect, self._seconds = connect, 0.0
+        self._sessions = []
+        self.consumer = self._open()
+        inject(self.consumer, STOPPED_CLOCK)
+        self.consumer.execute("select create_queue('q', visibility_timeout => '1 day')")
+
+    def _open(self):
+        conn = self._connect(options="-c search_path=pgq_sql")
+        conn.execute(f"set test.seconds = '{self._seconds} s'")
+        self._sessions.append(conn)
+        return conn
+
+    def sleep(self, seconds):
+        self._seconds += seconds
+        for conn in self._sessions:
+            conn.execute(f"set test.seconds = '{self._seconds} s'")
+
+    def open_producer(self, call="enqueue('q', '\"late\"')"):
+        producer = self._open()
+        producer.execute(f"begin; select {call}")
+        return producer
+
+    def work(self, seconds, step=0.5):
+        """Run other jobs, so that the head advances."""
+        for _ in range(int(seconds / step)):
+            self.sleep(step)
+            self.consumer.execute("select enqueue('q')")
+            self.consumer.execute("select ack(job_id, token) from claim('q', 'w', 10)")
+
+    def delay(self, queue="q"):
+        return scalar(self.consumer, "select claim_delay_ms(%s, %s)", queue, FOREVER)
+
+    def wait_for_job(self):
+        """Claim and sleep as `claim_delay_ms` says, and return the seconds until a job came."""
+        start = self._seconds
+        while not self.consumer.execute("select ack(job_id, token) from claim('q', 'w')").rowcount:
+            assert self.delay() < FOREVER
+            self.sleep(self.delay() / 1000)
+        return self._seconds - start
+
+    def pause_sweeps(self):
+        """Do what a sweep of 10 seconds does."""
+        self.consumer.execute("update mark set sweep_at = _now() + interval '200 s'")
+
+
+@pytest.fixture
+def queue(connect):
+    return Queue(connect)
+
+
+@pytest.mark.parametrize(
+    "call",
+    [
+        "enqueue('q')",
+        "enqueue('q', priority => 5)",
+        "enqueue('q', group_key => 'g')",
+        "enqueue_many('q', array['1'::jsonb], priorities => '{-3}')",
+        "publish('topic')",
+        "enqueue('other', priority => g) from generate_series(1, 20) g; select enqueue('q')",
+    ],
+)
+@pytest.mark.parametrize("end", ["commit", "rollback"])
+def test_every_answer_accounts_for_an_open_producer(queue, call, end):
+    conn = queue.consumer
+    conn.execute("select create_queue('other'), subscribe('topic', 'q')")
+    producer = queue.open_producer(call)
+
+    assert (queue.delay(), queue.delay("q*")) == (500, 500)
+    assert conn.execute(NEXT_CLAIM).fetchall() == [("idle", timedelta(seconds=0.5))]
+    assert scalar(conn, "select due_in from poll_queues('{q}')") == timedelta(seconds=0.5)
+
+    producer.execute(end)
+    conn.execute("select ack(job_id, token) from claim('q', 'w')")
+    assert (queue.delay(), queue.delay("q*")) == (FOREVER, FOREVER)
+    assert conn.execute(NEXT_CLAIM).fetchall() == [("idle", None)]
+
+
+def test_the_producer_of_another_queue_changes_nothing(queue):
+    queue.consumer.execute("select create_queue('other')")
+    queue.open_producer("enqueue('other')")
+    assert (queue.delay(), queue.delay("q*")) == (FOREVER, FOREVER)
+
+
+def test_a_pause_and_a_limit_still_apply(queue):
+    conn = queue.consumer
+    conn.execute("select alter_queue('q', max_running => 1), enqueue('q')")
+    conn.execute("select claim('q', 'w', 1, '30 s')")
+    queue.open_producer()
+    assert queue.delay() == 30_000
+    conn.execute("select pause_queue('q')")
+    assert queue.delay() == FOREVER
+
+
+@pytest.mark.parametrize("has_running_job", [False, True])
+@pytest.mark.parametrize("sweeps_pause", [False, True])
+@pytest.mark.parametrize("open_for", [1, 2.5, 3, 10])
+def test_a_job_below_the_head(queue, open_for, sweeps_pause, has_running_job):
+    if has_running_job:
+        queue.consumer.execute("select enqueue('q'); select claim('q', 'w')")
+    queue.work(1)
+    producer = queue.open_producer()
+    queue.work(open_for)
+    if sweeps_pause:
+        queue.pause_sweeps()
+    producer.execute("commit")
+
+    assert queue.wait_for_job() <= 1
+    assert (queue.delay(), scalar(queue.consumer, PASSED)) == (FOREVER, 0)
+
+
+def test_an_older_open_producer_does_not_delay_the_job(queue):
+    older = queue.open_producer()
+    queue.work(5)
+    newer = queue.open_producer()
+    queue.work(5)
+    queue.pause_sweeps()
+
+    newer.execute("commit")
+    assert queue.wait_for_job() <= 1
+    assert queue.delay() == 500
+    older.execute("commit")
+    assert queue.wait_for_job() <= 1
+
+
+def test_a_producer_that_the_head_passes_after_an_idle_time(queue):
+    queue.work(1)
+    producer = queue.open_producer()
+    queue.sleep(3600)
+    queue.work(3)
+    queue.pause_sweeps()
+    producer.execute("commit")
+
+    assert queue.wait_for_job() <= 1
+
+
+def test_more_late_jobs_than_one_claim_recovers(queue):
+    producer = queue.open_producer("enqueue_many('q', array_fill('1'::jsonb, '{2500}'))")
+    queue.work(4)
+    queue.pause_sweeps()
+    producer.execute("commit")
+
+    queue.sleep(1)
+    claim = "select ack(job_id, token) from claim('q', 'w', 5000)"
+    assert [queue.consumer.execute(claim).rowcount for _ in range(4)] == [1000, 1000, 500, 0]
+    assert scalar(queue.consumer, PASSED) == 0
+
+
+def test_a_rollback_leaves_the_queue_idle(queue):
+    producer = queue.open_producer()
+    queue.work(4)
+    assert scalar(queue.consumer, PASSED) == 1
+    producer.execute("rollback")
+
+    queue.sleep(1)
+    queue.consumer.execute("select claim('q', 'w')")
+    assert (queue.delay(), scalar(queue.consumer, PASSED)) == (FOREVER, 0)
