@@ -10,17 +10,21 @@ import sys
 import time
 from collections import Counter, defaultdict
 from contextlib import ExitStack, contextmanager, suppress
+from datetime import timedelta
 from itertools import cycle
 from pathlib import Path
 
 import psycopg
 
 from harness.load import soak_app
+from harness.load.control_loop import ControlLoop
 from support.postgres.servers import ROOT, wait_until
 
 JOBS_PER_SECOND = 20
 CLOCK_SPEED = 24 * 60
 """A day passes in a minute."""
+LEASE = timedelta(hours=6)
+"""On the fast clock."""
 SAMPLE_SECONDS = 10
 TEMPORARY_INTERVAL = 120
 TEMPORARY_SECONDS = 20
@@ -29,7 +33,8 @@ DRAIN_SECONDS = 300
 PGQ = Path(sys.executable).with_name("pgq")
 # The queue's durations are on the fast clock, and those of the workers on the real one.
 QUEUE_OPTIONS = (
-    "--retry-for 1d --max-crashes 6 --keep-done 7d --keep-dead 7d --visibility-timeout 6h"
+    "--retry-for 1d --max-crashes 6 --keep-done 7d --keep-dead 7d"
+    f" --visibility-timeout {LEASE.total_seconds():.0f}s"
 )
 WORKER_OPTIONS = (
     "--drain-timeout 30s --prune-schedules --health-port 0 --metrics-port 0 --sweep-interval 20s"
@@ -56,6 +61,8 @@ class Soak:
         """For each event of `soak_app`, how often it occurred to each job."""
         self.temporary_workers = 0
         self.jobs_left = 0
+        self._control = ControlLoop(dsn)
+        self._started_at = {}
         self._workers = {}
         self._events_path = folder / "events.jsonl"
         self._events_read = 0
@@ -64,6 +71,7 @@ class Soak:
         self._events_path.touch()
         with psycopg.connect(self.dsn, autocommit=True) as conn, ExitStack() as stack:
             speed_up_clock(conn)
+            stack.enter_context(self._control.listening())
             for command in ("create", f"alter {QUEUE_OPTIONS}"):
                 arguments = [*command.split(), soak_app.QUEUE, "--dsn", self.dsn]
                 subprocess.run([PGQ, *arguments], check=True, stdout=subprocess.DEVNULL)
@@ -76,6 +84,10 @@ class Soak:
                 self._run_load(conn, producer, worker_dsn, random.Random(seed), duration)
             self._drain(conn)
         self._read_events()
+
+    def extra_waits(self):
+        """Returns the extra wait of each job whose first attempt reached its task."""
+        return self._control.extra_waits(self._started_at)
 
     def _create_role(self, conn, *capabilities):
         name, password = self.server.create_role()
@@ -114,8 +126,10 @@ class Soak:
                 time.sleep(max(0, started + second - time.monotonic()))
                 for _ in range(JOBS_PER_SECOND):
                     behaviour = next(behaviours)
-                    send.enqueue(len(self.behaviours), behaviour, time.time())
+                    send.enqueue(len(self.behaviours), behaviour, time.monotonic())
                     self.behaviours.append(behaviour)
+                jobs = len(self.behaviours)
+                self._control.announce(producer, range(jobs - JOBS_PER_SECOND, jobs))
                 producer.commit()
                 if second % TEMPORARY_INTERVAL == 0:
                     temporary.enter_context(self._worker("temporary", worker_dsn, stop=next(stops)))
@@ -156,8 +170,10 @@ class Soak:
                     break
                 self._events_read += len(line)
                 event, value = json.loads(line)
-                if event == "waited":
-                    waits.append(value)
+                if event == "started":
+                    number, started_at, enqueued_at = value
+                    self._started_at.setdefault(number, started_at)
+                    waits.append(started_at - enqueued_at)
                 else:
                     self.events[event][value] += 1
         return waits

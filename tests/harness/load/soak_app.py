@@ -25,6 +25,16 @@ class Rejected(Exception):
     """An error that is not retried."""
 
 
+def behave(behaviour, is_first):
+    """Raises the exception, if any, that ends this attempt of a job with the behaviour."""
+    if behaviour == "is rejected":
+        raise Rejected("the mail has no recipient")
+    if behaviour == "always fails" or (behaviour == "fails once" and is_first):
+        raise ConnectionError("the mail was not accepted")
+    if behaviour == "always abandons" or (behaviour == "abandons once" and is_first):
+        raise AbandonLease
+
+
 def record(event, value):
     with Path(os.environ[EVENTS_VARIABLE]).open("a") as events:
         events.write(json.dumps([event, value]) + "\n")
@@ -39,15 +49,15 @@ def give_up(failure: Failure) -> None:
 def send(number: int, behaviour: str, enqueued_at: float) -> int:
     is_first = current_job().attempt == 1
     if is_first:
-        record("waited", time.time() - enqueued_at)
-    if behaviour == "is rejected":
-        raise Rejected(f"mail {number} has no recipient")
-    if behaviour == "always fails" or (behaviour == "fails once" and is_first):
+        record("started", [number, time.monotonic(), enqueued_at])
+    try:
+        behave(behaviour, is_first)
+    except ConnectionError:
         record("failed", number)
-        raise ConnectionError(f"mail {number} was not accepted")
-    if behaviour == "always abandons" or (behaviour == "abandons once" and is_first):
+        raise
+    except AbandonLease:
         record("abandoned", number)
-        raise AbandonLease
+        raise
     record("succeeded", number)
     return number
 

@@ -16,6 +16,10 @@ transaction of the producer [commits late](explanation/engine.md#producers-that-
 some jobs wait about a second. `synchronous_commit` is off, so that other programs' disk writes do
 not determine the latencies.
 
+The producer's transaction also notifies a plain LISTEN loop. A job's *extra wait* is the start of
+its first attempt minus the time at which that loop received the notification. It has no limit here,
+because of the fast clock. Results without extra waits were measured without the loop.
+
 The experiment takes a sample every 10 seconds and writes it to `build/soak`. A figure levels off if
 it rises by no more than this from the middle third of the run to the last:
 
@@ -43,6 +47,7 @@ from typing import NamedTuple
 from matplotlib.figure import Figure
 
 from harness import claim_paths
+from harness.load.control_loop import summarize
 from harness.load.soak import CLOCK_SPEED, Soak
 from harness.load.soak_app import DYING
 from lab.environment import describe, installed_database, private_server
@@ -99,6 +104,7 @@ def run(options):
     figure = plot(soak.samples)
     figure.savefig(folder / "soak.png")
     figures = job_figures(soak) | sampled_figures(soak.samples)
+    figures |= {f"extra wait: {name}": n for name, n in summarize(soak.extra_waits()).items()}
     return Outcome(server, figures, violations, details, figure, leases)
 
 
