@@ -4,7 +4,7 @@ import os
 import re
 import subprocess
 import sys
-from contextlib import closing, contextmanager
+from contextlib import ExitStack, closing, contextmanager
 
 from support.postgres.private_server import PrivateServer, bindir_for
 from support.postgres.servers import ROOT, Choice, install
@@ -35,6 +35,15 @@ def installed_database(server):
         dsn = server.dsn(name, server.owner)
         install(dsn)
         yield dsn
+
+
+@contextmanager
+def installed_databases(server, count):
+    """Yields the owner's URIs of new databases with the schema, which is installed only once."""
+    with server.database(prefix="lab") as template, ExitStack() as stack:
+        install(server.dsn(template, server.owner))
+        names = [stack.enter_context(server.database(template, prefix="lab")) for _ in range(count)]
+        yield [server.dsn(name, server.owner) for name in names]
 
 
 def describe(server):

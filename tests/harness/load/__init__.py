@@ -9,7 +9,8 @@ ledger         records, in this process, how each producer transaction ended
 client_ledger  extends the ledger to compare it with a server that may have lost commits
 server_ledger  records jobs and effects in tables, for other processes and for long runs
 
-`soak` runs worker processes at a fixed rate instead, and samples what they use.
+`soak` runs worker processes at a fixed rate instead, and samples what they use. `pickup` runs
+the traffic of `pickup_patterns`. Both compare the starts of jobs with a `control_loop`.
 
 A seed determines what each actor does, but not how the actors interleave.
 """

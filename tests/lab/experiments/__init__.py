@@ -29,6 +29,7 @@ NAMES = (
     "mutants",
     "mixed",
     "soak",
+    "pickup",
     "versions",
     "privileges",
     "alerts",

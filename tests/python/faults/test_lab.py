@@ -6,9 +6,10 @@ from collections import Counter
 import pytest
 
 from harness import claim_paths
+from harness.load.pickup_patterns import Series
 from lab import page, promises, records
 from lab.__main__ import main, runnable_experiments
-from lab.experiments import EXPERIMENTS, crashes, soak
+from lab.experiments import EXPERIMENTS, crashes, pickup, soak
 
 
 def test_the_page_is_current():
@@ -68,3 +69,19 @@ def test_the_soak_tells_growth_from_filling_and_from_cycles():
     samples = [{"tables": {name: mb * 1e6 for name, mb in day.items()}} for day in days]
 
     assert soak.rising(samples, "tables") == {"leaks": "39.00 and 59.00 MB"}
+
+
+def test_pickup_applies_the_limits_of_each_series():
+    waits = {
+        Series.EIGHT_WORKERS: [0.01] * 99 + [1.9],
+        Series.BUSY_GROUP: [0.01] * 98 + [0.6] * 2,
+        Series.LATE_IN_SOAK: [1.9] * 100,
+        Series.AFTER_BACKLOG: [1.0] * 99 + [2.1],
+        Series.DELAYED_JOBS: [],
+    }
+
+    assert pickup.failing_series(waits) == {
+        "series with too few jobs": [Series.DELAYED_JOBS],
+        "series whose 99th percentile reached its limit": [Series.BUSY_GROUP],
+        "series whose maximum reached its limit": [Series.AFTER_BACKLOG],
+    }
