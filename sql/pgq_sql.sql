@@ -460,8 +460,8 @@ set local pgq_install.added_functions = '{
 "_pending_wait(bigint,timestamp with time zone,timestamp with time zone)",
 "_policy_frees_key_on_claim(text)", "_policy_serializes(text)",
 "_postpone_suspects(bigint,integer,integer)", "_prepare_claim(text,text,integer,interval,bigint)",
-"_priority_of(bigint)", "_privilege_findings()", "_producer_clock(bigint)",
-"_producer_horizon(bigint,timestamp with time zone)",
+"_prepare_first_registration()", "_priority_of(bigint)", "_privilege_findings()",
+"_producer_clock(bigint)", "_producer_horizon(bigint,timestamp with time zone)",
 "_prune_schedule(text,timestamp with time zone)", "_publish_each(queue[],job_request)",
 "_purge_by_own_retention(bigint,integer)",
 "_purge_by_queue_retention(bigint,timestamp with time zone,integer)",
@@ -1188,6 +1188,7 @@ comment on sequence epoch is 'The high 32 bits of new tokens. Written by _start_
 --
 -- The sequence is unlogged exactly when the jobs are, so it loses its value together with them.
 -- _handle_failover then sets it to a job id above those of all lost jobs and below all later ones.
+-- In a logged installation, _handle_failover sets it to 0 if it has no value.
 create sequence lost_ids minvalue 0;
 
 comment on sequence lost_ids is
@@ -4576,6 +4577,7 @@ begin
     '_policy_serializes(text)',
     '_postpone_suspects(bigint,integer,integer)',
     '_prepare_claim(text,text,integer,interval,bigint)',
+    '_prepare_first_registration()',
     '_prepare_request(queue,job_request)',
     '_priority_of(bigint)',
     '_privilege_findings()',
@@ -7468,6 +7470,8 @@ comment on function _flush_wal is 'Private: flushes the WAL to disk without a co
 --
 -- Locks:  _epoch_lock_key until the transaction ends, in the first session that sees the change.
 --         Other sessions wait for the new epoch, not for that transaction.
+--         ROW EXCLUSIVE on lost_ids until the transaction ends, so set_storage cannot change the
+--         storage during the check.
 -- Raises: nothing.
 -- Notes:  No session outlives a failover, so each session calls this once, before it first enqueues
 --         or claims.
@@ -7500,12 +7504,17 @@ begin
       perform pg_sleep(0.001);
     end if;
   end loop;
-  -- A commit that wrote only unlogged tables does not wait for the WAL. A crash can therefore undo
-  -- the advance of job_id_seq for committed jobs.
-  while _is_unlogged() and pg_sequence_last_value('lost_ids') is null loop
-    if not pg_try_advisory_xact_lock(_epoch_lock_key()) then
+  while pg_sequence_last_value('lost_ids') is null loop
+    if not _is_unlogged() then
+      -- A logged installation has lost no jobs. The value only spares later sessions the call of
+      -- _is_unlogged, whose query is slow to plan, so a read-only transaction can omit it.
+      exit when current_setting('transaction_read_only') = 'on';
+      perform setval('lost_ids', 0);
+    elsif not pg_try_advisory_xact_lock(_epoch_lock_key()) then
       perform pg_sleep(0.001);
     elsif pg_sequence_last_value('lost_ids') is null then
+      -- A commit that wrote only unlogged tables does not wait for the WAL. A crash can therefore
+      -- undo the advance of job_id_seq for committed jobs.
       perform _start_epoch(step => 1, at_least => here);
       -- A second crash must not undo the new epoch after a session has used it.
       perform _flush_wal();
@@ -9988,6 +9997,27 @@ $$;
 
 comment on function _next_job_id is 'Private: returns a new job id to a caller that has not registered as a producer yet.';
 
+-- _prepare_first_registration: checks for a failover in a session that has never registered as a
+-- producer, and returns an empty list of lanes in the form of _registered_lanes.
+--
+-- Locks:  as _handle_failover.
+-- Raises: nothing.
+-- Notes:  _registered_lanes is not null after the first registration, even if that is rolled back.
+--         The check need not be repeated then, because a rollback does not undo a new epoch.
+create or replace function _prepare_first_registration()
+returns text
+language plpgsql
+volatile
+set search_path from current
+as $$
+begin
+  perform _handle_failover();
+  return '';
+end
+$$;
+
+comment on function _prepare_first_registration is 'Private: checks for a failover in a session that has never registered as a producer, and returns an empty list of lanes in the form of _registered_lanes.';
+
 -- _register_producer: registers the transaction as a producer of a lane and returns a safe run_at.
 --
 -- Locks:  shared advisory locks on the lane and on its current time bucket, until the transaction
@@ -10431,7 +10461,8 @@ comment on function _bucket_is_free is 'Private: returns true only if no other t
 --
 -- Locks:  as _register_producer.
 -- Raises: nothing.
--- Notes:  The two common cases need no call of a PL/pgSQL function.
+-- Notes:  The two common cases do not call _register_producer, which a new session would first have
+--         to compile and plan.
 --         The argument is evaluated several times, so it should be a column or a variable.
 --         Like _watermark, it relies on the search_path of the calling function.
 create or replace function _producer_clock(lane_id bigint)
@@ -10440,7 +10471,7 @@ language sql
 volatile
 as $$
 select case
-  when case _registered_lanes()
+  when case coalesce(_registered_lanes(), _prepare_first_registration())
     -- The transaction has not registered yet. An expression has no variable in which to keep the
     -- clock, so it locks the bucket in which the statement began.
     when '' then true
@@ -10454,7 +10485,7 @@ select case
     -- The transaction has registered for this lane only.
     when lane_id::text then true
   end then _now()
-  -- This includes a session's first enqueue, which must check for a failover.
+  -- The transaction has registered for another lane, a lock was not free, or the bucket has ended.
   else _register_producer(lane_id)
 end
 $$;

@@ -2,6 +2,7 @@
 --
 -- The sequence is unlogged exactly when the jobs are, so it loses its value together with them.
 -- _handle_failover then sets it to a job id above those of all lost jobs and below all later ones.
+-- In a logged installation, _handle_failover sets it to 0 if it has no value.
 create sequence lost_ids minvalue 0;
 
 comment on sequence lost_ids is

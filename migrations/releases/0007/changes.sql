@@ -878,6 +878,56 @@ $$;
 
 comment on function _group_is_blocked is 'Private: returns true only if a new job of a group would wait behind parked ones.';
 
+create or replace function _handle_failover()
+returns void
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  here constant bigint := _wal_timeline();
+  previous bigint;
+begin
+  while pg_sequence_last_value('timeline') is distinct from here loop
+    if pg_try_advisory_xact_lock(_epoch_lock_key()) then
+      -- Another session may have started the epoch since the loop's test.
+      previous := pg_sequence_last_value('timeline');
+      if previous is null then
+        perform setval('epoch', greatest(pg_sequence_last_value('epoch'), here));
+      elsif previous <> here then
+        -- The epoch rises by one for each timeline that has passed, because each may have used an
+        -- epoch that this server never received. A lower timeline means that pg_upgrade or a
+        -- restore has restarted the count.
+        perform _start_epoch(
+          step => case when here > previous then here - previous else here + 1 end,
+          at_least => here);
+      end if;
+      perform setval('timeline', here);
+    else
+      perform pg_sleep(0.001);
+    end if;
+  end loop;
+  while pg_sequence_last_value('lost_ids') is null loop
+    if not _is_unlogged() then
+      -- A logged installation has lost no jobs. The value only spares later sessions the call of
+      -- _is_unlogged, whose query is slow to plan, so a read-only transaction can omit it.
+      exit when current_setting('transaction_read_only') = 'on';
+      perform setval('lost_ids', 0);
+    elsif not pg_try_advisory_xact_lock(_epoch_lock_key()) then
+      perform pg_sleep(0.001);
+    elsif pg_sequence_last_value('lost_ids') is null then
+      -- A commit that wrote only unlogged tables does not wait for the WAL. A crash can therefore
+      -- undo the advance of job_id_seq for committed jobs.
+      perform _start_epoch(step => 1, at_least => here);
+      -- A second crash must not undo the new epoch after a session has used it.
+      perform _flush_wal();
+      perform setval('lost_ids', pg_sequence_last_value('job_id_seq'));
+    end if;
+  end loop;
+  perform _record_failover_check(here);
+end
+$$;
+
 create or replace function _has_application()
 returns boolean
 language sql
@@ -2352,6 +2402,7 @@ begin
     '_policy_serializes(text)',
     '_postpone_suspects(bigint,integer,integer)',
     '_prepare_claim(text,text,integer,interval,bigint)',
+    '_prepare_first_registration()',
     '_prepare_request(queue,job_request)',
     '_priority_of(bigint)',
     '_privilege_findings()',
@@ -2924,6 +2975,20 @@ $$;
 
 comment on function _own_objects is 'Private: returns the signature of each function, and the name of each table, view, sequence and type, that this release or an earlier one installs.';
 
+create or replace function _prepare_first_registration()
+returns text
+language plpgsql
+volatile
+set search_path from current
+as $$
+begin
+  perform _handle_failover();
+  return '';
+end
+$$;
+
+comment on function _prepare_first_registration is 'Private: checks for a failover in a session that has never registered as a producer, and returns an empty list of lanes in the form of _registered_lanes.';
+
 create or replace function _privilege_findings()
 returns table (severity text, finding text, subject text, detail text, hint text)
 language sql
@@ -3050,6 +3115,31 @@ as $$
   ) h on h.grantee = d.grantee
   order by 3
   limit 100
+$$;
+
+create or replace function _producer_clock(lane_id bigint)
+returns timestamptz
+language sql
+volatile
+as $$
+select case
+  when case coalesce(_registered_lanes(), _prepare_first_registration())
+    -- The transaction has not registered yet. An expression has no variable in which to keep the
+    -- clock, so it locks the bucket in which the statement began.
+    when '' then true
+      -- test point: enqueue lock
+      and pg_try_advisory_xact_lock_shared(_lane_lock_key(lane_id))
+      and pg_try_advisory_xact_lock_shared(_bucket_lock_key(lane_id, statement_timestamp()))
+      -- If that bucket has ended, a watermark may have passed it.
+      -- test point: enqueue bucket check
+      and _time_bucket(_now()) = _time_bucket(statement_timestamp())
+      and _set_registered_lanes(lane_id::text) is not null
+    -- The transaction has registered for this lane only.
+    when lane_id::text then true
+  end then _now()
+  -- The transaction has registered for another lane, a lock was not free, or the bucket has ended.
+  else _register_producer(lane_id)
+end
 $$;
 
 create or replace function _producer_horizon(lane_id bigint, since timestamptz)

@@ -3,6 +3,8 @@
 --
 -- Locks:  _epoch_lock_key until the transaction ends, in the first session that sees the change.
 --         Other sessions wait for the new epoch, not for that transaction.
+--         ROW EXCLUSIVE on lost_ids until the transaction ends, so set_storage cannot change the
+--         storage during the check.
 -- Raises: nothing.
 -- Notes:  No session outlives a failover, so each session calls this once, before it first enqueues
 --         or claims.
@@ -35,12 +37,17 @@ begin
       perform pg_sleep(0.001);
     end if;
   end loop;
-  -- A commit that wrote only unlogged tables does not wait for the WAL. A crash can therefore undo
-  -- the advance of job_id_seq for committed jobs.
-  while _is_unlogged() and pg_sequence_last_value('lost_ids') is null loop
-    if not pg_try_advisory_xact_lock(_epoch_lock_key()) then
+  while pg_sequence_last_value('lost_ids') is null loop
+    if not _is_unlogged() then
+      -- A logged installation has lost no jobs. The value only spares later sessions the call of
+      -- _is_unlogged, whose query is slow to plan, so a read-only transaction can omit it.
+      exit when current_setting('transaction_read_only') = 'on';
+      perform setval('lost_ids', 0);
+    elsif not pg_try_advisory_xact_lock(_epoch_lock_key()) then
       perform pg_sleep(0.001);
     elsif pg_sequence_last_value('lost_ids') is null then
+      -- A commit that wrote only unlogged tables does not wait for the WAL. A crash can therefore
+      -- undo the advance of job_id_seq for committed jobs.
       perform _start_epoch(step => 1, at_least => here);
       -- A second crash must not undo the new epoch after a session has used it.
       perform _flush_wal();

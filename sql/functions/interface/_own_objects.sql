@@ -653,6 +653,7 @@ begin
     '_policy_serializes(text)',
     '_postpone_suspects(bigint,integer,integer)',
     '_prepare_claim(text,text,integer,interval,bigint)',
+    '_prepare_first_registration()',
     '_prepare_request(queue,job_request)',
     '_priority_of(bigint)',
     '_privilege_findings()',

@@ -2,7 +2,8 @@
 --
 -- Locks:  as _register_producer.
 -- Raises: nothing.
--- Notes:  The two common cases need no call of a PL/pgSQL function.
+-- Notes:  The two common cases do not call _register_producer, which a new session would first have
+--         to compile and plan.
 --         The argument is evaluated several times, so it should be a column or a variable.
 --         Like _watermark, it relies on the search_path of the calling function.
 create or replace function _producer_clock(lane_id bigint)
@@ -11,7 +12,7 @@ language sql
 volatile
 as $$
 select case
-  when case _registered_lanes()
+  when case coalesce(_registered_lanes(), _prepare_first_registration())
     -- The transaction has not registered yet. An expression has no variable in which to keep the
     -- clock, so it locks the bucket in which the statement began.
     when '' then true
@@ -25,7 +26,7 @@ select case
     -- The transaction has registered for this lane only.
     when lane_id::text then true
   end then _now()
-  -- This includes a session's first enqueue, which must check for a failover.
+  -- The transaction has registered for another lane, a lock was not free, or the bucket has ended.
   else _register_producer(lane_id)
 end
 $$;

@@ -1,5 +1,6 @@
 """An unlogged installation after a crash, a promotion and a restore."""
 
+import re
 import tempfile
 from pathlib import Path
 
@@ -7,6 +8,7 @@ import psycopg
 import pytest
 
 from pgq_sql._schema._install import migrate
+from support.commands.cli import pgq
 from support.install import restore
 from support.postgres.servers import wait_until
 from support.postgres.sql import scalar
@@ -29,6 +31,18 @@ def tables_with_job_ids(conn):
     tables = scalar(conn, "select array_agg(tablename) from pg_tables where schemaname = 'pgq_sql'")
     query = "select exists (select from {} t where t::text ~ %s)"
     return {table for table in tables if scalar(conn, query.format(table), pattern)}
+
+
+def lease_a_new_job(dsn):
+    """Enqueue and claim a job in a new session, and return its id and token."""
+    with session(dsn) as conn:
+        conn.execute("select enqueue('q')")
+        return conn.execute("select job_id, token from claim('q', 'w')").fetchone()
+
+
+def assert_one_new_epoch(dsn):
+    for job_id, token in (lease_a_new_job(dsn) for _ in range(2)):
+        assert (job_id // 1_000_000, token >> 32) == (1, 1)
 
 
 class Installation:
@@ -115,6 +129,38 @@ def test_repeated_crashes_before_any_wal_flush_reuse_nothing(private, private_da
     private.node.set("alter system reset wal_writer_delay")
     for values in zip(*leases, strict=True):
         assert list(values) == sorted(set(values))
+
+
+@pytest.mark.parametrize("release", ["0006", "head"])
+def test_a_crash_is_noticed_after_use_as_a_logged_installation(private, private_database, release):
+    """The first enqueue gives lost_ids a value, to which a crash must not return the sequence."""
+    with session(private_database) as conn:
+        conn.execute("select create_queue('q')")
+        with conn.transaction(force_rollback=True):
+            conn.execute("select enqueue('q')")
+    migrate(private_database, to=release, downgrade=True)
+    with session(private_database) as conn:
+        conn.execute("select set_storage('unlogged')")
+    assert lease_a_new_job(private_database) == (2, 1)
+    private.restart("immediate")
+    assert_one_new_epoch(private_database)
+
+
+@pytest.mark.parametrize("moment", ["before", "during"])
+def test_an_upgrade_does_not_hide_a_crash(private, private_database, moment):
+    migrate(private_database, to="0006", downgrade=True)
+    with session(private_database) as conn:
+        conn.execute("select set_storage('unlogged'), create_queue('q')")
+    assert lease_a_new_job(private_database) == (1, 1)
+    with session(private_database) as conn:
+        if moment == "during":
+            script = pgq(private_database, "sql", "--from=0006").out
+            conn.execute("begin;" + re.sub(r"(?im)^(begin|commit);$", "", script))
+            assert conn.info.transaction_status == psycopg.pq.TransactionStatus.INTRANS
+        private.restart("immediate")
+        conn.close()
+    migrate(private_database)
+    assert_one_new_epoch(private_database)
 
 
 def test_a_crash_soon_after_the_change_to_logged_reuses_nothing(private, private_database):

@@ -5,6 +5,9 @@ These tests simulate the timeline change. faults/test_failover.py promotes real 
 
 from concurrent.futures import ThreadPoolExecutor
 
+import psycopg
+import pytest
+
 from support.postgres.servers import wait_until
 from support.postgres.sql import Call, scalar
 from support.schema.injection import BLOCK, blocked_call, inject, redefine, wrap
@@ -60,6 +63,19 @@ def test_producers_do_not_wait_for_the_first(conn, connect):
 
     assert len({first_id, *ids, enqueue(first)}) == 10
     assert all(ID_GAP < job_id < 2 * ID_GAP for job_id in [first_id, *ids])
+
+
+def test_a_session_repeats_a_check_that_failed(conn, connect):
+    conn.execute("select pgq_sql.create_queue('q')")
+    enqueue(conn)
+    fail_over(conn)
+    producer = connect(options="-c statement_timeout=200ms")
+    with conn.transaction():
+        conn.execute("select pg_advisory_xact_lock(pgq_sql._epoch_lock_key())")
+        with pytest.raises(psycopg.errors.QueryCanceled):
+            enqueue(producer)
+    producer.execute("set statement_timeout = 0")
+    assert enqueue(producer) > ID_GAP
 
 
 def test_concurrent_producers_advance_the_ids_once(conn, connect):

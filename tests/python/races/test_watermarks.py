@@ -42,21 +42,19 @@ def producer_slow_to_lock(conn, producer):
         " then (pg_advisory_xact_lock(7), 0) is not null else true end"
     )
     inject(conn, insert_at("enqueue lock", block))
-    # A session's first registration is not inlined.
-    producer.execute("select pgq_sql._register_producer(1)")
-    producer.commit()
-    return stalled_enqueue_is_claimed(conn, producer, ENQUEUE)
+    return stalled_enqueue_is_claimed(conn, producer)
 
 
-def first_producer_slow_to_lock(conn, producer):
-    """A session's first enqueue stalls at the corresponding point in _register_producer."""
+def producer_slow_to_lock_a_second_lane(conn, producer):
+    """An enqueue into a second lane stalls at the corresponding point in _register_producer."""
     inject(conn, insert_at("producer lock", BLOCK))
-    query = "select job_id from pgq_sql.enqueue('q', delay => '0')"
-    return stalled_enqueue_is_claimed(conn, producer, query)
+    conn.execute("select pgq_sql.create_queue('other')")
+    producer.execute("select pgq_sql.enqueue('other')")
+    return stalled_enqueue_is_claimed(conn, producer)
 
 
-def stalled_enqueue_is_claimed(conn, producer, query):
-    with blocked_call(conn, producer, query) as call:
+def stalled_enqueue_is_claimed(conn, producer):
+    with blocked_call(conn, producer, ENQUEUE) as call:
         advance_watermark(conn)
     job = call.end()
     assert isinstance(job, int)
@@ -94,7 +92,7 @@ FAULTS = {
     producer_still_open: IGNORE_PRODUCERS,
     producer_after_a_rolled_back_savepoint: IGNORE_PRODUCERS,
     producer_slow_to_lock: replace_at("enqueue bucket check", ""),
-    first_producer_slow_to_lock: redefine(
+    producer_slow_to_lock_a_second_lane: redefine(
         "_register_producer",
         "declare early timestamptz := _now(); begin perform ORIGINAL; return early; end;",
     ),
