@@ -1,8 +1,9 @@
 """Compare the instructions that the hot paths execute in the working tree and in a Git revision.
 
 Each schema runs the same prepared statements in `postgres --single` under callgrind, one per
-transaction. The queue's clock is stopped, so the counts do not depend on the load of the machine.
-The result is the lowest of a call's counts, which leaves out the maintenance in a first claim.
+transaction. The time bucket and the maintenance interval outlast the run, so the counts do not
+depend on the load of the machine. The result is the lowest of a call's counts, which leaves out the
+maintenance in a first claim.
 """
 
 from __future__ import annotations
@@ -14,7 +15,8 @@ import shutil
 import subprocess
 import tempfile
 from collections import defaultdict
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator, Sequence
+from itertools import groupby
 from pathlib import Path
 
 from bench.compare import RECOMMENDED, TREE, schema_script
@@ -30,6 +32,8 @@ HUNDRED = "array_fill('{}'::jsonb, '{100}')"
 ITEMS = """jsonb_build_object('items', array_fill('{"max_attempts": 3}'::jsonb, '{100}'))"""
 PREVIOUS_JOB = f"array[$1 + {7 * CALLS - 1}], '{{1}}'"
 AS_WORKER = """max_bytes => 1000000, options => '{"next_claim": true}'"""
+NO_CLAIM = "queues => '{}', worker => 'w', n => 0"
+"""The arguments of settle_and_claim when a worker only settles."""
 
 
 def job(phase: int) -> str:
@@ -39,7 +43,7 @@ def job(phase: int) -> str:
 
 def batch(phase: int) -> str:
     """Return the ids and tokens of a call's 100 jobs, from one of the phases that follow those."""
-    last = f"$1 * 100 + {(9 + phase * 100) * CALLS}"
+    last = f"$1 * 100 + {(10 + phase * 100) * CALLS}"
     return f"array(select generate_series({last} - 99, {last})), array_fill(1::bigint, '{{100}}')"
 
 
@@ -55,6 +59,7 @@ PHASES = (
     {"enqueue, headers": """enqueue('tasks', headers => '{"task": "send"}')"""},
     {"": "enqueue('tasks')"},
     {"": "enqueue('other')"},
+    {"": "enqueue('plain')"},
     {"enqueue_many of 100": f"enqueue_many('plain', {HUNDRED})"},
     {"": f"enqueue_many('plain', {HUNDRED})"},
     {"": f"enqueue_many('kept', {HUNDRED})"},
@@ -78,6 +83,12 @@ PHASES = (
     {"settle_and_claim": f"settle_and_claim('{{tasks}}', 'w', 1, {PREVIOUS_JOB}, {AS_WORKER})"},
     {"": f"ack({job(7)})"},
     {"": "claim('other', 'w')", "retry": f"retry({job(8)}, 'failed')"},
+    {
+        "": "claim('plain', 'w')",
+        "settle_and_claim, ack only": (
+            f"settle_and_claim({NO_CLAIM}, job_ids => array[$1 + {9 * CALLS}], tokens => '{{1}}')"
+        ),
+    },
     {"claim of 100": "claim('plain', 'w', 100)", "ack_many of 100": f"ack_many({batch(0)})"},
     {"claim of 100, own timeout": "claim('plain', 'w', 100, '1 min')", "": f"ack_many({batch(1)})"},
     {"": "claim('kept', 'w', 100)", "ack_many of 100, history": f"ack_many({batch(2)})"},
@@ -87,14 +98,29 @@ PHASES = (
 )
 # The overhead of enqueue_many depends on the payload, because it measures the length of its text.
 BATCHES = {"empty objects": HUNDRED, "objects of 60 bytes": f"array_fill({PAYLOAD}, '{{100}}')"}
-# With a running clock, a slow call would run maintenance or cross into the next time bucket.
-SETUP = b"""
-create or replace function pgq_sql._now() returns timestamptz return timestamptz '2030-01-01 UTC';
+# Under callgrind, a call would cross into the next time bucket or run maintenance. The clock must
+# keep running: if it disagrees with statement_timestamp(), every enqueue takes a slower path.
+WIDENED = {"_time_bucket": ("'100 ms'", "'1000 days'"), "_maintenance_interval": ("0.05", "100000")}
+"""For each function, the constant in its body and the replacement."""
+SETUP = """
 select pgq_sql.create_queue(name, visibility_timeout => '1 hour')
 from unnest('{plain,group,other,tasks}'::text[]) name;
 select pgq_sql.create_queue('kept', visibility_timeout => '1 hour', keep_done => '1 day');"""
 OTHER = 3
 """The id and version of the queue `other`."""
+
+
+def widened_schema(revision: str) -> str:
+    """Return the script that installs a revision's schema with the replacements of WIDENED."""
+    script = schema_script(revision).decode()
+    for function, (old, new) in WIDENED.items():
+        constant = rf"^(create or replace function {function}\([^;]*?){re.escape(old)}"
+        script, found = re.subn(constant, rf"\g<1>{new}", script, flags=re.MULTILINE)
+        if found != 1:
+            raise SystemExit(
+                f"{revision}: expected 1 definition of {function} with {old}, but found {found}"
+            )
+    return script
 
 
 def phases() -> Iterator[dict[str, str]]:
@@ -107,25 +133,21 @@ def phases() -> Iterator[dict[str, str]]:
         yield {f"enqueue_many of 100 {kind}": many, f"bare insert of 100 {kind}": bare}
 
 
-def statements() -> Iterator[tuple[str | None, str]]:
-    """Yield each statement with the name under which it is counted, or with None."""
-    for phase in phases():
+def statements(chosen: Iterable[dict[str, str]]) -> Iterator[tuple[str | None, str]]:
+    """Yield each statement of the phases with the name under which it is counted, or with None."""
+    for phase in chosen:
         yield None, "deallocate all"
         for place, statement in enumerate(phase.values()):
             yield None, f"prepare s{place} (bigint) as {statement}"
         for number in range(1, CALLS + 1):
             for place, name in enumerate(phase):
                 yield name if number > WARM_UP else None, f"execute s{place} ({number})"
-    yield None, "select count(*) as unfinished from pgq_sql.jobs where queue <> 'other'"
 
 
-def count(cluster: Cluster, database: str) -> dict[str, int]:
-    """Return the fewest instructions of each call in a database of a stopped server."""
-    names, script = zip(*statements(), strict=True)
-    output = cluster.data / f"{database}.callgrind"
-    options = "-q --tool=callgrind --dump-before=ReadyForQuery --combine-dumps=yes --dump-line=no"
+def run(cluster: Cluster, database: str, script: Iterable[str], tool: Sequence[str] = ()) -> str:
+    """Run statements in a database of a stopped server, and return the output."""
     backend = [str(cluster.bindir / "postgres"), "--single", "-F", f"-D{cluster.data}", database]
-    command: list[str] = ["valgrind", *options.split(), f"--callgrind-out-file={output}", *backend]
+    command: list[str] = [*tool, *backend]
     result = subprocess.run(
         command,
         input="\n".join(script) + "\n",
@@ -135,22 +157,50 @@ def count(cluster: Cluster, database: str) -> dict[str, int]:
         check=False,
         **as_account(cluster.account),
     )
-    if "ERROR" in result.stderr or 'unfinished = "0"' not in result.stdout:
-        raise SystemExit(f"the calls failed or left jobs unfinished:\n{result.stderr}")
+    if result.returncode or "ERROR" in result.stderr:
+        raise SystemExit(f"the calls failed:\n{result.stderr}")
+    return str(result.stdout)
+
+
+def instructions(cluster: Cluster, database: str, script: Iterable[str]) -> list[int]:
+    """Run statements under callgrind, and return the instructions of each."""
+    output = cluster.data / "callgrind.out"
+    options = "-q --tool=callgrind --dump-before=ReadyForQuery --combine-dumps=yes --dump-line=no"
+    run(cluster, database, script, ["valgrind", *options.split(), f"--callgrind-out-file={output}"])
     # The first dump is the start of the backend, and the last one its shutdown.
-    totals = re.findall(r"^totals: (\d+)", output.read_text(), re.MULTILINE)[1:-1]
+    return list(map(int, re.findall(r"^totals: (\d+)", output.read_text(), re.MULTILINE)[1:-1]))
+
+
+def count(cluster: Cluster, database: str, calls: set[str]) -> dict[str, int]:
+    """Return the fewest instructions of each of the calls."""
     counts = defaultdict(list)
-    for name, total in zip(names, totals, strict=True):
-        if name:
-            counts[name].append(int(total))
+    for is_counted, group in groupby(phases(), lambda phase: not calls.isdisjoint(phase)):
+        names, script = zip(*statements(group), strict=True)
+        if not is_counted:
+            # Later phases need the jobs of these.
+            run(cluster, database, script)
+            continue
+        for name, total in zip(names, instructions(cluster, database, script), strict=True):
+            if name in calls:
+                counts[name].append(total)
+    unfinished = "select count(*) as unfinished from pgq_sql.jobs where queue <> 'other'"
+    if 'unfinished = "0"' not in run(cluster, database, [unfinished]):
+        raise SystemExit("the calls left jobs unfinished")
     return {name: min(values) for name, values in counts.items()}
 
 
 def main() -> None:
     """Run from the command line."""
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("revision", help="a Git revision with release 0005 or later")
-    revision = parser.parse_args().revision
+    parser.add_argument("revision", help="a Git revision with release 0006 or later")
+    names = [name for phase in phases() for name in phase if name]
+    parser.add_argument(
+        "--only", nargs="+", choices=names, default=names, metavar="CALL", help="; ".join(names)
+    )
+    options = parser.parse_args()
+    # The last column compares each call with the plain enqueue.
+    revision, calls = options.revision, {"enqueue", *options.only}
+    schemas = [widened_schema(each) for each in (revision, TREE)]
     if not shutil.which("valgrind"):
         raise SystemExit("valgrind is not installed")
     bindir = Path(os.environ.get("PGQ_BENCH_BINDIR") or find_bindir(newest=True))
@@ -159,10 +209,8 @@ def main() -> None:
         with Cluster(bindir, {"fsync": "off"}, data=Path(folder) / "data") as cluster:
             server = Server(cluster.uri, cluster.bindir)
             version = server.about()["server_version"]
-            databases = [
-                server.create((schema_script(each) + SETUP).decode()) for each in (revision, TREE)
-            ]
-        before, after = (count(cluster, database.name) for database in databases)
+            databases = [server.create(schema + SETUP) for schema in schemas]
+        before, after = (count(cluster, database.name, calls) for database in databases)
     print(f"PostgreSQL {version}, thousands of instructions per call\n")
     print(f"| Call | {revision} | Working tree | Ratio | To plain enqueue |")
     print("|---|---:|---:|---:|---:|")
@@ -171,8 +219,10 @@ def main() -> None:
         print(f"| {name} | {counts} | {new / before[name]:.3f} | {new / after['enqueue']:.2f} |")
     print()
     for kind in BATCHES:
-        ratio = after[f"bare insert of 100 {kind}"] / after[f"enqueue_many of 100 {kind}"]
-        print(f"A bare insert of 100 {kind} takes {ratio:.2f} of the instructions of enqueue_many.")
+        bare, many = f"bare insert of 100 {kind}", f"enqueue_many of 100 {kind}"
+        if {bare, many} <= calls:
+            ratio = after[bare] / after[many]
+            print(f"A {bare} takes {ratio:.2f} of the instructions of enqueue_many.")
 
 
 if __name__ == "__main__":
