@@ -9,7 +9,6 @@ import subprocess
 import sys
 import tempfile
 import time
-from collections import defaultdict
 from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager, suppress
 from dataclasses import dataclass, replace
@@ -19,6 +18,7 @@ from pathlib import Path
 
 from bench.harness import redis_server
 from bench.harness.contenders import our_schema
+from bench.harness.cpu_time import cpu_seconds_with_descendants, parent
 from bench.harness.server import ROOT, TIMEOUT, Server
 from bench.harness.task_apps.starts import create_starts
 from bench.harness.workers import Process
@@ -109,7 +109,7 @@ class TaskQueue:
             self._database = stack.enter_context(server.database(schema))
             url = self._database.dsn
             with self._database.connect() as conn:
-                self._server_pid = int(_stat(conn.info.backend_pid)[1])
+                self._server_pid = parent(conn.info.backend_pid)
         path = Path(stack.enter_context(tempfile.TemporaryDirectory()), "starts")
         self.starts = create_starts(path, jobs)
         self._environment = {
@@ -158,33 +158,14 @@ class TaskQueue:
 
     def cpu_seconds(self) -> float:
         """Return the CPU time of the server, the producer, the workers and their descendants."""
-        children, seconds = defaultdict[int, list[int]](list), {}
-        for pid in (int(name) for name in os.listdir("/proc") if name.isdigit()):
-            with suppress(OSError):
-                fields = _stat(pid)
-                ended_children = sum(map(int, fields[13:15])) / os.sysconf("SC_CLK_TCK")
-                seconds[pid] = time.clock_gettime(_cpu_clock(pid)) + ended_children
-                children[int(fields[1])].append(pid)
-        pids = [self._server_pid, *(process.popen.pid for process in self._processes)]
-        for pid in pids:
-            pids.extend(children[pid])
-        return sum(seconds[pid] for pid in pids)
+        clients = (process.popen.pid for process in self._processes)
+        return cpu_seconds_with_descendants([self._server_pid, *clients])
 
 
 def send(process: Process, *command: object) -> None:
     """Send one of the commands of task_apps/__main__.py."""
     assert process.popen.stdin
     process.popen.stdin.write(f"{' '.join(map(str, command))}\n".encode())
-
-
-def _cpu_clock(pid: int) -> int:
-    """Return what clock_getcpuclockid does on Linux. /proc counts only hundredths of a second."""
-    return ~pid << 3 | 2
-
-
-def _stat(pid: int) -> list[bytes]:
-    """Return the fields of /proc/PID/stat that follow the program's name."""
-    return Path(f"/proc/{pid}/stat").read_bytes().rpartition(b")")[2].split()
 
 
 @contextmanager

@@ -15,6 +15,7 @@ from statistics import fmean
 
 from bench.harness.baseline import extract_old_package
 from bench.harness.contenders import enqueue, enqueue_many, our_schema
+from bench.harness.cpu_time import cpu_seconds
 from bench.harness.scenario import Round, Row, Scenario
 from bench.harness.server import Server, wait_until
 from bench.harness.workers import WORKERS, Library
@@ -74,12 +75,6 @@ def memory(server: Server, scale: float) -> Round:
         result[library.name] = fmean(sizes[-tenth:])
         result[f"{library.name}, first tenth"] = fmean(sizes[:tenth])
     return result
-
-
-def cpu_seconds(pids: list[int]) -> float:
-    """Return the total CPU time of the processes."""
-    # Python lacks clock_getcpuclockid(). This is its result on Linux.
-    return sum(time.clock_gettime(~pid << 3 | 2) for pid in pids)
 
 
 SCENARIOS = [

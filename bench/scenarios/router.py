@@ -8,9 +8,9 @@ from contextlib import ExitStack
 import psycopg
 
 from bench.harness.contenders import enqueue, enqueue_many
+from bench.harness.cpu_time import cpu_seconds
 from bench.harness.scenario import Round, Row, Scenario, shuffled
 from bench.harness.server import Connection, Server
-from bench.scenarios.resources import cpu_seconds
 from pgq_sql.router._local import start_cluster
 
 CALLS = {1: 150, 100: 30}
