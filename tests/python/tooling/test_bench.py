@@ -7,6 +7,7 @@ from dataclasses import replace
 
 import pytest
 
+from bench import instructions
 from bench.harness import contenders, node, task_queues
 from bench.harness.pgbench import pgbench
 from bench.harness.server import ROOT, Server
@@ -73,6 +74,18 @@ def test_output_shows_whether_a_target_is_met():
         "0.05 | 0.05 to 0.05 | 0.1, met |",
         "0.20 | 0.20 to 0.20 | 0.1, missed |",
     ]
+
+
+def test_instructions_are_counted_with_widened_constants():
+    script = instructions.widened_schema(instructions.TREE)
+    assert "date_bin('1000 days', instant" in script
+    assert "return 100000;" in script
+
+
+def test_instructions_are_not_counted_if_a_constant_is_missing(monkeypatch):
+    monkeypatch.setitem(instructions.WIDENED, "_time_bucket", ("'1 ms'", "'1 day'"))
+    with pytest.raises(SystemExit, match="of _time_bucket with '1 ms', but found 0"):
+        instructions.widened_schema(instructions.TREE)
 
 
 def test_node_libraries_are_skipped_with_a_message(monkeypatch, capsys):
