@@ -57,10 +57,10 @@ class Server:
 
     @classmethod
     @contextmanager
-    def temporary(cls) -> Iterator[Server]:
+    def temporary(cls, **settings: str) -> Iterator[Server]:
         """Start a temporary server: the newest available, or that in PGQ_BENCH_BINDIR."""
         bindir = Path(os.environ.get("PGQ_BENCH_BINDIR") or find_bindir(newest=True))
-        with Cluster(bindir, {"max_connections": CONNECTIONS}) as cluster:
+        with Cluster(bindir, {"max_connections": CONNECTIONS, **settings}) as cluster:
             yield cls(cluster.uri, cluster.bindir)
 
     @property
