@@ -32,6 +32,8 @@ from pgq_sql.tasks import Failure, Tasks
 SLICES = 40
 CALLS = 100
 """The calls in a slice."""
+RELEASES = {"0.5": COMMITS["0005"], "0.6": COMMITS["0006"]}
+"""The earlier schemas that are measured, with the working tree's client."""
 DAY = timedelta(days=1)
 APPLICATION = f"create table orders (id serial primary key);\n{NO_DISK_WAIT}\n"
 DEFER = """select unnest(procrastinate_defer_jobs_v1(
@@ -85,7 +87,8 @@ def measure(server: Server, scale: float) -> Round:
     times: dict[str, list[float]] = defaultdict(list)
     with ExitStack() as stack:
         producers: dict[str, Producer] = {}
-        for suffix, revision in {"": TREE, " of 0.5": COMMITS["0005"]}.items():
+        earlier = {f" of {release}": commit for release, commit in RELEASES.items()}
+        for suffix, revision in {"": TREE, **earlier}.items():
             bare, recommended = _our_producers(stack, server, revision)
             producers |= {f"bare{suffix}": bare, f"recommended{suffix}": recommended}
         if "procrastinate" in task_queues.peer_versions():
@@ -113,11 +116,19 @@ SCENARIOS = [
         [
             Row(WARM, "recommended", "procrastinate"),
             Row(NEW, "recommended, new", "procrastinate, new", 3),
+            Row("bare task on a new connection", "bare, new", "procrastinate, new", 1.6),
+            Row("bare task of 0.6 on a new connection", "bare of 0.6, new", "procrastinate, new"),
             Row("recommended options against 0.5", "recommended", "bare of 0.5", 1.8),
-            Row("recommended options against 0.5", "recommended", "recommended of 0.5"),
-            Row("new connection against 0.5", "recommended, new", "recommended of 0.5, new"),
-            Row("bare task against 0.5", "bare", "bare of 0.5"),
-            Row("bare task on a new connection against 0.5", "bare, new", "bare of 0.5, new"),
+            *(
+                Row(f"{work} against {release}", f"{task}{conn}", f"{task} of {release}{conn}")
+                for release in RELEASES
+                for work, task, conn in (
+                    ("recommended options", "recommended", ""),
+                    ("new connection", "recommended", ", new"),
+                    ("bare task", "bare", ""),
+                    ("bare task on a new connection", "bare", ", new"),
+                )
+            ),
         ],
         unit="µs/job",
         lower_is_better=True,
