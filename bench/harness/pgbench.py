@@ -66,12 +66,7 @@ class Pgbench:
 
     def finish(self) -> list[tuple[int, float]]:
         """End the process, and return the jobs and seconds of each slice."""
-        # SIGALRM is the timer of --time: pgbench completes its scripts and flushes its log.
-        self.process.send_signal(signal.SIGALRM)
-        self.process.send_signal(signal.SIGCONT)
-        output, _ = self.process.communicate(timeout=TIMEOUT)
-        if self.process.returncode or "failed transactions: 0 " not in output:
-            raise RuntimeError(f"pgbench failed:\n{self.load.script}\n{output}")
+        stop(self.process, self.load.script)
         lines = map(str.split, self._log().splitlines())
         ends = sorted(int(line[4]) + int(line[5]) / 1e6 for line in lines)
         return [
@@ -85,6 +80,21 @@ class Pgbench:
 
     def _log(self) -> str:
         return "".join(file.read_text() for file in self.folder.glob("pgbench_log.*"))
+
+
+def command(database: Server, options: str) -> list[str]:
+    """Return the command line of pgbench."""
+    return [str(database.programs.absolute() / "pgbench"), *options.split(), database.dsn]
+
+
+def stop(process: subprocess.Popen[str], script: str) -> None:
+    """End a running or suspended pgbench, and raise an error if its script has failed."""
+    # SIGALRM is the timer of --time: pgbench completes its scripts and flushes its log.
+    process.send_signal(signal.SIGALRM)
+    process.send_signal(signal.SIGCONT)
+    output, _ = process.communicate(timeout=TIMEOUT)
+    if process.returncode or "failed transactions: 0 " not in output:
+        raise RuntimeError(f"pgbench failed:\n{script}\n{output}")
 
 
 def rate(slices: list[tuple[int, float]]) -> float:
@@ -104,9 +114,12 @@ def pgbench(database: Server, load: Load) -> Iterator[Pgbench]:
             conn.execute("vacuum analyze")
         Path(folder, "script").write_text(load.script + "\n")
         options = f"-n -l -M prepared -f script -T 3600 -j 2 -c {load.clients} -Djob_id=0 -Dtoken=0"
-        command = [str(database.programs.absolute() / "pgbench"), *options.split(), database.dsn]
         with subprocess.Popen(
-            command, cwd=folder, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True
+            command(database, options),
+            cwd=folder,
+            stdout=subprocess.PIPE,
+            stderr=subprocess.STDOUT,
+            text=True,
         ) as process:
             try:
                 started = f"{SESSIONS} and query ~ 'pgq_sql|pgmq' having count(*) > 0".encode()

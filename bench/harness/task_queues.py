@@ -44,6 +44,8 @@ class TaskLibrary:
     """The source tree from which pgq_sql takes its package and schema."""
     has_options: bool = False
     """True if pgq_sql's task has the recommended options."""
+    queues: int = 1
+    """The number of queues that pgq_sql's worker serves. Only the first receives jobs."""
 
 
 OURS = TaskLibrary("pgq_sql", "pgq_sql", "pgq_app", 25_000)
@@ -52,8 +54,9 @@ OURS_ASYNC = replace(OURS, name="AsyncWorker", app="pgq_async_app")
 LOOP = replace(OURS, name="a psycopg loop", app="loop_app")
 CELERY = TaskLibrary("Celery", "celery", "celery_app", 2500, on_redis=True)
 DRAMATIQ = TaskLibrary("Dramatiq", "dramatiq", "dramatiq_app", 6000, on_redis=True)
+PROCRASTINATE = TaskLibrary("procrastinate", "procrastinate", "procrastinate_app", 1000)
 PEERS = [
-    TaskLibrary("procrastinate", "procrastinate", "procrastinate_app", 1000),
+    PROCRASTINATE,
     CELERY,
     replace(CELERY, name="synced Celery", backlog=1500, synced_redis=True),
     DRAMATIQ,
@@ -98,7 +101,7 @@ class TaskQueue:
         self.library = library
         self._stack = stack
         self._processes: list[Process] = []
-        self._database = None
+        self.database = None
         if library.on_redis:
             redis = redis_server.temporary_redis(synced=library.synced_redis)
             url, self._server_pid = stack.enter_context(redis)
@@ -106,9 +109,9 @@ class TaskQueue:
             schema = (
                 our_schema(root=library.root) if library.distribution == OURS.distribution else ""
             )
-            self._database = stack.enter_context(server.database(schema))
-            url = self._database.dsn
-            with self._database.connect() as conn:
+            self.database = stack.enter_context(server.database(schema))
+            url = self.database.dsn
+            with self.database.connect() as conn:
                 self._server_pid = parent(conn.info.backend_pid)
         path = Path(stack.enter_context(tempfile.TemporaryDirectory()), "starts")
         self.starts = create_starts(path, jobs)
@@ -119,6 +122,7 @@ class TaskQueue:
             "BENCH_STARTS": str(path),
             "BENCH_SLEEP": str(sleep),
             "BENCH_PROCESSES": str(workers),
+            "BENCH_QUEUES": str(library.queues),
             "BENCH_OPTIONS": str(int(library.has_options)),
         }
         self.producer = self.start()
@@ -136,8 +140,8 @@ class TaskQueue:
 
     def analyze(self) -> None:
         """Give PostgreSQL current statistics and a new checkpoint."""
-        if self._database:
-            with self._database.connect() as conn:
+        if self.database:
+            with self.database.connect() as conn:
                 conn.execute("vacuum analyze")
                 conn.execute("checkpoint")
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 
 from bench.report.results import Comparison
-from bench.scenarios import task_options
+from bench.scenarios import application, task_options
 
 
 @dataclass(frozen=True)
@@ -83,6 +83,7 @@ TABLES = {
         for work in ("CPU time per job", "latency p50")
         for rate in rates
     ],
+    "application": [Line(work, "application", work) for work in application.WORKS],
     "pgmq": [
         LIFE,
         Line("Enqueue, claim and ack 100 jobs", "life-100", "enqueue, claim and ack of 100"),

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from bench.scenarios import (
+    application,
     bare_insert,
     calls,
     claimers,
@@ -32,6 +33,7 @@ SCENARIOS = [
     *tasks.SCENARIOS,
     *light.SCENARIOS,
     *steady.SCENARIOS,
+    *application.SCENARIOS,
     *life.SCENARIOS,
     *calls.SCENARIOS,
     *claimers.SCENARIOS,
