@@ -300,8 +300,8 @@ set local pgq_install.added_functions = '{
 "_debounce_run_at(timestamp with time zone,interval,timestamp with time zone,timestamp with time zone)",
 "_declaration_status(schedule_declaration)", "_declare_schedule(schedule_declaration,jsonb)",
 "_declined_locks()", "_dedup_window(text,interval)", "_defer_group_unparks(queue,bigint)",
-"_defer_link_flag(bigint)", "_defer_maintenance(text)", "_defer_replacement(queue,job_request)",
-"_deferred_link_flags()", "_delete_dead_jobs(bigint[])", "_delete_done_job(bigint)",
+"_defer_link_flag(bigint)", "_defer_replacement(queue,job_request)", "_deferred_link_flags()",
+"_defers_maintenance()", "_delete_dead_jobs(bigint[])", "_delete_done_job(bigint)",
 "_delete_for_replace(bigint)", "_delete_history(regclass,date)", "_delete_links(bigint[])",
 "_delete_moved_queues(bigint[],bigint[],integer)", "_delete_moved_schedules(text[])",
 "_delete_queue_rows(bigint,integer)", "_delete_side_rows(bigint[])",
@@ -445,7 +445,7 @@ set local pgq_install.added_functions = '{
 "_no_idle_consumer(bigint)", "_no_job()", "_no_open_producer(bigint)",
 "_note_custom_lease(interval,bigint,text,timestamp with time zone)",
 "_nothing_to_sweep(bigint,timestamp with time zone)", "_notify_if_idle(bigint)",
-"_notify_job_queues(bigint[])", "_notify_of_jobs(bigint,boolean)",
+"_notify_job_queues(bigint[])", "_notify_of_jobs(bigint,boolean,boolean)",
 "_notify_queue_change(queue,boolean)", "_notify_running(bigint[])", "_now()",
 "_obtain_external_id(bigint,text,bigint[])", "_old_xid_age(timestamp with time zone)",
 "_oldest_orphans(text,integer)", "_open_claim_budget()", "_open_waits(bigint)", "_option_keys()",
@@ -530,13 +530,14 @@ set local pgq_install.added_functions = '{
 "_schema_functions()", "_schema_relations()", "_search_payload_index(text,jsonb,integer)",
 "_search_state_index(jsonb,integer)", "_seconds(double precision)",
 "_select_queues_to_sweep(integer)", "_serves_queue(text[],text)", "_set_budget(jsonb)",
-"_set_deferred_link_flags(bigint[])", "_set_import_lines_read(bigint)",
-"_set_initial_state(bigint[],jsonb)", "_set_keep_done(bigint[],bigint[],interval[],text[])",
-"_set_locks_left(integer)", "_set_next_maintenance(bigint,double precision)",
-"_set_queue_options(bigint,jsonb,text[])", "_set_registered_lanes(text)",
-"_set_run_time(job,timestamp with time zone)", "_set_started(bigint,boolean)",
-"_set_suspect_threshold(integer)", "_set_sweep_position(bigint,boolean)", "_set_tree_node(text)",
-"_setting_hint(text)", "_setting_name(text)",
+"_set_deferred_link_flags(bigint[])", "_set_deferred_maintenance(boolean)",
+"_set_import_lines_read(bigint)", "_set_initial_state(bigint[],jsonb)",
+"_set_keep_done(bigint[],bigint[],interval[],text[])", "_set_locks_left(integer)",
+"_set_next_maintenance(bigint,double precision)", "_set_queue_options(bigint,jsonb,text[])",
+"_set_registered_lanes(text)", "_set_run_time(job,timestamp with time zone)",
+"_set_started(bigint,boolean)", "_set_suspect_threshold(integer)",
+"_set_sweep_position(bigint,boolean)", "_set_tree_node(text)", "_setting_hint(text)",
+"_setting_name(text)",
 "_settle_before_claim(bigint[],bigint[],text[],jsonb[],text[],interval[],boolean[],jsonb[],interval[])",
 "_settle_mixed(bigint[],bigint[],text[],jsonb[],text[],interval[],boolean[],jsonb[])",
 "_side_rows_are_swept(timestamp with time zone)", "_side_rows_flag(jsonb)", "_skip_stored_jobs()",
@@ -558,13 +559,14 @@ set local pgq_install.added_functions = '{
 "_sweep_bounds(bigint,timestamp with time zone)", "_sweep_crash_counts(integer)",
 "_sweep_dropped_queue(bigint,integer)", "_sweep_errors(integer)", "_sweep_external_ids(integer)",
 "_sweep_failure_hooks(integer)", "_sweep_follow_ups(integer)", "_sweep_group_limits(integer)",
-"_sweep_history()", "_sweep_job_retentions(integer)", "_sweep_keys(bigint,integer,boolean)",
-"_sweep_lane(bigint,integer,boolean)", "_sweep_lanes(bigint,integer,boolean)",
-"_sweep_locks_tried()", "_sweep_position()", "_sweep_queue(bigint,integer,boolean)",
-"_sweep_queues(bigint[],integer)", "_sweep_run_limits(integer)", "_sweep_second(double precision)",
-"_sweep_side_rows(integer)", "_sweep_step_failures(integer)", "_sweep_steps(integer)",
-"_sweep_suspects(integer)", "_sweep_whole_queue(bigint,integer)", "_sync_access_grants()",
-"_take_death_counts(text)", "_take_dedup_key(queue,job_request)", "_take_free_key(bigint,text)",
+"_sweep_history()", "_sweep_is_done(bigint,double precision)", "_sweep_job_retentions(integer)",
+"_sweep_keys(bigint,integer,boolean)", "_sweep_lane(bigint,integer,boolean)",
+"_sweep_lanes(bigint,integer,boolean)", "_sweep_locks_tried()", "_sweep_position()",
+"_sweep_queue(bigint,integer,boolean)", "_sweep_queues(bigint[],integer)",
+"_sweep_run_limits(integer)", "_sweep_second(double precision)", "_sweep_side_rows(integer)",
+"_sweep_step_failures(integer)", "_sweep_steps(integer)", "_sweep_suspects(integer)",
+"_sweep_whole_queue(bigint,integer)", "_sync_access_grants()", "_take_death_counts(text)",
+"_take_dedup_key(queue,job_request)", "_take_free_key(bigint,text)",
 "_take_job_keys(queue,job_request)", "_take_new_external_id(bigint,text)", "_task_of(job,boolean)",
 "_tick_after_change(schedule,schedule,timestamp with time zone)",
 "_tick_headers(jsonb,text,timestamp with time zone)", "_time_bucket(timestamp with time zone)",
@@ -4146,10 +4148,10 @@ begin
     '_dedup_window(text,interval)',
     '_defer_group_unparks(queue,bigint)',
     '_defer_link_flag(bigint)',
-    '_defer_maintenance(text)',
     '_defer_replacement(queue,job_request)',
     '_defer_suspects(bigint[],text)',
     '_deferred_link_flags()',
+    '_defers_maintenance()',
     '_delete_dead_jobs(bigint[])',
     '_delete_done_job(bigint)',
     '_delete_for_replace(bigint)',
@@ -4536,7 +4538,7 @@ begin
     '_nothing_to_sweep(bigint,timestamp with time zone)',
     '_notify_if_idle(bigint)',
     '_notify_job_queues(bigint[])',
-    '_notify_of_jobs(bigint,boolean)',
+    '_notify_of_jobs(bigint,boolean,boolean)',
     '_notify_queue_change(queue,boolean)',
     '_notify_running(bigint[])',
     '_now()',
@@ -4733,6 +4735,7 @@ begin
     '_serves_queue(text[],text)',
     '_set_budget(jsonb)',
     '_set_deferred_link_flags(bigint[])',
+    '_set_deferred_maintenance(boolean)',
     '_set_import_lines_read(bigint)',
     '_set_initial_state(bigint[],jsonb)',
     '_set_keep_done(bigint[],bigint[],interval[],text[])',
@@ -4812,6 +4815,7 @@ begin
     '_sweep_follow_ups(integer)',
     '_sweep_group_limits(integer)',
     '_sweep_history()',
+    '_sweep_is_done(bigint,double precision)',
     '_sweep_job_retentions(integer)',
     '_sweep_keys(bigint,integer,boolean)',
     '_sweep_lane(bigint,integer,boolean)',
@@ -7640,7 +7644,7 @@ return run_at < clock + interval '1 minute';
 comment on function _is_due_soon is 'Private: returns whether a new job is due soon enough to notify idle consumers of it.';
 
 -- _notify_of_jobs: sends a notification if the queue has an idle consumer and notify is on. Its
--- payload is empty if a job can start, and otherwise `later`.
+-- payload says how soon the consumer should claim.
 --
 -- Locks:  tries the queue's idle lock and releases it at once.
 -- Raises: nothing.
@@ -7649,8 +7653,13 @@ comment on function _is_due_soon is 'Private: returns whether a new job is due s
 --         unavailable even in shared mode, because another producer then has it exclusively. The
 --         test runs three times because another producer's shared attempt looks like a consumer. A
 --         consumer that becomes idle after the test finds the job by polling.
---         A consumer that gets no job after an empty payload can conclude that another was quicker.
-create or replace function _notify_of_jobs(queue_id bigint, can_start boolean)
+--         `can_start` is false if the jobs are delayed or may wait for others. `is_blocked` is true
+--         if they wait for an event that will notify, and null if the caller cannot find that out.
+create or replace function _notify_of_jobs(
+  queue_id bigint,
+  can_start boolean,
+  is_blocked boolean default false
+)
 returns void
 language plpgsql
 volatile
@@ -7668,12 +7677,15 @@ begin
   if exists (
     select from queue q where q.id = _notify_of_jobs.queue_id and q.current and q.notify)
   then
-    perform pg_notify(_channel(queue_id), case when can_start then '' else 'later' end);
+    perform pg_notify(_channel(queue_id), case
+      when is_blocked then 'blocked'
+      when can_start and not is_blocked then ''
+      else 'later' end);
   end if;
 end
 $$;
 
-comment on function _notify_of_jobs is 'Private: sends a notification if the queue has an idle consumer and notify is on. Its payload is empty if a job can start, and otherwise `later`.';
+comment on function _notify_of_jobs is 'Private: sends a notification if the queue has an idle consumer and notify is on. Its payload says how soon the consumer should claim.';
 
 -- _notify_job_queues: notifies the idle consumers of those jobs that are due within a minute, or
 -- that no longer count toward max_running.
@@ -9722,7 +9734,8 @@ begin
       case when behind then clock - interval '100 ms' else clock end,
       coalesce(lane.sweep_at, clock), lane.passed
     );
-    -- The horizon has ignored the producers before those 2 seconds.
+    -- The horizon has ignored the producers before those 2 seconds. One that has committed since
+    -- the snapshot above is not recorded, so its jobs wait for the lane's next sweep.
     if lane.head < waits_from and not _no_open_producer(lane.id) then
       perform _record_passed_producers(
         lane.id, lane.head, least(coalesce(first_ready.run_at, horizon), waits_from));
@@ -11893,12 +11906,12 @@ $$;
 
 comment on function _free_slots is 'Private: returns the number of a group''s slots not taken by holders or due unparked jobs. It returns 0 while the group is paused, exhausted or blocked by a dead job.';
 
--- _group_is_blocked: returns true only if a new job of a group would wait behind parked ones.
+-- _group_is_blocked: returns whether a new job of a group would wait behind parked ones.
 --
 -- Locks:  none.
 -- Raises: nothing.
--- Notes:  Producers call this to choose the payload of a notification. Above READ COMMITTED it
---         reads nothing, because that could make concurrent producers fail to serialize.
+-- Notes:  Producers call this to choose the payload of a notification. Under SERIALIZABLE it
+--         returns null, because a read could make concurrent producers fail to serialize.
 create or replace function _group_is_blocked(queue_id bigint, key text)
 returns boolean
 language plpgsql
@@ -11910,14 +11923,14 @@ set enable_bitmapscan = off
 set jit = off
 as $$
 begin
-  if not _is_read_committed() then
-    return false;
+  if current_setting('transaction_isolation') = 'serializable' then
+    return null;
   end if;
   return (select * from _has_parked_jobs(queue_id, key));
 end
 $$;
 
-comment on function _group_is_blocked is 'Private: returns true only if a new job of a group would wait behind parked ones.';
+comment on function _group_is_blocked is 'Private: returns whether a new job of a group would wait behind parked ones.';
 
 -- _group_is_due: returns whether the first unparked or queued job of a group is due in a lane.
 --
@@ -18093,10 +18106,11 @@ begin
     perform _check_jobs(target, payloads, headers, priorities, delays, run_ats);
   end if;
   if _is_due_soon(first_due, clock) and not _no_idle_consumer(target.id) then
-    perform _notify_of_jobs(target.id, can_start =>
-      first_due <= _now() and not _request_may_wait(shared) and exists (
-        select from unnest(coalesce(group_keys, '{null}')) k (group_key)
-        where not _is_held_back(target, k.group_key)));
+    perform _notify_of_jobs(target.id,
+      can_start => first_due <= _now() and not _request_may_wait(shared),
+      is_blocked => true = all (
+        select _is_held_back(target, k.group_key)
+        from (select distinct unnest(coalesce(group_keys, '{null}'))) k (group_key)));
   end if;
   return ids;
 end
@@ -18167,8 +18181,9 @@ begin
 
   -- A busy queue has no idle consumer, so its producers do not serialize on NOTIFY.
   if not _no_idle_consumer(target.id) then
-    perform _notify_of_jobs(target.id, can_start =>
-      run_at <= clock and not _request_may_wait(r) and not _is_held_back(target, r.group_key))
+    perform _notify_of_jobs(target.id,
+      can_start => run_at <= clock and not _request_may_wait(r),
+      is_blocked => _is_held_back(target, r.group_key))
     where _is_due_soon(run_at, clock);
   end if;
   return job_id;
@@ -18209,7 +18224,8 @@ begin
     perform _check_jobs(target, payloads, null, null, null, null);
   end if;
   if not _no_idle_consumer(target.id) then
-    perform _notify_of_jobs(target.id, can_start => not _is_held_back(target, null));
+    perform _notify_of_jobs(target.id,
+      can_start => true, is_blocked => _is_held_back(target, null));
   end if;
   return ids;
 end
@@ -18217,8 +18233,8 @@ $$;
 
 comment on function _insert_plain_batch is 'Private: does the same as _insert_new_batch for jobs that have only a payload.';
 
--- _is_held_back: returns true only if a new job must wait for the end of its queue's pause, or for
--- its group.
+-- _is_held_back: returns whether a new job must wait for the end of its queue's pause, or behind
+-- parked jobs of its group. It returns null if _group_is_blocked does.
 --
 -- Locks:  none.
 -- Raises: nothing.
@@ -18229,7 +18245,7 @@ stable
 return _is_paused(target.id, target.paused)
   or group_key is not null and _group_is_blocked(target.id, group_key);
 
-comment on function _is_held_back is 'Private: returns true only if a new job must wait for the end of its queue''s pause, or for its group.';
+comment on function _is_held_back is 'Private: returns whether a new job must wait for the end of its queue''s pause, or behind parked jobs of its group. It returns null if _group_is_blocked does.';
 
 -- _kept_by_replacement: returns the columns of a new job that depend on the job that it replaces:
 -- enqueued_at, run_at, resume_at, expires_at, turn, token and keep_done.
@@ -18537,8 +18553,9 @@ begin
       replaced.id, coalesce((_last_replacement(target.id, r.dedup_key)).calls, 0) + 1, timing);
   end if;
   if not _no_idle_consumer(target.id) then
-    perform _notify_of_jobs(target.id, can_start =>
-      kept.run_at <= clock and not _request_may_wait(r) and not _is_held_back(target, r.group_key))
+    perform _notify_of_jobs(target.id,
+      can_start => kept.run_at <= clock and not _request_may_wait(r),
+      is_blocked => _is_held_back(target, r.group_key))
     where _is_due_soon(coalesce(kept.resume_at, kept.run_at), clock);
   end if;
   return replaced.id;
@@ -23795,8 +23812,10 @@ begin
     t.keep_done, group_key, headers, payload
   from unnest(targets) t;
   if run_at < clock + interval '1 minute' then
-    perform _notify_of_jobs(t.id, can_start => run_at <= clock and not _is_held_back(t, group_key))
-    from unnest(targets) t;
+    perform _notify_of_jobs(t.id,
+      can_start => run_at <= clock, is_blocked => _is_held_back(t, group_key))
+    from unnest(targets) t
+    where not _no_idle_consumer(t.id);
   end if;
   return cardinality(targets)::bigint;
 end
@@ -37124,46 +37143,18 @@ $$;
 
 comment on function _dead_letter_expired is 'Private: dead-letters as many of these expired jobs as the budget allows, and returns their number.';
 
--- _defer_maintenance: makes this session's next claim from a queue skip its maintenance, if that
--- would only advance the heads.
+-- _defers_maintenance: returns whether the current claim has the option defer_maintenance. Such a
+-- claim runs maintenance only if its session has not yet swept the queue in the current second.
 --
 -- Locks:  none.
 -- Raises: nothing.
--- Notes:  The conditions are those under which _run_maintenance_steps neither sweeps nor fires
---         schedules. A session sweeps in each second, so the heads still advance once a second.
---         _set_next_maintenance needs extra_float_digits.
-create or replace function _defer_maintenance(queue text)
-returns void
-language plpgsql
-volatile
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-set extra_float_digits = 1
-as $$
-declare
-  clock constant timestamptz := _now();
-  unix_time constant double precision := date_part('epoch', clock);
-begin
-  -- Any time within the interval makes _maintenance_is_due false.
-  perform _set_next_maintenance(q.id, unix_time + _maintenance_interval() / 2)
-  from queue q
-  where q.name = _defer_maintenance.queue collate "C"
-    and q.current
-    -- The session has finished its sweep of the current second.
-    and floor(_next_maintenance_at(q.id)) = _sweep_second(unix_time)
-    and not exists (
-      select
-      from lane l
-      cross join _watermark(l.id) m
-      where l.id between _first_lane(q.id) and _last_lane(q.id) and _lane_sweep_is_due(m, clock)
-      offset 0);
-end
-$$;
+create or replace function _defers_maintenance()
+returns boolean
+language sql
+stable
+return (current_setting(_setting_name('deferred'), true) = 'true') is true;
 
-comment on function _defer_maintenance is 'Private: makes this session''s next claim from a queue skip its maintenance, if that would only advance the heads.';
+comment on function _defers_maintenance is 'Private: returns whether the current claim has the option defer_maintenance. Such a claim runs maintenance only if its session has not yet swept the queue in the current second.';
 
 -- _exhaustion_errors: returns the errors of jobs that die of an expired lease, in id order.
 --
@@ -37582,10 +37573,9 @@ set extra_float_digits = 1
 as $$
 declare
   clock constant double precision := date_part('epoch', _now());
-  due_at constant double precision := _next_maintenance_at(queue_id);
-  first_or_unfinished constant boolean := due_at = 0;
+  first_or_unfinished constant boolean := _next_maintenance_at(queue_id) = 0;
   -- A session's first call in each second sweeps.
-  sweep_due constant boolean := floor(due_at) <> _sweep_second(clock);
+  sweep_due constant boolean := not _sweep_is_done(queue_id, clock);
   next_at double precision := clock + _maintenance_interval();
   lanes_idle boolean;
   outcome text := 'finished';
@@ -38258,6 +38248,18 @@ $$;
 
 comment on function _select_queues_to_sweep is 'Private: returns the ids of the queues that sweep(n) visits, in order.';
 
+-- _set_deferred_maintenance: sets what _defers_maintenance returns.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _set_deferred_maintenance(defers boolean)
+returns text
+language sql
+volatile
+return set_config(_setting_name('deferred'), defers::text, true);
+
+comment on function _set_deferred_maintenance is 'Private: sets what _defers_maintenance returns.';
+
 -- _set_sweep_position: stores what _sweep_position returns.
 --
 -- Locks:  none.
@@ -38484,6 +38486,10 @@ as $$
 #variable_conflict use_column
 declare
   clock constant timestamptz := _now();
+  -- With defer_maintenance, the session's later claims of this second will not sweep.
+  due_by constant timestamptz := case when _defers_maintenance()
+    then to_timestamp(_sweep_second(date_part('epoch', clock)) + 1 - _maintenance_interval())
+    else clock end;
   lane bigint;
   swept record;
 begin
@@ -38501,7 +38507,7 @@ begin
     ) l
     left join _watermark(l.id) m on true
     where whole
-      or _lane_sweep_is_due(m, clock)
+      or _lane_sweep_is_due(m, due_by)
       -- The watermark does not show leases past the head.
       or cardinality(_expired_leases_past_head(
         l.id, m.head, m.head_id, _jobs_checked_past_head())) > 0
@@ -38995,6 +39001,19 @@ volatile
 return _set_next_maintenance(queue_id, 0);
 
 comment on function _record_unfinished_maintenance is 'Private: makes this session''s next claim from a queue continue its maintenance.';
+
+-- _sweep_is_done: returns whether this session has finished the maintenance of a queue in the
+-- current second.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _sweep_is_done(queue_id bigint, unix_time double precision)
+returns boolean
+language sql
+stable
+return floor(_next_maintenance_at(queue_id)) = _sweep_second(unix_time);
+
+comment on function _sweep_is_done is 'Private: returns whether this session has finished the maintenance of a queue in the current second.';
 
 -- _backlog_hint: returns doctor's advice for a backlog, which differs if workers would not help.
 --
@@ -42385,8 +42404,9 @@ tick, or until a job is due and `rate_limit` and `max_running` allow it to start
 special cases:
 
 * 50 if that time has passed.
-* At most 500 while another transaction has enqueued jobs that a claim cannot reach yet, because its
-  commit may send no notification. The queue's pause and limits still apply.
+* At most 500 while another transaction that has enqueued to the queue is open, and until its jobs
+  can be claimed, because its commit may send no notification. The queue's pause and limits still
+  apply. A transaction that has enqueued to more than 16 queues or priorities counts for all queues.
 * `max_ms` if the queue is empty or paused without an end, or all its jobs are blocked.
 * 1 if this session's claim stopped at a limit on its work, so that the next claim reaches further.
 
@@ -42605,9 +42625,10 @@ you sleep, and keep polling, because a notification can be missed. Pair each cal
 `wait_end`. A rollback does not undo the registration.
 
 Only an enqueue in another session notifies: a session does not see its own registration. The
-payload is `later` if the job is delayed or probably has to wait, and otherwise empty. Claim after
-either. If the queue is dropped and created again, call `wait_begin` again, because its channel
-changes.
+payload is empty for a ready job, `later` for one that is delayed or may wait for others, and
+`blocked` for one in a paused queue or behind waiting jobs of its group. It is only a hint, so claim
+after any payload. If the queue is dropped and created again, call `wait_begin` again, because its
+channel changes.
 
 Arguments:
   queue: The name of the queue.
@@ -43599,12 +43620,15 @@ begin
 
   -- 3. Maintain the queue, even if it is paused, since there may be no separate sweeper.
   if n > 0 and _maintenance_is_due(id, _now()) then
-    if not _maintain_for_claim(id) then
-      -- The watermark is within a long run of expired jobs, all of which this claim would read.
-      return;
+    -- Between the sweeps of two seconds, maintenance only advances the heads.
+    if not (_defers_maintenance() and _sweep_is_done(id, date_part('epoch', _now()))) then
+      if not _maintain_for_claim(id) then
+        -- The watermark is within a long run of expired jobs, all of which this claim would read.
+        return;
+      end if;
+      -- Maintenance may have added jobs, such as the queue's first one with a group.
+      must_read_lanes := true;
     end if;
-    -- Maintenance may have added jobs, such as the queue's first one with a group.
-    must_read_lanes := true;
   end if;
 
   -- 4. Prepare for groups, dependencies and max_run_time. A plain queue has none of them.
@@ -44040,7 +44064,6 @@ declare
   outcomes text[];
   with_next_claim boolean := false;
   defers_maintenance boolean := false;
-  listed text;
   next_claim record;
 begin
   -- 1. Read the options. Any key that remains is rejected in stage 3.
@@ -44070,9 +44093,7 @@ begin
 
   -- 3. Claim.
   if defers_maintenance then
-    foreach listed in array coalesce(queues, '{}') loop
-      perform _defer_maintenance(listed);
-    end loop;
+    perform _set_deferred_maintenance(true);
   end if;
   -- A single named queue has no list to check and no limits to share.
   if queues = array[queues[1]] and not _is_queue_pattern(queues[1])
@@ -44088,6 +44109,9 @@ begin
     perform _check_queue_list(queues, limits, by_group), _check_options(options);
     return query select * from _claim_from_queues(
       queues, worker, n, visibility_timeout, max_bytes, limits, by_group);
+  end if;
+  if defers_maintenance then
+    perform _set_deferred_maintenance(false);
   end if;
 
   -- 4. Report when to claim again, once for each named queue.
@@ -44123,8 +44147,8 @@ With the option `next_claim`, the result instead ends with a row for each queue 
 It has the queue's first `ordinal`, `queue`, `observed_at`, and one of these outcomes:
 
 * `idle`: no job is due before `run_at`, which is null if none is pending. A new job notifies an
-  idle consumer; see `wait_begin`. Keep polling for delayed jobs and expired leases. While another
-  transaction has enqueued jobs that a claim cannot reach yet, `run_at` is at most 0.5 seconds away.
+  idle consumer; see `wait_begin`. Keep polling for delayed jobs and expired leases. While
+  `claim_delay_ms` is at most 500 because of an open producer, `run_at` is as close.
 * `poll`: the same, but the next job may not notify, for example because `notify` is off.
 * `blocked`: a job is due. If a limit of the queue delays it, `run_at` is when it may start.
   Otherwise claim again at once if you got all the jobs that you asked for, or else in 50 ms.
@@ -44157,9 +44181,9 @@ Arguments:
 
 Options:
   next_claim: If true, also returns when to claim again.
-  defer_maintenance: If true, the claims from named queues run maintenance only if a sweep or
-    schedules are due, which is about once a second. Use it after a notification, to start the job
-    sooner. Do not use it for a backlog, in which each claim would scan the jobs of that second.
+  defer_maintenance: If true, only the session's first claim from a queue in each second runs
+    maintenance. That claim recovers leases and fires schedules. Use it after a notification, to
+    start the job sooner. In a backlog, each claim would scan the jobs of that second.
 
 Errors: JQ001, JQ005, 22023; 25001 as in `claim`.
 

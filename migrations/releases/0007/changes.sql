@@ -127,7 +127,8 @@ begin
       case when behind then clock - interval '100 ms' else clock end,
       coalesce(lane.sweep_at, clock), lane.passed
     );
-    -- The horizon has ignored the producers before those 2 seconds.
+    -- The horizon has ignored the producers before those 2 seconds. One that has committed since
+    -- the snapshot above is not recorded, so its jobs wait for the lane's next sweep.
     if lane.head < waits_from and not _no_open_producer(lane.id) then
       perform _record_passed_producers(
         lane.id, lane.head, least(coalesce(first_ready.run_at, horizon), waits_from));
@@ -443,38 +444,13 @@ return interval '500 ms';
 
 comment on function _commit_check_interval is 'Private: the time between the claims of an idle consumer while _awaits_commit is true.';
 
-create or replace function _defer_maintenance(queue text)
-returns void
-language plpgsql
-volatile
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-set extra_float_digits = 1
-as $$
-declare
-  clock constant timestamptz := _now();
-  unix_time constant double precision := date_part('epoch', clock);
-begin
-  -- Any time within the interval makes _maintenance_is_due false.
-  perform _set_next_maintenance(q.id, unix_time + _maintenance_interval() / 2)
-  from queue q
-  where q.name = _defer_maintenance.queue collate "C"
-    and q.current
-    -- The session has finished its sweep of the current second.
-    and floor(_next_maintenance_at(q.id)) = _sweep_second(unix_time)
-    and not exists (
-      select
-      from lane l
-      cross join _watermark(l.id) m
-      where l.id between _first_lane(q.id) and _last_lane(q.id) and _lane_sweep_is_due(m, clock)
-      offset 0);
-end
-$$;
+create or replace function _defers_maintenance()
+returns boolean
+language sql
+stable
+return (current_setting(_setting_name('deferred'), true) = 'true') is true;
 
-comment on function _defer_maintenance is 'Private: makes this session''s next claim from a queue skip its maintenance, if that would only advance the heads.';
+comment on function _defers_maintenance is 'Private: returns whether the current claim has the option defer_maintenance. Such a claim runs maintenance only if its session has not yet swept the queue in the current second.';
 
 create or replace function _delete_queue_rows(queue_id bigint, n integer)
 returns void
@@ -869,14 +845,14 @@ set enable_bitmapscan = off
 set jit = off
 as $$
 begin
-  if not _is_read_committed() then
-    return false;
+  if current_setting('transaction_isolation') = 'serializable' then
+    return null;
   end if;
   return (select * from _has_parked_jobs(queue_id, key));
 end
 $$;
 
-comment on function _group_is_blocked is 'Private: returns true only if a new job of a group would wait behind parked ones.';
+comment on function _group_is_blocked is 'Private: returns whether a new job of a group would wait behind parked ones.';
 
 create or replace function _handle_failover()
 returns void
@@ -1299,10 +1275,11 @@ begin
     perform _check_jobs(target, payloads, headers, priorities, delays, run_ats);
   end if;
   if _is_due_soon(first_due, clock) and not _no_idle_consumer(target.id) then
-    perform _notify_of_jobs(target.id, can_start =>
-      first_due <= _now() and not _request_may_wait(shared) and exists (
-        select from unnest(coalesce(group_keys, '{null}')) k (group_key)
-        where not _is_held_back(target, k.group_key)));
+    perform _notify_of_jobs(target.id,
+      can_start => first_due <= _now() and not _request_may_wait(shared),
+      is_blocked => true = all (
+        select _is_held_back(target, k.group_key)
+        from (select distinct unnest(coalesce(group_keys, '{null}'))) k (group_key)));
   end if;
   return ids;
 end
@@ -1366,8 +1343,9 @@ begin
 
   -- A busy queue has no idle consumer, so its producers do not serialize on NOTIFY.
   if not _no_idle_consumer(target.id) then
-    perform _notify_of_jobs(target.id, can_start =>
-      run_at <= clock and not _request_may_wait(r) and not _is_held_back(target, r.group_key))
+    perform _notify_of_jobs(target.id,
+      can_start => run_at <= clock and not _request_may_wait(r),
+      is_blocked => _is_held_back(target, r.group_key))
     where _is_due_soon(run_at, clock);
   end if;
   return job_id;
@@ -1400,7 +1378,8 @@ begin
     perform _check_jobs(target, payloads, null, null, null, null);
   end if;
   if not _no_idle_consumer(target.id) then
-    perform _notify_of_jobs(target.id, can_start => not _is_held_back(target, null));
+    perform _notify_of_jobs(target.id,
+      can_start => true, is_blocked => _is_held_back(target, null));
   end if;
   return ids;
 end
@@ -1413,7 +1392,7 @@ stable
 return _is_paused(target.id, target.paused)
   or group_key is not null and _group_is_blocked(target.id, group_key);
 
-comment on function _is_held_back is 'Private: returns true only if a new job must wait for the end of its queue''s pause, or for its group.';
+comment on function _is_held_back is 'Private: returns whether a new job must wait for the end of its queue''s pause, or behind parked jobs of its group. It returns null if _group_is_blocked does.';
 
 create or replace function _is_own_function(signature text)
 returns boolean
@@ -1506,6 +1485,70 @@ end
 $$;
 
 comment on function _lock_oldest_dead_jobs is 'Private: locks the oldest n dead jobs of a queue that are not among `skipped`, and returns their sorted ids. A null n selects all.';
+
+create or replace function _maintain_for_claim(queue_id bigint)
+returns boolean
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+set extra_float_digits = 1
+as $$
+declare
+  clock constant double precision := date_part('epoch', _now());
+  first_or_unfinished constant boolean := _next_maintenance_at(queue_id) = 0;
+  -- A session's first call in each second sweeps.
+  sweep_due constant boolean := not _sweep_is_done(queue_id, clock);
+  next_at double precision := clock + _maintenance_interval();
+  lanes_idle boolean;
+  outcome text := 'finished';
+begin
+  -- A watermark from the last interval shows that maintenance has just run. It must be from the
+  -- current second, so that at least one session sweeps in each second.
+  perform
+  from lane l
+  cross join _watermark(l.id) m
+  where l.id between _first_lane(queue_id) and _last_lane(queue_id)
+    and date_part('epoch', m.made_at)
+      between greatest(clock, _sweep_second(clock)) - _maintenance_interval() and next_at;
+  if found and not first_or_unfinished then
+    perform _set_next_maintenance(queue_id, next_at);
+    return true;
+  end if;
+
+  -- The lanes are idle if none can be removed, needs a new watermark or has a due job.
+  select count(*) <= 1 + _max_drained_lanes() and not bool_or(
+    (m.busy or (m.tail, m.tail_id) < (m.head, m.head_id)) is true or exists (
+      select from job j
+      where j.lane_id = l.id
+        and j.lane_id > 0
+        and (j.run_at, j.id) >= (coalesce(m.tail, '-infinity'), coalesce(m.tail_id, 0))
+        and j.run_at <= to_timestamp(clock)
+      offset 0))
+  into lanes_idle
+  from lane l
+  left join _watermark(l.id) m on m.head <= to_timestamp(clock)
+  where l.id between _first_lane(queue_id) and _last_lane(queue_id);
+  if sweep_due or not lanes_idle then
+    outcome := _run_maintenance_steps(queue_id, sweep_due, lanes_idle);
+  end if;
+
+  if outcome <> 'finished' then
+    perform _record_unfinished_maintenance(queue_id);
+    -- A claim that starts within a run of expired jobs would read the rest of the run.
+    return outcome <> 'head behind';
+  end if;
+  -- A single consumer needs time to work between long sweeps.
+  if date_part('epoch', _now()) > clock + _maintenance_interval() / 2 then
+    next_at := date_part('epoch', _now()) + _maintenance_interval();
+  end if;
+  perform _set_next_maintenance(queue_id, next_at);
+  return true;
+end
+$$;
 
 create or replace function _matching_queues(pattern text)
 returns setof queue
@@ -1677,7 +1720,11 @@ begin
 end
 $$;
 
-create or replace function _notify_of_jobs(queue_id bigint, can_start boolean)
+create or replace function _notify_of_jobs(
+  queue_id bigint,
+  can_start boolean,
+  is_blocked boolean default false
+)
 returns void
 language plpgsql
 volatile
@@ -1695,12 +1742,15 @@ begin
   if exists (
     select from queue q where q.id = _notify_of_jobs.queue_id and q.current and q.notify)
   then
-    perform pg_notify(_channel(queue_id), case when can_start then '' else 'later' end);
+    perform pg_notify(_channel(queue_id), case
+      when is_blocked then 'blocked'
+      when can_start and not is_blocked then ''
+      else 'later' end);
   end if;
 end
 $$;
 
-comment on function _notify_of_jobs is 'Private: sends a notification if the queue has an idle consumer and notify is on. Its payload is empty if a job can start, and otherwise `later`.';
+comment on function _notify_of_jobs is 'Private: sends a notification if the queue has an idle consumer and notify is on. Its payload says how soon the consumer should claim.';
 
 create or replace function _notify_queue_change(changed queue, dropped boolean)
 returns void
@@ -1971,10 +2021,10 @@ begin
     '_dedup_window(text,interval)',
     '_defer_group_unparks(queue,bigint)',
     '_defer_link_flag(bigint)',
-    '_defer_maintenance(text)',
     '_defer_replacement(queue,job_request)',
     '_defer_suspects(bigint[],text)',
     '_deferred_link_flags()',
+    '_defers_maintenance()',
     '_delete_dead_jobs(bigint[])',
     '_delete_done_job(bigint)',
     '_delete_for_replace(bigint)',
@@ -2361,7 +2411,7 @@ begin
     '_nothing_to_sweep(bigint,timestamp with time zone)',
     '_notify_if_idle(bigint)',
     '_notify_job_queues(bigint[])',
-    '_notify_of_jobs(bigint,boolean)',
+    '_notify_of_jobs(bigint,boolean,boolean)',
     '_notify_queue_change(queue,boolean)',
     '_notify_running(bigint[])',
     '_now()',
@@ -2558,6 +2608,7 @@ begin
     '_serves_queue(text[],text)',
     '_set_budget(jsonb)',
     '_set_deferred_link_flags(bigint[])',
+    '_set_deferred_maintenance(boolean)',
     '_set_import_lines_read(bigint)',
     '_set_initial_state(bigint[],jsonb)',
     '_set_keep_done(bigint[],bigint[],interval[],text[])',
@@ -2637,6 +2688,7 @@ begin
     '_sweep_follow_ups(integer)',
     '_sweep_group_limits(integer)',
     '_sweep_history()',
+    '_sweep_is_done(bigint,double precision)',
     '_sweep_job_retentions(integer)',
     '_sweep_keys(bigint,integer,boolean)',
     '_sweep_lane(bigint,integer,boolean)',
@@ -2974,6 +3026,101 @@ end
 $$;
 
 comment on function _own_objects is 'Private: returns the signature of each function, and the name of each table, view, sequence and type, that this release or an earlier one installs.';
+
+create or replace function _prepare_claim(
+  queue text,
+  worker text,
+  n integer,
+  visibility_timeout interval,
+  max_bytes bigint,
+  out max_jobs integer,
+  out custom_timeout interval,
+  out id bigint,
+  out version bigint,
+  out default_timeout interval,
+  out max_attempts integer,
+  out max_run_time interval,
+  out has_limits boolean,
+  out has_groups boolean,
+  out has_side_rows boolean
+)
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  has_pause boolean;
+  must_read_lanes boolean;
+begin
+  -- 1. Read the queue.
+  loop
+    select q.id, q.version, q.visibility_timeout, q.max_attempts, q.paused,
+      coalesce(q.max_running, q.rate_limit) is not null,
+      exists (
+        select from lane l
+        where l.id between _first_lane(q.id) and _last_lane(q.id)
+          and (l.ordered or _lane_has_side_rows(l)))
+    into id, version, default_timeout, max_attempts, has_pause, has_limits, must_read_lanes
+    from queue q
+    where q.name = _prepare_claim.queue collate "C" and q.current;
+    exit when found;
+    -- test point: claim missing queue
+    perform _find_queue(queue);  -- Raises an error, unless the queue has just been created.
+  end loop;
+
+  -- 2. Check the arguments.
+  if visibility_timeout is not null then
+    perform _check_lease('visibility_timeout', visibility_timeout);
+    custom_timeout := _fixed_interval(visibility_timeout);
+  end if;
+  if (octet_length(worker) between 1 and 200) is not true then
+    raise exception 'worker must be a label of 1 to 200 bytes'
+      using errcode = '22023',
+        detail = coalesce('worker has ' || octet_length(worker) || ' bytes', 'worker is null'),
+        hint = 'Use the host name and process id, for example.';
+  end if;
+
+  -- 3. Maintain the queue, even if it is paused, since there may be no separate sweeper.
+  if n > 0 and _maintenance_is_due(id, _now()) then
+    -- Between the sweeps of two seconds, maintenance only advances the heads.
+    if not (_defers_maintenance() and _sweep_is_done(id, date_part('epoch', _now()))) then
+      if not _maintain_for_claim(id) then
+        -- The watermark is within a long run of expired jobs, all of which this claim would read.
+        return;
+      end if;
+      -- Maintenance may have added jobs, such as the queue's first one with a group.
+      must_read_lanes := true;
+    end if;
+  end if;
+
+  -- 4. Prepare for groups, dependencies and max_run_time. A plain queue has none of them.
+  if must_read_lanes then
+    select bool_or(l.ordered), bool_or(_lane_has_side_rows(l)) into has_groups, has_side_rows
+    from lane l where l.id between _first_lane(_prepare_claim.id) and _last_lane(_prepare_claim.id);
+    -- One flag of the lane covers both jobs that wait for others and the queue's max_run_time.
+    if has_side_rows then
+      -- Even a call that claims nothing applies on_dead to the first jobs.
+      perform _evaluate_lane_heads(id, greatest(n, 0));
+      max_run_time := _queue_run_limit(id);
+    end if;
+  end if;
+
+  -- 5. Decide how many jobs to lease. This comes last, because stages 3 and 4 make jobs ready.
+  if (n > 0) is not true then
+    return;
+  elsif has_pause then
+    -- A timed pause may have reached its end.
+    if _pause_end(id) > _now() then
+      return;
+    end if;
+  end if;
+  if max_bytes is null then
+    max_jobs := n;
+  else
+    max_jobs := _count_within_bytes(id, n, max_bytes);
+  end if;
+end
+$$;
 
 create or replace function _prepare_first_registration()
 returns text
@@ -3376,8 +3523,9 @@ begin
       replaced.id, coalesce((_last_replacement(target.id, r.dedup_key)).calls, 0) + 1, timing);
   end if;
   if not _no_idle_consumer(target.id) then
-    perform _notify_of_jobs(target.id, can_start =>
-      kept.run_at <= clock and not _request_may_wait(r) and not _is_held_back(target, r.group_key))
+    perform _notify_of_jobs(target.id,
+      can_start => kept.run_at <= clock and not _request_may_wait(r),
+      is_blocked => _is_held_back(target, r.group_key))
     where _is_due_soon(coalesce(kept.resume_at, kept.run_at), clock);
   end if;
   return replaced.id;
@@ -3495,6 +3643,14 @@ end
 $$;
 
 comment on function _schema_relations is 'Private: returns the tables, views and sequences in this schema, and whether each belongs to the queue. The others belong to an application that shares the schema.';
+
+create or replace function _set_deferred_maintenance(defers boolean)
+returns text
+language sql
+volatile
+return set_config(_setting_name('deferred'), defers::text, true);
+
+comment on function _set_deferred_maintenance is 'Private: sets what _defers_maintenance returns.';
 
 create or replace function _set_run_time(subject job, wanted timestamptz)
 returns void
@@ -3671,6 +3827,14 @@ as $$
   where (select r.relkind from pg_class r where r.oid = c.relation) <> 'p'
 $$;
 
+create or replace function _sweep_is_done(queue_id bigint, unix_time double precision)
+returns boolean
+language sql
+stable
+return floor(_next_maintenance_at(queue_id)) = _sweep_second(unix_time);
+
+comment on function _sweep_is_done is 'Private: returns whether this session has finished the maintenance of a queue in the current second.';
+
 create or replace function _sweep_lanes(
   queue_id bigint,
   n integer,
@@ -3690,6 +3854,10 @@ as $$
 #variable_conflict use_column
 declare
   clock constant timestamptz := _now();
+  -- With defer_maintenance, the session's later claims of this second will not sweep.
+  due_by constant timestamptz := case when _defers_maintenance()
+    then to_timestamp(_sweep_second(date_part('epoch', clock)) + 1 - _maintenance_interval())
+    else clock end;
   lane bigint;
   swept record;
 begin
@@ -3707,7 +3875,7 @@ begin
     ) l
     left join _watermark(l.id) m on true
     where whole
-      or _lane_sweep_is_due(m, clock)
+      or _lane_sweep_is_due(m, due_by)
       -- The watermark does not show leases past the head.
       or cardinality(_expired_leases_past_head(
         l.id, m.head, m.head_id, _jobs_checked_past_head())) > 0
@@ -3736,8 +3904,9 @@ tick, or until a job is due and `rate_limit` and `max_running` allow it to start
 special cases:
 
 * 50 if that time has passed.
-* At most 500 while another transaction has enqueued jobs that a claim cannot reach yet, because its
-  commit may send no notification. The queue's pause and limits still apply.
+* At most 500 while another transaction that has enqueued to the queue is open, and until its jobs
+  can be claimed, because its commit may send no notification. The queue's pause and limits still
+  apply. A transaction that has enqueued to more than 16 queues or priorities counts for all queues.
 * `max_ms` if the queue is empty or paused without an end, or all its jobs are blocked.
 * 1 if this session's claim stopped at a limit on its work, so that the next claim reaches further.
 
@@ -4156,8 +4325,10 @@ begin
     t.keep_done, group_key, headers, payload
   from unnest(targets) t;
   if run_at < clock + interval '1 minute' then
-    perform _notify_of_jobs(t.id, can_start => run_at <= clock and not _is_held_back(t, group_key))
-    from unnest(targets) t;
+    perform _notify_of_jobs(t.id,
+      can_start => run_at <= clock, is_blocked => _is_held_back(t, group_key))
+    from unnest(targets) t
+    where not _no_idle_consumer(t.id);
   end if;
   return cardinality(targets)::bigint;
 end
@@ -4574,7 +4745,6 @@ declare
   outcomes text[];
   with_next_claim boolean := false;
   defers_maintenance boolean := false;
-  listed text;
   next_claim record;
 begin
   -- 1. Read the options. Any key that remains is rejected in stage 3.
@@ -4604,9 +4774,7 @@ begin
 
   -- 3. Claim.
   if defers_maintenance then
-    foreach listed in array coalesce(queues, '{}') loop
-      perform _defer_maintenance(listed);
-    end loop;
+    perform _set_deferred_maintenance(true);
   end if;
   -- A single named queue has no list to check and no limits to share.
   if queues = array[queues[1]] and not _is_queue_pattern(queues[1])
@@ -4622,6 +4790,9 @@ begin
     perform _check_queue_list(queues, limits, by_group), _check_options(options);
     return query select * from _claim_from_queues(
       queues, worker, n, visibility_timeout, max_bytes, limits, by_group);
+  end if;
+  if defers_maintenance then
+    perform _set_deferred_maintenance(false);
   end if;
 
   -- 4. Report when to claim again, once for each named queue.
@@ -4657,8 +4828,8 @@ With the option `next_claim`, the result instead ends with a row for each queue 
 It has the queue's first `ordinal`, `queue`, `observed_at`, and one of these outcomes:
 
 * `idle`: no job is due before `run_at`, which is null if none is pending. A new job notifies an
-  idle consumer; see `wait_begin`. Keep polling for delayed jobs and expired leases. While another
-  transaction has enqueued jobs that a claim cannot reach yet, `run_at` is at most 0.5 seconds away.
+  idle consumer; see `wait_begin`. Keep polling for delayed jobs and expired leases. While
+  `claim_delay_ms` is at most 500 because of an open producer, `run_at` is as close.
 * `poll`: the same, but the next job may not notify, for example because `notify` is off.
 * `blocked`: a job is due. If a limit of the queue delays it, `run_at` is when it may start.
   Otherwise claim again at once if you got all the jobs that you asked for, or else in 50 ms.
@@ -4691,9 +4862,9 @@ Arguments:
 
 Options:
   next_claim: If true, also returns when to claim again.
-  defer_maintenance: If true, the claims from named queues run maintenance only if a sweep or
-    schedules are due, which is about once a second. Use it after a notification, to start the job
-    sooner. Do not use it for a backlog, in which each claim would scan the jobs of that second.
+  defer_maintenance: If true, only the session's first claim from a queue in each second runs
+    maintenance. That claim recovers leases and fires schedules. Use it after a notification, to
+    start the job sooner. In a backlog, each claim would scan the jobs of that second.
 
 Errors: JQ001, JQ005, 22023; 25001 as in `claim`.
 
@@ -4711,9 +4882,10 @@ you sleep, and keep polling, because a notification can be missed. Pair each cal
 `wait_end`. A rollback does not undo the registration.
 
 Only an enqueue in another session notifies: a session does not see its own registration. The
-payload is `later` if the job is delayed or probably has to wait, and otherwise empty. Claim after
-either. If the queue is dropped and created again, call `wait_begin` again, because its channel
-changes.
+payload is empty for a ready job, `later` for one that is delayed or may wait for others, and
+`blocked` for one in a paused queue or behind waiting jobs of its group. It is only a hint, so claim
+after any payload. If the queue is dropped and created again, call `wait_begin` again, because its
+channel changes.
 
 Arguments:
   queue: The name of the queue.

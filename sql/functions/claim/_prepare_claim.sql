@@ -62,12 +62,15 @@ begin
 
   -- 3. Maintain the queue, even if it is paused, since there may be no separate sweeper.
   if n > 0 and _maintenance_is_due(id, _now()) then
-    if not _maintain_for_claim(id) then
-      -- The watermark is within a long run of expired jobs, all of which this claim would read.
-      return;
+    -- Between the sweeps of two seconds, maintenance only advances the heads.
+    if not (_defers_maintenance() and _sweep_is_done(id, date_part('epoch', _now()))) then
+      if not _maintain_for_claim(id) then
+        -- The watermark is within a long run of expired jobs, all of which this claim would read.
+        return;
+      end if;
+      -- Maintenance may have added jobs, such as the queue's first one with a group.
+      must_read_lanes := true;
     end if;
-    -- Maintenance may have added jobs, such as the queue's first one with a group.
-    must_read_lanes := true;
   end if;
 
   -- 4. Prepare for groups, dependencies and max_run_time. A plain queue has none of them.

@@ -51,7 +51,6 @@ declare
   outcomes text[];
   with_next_claim boolean := false;
   defers_maintenance boolean := false;
-  listed text;
   next_claim record;
 begin
   -- 1. Read the options. Any key that remains is rejected in stage 3.
@@ -81,9 +80,7 @@ begin
 
   -- 3. Claim.
   if defers_maintenance then
-    foreach listed in array coalesce(queues, '{}') loop
-      perform _defer_maintenance(listed);
-    end loop;
+    perform _set_deferred_maintenance(true);
   end if;
   -- A single named queue has no list to check and no limits to share.
   if queues = array[queues[1]] and not _is_queue_pattern(queues[1])
@@ -99,6 +96,9 @@ begin
     perform _check_queue_list(queues, limits, by_group), _check_options(options);
     return query select * from _claim_from_queues(
       queues, worker, n, visibility_timeout, max_bytes, limits, by_group);
+  end if;
+  if defers_maintenance then
+    perform _set_deferred_maintenance(false);
   end if;
 
   -- 4. Report when to claim again, once for each named queue.
@@ -134,8 +134,8 @@ With the option `next_claim`, the result instead ends with a row for each queue 
 It has the queue's first `ordinal`, `queue`, `observed_at`, and one of these outcomes:
 
 * `idle`: no job is due before `run_at`, which is null if none is pending. A new job notifies an
-  idle consumer; see `wait_begin`. Keep polling for delayed jobs and expired leases. While another
-  transaction has enqueued jobs that a claim cannot reach yet, `run_at` is at most 0.5 seconds away.
+  idle consumer; see `wait_begin`. Keep polling for delayed jobs and expired leases. While
+  `claim_delay_ms` is at most 500 because of an open producer, `run_at` is as close.
 * `poll`: the same, but the next job may not notify, for example because `notify` is off.
 * `blocked`: a job is due. If a limit of the queue delays it, `run_at` is when it may start.
   Otherwise claim again at once if you got all the jobs that you asked for, or else in 50 ms.
@@ -168,9 +168,9 @@ Arguments:
 
 Options:
   next_claim: If true, also returns when to claim again.
-  defer_maintenance: If true, the claims from named queues run maintenance only if a sweep or
-    schedules are due, which is about once a second. Use it after a notification, to start the job
-    sooner. Do not use it for a backlog, in which each claim would scan the jobs of that second.
+  defer_maintenance: If true, only the session's first claim from a queue in each second runs
+    maintenance. That claim recovers leases and fires schedules. Use it after a notification, to
+    start the job sooner. In a backlog, each claim would scan the jobs of that second.
 
 Errors: JQ001, JQ005, 22023; 25001 as in `claim`.
 

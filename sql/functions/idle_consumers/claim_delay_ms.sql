@@ -41,8 +41,9 @@ tick, or until a job is due and `rate_limit` and `max_running` allow it to start
 special cases:
 
 * 50 if that time has passed.
-* At most 500 while another transaction has enqueued jobs that a claim cannot reach yet, because its
-  commit may send no notification. The queue's pause and limits still apply.
+* At most 500 while another transaction that has enqueued to the queue is open, and until its jobs
+  can be claimed, because its commit may send no notification. The queue's pause and limits still
+  apply. A transaction that has enqueued to more than 16 queues or priorities counts for all queues.
 * `max_ms` if the queue is empty or paused without an end, or all its jobs are blocked.
 * 1 if this session's claim stopped at a limit on its work, so that the next claim reaches further.
 

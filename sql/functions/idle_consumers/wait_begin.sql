@@ -30,9 +30,10 @@ you sleep, and keep polling, because a notification can be missed. Pair each cal
 `wait_end`. A rollback does not undo the registration.
 
 Only an enqueue in another session notifies: a session does not see its own registration. The
-payload is `later` if the job is delayed or probably has to wait, and otherwise empty. Claim after
-either. If the queue is dropped and created again, call `wait_begin` again, because its channel
-changes.
+payload is empty for a ready job, `later` for one that is delayed or may wait for others, and
+`blocked` for one in a paused queue or behind waiting jobs of its group. It is only a hint, so claim
+after any payload. If the queue is dropped and created again, call `wait_begin` again, because its
+channel changes.
 
 Arguments:
   queue: The name of the queue.

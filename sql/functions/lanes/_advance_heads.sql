@@ -100,7 +100,8 @@ begin
       case when behind then clock - interval '100 ms' else clock end,
       coalesce(lane.sweep_at, clock), lane.passed
     );
-    -- The horizon has ignored the producers before those 2 seconds.
+    -- The horizon has ignored the producers before those 2 seconds. One that has committed since
+    -- the snapshot above is not recorded, so its jobs wait for the lane's next sweep.
     if lane.head < waits_from and not _no_open_producer(lane.id) then
       perform _record_passed_producers(
         lane.id, lane.head, least(coalesce(first_ready.run_at, horizon), waits_from));

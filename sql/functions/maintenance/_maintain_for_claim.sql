@@ -17,10 +17,9 @@ set extra_float_digits = 1
 as $$
 declare
   clock constant double precision := date_part('epoch', _now());
-  due_at constant double precision := _next_maintenance_at(queue_id);
-  first_or_unfinished constant boolean := due_at = 0;
+  first_or_unfinished constant boolean := _next_maintenance_at(queue_id) = 0;
   -- A session's first call in each second sweeps.
-  sweep_due constant boolean := floor(due_at) <> _sweep_second(clock);
+  sweep_due constant boolean := not _sweep_is_done(queue_id, clock);
   next_at double precision := clock + _maintenance_interval();
   lanes_idle boolean;
   outcome text := 'finished';

@@ -23,6 +23,10 @@ as $$
 #variable_conflict use_column
 declare
   clock constant timestamptz := _now();
+  -- With defer_maintenance, the session's later claims of this second will not sweep.
+  due_by constant timestamptz := case when _defers_maintenance()
+    then to_timestamp(_sweep_second(date_part('epoch', clock)) + 1 - _maintenance_interval())
+    else clock end;
   lane bigint;
   swept record;
 begin
@@ -40,7 +44,7 @@ begin
     ) l
     left join _watermark(l.id) m on true
     where whole
-      or _lane_sweep_is_due(m, clock)
+      or _lane_sweep_is_due(m, due_by)
       -- The watermark does not show leases past the head.
       or cardinality(_expired_leases_past_head(
         l.id, m.head, m.head_id, _jobs_checked_past_head())) > 0

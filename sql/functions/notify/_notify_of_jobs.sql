@@ -1,5 +1,5 @@
 -- _notify_of_jobs: sends a notification if the queue has an idle consumer and notify is on. Its
--- payload is empty if a job can start, and otherwise `later`.
+-- payload says how soon the consumer should claim.
 --
 -- Locks:  tries the queue's idle lock and releases it at once.
 -- Raises: nothing.
@@ -8,8 +8,13 @@
 --         unavailable even in shared mode, because another producer then has it exclusively. The
 --         test runs three times because another producer's shared attempt looks like a consumer. A
 --         consumer that becomes idle after the test finds the job by polling.
---         A consumer that gets no job after an empty payload can conclude that another was quicker.
-create or replace function _notify_of_jobs(queue_id bigint, can_start boolean)
+--         `can_start` is false if the jobs are delayed or may wait for others. `is_blocked` is true
+--         if they wait for an event that will notify, and null if the caller cannot find that out.
+create or replace function _notify_of_jobs(
+  queue_id bigint,
+  can_start boolean,
+  is_blocked boolean default false
+)
 returns void
 language plpgsql
 volatile
@@ -27,7 +32,10 @@ begin
   if exists (
     select from queue q where q.id = _notify_of_jobs.queue_id and q.current and q.notify)
   then
-    perform pg_notify(_channel(queue_id), case when can_start then '' else 'later' end);
+    perform pg_notify(_channel(queue_id), case
+      when is_blocked then 'blocked'
+      when can_start and not is_blocked then ''
+      else 'later' end);
   end if;
 end
 $$;

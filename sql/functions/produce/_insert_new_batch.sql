@@ -78,10 +78,11 @@ begin
     perform _check_jobs(target, payloads, headers, priorities, delays, run_ats);
   end if;
   if _is_due_soon(first_due, clock) and not _no_idle_consumer(target.id) then
-    perform _notify_of_jobs(target.id, can_start =>
-      first_due <= _now() and not _request_may_wait(shared) and exists (
-        select from unnest(coalesce(group_keys, '{null}')) k (group_key)
-        where not _is_held_back(target, k.group_key)));
+    perform _notify_of_jobs(target.id,
+      can_start => first_due <= _now() and not _request_may_wait(shared),
+      is_blocked => true = all (
+        select _is_held_back(target, k.group_key)
+        from (select distinct unnest(coalesce(group_keys, '{null}'))) k (group_key)));
   end if;
   return ids;
 end

@@ -61,8 +61,9 @@ begin
 
   -- A busy queue has no idle consumer, so its producers do not serialize on NOTIFY.
   if not _no_idle_consumer(target.id) then
-    perform _notify_of_jobs(target.id, can_start =>
-      run_at <= clock and not _request_may_wait(r) and not _is_held_back(target, r.group_key))
+    perform _notify_of_jobs(target.id,
+      can_start => run_at <= clock and not _request_may_wait(r),
+      is_blocked => _is_held_back(target, r.group_key))
     where _is_due_soon(run_at, clock);
   end if;
   return job_id;

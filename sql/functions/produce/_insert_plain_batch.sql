@@ -30,7 +30,8 @@ begin
     perform _check_jobs(target, payloads, null, null, null, null);
   end if;
   if not _no_idle_consumer(target.id) then
-    perform _notify_of_jobs(target.id, can_start => not _is_held_back(target, null));
+    perform _notify_of_jobs(target.id,
+      can_start => true, is_blocked => _is_held_back(target, null));
   end if;
   return ids;
 end

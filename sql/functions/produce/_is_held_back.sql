@@ -1,5 +1,5 @@
--- _is_held_back: returns true only if a new job must wait for the end of its queue's pause, or for
--- its group.
+-- _is_held_back: returns whether a new job must wait for the end of its queue's pause, or behind
+-- parked jobs of its group. It returns null if _group_is_blocked does.
 --
 -- Locks:  none.
 -- Raises: nothing.

@@ -60,8 +60,9 @@ begin
       replaced.id, coalesce((_last_replacement(target.id, r.dedup_key)).calls, 0) + 1, timing);
   end if;
   if not _no_idle_consumer(target.id) then
-    perform _notify_of_jobs(target.id, can_start =>
-      kept.run_at <= clock and not _request_may_wait(r) and not _is_held_back(target, r.group_key))
+    perform _notify_of_jobs(target.id,
+      can_start => kept.run_at <= clock and not _request_may_wait(r),
+      is_blocked => _is_held_back(target, r.group_key))
     where _is_due_soon(coalesce(kept.resume_at, kept.run_at), clock);
   end if;
   return replaced.id;

@@ -102,8 +102,10 @@ begin
     t.keep_done, group_key, headers, payload
   from unnest(targets) t;
   if run_at < clock + interval '1 minute' then
-    perform _notify_of_jobs(t.id, can_start => run_at <= clock and not _is_held_back(t, group_key))
-    from unnest(targets) t;
+    perform _notify_of_jobs(t.id,
+      can_start => run_at <= clock, is_blocked => _is_held_back(t, group_key))
+    from unnest(targets) t
+    where not _no_idle_consumer(t.id);
   end if;
   return cardinality(targets)::bigint;
 end

@@ -20,13 +20,11 @@ writes do not determine the waits.
 | Jobs | Limit of the extra wait | Reason |
 |---|---|---|
 | With a late commit | 2 s | They start [about a second](howto/transactions.md) after the commit |
-| The first in a queue created again | Twice `poll_interval` | A worker finds the queue by polling |
 | All others | 2 s, and 0.5 s at the 99th percentile | A notification announces them |
 
-Each series except that of the first jobs needs 100 measured jobs, so a much shorter run fails.
+Each series except that of the first jobs in a queue created again needs 100 measured jobs, so a much shorter run fails.
 """
 
-import inspect
 import math
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack
@@ -37,10 +35,8 @@ from harness.load.pickup import Pickup
 from harness.load.pickup_patterns import PATTERNS, Series
 from lab.environment import describe, installed_databases, private_server
 from lab.records import Outcome
-from pgq_sql import Worker
 
 MINUTES = 2
-POLL_INTERVAL = inspect.signature(Worker).parameters["poll_interval"].default
 
 
 class Limits(NamedTuple):
@@ -54,7 +50,7 @@ class Limits(NamedTuple):
 LIMITS = dict.fromkeys(Series, Limits()) | {
     Series.AFTER_BACKLOG: Limits(math.inf),
     Series.LATE_IN_SOAK: Limits(math.inf),
-    Series.FIRST_IN_NEW_QUEUE: Limits(math.inf, 2 * POLL_INTERVAL.total_seconds(), jobs=1),
+    Series.FIRST_IN_NEW_QUEUE: Limits(jobs=1),
 }
 
 

@@ -63,14 +63,9 @@ def test_a_job_that_can_start_has_an_empty_payload(conn, payloads, before, call)
         ("", f"enqueue_many('q', {TWO}, delays => '{{5 s, 6 s}}')"),
         ("", "publish('topic', delay => '5 s')"),
         ("", "schedule('tick', 'q', cron => '* * * * *')"),
-        (BUSY_GROUP, "enqueue('q', group_key => 'busy')"),
-        (BUSY_GROUP, f"enqueue_many('q', {TWO}, group_keys => '{{busy, busy}}')"),
-        (BUSY_GROUP, "publish('topic', group_key => 'busy')"),
         (RUNNING, "enqueue('q', depends_on => '{1}')"),
         (RUNNING, "retry(1, 1, 'e', '5 s')"),
         (RUNNING, "release(1, 1, '5 s')"),
-        (PAUSED, "enqueue('q')"),
-        (PAUSED, f"enqueue_many('q', {TWO})"),
         ("select enqueue('q')", "reschedule(1, delay => '5 s')"),
         (
             "select enqueue('q', dedup_key => 'k', delay => '1 day')",
@@ -83,10 +78,37 @@ def test_a_job_that_must_wait_has_the_payload_later(conn, payloads, before, call
     assert payloads(f"select {call}") == ["later"]
 
 
-def test_a_serializable_producer_does_not_read_the_group(conn, payloads):
+@pytest.mark.parametrize(
+    ("before", "call"),
+    [
+        (BUSY_GROUP, "enqueue('q', group_key => 'busy')"),
+        (BUSY_GROUP, f"enqueue_many('q', {TWO}, group_keys => '{{busy, busy}}')"),
+        (BUSY_GROUP, "publish('topic', group_key => 'busy')"),
+        (PAUSED, "enqueue('q')"),
+        (PAUSED, f"enqueue_many('q', {TWO})"),
+    ],
+)
+def test_a_job_whose_start_will_notify_has_the_payload_blocked(conn, payloads, before, call):
+    conn.execute(before)
+    assert payloads(f"select {call}") == ["blocked"]
+
+
+@pytest.mark.parametrize(
+    ("level", "group", "payload"),
+    [
+        ("repeatable read", "'busy'", "blocked"),
+        ("repeatable read", "'free'", ""),
+        ("serializable", "'busy'", "later"),
+        ("serializable", "'free'", "later"),
+        ("serializable", "null", ""),
+    ],
+)
+def test_only_a_serializable_producer_does_not_read_the_group(
+    conn, payloads, level, group, payload
+):
     conn.execute(BUSY_GROUP)
-    enqueue = "begin isolation level serializable; select enqueue('q', group_key => 'busy'); commit"
-    assert payloads(enqueue) == [""]
+    enqueue = f"begin isolation level {level}; select enqueue('q', group_key => {group}); commit"
+    assert payloads(enqueue) == [payload]
 
 
 def test_changes_of_queues_are_reported_without_their_names(conn, payloads):

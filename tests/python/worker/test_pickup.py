@@ -60,7 +60,7 @@ def test_a_job_whose_commit_sends_no_notification(client, conn, connect, queues)
 
 
 def test_jobs_of_a_busy_group_do_not_make_the_worker_defer(client, conn, monkeypatch):
-    set_timings(monkeypatch, short_deferral=0.001)
+    set_timings(monkeypatch, max_deferral=0.01)
     gate = Gate()
     worker = Worker(client, {"q": gate}, poll_interval=FOREVER)
     with running(worker):

@@ -4,6 +4,7 @@ import random
 
 import pytest
 
+from pgq_sql.worker._core._poll_policy import NOTIFIED_OF_BLOCKED
 from support.worker.simulation import Simulation
 
 ROUND_TRIPS = 0.01
@@ -49,7 +50,9 @@ def test_delayed_and_blocked_jobs_do_not_hold_up_a_ready_one(workers, is_delayed
     simulation = Simulation(workers=workers)
     for _ in range(5):
         for _ in range(40):
-            simulation.enqueue(delay=30) if is_delayed else simulation.notify()
+            simulation.enqueue(delay=30) if is_delayed else simulation.notify(
+                "q", NOTIFIED_OF_BLOCKED
+            )
             simulation.run(random.uniform(0, 0.1))
         simulation.enqueue()
 
@@ -106,6 +109,15 @@ def test_notifications_of_a_blocked_queue_cause_about_one_claim_per_second():
     offer(simulation, 100, 2)
 
     assert offer(simulation, 100, 20)["statements"] <= 20 / 0.75
+
+
+def test_notifications_of_blocked_jobs_cause_about_one_claim_per_second():
+    simulation = Simulation()
+    simulation.run(10)
+    for number in range(2000):
+        simulation.after(number / 100, simulation.notify, "q", NOTIFIED_OF_BLOCKED)
+
+    assert 19 <= simulation.run(20)["statements"] <= 21
 
 
 def test_notifications_of_delayed_jobs_cause_twenty_claims_per_second_at_most():

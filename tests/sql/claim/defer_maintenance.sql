@@ -26,10 +26,11 @@ select pg_temp.at('2100-01-01 00:00:01.9+00');
 select claim('q', 'w');
 select is(pg_temp.maintained(), 1.9, 'a claim without the option does');
 
+select pg_temp.notified(2.7);
 select enqueue('q', '"short"');
 select claim('q', 'w', 1, '200 ms');
-select is(pg_temp.notified(2.0), '2.0', 'a lease is still valid');
-select is(pg_temp.notified(2.3), '"short" 2.3', 'it is recovered when the sweep of its lane is due');
+select is(pg_temp.notified(2.8), '2.8', 'a lease is still valid');
+select is(pg_temp.notified(3.0), '"short" 3.0', 'it is recovered by the sweep of the next second');
 
 select schedule('tick', 'q', every => '5 s', payload => '"tick"');
 select pg_temp.notified(4.9);

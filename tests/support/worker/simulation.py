@@ -54,12 +54,11 @@ class Simulation:
     def enqueue(self, queue="q", delay=0.0, duration=0.005):
         heapq.heappush(self._jobs[queue], (self.now + delay, duration))
         if delay < DUE_SOON:
-            self.notify(queue, can_start=not delay)
+            self.notify(queue, NOTIFIED_OF_LATER if delay and self.has_later_payload else NOTIFIED)
 
-    def notify(self, queue="q", can_start=False):
+    def notify(self, queue, reason):
         if any(one.policy(queue).is_listening for one in self.workers):
             self.counts["notifications"] += 1
-            reason = NOTIFIED_OF_LATER if self.has_later_payload and not can_start else NOTIFIED
             for worker in self.receivers():
                 worker.queues.notify(self.now, [queue], reason)
 

@@ -34,7 +34,7 @@ from ._listener import Listener
 from ._messages import Cause, ClaimRequest, ExchangeFailure, Poll, Reply
 from ._missing_options import MissingOptions
 from ._next_claim import limit_deferral
-from ._poll_policy import NOTIFIED, NOTIFIED_OF_LATER, OUTDATED, Answer
+from ._poll_policy import NOTIFIED, OUTDATED, Answer, Reason
 from ._polling import Queues
 from ._progress_writer import ProgressWriter
 from ._resender import Resender
@@ -450,8 +450,7 @@ class Dispatcher:
                 policy.set_listening(is_watching)
         self._bell.ring()
 
-    def wake(self, queues: Collection[str], can_start: bool = True) -> None:
-        reason = NOTIFIED if can_start else NOTIFIED_OF_LATER
+    def wake(self, queues: Collection[str], reason: Reason = NOTIFIED) -> None:
         with self._lock:
             self._pollers.notify(time.monotonic(), queues, reason)
         self._bell.ring()

@@ -6,7 +6,7 @@ import secrets
 import selectors
 import socket
 import time
-from collections import deque
+from collections import defaultdict, deque
 from collections.abc import Callable, Collection
 from contextlib import suppress
 from functools import partial
@@ -24,6 +24,7 @@ from .._runtime._failures import new_thread
 from .._runtime._log import log
 from .._runtime._outage import UNREACHABLE, one_line
 from ._access import DatabaseAccess
+from ._poll_policy import NOTIFIED, NOTIFIED_OF_BLOCKED, NOTIFIED_OF_LATER, Reason
 
 PROBE_CHANNEL = "pgq_sql.trial"
 """The probe channel. Its name is fixed because a pooled session may stay subscribed to it."""
@@ -33,8 +34,8 @@ QUEUES_CHANNEL = "pgq_queues"
 """The channel that reports new queues, and the channels of dropped ones."""
 HANDOVER = "full"
 """The payload with which a worker tells the others that it cannot start the queue's next job."""
-LATER = "later"
-"""The payload with which the database announces a delayed or blocked job."""
+REASONS = {"later": NOTIFIED_OF_LATER, "blocked": NOTIFIED_OF_BLOCKED}
+"""The payloads with which the database announces a job that is not ready."""
 MAX_ORPHANED_LOCKS = 100
 """The idle locks of dropped queues at which the listener reconnects, which alone releases them."""
 
@@ -45,7 +46,7 @@ class ListenerEvents(Protocol):
     def connected(self) -> None:
         """Called when `ended` begins to report jobs. Any job may have ended before that."""
 
-    def wake(self, queues: Collection[str], can_start: bool) -> None:
+    def wake(self, queues: Collection[str], reason: Reason) -> None:
         """Called for queues that may have new jobs, with one element for each notification."""
 
     def watching(self, queues: Collection[str], is_watching: bool) -> None:
@@ -280,14 +281,14 @@ class _Listening:
     def _deliver_notifications(self) -> None:
         """Pass on the notifications that have arrived."""
         self._read_notifications()
-        ready: list[str] = []
-        later: list[str] = []
+        woken: dict[Reason, list[str]] = defaultdict(list)
         handed_over: list[str] = []
         ended: list[str] = []
-        by_payload = {LATER: later, HANDOVER: handed_over}
         for channel, payload in self._received:
-            if channel in self._queues:
-                by_payload.get(payload, ready).append(self._queues[channel])
+            if channel in self._queues and payload == HANDOVER:
+                handed_over.append(self._queues[channel])
+            elif channel in self._queues:
+                woken[REASONS.get(payload, NOTIFIED)].append(self._queues[channel])
             elif channel == ENDED_CHANNEL:
                 ended.append(payload)
             elif channel == QUEUES_CHANNEL:
@@ -298,10 +299,8 @@ class _Listening:
             events.ended(ended)
         if handed_over:
             events.handed_over(handed_over)
-        if ready:
-            events.wake(ready, can_start=True)
-        if later:
-            events.wake(later, can_start=False)
+        for reason, queues in woken.items():
+            events.wake(queues, reason)
 
     def _follow_queue_change(self, dropped_channel: str) -> None:
         if dropped_channel in self._queues:

@@ -76,7 +76,9 @@ class Reason(StrEnum):
     NOTIFIED = auto()
     """A notification has announced a ready job."""
     NOTIFIED_OF_LATER = auto()
-    """A notification has announced a delayed or blocked job."""
+    """A notification has announced a job that is delayed or may wait for others."""
+    NOTIFIED_OF_BLOCKED = auto()
+    """A notification has announced a job in a paused queue or behind parked jobs of its group."""
     OUTDATED = auto()
     """A job may have become ready since the last answer, without a notification."""
     WORK_FOUND = auto()
@@ -85,8 +87,8 @@ class Reason(StrEnum):
     """The claim is sent with settlements, which have freed its slots."""
 
 
-NOTIFIED, NOTIFIED_OF_LATER, OUTDATED, WORK_FOUND, SETTLING = Reason
-NOTIFICATIONS = frozenset({NOTIFIED, NOTIFIED_OF_LATER})
+NOTIFIED, NOTIFIED_OF_LATER, NOTIFIED_OF_BLOCKED, OUTDATED, WORK_FOUND, SETTLING = Reason
+NOTIFICATIONS = frozenset({NOTIFIED, NOTIFIED_OF_LATER, NOTIFIED_OF_BLOCKED})
 
 Outcome = Literal["idle", "poll", "blocked", "again", "locked", "rejected", "unknown"]
 """The first four are those of the option `next_claim`. The next two are failed claims."""
@@ -133,10 +135,16 @@ class PollPolicy:
             return self.planned_at
         if not self.reasons <= NOTIFICATIONS:
             return -math.inf
-        delay = self.deferral if self.state is DEFERRING else 0.0
-        if NOTIFIED not in self.reasons:
-            delay = max(delay, self.timings.short_deferral)
-        return min(self.planned_at, self.answered_at + delay)
+        return min(self.planned_at, self.answered_at + min(map(self._delay, self.reasons)))
+
+    def _delay(self, notification: Reason) -> float:
+        """Return the time from the last poll to the one that this notification causes."""
+        deferral = self.deferral if self.state is DEFERRING else 0.0
+        return {
+            NOTIFIED: deferral,
+            NOTIFIED_OF_LATER: max(deferral, self.timings.short_deferral),
+            NOTIFIED_OF_BLOCKED: self.timings.max_deferral,
+        }[notification]
 
     @property
     def should_listen(self) -> bool:
@@ -165,7 +173,7 @@ class PollPolicy:
     def is_drained(self) -> bool:
         """Whether `run(until_idle=True)` may end, as far as this queue is concerned."""
         # `poll_queues` also counts the running jobs of other workers as work.
-        ignored = {WORK_FOUND, NOTIFIED_OF_LATER}
+        ignored = {WORK_FOUND, NOTIFIED_OF_LATER, NOTIFIED_OF_BLOCKED}
         if self.state is DEFERRING:
             # Notifications that bring no job may arrive during every poll.
             ignored.add(NOTIFIED)

@@ -21,9 +21,9 @@ class Timings:
     max_short_poll_pause: float = 5.0
     """Instead of doubling beyond this, the pause becomes `poll_interval`, so a server can sleep."""
     max_deferral: float = 1.0
-    """The longest delay of the claim after a notification, if earlier ones have found no job."""
+    """The longest delay of the claim after a notification that will probably bring no job."""
     short_deferral: float = 0.05
-    """The time between the claims that follow notifications of delayed or blocked jobs."""
+    """The time between the claims that follow notifications of delayed or dependent jobs."""
     max_prefetch_wait: float = 0.5
     """The time after which the worker releases a job that has not started."""
     cancel_grace: float = 1.0
