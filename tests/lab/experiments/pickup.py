@@ -22,7 +22,8 @@ writes do not determine the waits.
 | With a late commit | 2 s | They start [about a second](howto/transactions.md) after the commit |
 | All others | 2 s, and 0.5 s at the 99th percentile | A notification announces them |
 
-Each series except that of the first jobs in a queue created again needs 100 measured jobs, so a much shorter run fails.
+Each series except that of the first jobs in a queue created again needs 100 measured jobs, so a
+much shorter run fails.
 """
 
 import math
