@@ -232,8 +232,7 @@ set local pgq_install.added_functions = '{
 "_assign_request_key(bigint,job_request,bigint,timestamp with time zone)",
 "_attach_children(bigint[],bigint)",
 "_attempt_deadline(job,interval,timestamp with time zone,boolean)", "_attempt_start(job)",
-"_awaits_commit(bigint)", "_backlog(bigint,integer,timestamp with time zone)",
-"_backlog_hint(bigint,text)",
+"_backlog(bigint,integer,timestamp with time zone)", "_backlog_hint(bigint,text)",
 "_backlogged_groups(queue,integer,timestamp with time zone,timestamp with time zone)",
 "_backoff(integer,text,double precision,interval,interval,numrange)",
 "_batch_requests(job_request,jsonb,jsonb[],integer[],interval[],timestamp with time zone[],jsonb[],text[],text[])",
@@ -332,7 +331,7 @@ set local pgq_install.added_functions = '{
 "_filter_ids(jsonb)", "_filter_run_time(jsonb)", "_filter_sources(jsonb)", "_find_queue(text)",
 "_find_schedule(text)", "_finish_jobs(job[],text,bigint[],jsonb[])", "_finish_release()",
 "_fire_due_schedules(integer,bigint)", "_fire_schedule(schedule,timestamp with time zone,integer)",
-"_first_bit(bigint,integer)",
+"_first_bit(bigint,integer)", "_first_due_at(queue,timestamp with time zone)",
 "_first_in_groups(queue,text[],timestamp with time zone,timestamp with time zone)",
 "_first_job_is_locked(bigint,text,timestamp with time zone,timestamp with time zone)",
 "_first_jobs(bigint,timestamp with time zone,timestamp with time zone,bigint)",
@@ -355,9 +354,8 @@ set local pgq_install.added_functions = '{
 "_groups_below(bigint,integer,bigint,text,integer,timestamp with time zone,timestamp with time zone)",
 "_handle_failover()", "_has_application()", "_has_given_retry_limit(bigint)",
 "_has_group_limits(bigint)", "_has_initial_state(jsonb)", "_has_jobs()",
-"_has_open_producer(bigint)", "_has_other_privileges(oid)", "_has_outlasted_children(bigint)",
-"_has_parked_jobs(bigint,text)", "_has_pending_link_flags()",
-"_has_queued_jobs(bigint,text,timestamp with time zone)",
+"_has_other_privileges(oid)", "_has_outlasted_children(bigint)", "_has_parked_jobs(bigint,text)",
+"_has_pending_link_flags()", "_has_queued_jobs(bigint,text,timestamp with time zone)",
 "_has_recent_claims(queue,timestamp with time zone,timestamp with time zone)",
 "_has_retry_formula(double precision)", "_has_side_options(jsonb)", "_has_side_rows(job)",
 "_has_started(bigint)",
@@ -429,14 +427,13 @@ set local pgq_install.added_functions = '{
 "_maintain_for_claim(bigint)", "_maintenance_failed_at(bigint)", "_maintenance_interval()",
 "_maintenance_is_due(bigint,timestamp with time zone)", "_maintenance_is_unfinished(bigint)",
 "_make_due(timestamp with time zone,timestamp with time zone,timestamp with time zone)",
-"_matching_jobs(jsonb,bigint,integer)", "_matching_queues(text)", "_max_crashes_error(bigint)",
-"_max_drained_lanes()", "_max_expired_run()", "_max_follow_up_bytes()", "_max_groups_per_scan()",
-"_max_integer()", "_max_retry_delay(interval,interval,queue)", "_max_tasks()",
-"_max_tested_buckets()", "_may_be_suspect(text)",
-"_may_have_substate(job,timestamp with time zone)", "_misfire_window(text,interval)",
-"_missing_follow_up_queues(integer)", "_move_group_cursor(bigint,bigint,text)",
-"_move_to_dead(bigint[],text,text[],bigint[])", "_named_zone(text)",
-"_needs_evaluation(boolean,bigint)", "_new_declaration(text,jsonb[],text[])",
+"_matching_jobs(jsonb,bigint,integer)", "_max_crashes_error(bigint)", "_max_drained_lanes()",
+"_max_expired_run()", "_max_follow_up_bytes()", "_max_groups_per_scan()", "_max_integer()",
+"_max_retry_delay(interval,interval,queue)", "_max_tasks()", "_max_tested_buckets()",
+"_may_be_suspect(text)", "_may_have_substate(job,timestamp with time zone)",
+"_misfire_window(text,interval)", "_missing_follow_up_queues(integer)",
+"_move_group_cursor(bigint,bigint,text)", "_move_to_dead(bigint[],text,text[],bigint[])",
+"_named_zone(text)", "_needs_evaluation(boolean,bigint)", "_new_declaration(text,jsonb[],text[])",
 "_new_run_time(timestamp with time zone,interval)", "_next_claim(queue)", "_next_due(queue)",
 "_next_in_groups(queue,text[],integer[],timestamp with time zone,timestamp with time zone,integer)",
 "_next_job_id()", "_next_maintenance_at(bigint)", "_next_queues(bigint,bigint)",
@@ -1023,7 +1020,7 @@ comment on column mark.busy is
 -- passed_producer: the time buckets that a lane's head has passed while they had an open producer.
 --
 -- The jobs of such a producer commit below the head, where claims do not look. A row makes idle
--- consumers keep claiming (_awaits_commit), and makes a claim recover those jobs as soon as the
+-- consumers keep claiming (_next_claim), and makes a claim recover those jobs as soon as the
 -- producer has ended (_recover_late_jobs). A missing row only delays the jobs, because the sweep of
 -- the lane finds them too. Rows are never updated, and the table is usually empty.
 create table passed_producer (
@@ -3988,7 +3985,6 @@ begin
     '_attach_children(bigint[],bigint)',
     '_attempt_deadline(job,interval,timestamp with time zone,boolean)',
     '_attempt_start(job)',
-    '_awaits_commit(bigint)',
     '_backlog(bigint,integer,timestamp with time zone)',
     '_backlog_hint(bigint,text)',
     '_backlogged_groups(queue,integer,timestamp with time zone,timestamp with time zone)',
@@ -4242,6 +4238,7 @@ begin
     '_fire_schedule(schedule,timestamp with time zone,integer)',
     '_fire_schedules(integer,bigint)',
     '_first_bit(bigint,integer)',
+    '_first_due_at(queue,timestamp with time zone)',
     '_first_in_groups(queue,text[],timestamp with time zone,timestamp with time zone)',
     '_first_job_is_locked(bigint,text,timestamp with time zone,timestamp with time zone)',
     '_first_jobs(bigint,timestamp with time zone,timestamp with time zone,bigint)',
@@ -4295,7 +4292,6 @@ begin
     '_has_group_limits(bigint)',
     '_has_initial_state(jsonb)',
     '_has_jobs()',
-    '_has_open_producer(bigint)',
     '_has_other_privileges(oid)',
     '_has_outlasted_children(bigint)',
     '_has_parked_jobs(bigint,text)',
@@ -4490,7 +4486,6 @@ begin
     '_mark_later(bigint)',
     '_mark_linked(bigint[])',
     '_matching_jobs(jsonb,bigint,integer)',
-    '_matching_queues(text)',
     '_max_bytes()',
     '_max_crashes_error(bigint)',
     '_max_drained_lanes()',
@@ -9620,8 +9615,8 @@ begin
     select from _kept_lane(lane_id) l
     where (l.ordered or not _add_lane.ordered)
       and (l.linked or not _add_lane.linked));
-  -- Other sessions do not see a new lane before the commit, so _has_open_producer would miss this
-  -- transaction. It does test the lock for all lanes, and that of the lane of priority 0.
+  -- Other sessions do not see a new lane before the commit, so idle consumers would miss this
+  -- producer. They do test the lock for all lanes, and that of the lane of priority 0.
   if found and _priority_of(lane_id) <> 0
     and _all_lanes()::text <> all (string_to_array(_registered_lanes(), ','))
   then
@@ -10208,12 +10203,12 @@ set jit = off
 as $$
 #variable_conflict use_variable
 declare
-  first_bucket constant timestamptz :=
-    _time_bucket(greatest(since, until - _max_tested_buckets() * interval '100 ms'));
+  width constant interval := '100 ms';
+  earliest constant timestamptz := greatest(since, until - _max_tested_buckets() * width);
 begin
   insert into passed_producer (lane_id, bucket, passed_at)
   select lane_id, b.bucket, _now()
-  from generate_series(first_bucket, until, interval '100 ms') b (bucket)
+  from generate_series(_time_bucket(until), earliest - width, -width) b (bucket)
   where case when _bucket_is_free(lane_id, b.bucket) then false
     else not exists (
       select from passed_producer p where p.lane_id = lane_id and p.bucket = b.bucket offset 0) end
@@ -42161,33 +42156,8 @@ $$;
 
 comment on function _unpark_for_claim is 'Private: unparks a batch of a queue''s deferred dependents, and returns whether it unparked any.';
 
--- _awaits_commit: returns whether a job of a queue may become claimable without a notification,
--- because its producer is still open or has committed it below the head.
---
--- Locks:  as _has_open_producer.
--- Raises: nothing.
-create or replace function _awaits_commit(queue_id bigint)
-returns boolean
-language plpgsql
-stable
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-begin
-  return (select * from _has_open_producer(queue_id))
-    or exists (
-      select from passed_producer p
-      where p.lane_id between _first_lane(queue_id) and _last_lane(queue_id));
-end
-$$;
-
-comment on function _awaits_commit is 'Private: returns whether a job of a queue may become claimable without a notification, because its producer is still open or has committed it below the head.';
-
--- _commit_check_interval: the time between the claims of an idle consumer while _awaits_commit is
--- true.
+-- _commit_check_interval: the time between the claims of an idle consumer while a job may
+-- become claimable without a notification.
 --
 -- Locks:  none.
 -- Raises: nothing.
@@ -42197,30 +42167,47 @@ language sql
 immutable
 return interval '500 ms';
 
-comment on function _commit_check_interval is 'Private: the time between the claims of an idle consumer while _awaits_commit is true.';
+comment on function _commit_check_interval is 'Private: the time between the claims of an idle consumer while a job may become claimable without a notification.';
 
--- _has_open_producer: returns one row, which is true if another transaction may be adding jobs to a
--- queue.
+-- _first_due_at: returns one row with the result of next_run_at for a queue that is not paused.
 --
--- Locks:  as _no_open_producer.
+-- Locks:  none.
 -- Raises: nothing.
--- Notes:  Such a producer does not notify if no consumer was idle when it enqueued. The caller must
---         read the jobs in a later statement, which sees those of a producer that has just ended.
---         The planner inlines only a function that is not volatile. It then applies the caller's
---         settings.
-create or replace function _has_open_producer(queue_id bigint)
-returns setof boolean
+-- Notes:  Parked and suspended jobs are ignored, as are those for which _blocked_in_group is true.
+--         A wait without a deadline ends the search in its lane, which keeps the work bounded.
+--         The planner inlines this function, so the caller's settings apply.
+create or replace function _first_due_at(target queue, clock timestamptz)
+returns setof timestamptz
 language sql
 stable
 as $$
-  select exists (
-    select from lane l
-    where l.id between _first_lane(queue_id) and _last_lane(queue_id)
-      and not _no_open_producer(l.id)
-    offset 0)
+  select least(_next_due(target), (
+    select min(first_job.run_at)
+    from lane l
+    left join _watermark(l.id) m on m.head <= clock
+    cross join lateral (
+      select j.id, j.run_at
+      from job j
+      where j.lane_id = l.id
+        and j.lane_id > 0
+        and (j.run_at, j.id) >= (coalesce(m.head, '-infinity'), coalesce(m.head_id, 0))
+        and j.run_at < 'infinity'
+        and j.lease_until is null
+        and (j.turn is distinct from _turn_holds_slot()
+          or j.run_at > clock
+          or not _blocked_in_group(j))
+      order by j.run_at, j.id
+      limit 1
+    ) first_job
+    where l.id between _first_lane(target.id) and _last_lane(target.id)
+      and case when first_job.run_at < clock + interval '50 years' then true
+        else not exists (
+          select from _open_waits(first_job.id) w
+          where w.deadline is null and _is_due_by_wait(first_job.run_at, w.created_at, null)) end
+  ))
 $$;
 
-comment on function _has_open_producer is 'Private: returns one row, which is true if another transaction may be adding jobs to a queue.';
+comment on function _first_due_at is 'Private: returns one row with the result of next_run_at for a queue that is not paused.';
 
 -- _limited_until: returns when rate_limit and max_running next allow a start, if no lease is
 -- settled or renewed. The result is null or in the past if they allow one now.
@@ -42272,32 +42259,9 @@ $$;
 
 comment on function _limited_until is 'Private: returns when rate_limit and max_running next allow a start, if no lease is settled or renewed. The result is null or in the past if they allow one now.';
 
--- _matching_queues: returns the current queues that match a name or pattern, ordered by name.
---
--- Locks:  none.
--- Raises: nothing.
--- Notes:  No name contains ~, which sorts last. The planner inlines this function, so the caller's
---         settings apply.
-create or replace function _matching_queues(pattern text)
-returns setof queue
-language sql
-stable
-as $$
-  select *
-  from queue q
-  where q.current
-    and q.name >= split_part(pattern, '*', 1) collate "C"
-    and q.name <= replace(pattern, '*', '~') collate "C"
-    and q.name like _like_pattern(pattern) collate "C" escape '!'
-  order by q.name
-  offset 0
-$$;
-
-comment on function _matching_queues is 'Private: returns the current queues that match a name or pattern, ordered by name.';
-
 -- _next_claim: tells a consumer that has just claimed from a queue when to claim again.
 --
--- Locks:  as _awaits_commit.
+-- Locks:  as _no_open_producer.
 -- Raises: nothing.
 -- Notes:  outcome and run_at are as in settle_and_claim, and delay_ms as in claim_delay_ms.
 create or replace function _next_claim(
@@ -42309,10 +42273,16 @@ create or replace function _next_claim(
 language plpgsql
 volatile
 set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
 as $$
 declare
   stopped_early boolean := _maintenance_is_unfinished(target.id);
-  deferred boolean;
+  clock constant timestamptz := _now();
+  awaits_commit boolean;
+  deferred boolean := false;
   due timestamptz;
 begin
   -- Unfinished maintenance and progress are each reported only once, so that the consumer does not
@@ -42320,15 +42290,27 @@ begin
   if stopped_early then
     perform _clear_unfinished_maintenance(target.id);
   else
-    -- This comes first, so that next_run_at sees the jobs of a producer that has just ended.
-    if not target.paused and _awaits_commit(target.id) then
-      run_at := _now() + _commit_check_interval();
+    if target.paused then
+      run_at := next_run_at(target.name);
+    else
+      select
+        -- An open producer does not notify if no consumer was idle when it enqueued. Its jobs may
+        -- also lie below the head, until maintenance recovers them.
+        exists (
+          select from lane l
+          where l.id between _first_lane(target.id) and _last_lane(target.id)
+            and not _no_open_producer(l.id)
+          union all
+          select from passed_producer p
+          where p.lane_id between _first_lane(target.id) and _last_lane(target.id)),
+        -- Dependents whose unpark is deferred are still parked, so _first_due_at ignores them.
+        exists (select from passed_over p where p.queue_id = target.id and p.job_id is not null)
+      into awaits_commit, deferred;
+      -- The snapshot of this statement sees the jobs of a producer that has just ended.
+      run_at := least(
+        (select * from _first_due_at(target, clock)),
+        case when awaits_commit then clock + _commit_check_interval() end);
     end if;
-    run_at := least(run_at, next_run_at(target.name));
-    -- Dependents whose unpark is deferred are still parked, so next_run_at ignores them.
-    deferred := exists (
-      select from passed_over p
-      where p.queue_id = target.id and p.job_id is not null and not target.paused);
     due := least(run_at, case when deferred then _now() end);
     if due is not null and coalesce(target.max_running, target.rate_limit) is not null then
       -- Limits delay jobs but not schedule ticks, which a claim enqueues even at a limit.
@@ -42428,9 +42410,7 @@ $comment$;
 --
 -- Locks:  none.
 -- Raises: JQ001 if the queue does not exist; 22023 if it is null.
--- Notes:  An idle consumer can sleep until then, but must still poll for expired leases. Parked and
---         suspended jobs are ignored, as are those for which _blocked_in_group is true.
---         A wait without a deadline ends the search in its lane, which keeps the work bounded.
+-- Notes:  An idle consumer can sleep until then, but must still poll for expired leases.
 create or replace function next_run_at(queue text)
 returns timestamptz
 language plpgsql
@@ -42449,30 +42429,7 @@ begin
   if target.paused then
     return nullif(_pause_end(target.id), 'infinity');
   end if;
-  return least(_next_due(target), (
-    select min(first_job.run_at)
-    from lane l
-    left join _watermark(l.id) m on m.head <= clock
-    cross join lateral (
-      select j.id, j.run_at
-      from job j
-      where j.lane_id = l.id
-        and j.lane_id > 0
-        and (j.run_at, j.id) >= (coalesce(m.head, '-infinity'), coalesce(m.head_id, 0))
-        and j.run_at < 'infinity'
-        and j.lease_until is null
-        and (j.turn is distinct from _turn_holds_slot()
-          or j.run_at > clock
-          or not _blocked_in_group(j))
-      order by j.run_at, j.id
-      limit 1
-    ) first_job
-    where l.id between _first_lane(target.id) and _last_lane(target.id)
-      and case when first_job.run_at < clock + interval '50 years' then true
-        else not exists (
-          select from _open_waits(first_job.id) w
-          where w.deadline is null and _is_due_by_wait(first_job.run_at, w.created_at, null)) end
-  ));
+  return (select * from _first_due_at(target, clock));
 end
 $$;
 
@@ -42496,12 +42453,14 @@ $comment$;
 
 -- poll_queues: finds the queues that match names or patterns, and when each next needs a claim.
 --
--- Locks:  as _has_open_producer.
+-- Locks:  as _no_open_producer.
 -- Raises: 22023 if queues is null, is not one-dimensional or contains a null.
 -- Notes:  Claims also run maintenance, so a queue is due if any of its tasks may have
 --         work. A running job counts, because only a sweep checks its lease. This costs a few index
---         probes per queue, a small part of an empty claim.
+--         probes per queue, a small part of an empty claim. No name contains ~, which sorts last.
 --         An expired job also makes its dead-letter queue due, in case only that has a consumer.
+--         A producer that commits while the query runs can be missed, because the query tests its
+--         lock after taking the snapshot. A second statement would cost half as much again.
 create or replace function poll_queues(queues text[])
 returns table (ordinal bigint, queue text, due_in interval)
 language plpgsql
@@ -42523,26 +42482,33 @@ declare
       select _queue_of(j.lane_id) from job j
       where j.expires_at <= clock order by j.expires_at desc limit 100
     ) e (id));
-  with_open_producer bigint[];
+  has_producer_of_all constant boolean := not _lock_is_free(_lane_lock_key(_all_lanes()));
 begin
   perform _check_queue_list(queues);
-  -- This comes first, so that the next statement sees the jobs of a producer that has just ended.
-  with_open_producer := array(
-    select q.id
-    from unnest(queues) u (pattern)
-    cross join _matching_queues(u.pattern) q
-    where (select * from _has_open_producer(q.id)) and not _is_paused(q.id, q.paused));
   return query
   select u.ordinal, q.name::text collate "default",
     case when due.at < 'infinity' then greatest(due.at, clock) - clock end
   from unnest(queues) with ordinality u (pattern, ordinal)
-  cross join _matching_queues(u.pattern) q
+  cross join lateral (
+    select c.id, c.name, c.paused, c.keep_dead
+    from queue c
+    where c.current
+      and c.name >= split_part(u.pattern, '*', 1) collate "C"
+      and c.name <= replace(u.pattern, '*', '~') collate "C"
+      and c.name like _like_pattern(u.pattern) collate "C" escape '!'
+    order by c.name
+    offset 0
+  ) q
   cross join lateral (
     select least(
-      (select min(oldest.run_at)
+      (select min(least(oldest.run_at, case
+           -- The commit of an open producer may send no notification.
+           when (has_producer_of_all or not _lock_is_free(_lane_lock_key(l.id)))
+             and not _is_paused(q.id, q.paused)
+           then clock + _commit_check_interval() end))
        from lane l
        left join _watermark(l.id) m on m.head <= clock
-       cross join lateral (
+       left join lateral (
          select j.run_at
          from job j
          where j.lane_id = l.id
@@ -42550,7 +42516,7 @@ begin
            and (j.run_at, j.id) >= (coalesce(m.tail, '-infinity'), coalesce(m.tail_id, 0))
          order by j.run_at, j.id
          limit 1
-       ) oldest
+       ) oldest on true
        where l.id between _first_lane(q.id) and _last_lane(q.id)),
       (select s.due_at from schedule s
        where s.queue = q.name and s.due_at < 'infinity'
@@ -42567,7 +42533,6 @@ begin
        where k.queue_id = q.id and k.sweep_at is not null
        order by k.sweep_at limit 1),
       (select clock from passed_over p where p.queue_id = q.id limit 1),
-      case when q.id = any (with_open_producer) then clock + _commit_check_interval() end,
       case when q.id = any (expiring) then clock end) as at
     offset 0
   ) due;
@@ -42580,8 +42545,8 @@ Returns the queues that match names or patterns, and when each next needs a clai
 This is much cheaper than a claim from each queue. `ordinal` is the position in `queues`, and an
 element without a match has no row. Unless a job is added, a claim from the queue is unnecessary for
 the interval `due_in`, or indefinitely if that is null. Zero means that the queue has ready or
-running jobs, or needs maintenance. It is at most 0.5 seconds while another transaction has enqueued
-to a queue that is not paused.
+running jobs, or needs maintenance. It is at most 0.5 seconds while another transaction that has
+enqueued to the queue is open, unless the queue is paused.
 
 Arguments:
   queues: Queue names, and patterns in which `*` stands for any characters.

@@ -21,8 +21,8 @@ begin
     select from _kept_lane(lane_id) l
     where (l.ordered or not _add_lane.ordered)
       and (l.linked or not _add_lane.linked));
-  -- Other sessions do not see a new lane before the commit, so _has_open_producer would miss this
-  -- transaction. It does test the lock for all lanes, and that of the lane of priority 0.
+  -- Other sessions do not see a new lane before the commit, so idle consumers would miss this
+  -- producer. They do test the lock for all lanes, and that of the lane of priority 0.
   if found and _priority_of(lane_id) <> 0
     and _all_lanes()::text <> all (string_to_array(_registered_lanes(), ','))
   then
@@ -321,26 +321,6 @@ begin
 end
 $$;
 
-create or replace function _awaits_commit(queue_id bigint)
-returns boolean
-language plpgsql
-stable
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-begin
-  return (select * from _has_open_producer(queue_id))
-    or exists (
-      select from passed_producer p
-      where p.lane_id between _first_lane(queue_id) and _last_lane(queue_id));
-end
-$$;
-
-comment on function _awaits_commit is 'Private: returns whether a job of a queue may become claimable without a notification, because its producer is still open or has committed it below the head.';
-
 create or replace function _boolean_option(options jsonb, name text)
 returns boolean
 language plpgsql
@@ -442,7 +422,7 @@ language sql
 immutable
 return interval '500 ms';
 
-comment on function _commit_check_interval is 'Private: the time between the claims of an idle consumer while _awaits_commit is true.';
+comment on function _commit_check_interval is 'Private: the time between the claims of an idle consumer while a job may become claimable without a notification.';
 
 create or replace function _defers_maintenance()
 returns boolean
@@ -751,6 +731,39 @@ as $$
       '(instance)')
 $$;
 
+create or replace function _first_due_at(target queue, clock timestamptz)
+returns setof timestamptz
+language sql
+stable
+as $$
+  select least(_next_due(target), (
+    select min(first_job.run_at)
+    from lane l
+    left join _watermark(l.id) m on m.head <= clock
+    cross join lateral (
+      select j.id, j.run_at
+      from job j
+      where j.lane_id = l.id
+        and j.lane_id > 0
+        and (j.run_at, j.id) >= (coalesce(m.head, '-infinity'), coalesce(m.head_id, 0))
+        and j.run_at < 'infinity'
+        and j.lease_until is null
+        and (j.turn is distinct from _turn_holds_slot()
+          or j.run_at > clock
+          or not _blocked_in_group(j))
+      order by j.run_at, j.id
+      limit 1
+    ) first_job
+    where l.id between _first_lane(target.id) and _last_lane(target.id)
+      and case when first_job.run_at < clock + interval '50 years' then true
+        else not exists (
+          select from _open_waits(first_job.id) w
+          where w.deadline is null and _is_due_by_wait(first_job.run_at, w.created_at, null)) end
+  ))
+$$;
+
+comment on function _first_due_at is 'Private: returns one row with the result of next_run_at for a queue that is not paused.';
+
 create or replace function _function_findings()
 returns table (severity text, finding text, subject text, detail text, hint text)
 language sql
@@ -919,20 +932,6 @@ as $$
 $$;
 
 comment on function _has_application is 'Private: returns whether an application is known to share the schema, because it has a table or view there, or a function that table routine records.';
-
-create or replace function _has_open_producer(queue_id bigint)
-returns setof boolean
-language sql
-stable
-as $$
-  select exists (
-    select from lane l
-    where l.id between _first_lane(queue_id) and _last_lane(queue_id)
-      and not _no_open_producer(l.id)
-    offset 0)
-$$;
-
-comment on function _has_open_producer is 'Private: returns one row, which is true if another transaction may be adding jobs to a queue.';
 
 create or replace function _has_other_privileges(role oid)
 returns boolean
@@ -1550,23 +1549,6 @@ begin
 end
 $$;
 
-create or replace function _matching_queues(pattern text)
-returns setof queue
-language sql
-stable
-as $$
-  select *
-  from queue q
-  where q.current
-    and q.name >= split_part(pattern, '*', 1) collate "C"
-    and q.name <= replace(pattern, '*', '~') collate "C"
-    and q.name like _like_pattern(pattern) collate "C" escape '!'
-  order by q.name
-  offset 0
-$$;
-
-comment on function _matching_queues is 'Private: returns the current queues that match a name or pattern, ordered by name.';
-
 create or replace function _max_tested_buckets()
 returns integer
 language sql
@@ -1584,10 +1566,16 @@ create or replace function _next_claim(
 language plpgsql
 volatile
 set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
 as $$
 declare
   stopped_early boolean := _maintenance_is_unfinished(target.id);
-  deferred boolean;
+  clock constant timestamptz := _now();
+  awaits_commit boolean;
+  deferred boolean := false;
   due timestamptz;
 begin
   -- Unfinished maintenance and progress are each reported only once, so that the consumer does not
@@ -1595,15 +1583,27 @@ begin
   if stopped_early then
     perform _clear_unfinished_maintenance(target.id);
   else
-    -- This comes first, so that next_run_at sees the jobs of a producer that has just ended.
-    if not target.paused and _awaits_commit(target.id) then
-      run_at := _now() + _commit_check_interval();
+    if target.paused then
+      run_at := next_run_at(target.name);
+    else
+      select
+        -- An open producer does not notify if no consumer was idle when it enqueued. Its jobs may
+        -- also lie below the head, until maintenance recovers them.
+        exists (
+          select from lane l
+          where l.id between _first_lane(target.id) and _last_lane(target.id)
+            and not _no_open_producer(l.id)
+          union all
+          select from passed_producer p
+          where p.lane_id between _first_lane(target.id) and _last_lane(target.id)),
+        -- Dependents whose unpark is deferred are still parked, so _first_due_at ignores them.
+        exists (select from passed_over p where p.queue_id = target.id and p.job_id is not null)
+      into awaits_commit, deferred;
+      -- The snapshot of this statement sees the jobs of a producer that has just ended.
+      run_at := least(
+        (select * from _first_due_at(target, clock)),
+        case when awaits_commit then clock + _commit_check_interval() end);
     end if;
-    run_at := least(run_at, next_run_at(target.name));
-    -- Dependents whose unpark is deferred are still parked, so next_run_at ignores them.
-    deferred := exists (
-      select from passed_over p
-      where p.queue_id = target.id and p.job_id is not null and not target.paused);
     due := least(run_at, case when deferred then _now() end);
     if due is not null and coalesce(target.max_running, target.rate_limit) is not null then
       -- Limits delay jobs but not schedule ticks, which a claim enqueues even at a limit.
@@ -1861,7 +1861,6 @@ begin
     '_attach_children(bigint[],bigint)',
     '_attempt_deadline(job,interval,timestamp with time zone,boolean)',
     '_attempt_start(job)',
-    '_awaits_commit(bigint)',
     '_backlog(bigint,integer,timestamp with time zone)',
     '_backlog_hint(bigint,text)',
     '_backlogged_groups(queue,integer,timestamp with time zone,timestamp with time zone)',
@@ -2115,6 +2114,7 @@ begin
     '_fire_schedule(schedule,timestamp with time zone,integer)',
     '_fire_schedules(integer,bigint)',
     '_first_bit(bigint,integer)',
+    '_first_due_at(queue,timestamp with time zone)',
     '_first_in_groups(queue,text[],timestamp with time zone,timestamp with time zone)',
     '_first_job_is_locked(bigint,text,timestamp with time zone,timestamp with time zone)',
     '_first_jobs(bigint,timestamp with time zone,timestamp with time zone,bigint)',
@@ -2168,7 +2168,6 @@ begin
     '_has_group_limits(bigint)',
     '_has_initial_state(jsonb)',
     '_has_jobs()',
-    '_has_open_producer(bigint)',
     '_has_other_privileges(oid)',
     '_has_outlasted_children(bigint)',
     '_has_parked_jobs(bigint,text)',
@@ -2363,7 +2362,6 @@ begin
     '_mark_later(bigint)',
     '_mark_linked(bigint[])',
     '_matching_jobs(jsonb,bigint,integer)',
-    '_matching_queues(text)',
     '_max_bytes()',
     '_max_crashes_error(bigint)',
     '_max_drained_lanes()',
@@ -3392,12 +3390,12 @@ set jit = off
 as $$
 #variable_conflict use_variable
 declare
-  first_bucket constant timestamptz :=
-    _time_bucket(greatest(since, until - _max_tested_buckets() * interval '100 ms'));
+  width constant interval := '100 ms';
+  earliest constant timestamptz := greatest(since, until - _max_tested_buckets() * width);
 begin
   insert into passed_producer (lane_id, bucket, passed_at)
   select lane_id, b.bucket, _now()
-  from generate_series(first_bucket, until, interval '100 ms') b (bucket)
+  from generate_series(_time_bucket(until), earliest - width, -width) b (bucket)
   where case when _bucket_is_free(lane_id, b.bucket) then false
     else not exists (
       select from passed_producer p where p.lane_id = lane_id and p.bucket = b.bucket offset 0) end
@@ -4138,6 +4136,28 @@ Example:
   select pgq_sql.grant_access('reporting', 'observer');
 $comment$;
 
+create or replace function next_run_at(queue text)
+returns timestamptz
+language plpgsql
+volatile
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  target constant queue := _find_queue(queue);
+  clock constant timestamptz := _now();
+begin
+  if target.paused then
+    return nullif(_pause_end(target.id), 'infinity');
+  end if;
+  return (select * from _first_due_at(target, clock));
+end
+$$;
+
 create or replace function poll_queues(queues text[])
 returns table (ordinal bigint, queue text, due_in interval)
 language plpgsql
@@ -4159,26 +4179,33 @@ declare
       select _queue_of(j.lane_id) from job j
       where j.expires_at <= clock order by j.expires_at desc limit 100
     ) e (id));
-  with_open_producer bigint[];
+  has_producer_of_all constant boolean := not _lock_is_free(_lane_lock_key(_all_lanes()));
 begin
   perform _check_queue_list(queues);
-  -- This comes first, so that the next statement sees the jobs of a producer that has just ended.
-  with_open_producer := array(
-    select q.id
-    from unnest(queues) u (pattern)
-    cross join _matching_queues(u.pattern) q
-    where (select * from _has_open_producer(q.id)) and not _is_paused(q.id, q.paused));
   return query
   select u.ordinal, q.name::text collate "default",
     case when due.at < 'infinity' then greatest(due.at, clock) - clock end
   from unnest(queues) with ordinality u (pattern, ordinal)
-  cross join _matching_queues(u.pattern) q
+  cross join lateral (
+    select c.id, c.name, c.paused, c.keep_dead
+    from queue c
+    where c.current
+      and c.name >= split_part(u.pattern, '*', 1) collate "C"
+      and c.name <= replace(u.pattern, '*', '~') collate "C"
+      and c.name like _like_pattern(u.pattern) collate "C" escape '!'
+    order by c.name
+    offset 0
+  ) q
   cross join lateral (
     select least(
-      (select min(oldest.run_at)
+      (select min(least(oldest.run_at, case
+           -- The commit of an open producer may send no notification.
+           when (has_producer_of_all or not _lock_is_free(_lane_lock_key(l.id)))
+             and not _is_paused(q.id, q.paused)
+           then clock + _commit_check_interval() end))
        from lane l
        left join _watermark(l.id) m on m.head <= clock
-       cross join lateral (
+       left join lateral (
          select j.run_at
          from job j
          where j.lane_id = l.id
@@ -4186,7 +4213,7 @@ begin
            and (j.run_at, j.id) >= (coalesce(m.tail, '-infinity'), coalesce(m.tail_id, 0))
          order by j.run_at, j.id
          limit 1
-       ) oldest
+       ) oldest on true
        where l.id between _first_lane(q.id) and _last_lane(q.id)),
       (select s.due_at from schedule s
        where s.queue = q.name and s.due_at < 'infinity'
@@ -4203,7 +4230,6 @@ begin
        where k.queue_id = q.id and k.sweep_at is not null
        order by k.sweep_at limit 1),
       (select clock from passed_over p where p.queue_id = q.id limit 1),
-      case when q.id = any (with_open_producer) then clock + _commit_check_interval() end,
       case when q.id = any (expiring) then clock end) as at
     offset 0
   ) due;
@@ -4216,8 +4242,8 @@ Returns the queues that match names or patterns, and when each next needs a clai
 This is much cheaper than a claim from each queue. `ordinal` is the position in `queues`, and an
 element without a match has no row. Unless a job is added, a claim from the queue is unnecessary for
 the interval `due_in`, or indefinitely if that is null. Zero means that the queue has ready or
-running jobs, or needs maintenance. It is at most 0.5 seconds while another transaction has enqueued
-to a queue that is not paused.
+running jobs, or needs maintenance. It is at most 0.5 seconds while another transaction that has
+enqueued to the queue is open, unless the queue is paused.
 
 Arguments:
   queues: Queue names, and patterns in which `*` stands for any characters.

@@ -1,5 +1,5 @@
--- _commit_check_interval: the time between the claims of an idle consumer while _awaits_commit is
--- true.
+-- _commit_check_interval: the time between the claims of an idle consumer while a job may
+-- become claimable without a notification.
 --
 -- Locks:  none.
 -- Raises: nothing.

@@ -1,6 +1,6 @@
 -- _next_claim: tells a consumer that has just claimed from a queue when to claim again.
 --
--- Locks:  as _awaits_commit.
+-- Locks:  as _no_open_producer.
 -- Raises: nothing.
 -- Notes:  outcome and run_at are as in settle_and_claim, and delay_ms as in claim_delay_ms.
 create or replace function _next_claim(
@@ -12,10 +12,16 @@ create or replace function _next_claim(
 language plpgsql
 volatile
 set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
 as $$
 declare
   stopped_early boolean := _maintenance_is_unfinished(target.id);
-  deferred boolean;
+  clock constant timestamptz := _now();
+  awaits_commit boolean;
+  deferred boolean := false;
   due timestamptz;
 begin
   -- Unfinished maintenance and progress are each reported only once, so that the consumer does not
@@ -23,15 +29,27 @@ begin
   if stopped_early then
     perform _clear_unfinished_maintenance(target.id);
   else
-    -- This comes first, so that next_run_at sees the jobs of a producer that has just ended.
-    if not target.paused and _awaits_commit(target.id) then
-      run_at := _now() + _commit_check_interval();
+    if target.paused then
+      run_at := next_run_at(target.name);
+    else
+      select
+        -- An open producer does not notify if no consumer was idle when it enqueued. Its jobs may
+        -- also lie below the head, until maintenance recovers them.
+        exists (
+          select from lane l
+          where l.id between _first_lane(target.id) and _last_lane(target.id)
+            and not _no_open_producer(l.id)
+          union all
+          select from passed_producer p
+          where p.lane_id between _first_lane(target.id) and _last_lane(target.id)),
+        -- Dependents whose unpark is deferred are still parked, so _first_due_at ignores them.
+        exists (select from passed_over p where p.queue_id = target.id and p.job_id is not null)
+      into awaits_commit, deferred;
+      -- The snapshot of this statement sees the jobs of a producer that has just ended.
+      run_at := least(
+        (select * from _first_due_at(target, clock)),
+        case when awaits_commit then clock + _commit_check_interval() end);
     end if;
-    run_at := least(run_at, next_run_at(target.name));
-    -- Dependents whose unpark is deferred are still parked, so next_run_at ignores them.
-    deferred := exists (
-      select from passed_over p
-      where p.queue_id = target.id and p.job_id is not null and not target.paused);
     due := least(run_at, case when deferred then _now() end);
     if due is not null and coalesce(target.max_running, target.rate_limit) is not null then
       -- Limits delay jobs but not schedule ticks, which a claim enqueues even at a limit.

@@ -1,11 +1,13 @@
 -- poll_queues: finds the queues that match names or patterns, and when each next needs a claim.
 --
--- Locks:  as _has_open_producer.
+-- Locks:  as _no_open_producer.
 -- Raises: 22023 if queues is null, is not one-dimensional or contains a null.
 -- Notes:  Claims also run maintenance, so a queue is due if any of its tasks may have
 --         work. A running job counts, because only a sweep checks its lease. This costs a few index
---         probes per queue, a small part of an empty claim.
+--         probes per queue, a small part of an empty claim. No name contains ~, which sorts last.
 --         An expired job also makes its dead-letter queue due, in case only that has a consumer.
+--         A producer that commits while the query runs can be missed, because the query tests its
+--         lock after taking the snapshot. A second statement would cost half as much again.
 create or replace function poll_queues(queues text[])
 returns table (ordinal bigint, queue text, due_in interval)
 language plpgsql
@@ -27,26 +29,33 @@ declare
       select _queue_of(j.lane_id) from job j
       where j.expires_at <= clock order by j.expires_at desc limit 100
     ) e (id));
-  with_open_producer bigint[];
+  has_producer_of_all constant boolean := not _lock_is_free(_lane_lock_key(_all_lanes()));
 begin
   perform _check_queue_list(queues);
-  -- This comes first, so that the next statement sees the jobs of a producer that has just ended.
-  with_open_producer := array(
-    select q.id
-    from unnest(queues) u (pattern)
-    cross join _matching_queues(u.pattern) q
-    where (select * from _has_open_producer(q.id)) and not _is_paused(q.id, q.paused));
   return query
   select u.ordinal, q.name::text collate "default",
     case when due.at < 'infinity' then greatest(due.at, clock) - clock end
   from unnest(queues) with ordinality u (pattern, ordinal)
-  cross join _matching_queues(u.pattern) q
+  cross join lateral (
+    select c.id, c.name, c.paused, c.keep_dead
+    from queue c
+    where c.current
+      and c.name >= split_part(u.pattern, '*', 1) collate "C"
+      and c.name <= replace(u.pattern, '*', '~') collate "C"
+      and c.name like _like_pattern(u.pattern) collate "C" escape '!'
+    order by c.name
+    offset 0
+  ) q
   cross join lateral (
     select least(
-      (select min(oldest.run_at)
+      (select min(least(oldest.run_at, case
+           -- The commit of an open producer may send no notification.
+           when (has_producer_of_all or not _lock_is_free(_lane_lock_key(l.id)))
+             and not _is_paused(q.id, q.paused)
+           then clock + _commit_check_interval() end))
        from lane l
        left join _watermark(l.id) m on m.head <= clock
-       cross join lateral (
+       left join lateral (
          select j.run_at
          from job j
          where j.lane_id = l.id
@@ -54,7 +63,7 @@ begin
            and (j.run_at, j.id) >= (coalesce(m.tail, '-infinity'), coalesce(m.tail_id, 0))
          order by j.run_at, j.id
          limit 1
-       ) oldest
+       ) oldest on true
        where l.id between _first_lane(q.id) and _last_lane(q.id)),
       (select s.due_at from schedule s
        where s.queue = q.name and s.due_at < 'infinity'
@@ -71,7 +80,6 @@ begin
        where k.queue_id = q.id and k.sweep_at is not null
        order by k.sweep_at limit 1),
       (select clock from passed_over p where p.queue_id = q.id limit 1),
-      case when q.id = any (with_open_producer) then clock + _commit_check_interval() end,
       case when q.id = any (expiring) then clock end) as at
     offset 0
   ) due;
@@ -84,8 +92,8 @@ Returns the queues that match names or patterns, and when each next needs a clai
 This is much cheaper than a claim from each queue. `ordinal` is the position in `queues`, and an
 element without a match has no row. Unless a job is added, a claim from the queue is unnecessary for
 the interval `due_in`, or indefinitely if that is null. Zero means that the queue has ready or
-running jobs, or needs maintenance. It is at most 0.5 seconds while another transaction has enqueued
-to a queue that is not paused.
+running jobs, or needs maintenance. It is at most 0.5 seconds while another transaction that has
+enqueued to the queue is open, unless the queue is paused.
 
 Arguments:
   queues: Queue names, and patterns in which `*` stands for any characters.

@@ -24,8 +24,8 @@ begin
     select from _kept_lane(lane_id) l
     where (l.ordered or not _add_lane.ordered)
       and (l.linked or not _add_lane.linked));
-  -- Other sessions do not see a new lane before the commit, so _has_open_producer would miss this
-  -- transaction. It does test the lock for all lanes, and that of the lane of priority 0.
+  -- Other sessions do not see a new lane before the commit, so idle consumers would miss this
+  -- producer. They do test the lock for all lanes, and that of the lane of priority 0.
   if found and _priority_of(lane_id) <> 0
     and _all_lanes()::text <> all (string_to_array(_registered_lanes(), ','))
   then

@@ -20,12 +20,12 @@ set jit = off
 as $$
 #variable_conflict use_variable
 declare
-  first_bucket constant timestamptz :=
-    _time_bucket(greatest(since, until - _max_tested_buckets() * interval '100 ms'));
+  width constant interval := '100 ms';
+  earliest constant timestamptz := greatest(since, until - _max_tested_buckets() * width);
 begin
   insert into passed_producer (lane_id, bucket, passed_at)
   select lane_id, b.bucket, _now()
-  from generate_series(first_bucket, until, interval '100 ms') b (bucket)
+  from generate_series(_time_bucket(until), earliest - width, -width) b (bucket)
   where case when _bucket_is_free(lane_id, b.bucket) then false
     else not exists (
       select from passed_producer p where p.lane_id = lane_id and p.bucket = b.bucket offset 0) end

@@ -50,9 +50,10 @@ def test_delayed_and_blocked_jobs_do_not_hold_up_a_ready_one(workers, is_delayed
     simulation = Simulation(workers=workers)
     for _ in range(5):
         for _ in range(40):
-            simulation.enqueue(delay=30) if is_delayed else simulation.notify(
-                "q", NOTIFIED_OF_BLOCKED
-            )
+            if is_delayed:
+                simulation.enqueue(delay=30)
+            else:
+                simulation.notify("q", NOTIFIED_OF_BLOCKED)
             simulation.run(random.uniform(0, 0.1))
         simulation.enqueue()
 
