@@ -9591,8 +9591,8 @@ comment on function _is_valid_job is 'Private: returns whether _check_job would 
 
 -- _add_lane: inserts a lane unless it exists with the given flags.
 --
--- Locks:  as _kept_lane; for a new lane, the lock of the queue's lane of priority 0 in shared mode.
---         Concurrent producers may insert the same lane twice.
+-- Locks:  as _kept_lane and _register_producer. Concurrent producers may insert the same lane
+--         twice.
 -- Raises: nothing.
 create or replace function _add_lane(
   lane_id bigint,
@@ -9616,11 +9616,9 @@ begin
     where (l.ordered or not _add_lane.ordered)
       and (l.linked or not _add_lane.linked));
   -- Other sessions do not see a new lane before the commit, so idle consumers would miss this
-  -- producer. They do test the lock for all lanes, and that of the lane of priority 0.
-  if found and _priority_of(lane_id) <> 0
-    and _all_lanes()::text <> all (string_to_array(_registered_lanes(), ','))
-  then
-    perform pg_advisory_xact_lock_shared(_lane_lock_key(_lane_id(_queue_of(lane_id))));
+  -- producer. They do test the lane of priority 0, which every queue has.
+  if found and _priority_of(lane_id) <> 0 then
+    perform _register_producer(_lane_id(_queue_of(lane_id)));
   end if;
 end
 $$;
@@ -10203,7 +10201,7 @@ set jit = off
 as $$
 #variable_conflict use_variable
 declare
-  width constant interval := '100 ms';
+  width constant interval := interval '100 ms';
   earliest constant timestamptz := greatest(since, until - _max_tested_buckets() * width);
 begin
   insert into passed_producer (lane_id, bucket, passed_at)

@@ -20,7 +20,7 @@ set jit = off
 as $$
 #variable_conflict use_variable
 declare
-  width constant interval := '100 ms';
+  width constant interval := interval '100 ms';
   earliest constant timestamptz := greatest(since, until - _max_tested_buckets() * width);
 begin
   insert into passed_producer (lane_id, bucket, passed_at)

@@ -51,6 +51,7 @@ INLINED = [
     "_has_recent_claims",
     "_queue_lanes",
     "_first_jobs",
+    "_first_due_at",
     "_ready_jobs",
     "_running_jobs",
     "_long_running_jobs",
