@@ -47,6 +47,14 @@ def test_it_changes_named_jobs_and_pauses(client, dsn_with):
         assert app.resume_queue("q")
 
 
+def test_its_dry_run_confirms_a_guess_about_a_payload(client, dsn_with):
+    client.enqueue_many("q", [{"to": "bob"}, {"to": "ada"}])
+    with Client(dsn_with("control")) as app:
+        for key in ("arguments", "payload_has"):
+            guess = {"ids": [1, 2], key: {"to": "ada"}}
+            assert [one.job_id for one in app.change_jobs("cancel", guess, dry_run=True)] == [2]
+
+
 def test_it_cannot_alter_or_empty_a_queue(client, dsn_with):
     client.enqueue("q")
     with Client(dsn_with("control")) as app:
