@@ -21,7 +21,7 @@ from ..client._views import missing_shards
 from ..errors import PgqError
 from ._access import _security
 from ._access._security import Auth
-from ._common import _database
+from ._common import _database, _repeats
 from ._common._render import error_page
 from ._routes import ACTIONS, ROUTES
 
@@ -124,8 +124,10 @@ class Dashboard:
         state.csrf_token = _security.csrf_token(request)
         state.allowed = set()
         _security.check_url(request)
+        _repeats.check("URL", request.query_params.multi_items())
         if _is_change(request.scope):
             state.form = await _security.checked_form(request)
+            _repeats.check("form", state.form.multi_items())
 
     async def _check_access(self, request: Request) -> None:
         state, functions = request.state, [action.function for action in ACTIONS]
