@@ -224,43 +224,6 @@ def test_a_search_that_times_out_can_be_narrowed(database, conn):
     assert 'href="/jobs?any_argument=ada&amp;state=dead"' in page.text
 
 
-def offered_jobs(web, text):
-    """Return the ids that each search offered for `text` finds."""
-    page = web.get("/jobs", params={"q": text}).text
-    found = {}
-    for link, label in re.findall(r'href="([^"]*)">Search for (.*?)</a>', page):
-        result = web.get(html.unescape(link)).raise_for_status().text
-        found[html.unescape(label)] = "".join(re.findall(r'id="job-(\d+)"', result))
-    return found
-
-
-@pytest.mark.usefixtures("mails")
-def test_a_failed_search_offers_searches_that_work(web, client):
-    client.enqueue("q", {"order_id": 123})
-    for text, label, expected in [
-        ("order 123", '"123" in any argument', "5"),
-        ("order #123", '"123" in any argument', "5"),
-        ("queue:mails order 123", '"123" in any argument', ""),
-        ("order:123", '"123" in any argument', "5"),
-        ("queue:mails order:123", '"123" in any argument', ""),
-        ("order_id: 123", "order_id:123", "5"),
-        ("order_id = 123", "order_id=123", "5"),
-        ('task:"send mail" a b', '"a b" in any argument', "21"),
-        ("timed out", '"timed out" in errors', "1"),
-        ("smtp", '"smtp" in errors', "1"),
-        ("bounce", '"bounce" as a task', "3"),
-    ]:
-        assert offered_jobs(web, text)[label] == expected, text
-    for text in ("order_id:123", "qeue:q order 123", "queue:mials", "a=1 b=2"):
-        assert offered_jobs(web, text) == {}, text
-
-
-@pytest.mark.usefixtures("mails")
-def test_no_offered_search_uses_a_hidden_key(database):
-    with TestClient(create_app(database, auth=lambda _: True, hide_payloads=True)) as web:
-        assert offered_jobs(web, "timed out") == {'"timed out" in errors': "1"}
-
-
 @pytest.mark.parametrize("text", ["order:7", '"7"'])
 def test_a_search_by_argument_repeats_only_on_request(page, url, client, text):
     page.clock.install()

@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 from collections.abc import Callable
 from datetime import UTC, datetime, timedelta
+from decimal import Decimal
 
 from markupsafe import Markup
 
@@ -51,7 +52,8 @@ def _interval(value: timedelta) -> str:
         return "forever"
     seconds = value.total_seconds()
     unit = next((unit for unit, size in _UNITS.items() if seconds and seconds % size == 0), "s")
-    return f"{seconds / _UNITS[unit]:.15g} {unit}"
+    number = Decimal(f"{seconds / _UNITS[unit]:.15g}")
+    return f"{number:f} {unit}"  # The server accepts no exponent.
 
 
 def _moment(value: datetime) -> str:

@@ -42,6 +42,7 @@ def ask(
     fields: Mapping[str, object] | None = None,
     needs_time: bool = False,
     dependents: int = 0,
+    terms: Sequence[str] = (),
 ) -> Response:
     """Return a confirmation page. Without a `button`, it explains why there is nothing to do."""
     return render(
@@ -50,6 +51,7 @@ def ask(
         live=False,
         question=question,
         subject=subject,
+        terms=terms,
         back=back,
         button=button,
         effect=effect,
@@ -70,8 +72,9 @@ def ask_about_jobs(
     notes: Sequence[str] = (),
     *,
     effect: str = "",
+    terms: Sequence[str] = (),
 ) -> Response:
-    """Return a confirmation page for the outcomes of a dry run."""
+    """Return a confirmation page for the outcomes of a dry run. `terms` are those of its filter."""
     action, success = JOB_ACTIONS[name], ACTION_OUTCOMES[name]
     ids = [job_id for outcome, job_id in outcomes if outcome == success and job_id]
     skipped = summaries(one for one in outcomes if one[0] not in (success, RESTORED))
@@ -90,6 +93,7 @@ def ask_about_jobs(
         warning=f"{action.warning} {follow_up_warning(request, name, ids)}".strip(),
         needs_time=action.needs_time,
         dependents=dependents,
+        terms=terms,
         notes=[*warnings, *messages(skipped), *notes],
         fields={**fields, "confirmed": " ".join(map(str, ids)) if len(ids) <= _LISTED else ""},
     )

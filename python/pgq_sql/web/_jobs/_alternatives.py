@@ -5,74 +5,66 @@ They are only links. The search box does not guess, because its filter can selec
 
 from __future__ import annotations
 
-import json
-import re
-from collections.abc import Collection
-from contextlib import suppress
+from collections.abc import Collection, Iterable, Iterator
+from itertools import islice
+from time import monotonic
+from typing import NamedTuple
 
+from psycopg.errors import QueryCanceled
 from starlette.exceptions import HTTPException
+from starlette.requests import Request
 
-from ._search_box import combine, parse, term
+from ...errors import InvalidArgument, QueueNotFound, UnknownOption, VersionMismatch
+from .._common import _counts
+from . import _filter
+from ._readings import Reading
 
-Alternatives = dict[str, dict[str, str]]
-"""The filter for each label. A label completes the words "Search for"."""
-
-_PLACES = {"any_argument": "in any argument", "error_has": "in errors", "task": "as a task"}
-_SPACED_SEPARATOR = re.compile(r"\s*([:=])\s*")
-_WORD = re.compile(r'(?:"(?:[^"\\]|\\.)*"|\S)+')
-
-
-def for_rejected(text: str, active: dict[str, str], keys: Collection[str]) -> Alternatives:
-    """Return the readings of a text such as `order 123` or `order_id: 123`."""
-    with suppress(HTTPException):
-        parse(text, keys)
-        return {}  # The fault is in a value, and not in the syntax.
-    alternatives = {}
-    for label, reading in _readings(text).items():
-        with suppress(HTTPException):  # The text has another fault, or the key is hidden.
-            alternatives[label] = combine(active, parse(reading, keys))
-    return alternatives
+_MAX_OFFERED = 5
+_MAX_TRIED = 16
+_MAX_READ = 200
+"""A long text has thousands of readings, of which none may be usable."""
+_SECONDS = 2
+"""No search starts after this time, because each can read every payload."""
 
 
-def _readings(text: str) -> dict[str, str]:
-    """Return corrected texts by their labels. Each keeps the terms that have a key."""
-    if (joined := _SPACED_SEPARATOR.sub(r"\1", text)) != text:
-        return {joined: joined}
-    words = _WORD.findall(text)
-    named = [word for word in words if ":" in word or "=" in word]
-    bare = [word.strip('"') for word in words if word not in named]
-    if len(bare) < 2:
-        return {}
-    value, phrase = bare[-1].removeprefix("#"), " ".join(bare)
-    return {
-        _label(key, wanted): " ".join([*named, term(key, wanted)])
-        for key, wanted in [
-            ("any_argument", value),
-            ("any_argument", phrase),
-            ("error_has", phrase),
-        ]
-    }
+class Offer(NamedTuple):
+    """A search that finds a job, or that there was no time to try."""
+
+    label: str
+    conditions: dict[str, str]
+    tried: bool
 
 
-def for_unmatched(active: dict[str, str]) -> Alternatives:
-    """Return searches for the value of an argument in other places."""
-    others = dict(active)
-    if value := others.pop("any_argument", None):
-        places = ["error_has", "task"]
-    elif value := _only_value(others.pop("arguments", "{}")):
-        places = ["any_argument"]
-    else:
-        return {}
-    return {_label(key, value): others | {key: value} for key in places if key not in others}
+def offers(
+    request: Request, readings: Iterable[Reading], active: dict[str, str], keys: Collection[str]
+) -> list[Offer]:
+    """Return the readings that differ from the `active` filter, use only `keys`, and find a job."""
+    usable = islice(_usable(islice(readings, _MAX_READ), active, keys), _MAX_TRIED)
+    return list(islice(_with_matches(request, usable), _MAX_OFFERED))
 
 
-def _only_value(arguments: str) -> str | None:
-    """Return the string or number in a JSON object that has one member."""
-    match json.loads(arguments, parse_int=str, parse_float=str, object_pairs_hook=list):
-        case [(_, str(value))]:
-            return value
-    return None
+def _usable(
+    readings: Iterable[Reading], active: dict[str, str], keys: Collection[str]
+) -> Iterator[Reading]:
+    seen = [active]
+    for label, conditions in readings:
+        # An offer shows that a job matches, so a reading with a hidden key must not be tried.
+        if conditions not in seen and all(key in keys for key in conditions):
+            seen.append(conditions)
+            yield label, conditions
 
 
-def _label(key: str, value: str) -> str:
-    return f'"{value}" {_PLACES[key]}'
+def _with_matches(request: Request, readings: Iterable[Reading]) -> Iterator[Offer]:
+    deadline = monotonic() + _SECONDS
+    for label, conditions in readings:
+        if monotonic() >= deadline:
+            yield Offer(label, conditions, tried=False)
+            continue
+        try:
+            if _counts.matching(request, _filter.as_json(request, conditions), 1).value:
+                yield Offer(label, conditions, tried=True)
+        except (HTTPException, InvalidArgument, QueueNotFound, UnknownOption, VersionMismatch):
+            continue  # The reading has an invalid value, or a key that the schema lacks.
+        except QueryCanceled:
+            deadline = monotonic()
+            yield Offer(label, conditions, tried=False)

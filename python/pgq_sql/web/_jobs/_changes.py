@@ -18,6 +18,7 @@ from ..._db._conninfo import Connection
 from ..._sql_interface._action_outcomes import ACTION_OUTCOMES
 from ...client._figures import LIVE
 from ...client._views import waiting_jobs
+from .._common import _repeats
 from .._common._outcomes import Outcome, Result, unchanged_in
 from .._common._queries import PAGE, Row, client_of, has_release, integer, select
 from .._common._render import url
@@ -39,6 +40,7 @@ from .._forms._confirmation import (
 )
 from .._forms._endpoint import requires_release
 from . import _filter
+from ._chips import chips
 from ._jobs import find_job
 
 BATCH = 10_000
@@ -153,7 +155,9 @@ def _selection(request: Request) -> tuple[list[int], dict[str, str]]:
     ids = sorted({integer("A job id", text) for text in request.query_params.getlist("selected")})
     if len(ids) > PAGE:
         raise HTTPException(400, f"Select at most {PAGE} jobs.")
-    listing = dict(parse_qsl(request.query_params.get("list", "").removeprefix("?")))
+    parameters = parse_qsl(request.query_params.get("list", "").removeprefix("?"))
+    _repeats.check("list", parameters)
+    listing = dict(parameters)
     listing.pop("outcome", None)
     return ids, listing
 
@@ -216,7 +220,8 @@ def ask_matching(request: Request) -> Response:
     rows = _change(request, None, True, action=name, filter=_filter.as_json(request, given))
     notes = [_MORE] if rows and rows[0]["next_cursor"] else []
     back = url(request, "/jobs", **given)
-    return ask_about_jobs(request, name, outcomes_of(rows), given, back, notes)
+    terms = [chip.term for chip in chips(request, given)]
+    return ask_about_jobs(request, name, outcomes_of(rows), {}, back, notes, terms=terms)
 
 
 def matching(request: Request) -> Result:

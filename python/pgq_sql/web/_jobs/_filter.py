@@ -3,7 +3,9 @@
 from __future__ import annotations
 
 import json
-from typing import NamedTuple
+from collections.abc import Mapping
+from contextlib import suppress
+from typing import Any, NamedTuple
 
 import psycopg
 from starlette.datastructures import QueryParams
@@ -18,6 +20,7 @@ NO_ERROR = "(0 characters)"
 
 _NOT_CONDITIONS = ("after", "before", "outcome")
 JSON_KEYS = ("payload_has", "headers_has", "arguments")
+DURATION_KEYS = ("older_than", "newer_than", "ended_within")
 
 
 class Key(NamedTuple):
@@ -71,11 +74,74 @@ def conditions(request: Request, query: QueryParams | None = None) -> dict[str, 
     return given
 
 
+def without(given: dict[str, str], key: str) -> dict[str, str]:
+    """Return the filter without one key."""
+    return {other: value for other, value in given.items() if other != key}
+
+
+def read_json(key: str, text: str) -> Any:
+    """Parse the value of a JSON key. Numbers become strings, which match the same arguments.
+
+    Raise status 400 if an object repeats a name, because the server would keep only the last value.
+    """
+
+    def members(pairs: list[tuple[str, object]]) -> dict[str, object]:
+        found: dict[str, object] = {}
+        for name, value in pairs:
+            if name in found:
+                raise HTTPException(400, f"{key} has {json.dumps(name)} more than once.")
+            found[name] = value
+        return found
+
+    def number(digits: str) -> str | float:
+        # With an exponent, a string would match other jobs than the number does.
+        return float(digits) if "e" in digits.lower() else digits
+
+    return json.loads(text, parse_int=str, parse_float=number, object_pairs_hook=members)
+
+
+def arguments_in(text: str) -> dict[str, str]:
+    """Return the value of `arguments` as texts by name, or nothing unless all are plain values."""
+    with suppress(HTTPException, ValueError, RecursionError):
+        found = read_json("arguments", text)
+        if isinstance(found, dict) and all(isinstance(one, str | bool) for one in found.values()):
+            arguments_json(found).encode()  # A page cannot hold half of a surrogate pair.
+            return {n: json.dumps(v) if isinstance(v, bool) else v for n, v in found.items()}
+    return {}
+
+
+def arguments_json(arguments: Mapping[str, object]) -> str:
+    """Return the value of the key `arguments`."""
+    return json.dumps(arguments, ensure_ascii=False)
+
+
+def with_argument(given: dict[str, str], name: str, value: str) -> dict[str, str]:
+    """Return the filter with another value for an argument that `arguments_in` finds in it."""
+    return given | {"arguments": arguments_json(arguments_in(given["arguments"]) | {name: value})}
+
+
+def without_argument(given: dict[str, str], name: str) -> dict[str, str]:
+    """Return the filter without an argument that `arguments_in` finds in it."""
+    if others := without(arguments_in(given["arguments"]), name):
+        return given | {"arguments": arguments_json(others)}
+    return without(given, "arguments")
+
+
+def job_ids(text: str) -> list[int]:
+    """Parse the value of the key `ids`."""
+    return [integer("A job id", word.lstrip("#")) for word in text.replace(",", " ").split()]
+
+
+def parent_id(text: str) -> int:
+    """Parse the value of the key `parent_id`."""
+    return integer("The parent id", text.strip("# "))
+
+
 def _parse(key: str, text: str) -> object:
     if key == "ids":
-        return [integer("A job id", word.lstrip("#")) for word in text.replace(",", " ").split()]
+        return job_ids(text)
     if key == "parent_id":
-        return integer("The parent id", text.strip("# "))
+        return parent_id(text)
     return "" if (key, text) == ("error_pattern", NO_ERROR) else text
 
 
@@ -86,7 +152,8 @@ def as_json(request: Request, given: dict[str, str]) -> str:
         if key in JSON_KEYS:
             try:
                 select(request, ["true"], "jsonb_typeof(%(value)s::jsonb)", value=value)
-            except (InvalidArgument, psycopg.errors.StatementTooComplex):
+                read_json(key, value)
+            except (InvalidArgument, psycopg.errors.StatementTooComplex, RecursionError):
                 message = f'{key} must be valid JSON, such as {{"tenant": 7}}.'
                 raise HTTPException(400, message) from None
         text = value if key in JSON_KEYS else json.dumps(_parse(key, value), ensure_ascii=False)

@@ -34,7 +34,8 @@ from .._common._queries import (
 from .._common._render import redirect, render
 from .._forms._actions import has_queue, offered, offered_for_job, offered_for_rows
 from .._groups import _groups
-from . import _alternatives, _filter, _search_box, _steps, _substates
+from . import _alternatives, _filter, _readings, _search_box, _steps, _substates
+from ._chips import chips
 from ._graph import related_jobs
 from ._order import read_page
 from ._relatives import blocked_by, kept_children
@@ -96,12 +97,17 @@ def search(request: Request) -> Response:
         given=given,
         text=text,
         states=values["state"],
-        term=_search_box.term,
+        chips=chips(request, given),
         by_argument=_searches_arguments(request),
-        alternatives={},
+        alternatives=[],
     )
+    offers = partial(_alternatives.offers, request, active=given, keys=_usable_keys(request))
     try:
-        wanted_filter = _search_box.combine(given, _search_box.parse(text, keys))
+        added = _search_box.parse(text, keys, given)
+        # The text may replace a condition of `within`, which the user saw as a chip, but no other.
+        stated = {key: value for key, value in given.items() if request.query_params.get(key)}
+        _search_box.check_distinct(stated, added)
+        wanted_filter = _search_box.combine(given, added)
         job_filter = _filter.as_json(request, wanted_filter)
         if submitted:
             _counts.check(request, job_filter)
@@ -117,7 +123,7 @@ def search(request: Request) -> Response:
             problem=problem,
             tabs={},
             completions=completions,
-            alternatives=_alternatives.for_rejected(text, given, _usable_keys(request)),
+            alternatives=offers(_readings.of_rejected(text, given)),
         )
     except QueryCanceled:
         # The page keeps the search box and the filter, so that the user can add to it.
@@ -152,7 +158,7 @@ def search(request: Request) -> Response:
         # A search by argument reads every payload, so it repeats only if the user asks for that.
         starts_live=not reads_payloads,
         problem=None,
-        alternatives={} if jobs else _alternatives.for_unmatched(given),
+        alternatives=[] if jobs or has_other_pages else offers(_readings.of_unmatched(given)),
         jobs=jobs,
         preview=_PREVIEW,
         task_length=MAX_SHOWN,

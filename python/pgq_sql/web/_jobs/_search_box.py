@@ -7,11 +7,10 @@ import re
 from collections.abc import Collection, Iterable, Mapping
 from contextlib import suppress
 from difflib import get_close_matches
-from functools import partial
 
 from starlette.exceptions import HTTPException
 
-from ._filter import JSON_KEYS, KEYS
+from ._filter import JSON_KEYS, KEYS, arguments_in, arguments_json, read_json
 
 _NAME = re.compile(r"(?!https?://)([^\W\d][\w.-]*)([:=])")
 """The start of a term that has a key or an argument name. A URL or a time is a bare value."""
@@ -21,10 +20,14 @@ _VALUE = re.compile(r'"((?:[^"\\]|\\.)*)"|(?!")\S*', re.DOTALL)
 _CURLY = re.compile(r"[\u201c\u201d\u201e](.*?)[\u201c\u201d](?!\S)", re.DOTALL)
 """A value in the quotation marks that a phone's keyboard types."""
 _EXAMPLE = 'error:"timed out"'
+_SECOND_VALUE = (
+    "The filter already has any_argument, and can have only one. Name the argument, as in"
+    " order_id:123, or remove that condition."
+)
 
 
-def parse(text: str, keys: Collection[str]) -> dict[str, str]:
-    """Return the conditions in `text`, which are limited to `keys`.
+def parse(text: str, keys: Collection[str], active: Collection[str] = ()) -> dict[str, str]:
+    """Return the conditions in `text`, which are limited to `keys` and add to the `active` keys.
 
     Every term becomes a condition or an error, so a mistake cannot select more jobs.
     """
@@ -34,6 +37,9 @@ def parse(text: str, keys: Collection[str]) -> dict[str, str]:
     while text := text.lstrip():
         if not (start := _NAME.match(text)):
             _check_bare_value(text, keys, follows_error_text or "any_argument" in found)
+            # Only a term that names a key replaces its condition.
+            if "any_argument" in active:
+                raise HTTPException(400, _SECOND_VALUE)
             found["any_argument"], text = _split_value("any_argument", text)
             if not found["any_argument"]:
                 raise HTTPException(400, "The search has quotes without a value.")
@@ -49,24 +55,36 @@ def parse(text: str, keys: Collection[str]) -> dict[str, str]:
             raise HTTPException(400, f"{start[0]} needs a value directly after it.")
         # In `error:timed out`, the second word belongs to the error and lacks quotes.
         follows_error_text = key == "error_has" and rest.startswith(target[name])
-    return combine(found, {"arguments": _as_json(arguments)}) if arguments else found
+    named = {"arguments": arguments_json(arguments)} if arguments else {}
+    check_distinct(found, named)
+    return combine(found, named)
+
+
+def check_distinct(first: dict[str, str], second: dict[str, str]) -> None:
+    """Raise status 400 if `combine` would replace a condition of the `first` filter."""
+    for key in first.keys() & second.keys():
+        old, new = (
+            _arguments(one[key]) if key == "arguments" else {key: one[key]}
+            for one in (first, second)
+        )
+        if repeated := [name for name in old if new.get(name, old[name]) != old[name]]:
+            raise HTTPException(400, f"The search has {repeated[0]} more than once.")
 
 
 def combine(active: dict[str, str], added: dict[str, str]) -> dict[str, str]:
     """Return both filters as one. A condition replaces that with the same key or argument name."""
     both = active | added
     if "arguments" in active and "arguments" in added:
-        # Numbers stay exact as strings, which match the same jobs.
-        read = partial(json.loads, parse_int=str, parse_float=str)
-        try:
-            both["arguments"] = _as_json({**read(active["arguments"]), **read(added["arguments"])})
-        except (TypeError, ValueError, RecursionError):
-            raise HTTPException(400, "arguments must be a JSON object.") from None
+        arguments = _arguments(active["arguments"]) | _arguments(added["arguments"])
+        both["arguments"] = arguments_json(arguments)
     return both
 
 
-def _as_json(arguments: Mapping[str, object]) -> str:
-    return json.dumps(arguments, ensure_ascii=False)
+def _arguments(text: str) -> dict[str, object]:
+    try:
+        return {**read_json("arguments", text)}
+    except (TypeError, ValueError, RecursionError):
+        raise HTTPException(400, "arguments must be a JSON object.") from None
 
 
 def _filter_key(word: str, separator: str, keys: Collection[str]) -> str | None:
@@ -117,11 +135,33 @@ def _split_value(key: str | None, text: str) -> tuple[str, str]:
     return unquoted, text[value.end() :]
 
 
+def quoted(value: str) -> str:
+    """Return a value, in quotes if a term needs them."""
+    if re.search(r'[\s"\u201c-\u201e]', value):
+        return '"' + re.sub(r'["\\]', r"\\\g<0>", value) + '"'
+    return value
+
+
 def term(key: str, value: str) -> str:
     """Return the text that `parse` reads as this condition."""
-    if key not in JSON_KEYS and re.search(r'[\s"\u201c-\u201e]', value):
-        value = '"' + re.sub(r'["\\]', r"\\\g<0>", value) + '"'
-    return f"{KEYS[key].word}:{value}"
+    return f"{KEYS[key].word}:{value if key in JSON_KEYS else quoted(value)}"
+
+
+def argument_term(name: str, value: str) -> str | None:
+    """Return the text that `parse` reads as this argument, or None if only JSON can express it."""
+    # A name that is or resembles a key needs "=".
+    for text in (f"{name}:{quoted(value)}", f"{name}={quoted(value)}"):
+        with suppress(HTTPException):
+            if parse(text, KEYS) == {"arguments": arguments_json({name: value})}:
+                return text
+    return None
+
+
+def argument_terms(arguments: str) -> list[tuple[str, str]]:
+    """Return the name and the term of each argument, or nothing if one of them has no term."""
+    named = arguments_in(arguments)
+    terms = [(name, text) for name in named if (text := argument_term(name, named[name]))]
+    return terms if len(terms) == len(named) else []
 
 
 def completions(keys: Iterable[str], values: Mapping[str, Iterable[str]]) -> dict[str, str]:
