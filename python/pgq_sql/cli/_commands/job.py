@@ -6,9 +6,10 @@ from datetime import timedelta
 from itertools import chain
 from typing import Annotated
 
+from ..._sql_interface._job_ids import shard_of
 from ..._text._durations import with_forever
 from ..._text._task_names import shown_task
-from ...client import _follow_ups
+from ...client import _follow_up_links, _follow_ups
 from ...client._views import AFTER_REDRIVE, SLEEP_OUTCOMES
 from ...errors import JobNotFound, WaitTimeout
 from ...models import FailedAttempt, Step, StepFailure, WaitReason, WaitState
@@ -31,8 +32,6 @@ RETENTION_HINT = (
     "Completed jobs are kept only for the queue's keep_done, which is 0 by default: "
     "pgq alter NAME --keep-done 7d"
 )
-SHARD_SHIFT = 46
-"""The bits of a job id above this position are its shard number."""
 LISTED_STEPS = 100
 TIMED_OUT = 124
 """The exit code that timeout(1) uses."""
@@ -76,7 +75,7 @@ def job(ctx: Invocation, job_id: JobId) -> Result:
         hint, shard = RETENTION_HINT, compatibility.shard_number(ctx.client)
         if errors:
             hint = f"It went to a dead-letter queue. See: pgq job {errors[0].job_id}"
-        elif shard is not None and job_id > 0 and (owner := job_id >> SHARD_SHIFT) != shard:
+        elif shard is not None and job_id > 0 and (owner := shard_of(job_id)) != shard:
             hint = f"Its id belongs to shard {owner}, and this is shard {shard}."
         raise JobNotFound(f"job {job_id} does not exist", hint=hint)
     values = {field.name: getattr(found, field.name) for field in fields(found)}
@@ -89,7 +88,13 @@ def job(ctx: Invocation, job_id: JobId) -> Result:
     follow_up = options.pop("follow_up", None) if options else None
     readable = with_forever(options or {})
     shown |= {name: value for name, value in readable.items() if shown.get(name) is None}
-    shown["follow_up"] = follow_up and _follow_ups.describe(follow_up)
+    if follow_up:
+        follow_up = _follow_up_links.with_state(ctx.client, follow_up)
+        state = _follow_up_links.describe_state(follow_up)
+        shown["follow_up"] = ". ".join(filter(None, (_follow_ups.describe(follow_up), state)))
+    # A schema that lacks get_job_options has no record of follow-up jobs.
+    if options is not None and (origin := _follow_up_links.origin(ctx.client, job_id)):
+        shown["follow_up_of"] = _origin(origin)
     values |= {"options": options, "follow_up": follow_up}
     if compatibility.waits_without_deadline(ctx.client, [found]):
         shown["run_at"] = ON_SIGNAL
@@ -106,6 +111,13 @@ def job(ctx: Invocation, job_id: JobId) -> Result:
         {**values, "steps": steps, "waits": waits, "step_failures": failures},
         chain([Table(("field", "value"), _rows(shown), wrap=True)], lines),
     )
+
+
+def _origin(origin: _follow_up_links.Origin) -> str:
+    text = f"job {origin.job_id}"
+    if origin.stored_as not in (None, origin.job_id):
+        text += f", now dead letter {origin.stored_as}"
+    return text if origin.recorded else f"{text}, according to the payload"
 
 
 def _rows(values: Mapping[str, object]) -> Iterator[tuple[str, str]]:

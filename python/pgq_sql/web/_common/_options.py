@@ -8,7 +8,7 @@ from collections.abc import Sequence
 from starlette.requests import Request
 
 from ..._text._durations import with_forever
-from ...client import _follow_ups
+from ...client import _follow_up_links, _follow_ups
 from ._format import MAX_JSON
 from ._queries import Row, client_of, has_release, select
 
@@ -30,8 +30,19 @@ def of_job(request: Request, job_id: int) -> tuple[Row, Row | None]:
     rows = select(request, ["name", _value_column(request)], source, id=job_id)
     options = {row["name"]: row["value"] for row in rows}
     if follow_up := json.loads(options.pop("follow_up", "null")):
+        follow_up = _follow_up_links.with_state(client_of(request), follow_up)
         follow_up["text"] = _follow_ups.describe(follow_up)
+        follow_up["state_text"] = _follow_up_links.describe_state(follow_up)
     return with_forever(options), follow_up
+
+
+def origin_of(request: Request, job_id: int) -> _follow_up_links.Origin | None:
+    """Return the job whose death enqueued this job, if any."""
+    if not has_release(request, "0006"):
+        return None
+    origin = _follow_up_links.origin(client_of(request), job_id)
+    # Without the server's record, the id is only a value in the payload.
+    return None if origin and request.state.hide_payloads and not origin.recorded else origin
 
 
 def of_schedules(request: Request, names: Sequence[str]) -> dict[str, Row]:

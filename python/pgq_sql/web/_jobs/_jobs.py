@@ -296,6 +296,7 @@ def job(request: Request) -> Response:
         job={**found, "started_at": started_at},
         options=options,
         follow_up=follow_up,
+        origin=_options.origin_of(request, job_id),
         task_length=MAX_SHOWN,
         errors=select(request, _columns(request, "get_job_errors"), source, id=job_id),
         external_ids=client_of(request).get_external_ids(job_id),

@@ -10,10 +10,8 @@ from operator import itemgetter
 
 from starlette.requests import Request
 
+from ..._sql_interface._job_ids import SHARD_SHIFT, shard_of
 from .._common._queries import PAGE, Row, client_of, has_release, integer, page_by_key, select
-
-_SHARD_SHIFT = 46
-"""The bits of a job id above these are the number of its shard."""
 
 _FIND = "{schema}.find_jobs(%(filter)s::jsonb || %(order)s::jsonb, %(after)s::bigint, %(n)s::int)"
 
@@ -37,14 +35,10 @@ def read_page(request: Request, columns: Sequence[str], job_filter: str) -> Page
     return Page(jobs, "after", following)
 
 
-def _shard(job_id: int) -> int:
-    return job_id >> _SHARD_SHIFT
-
-
 def _newest(request: Request, columns: Sequence[str], job_filter: str) -> Page:
     """Merge the newest jobs of each shard. `before` has the last id that was listed of each."""
     words = request.query_params.get("before", "").replace(",", " ").split()
-    cursors = {_shard(job_id): job_id for job_id in (integer("before", word) for word in words)}
+    cursors = {shard_of(job_id): job_id for job_id in (integer("before", word) for word in words)}
 
     def below(job_id: int) -> list[Row]:
         order = '{"order": "descending"}'
@@ -56,14 +50,14 @@ def _newest(request: Request, columns: Sequence[str], job_filter: str) -> Page:
     if client_of(request).is_router():
         rows = below(0)
         while rows:
-            shard = _shard(rows[0]["job_id"])
+            shard = shard_of(rows[0]["job_id"])
             if shard in cursors:
                 rows = below(cursors[shard])
-            shards.append([row for row in rows if _shard(row["job_id"]) == shard])
-            rows = below(shard << _SHARD_SHIFT) if shard else []
+            shards.append([row for row in rows if shard_of(row["job_id"]) == shard])
+            rows = below(shard << SHARD_SHIFT) if shard else []
     else:
         shards.append(below(min(cursors.values(), default=0)))
     jobs = list(islice(heapq.merge(*shards, key=itemgetter("enqueued_at"), reverse=True), PAGE))
-    cursors |= {_shard(job["job_id"]): job["job_id"] for job in jobs}
+    cursors |= {shard_of(job["job_id"]): job["job_id"] for job in jobs}
     more = sum(map(len, shards)) > PAGE
     return Page(jobs, "before", ",".join(map(str, cursors.values())) if more else None)
