@@ -6,6 +6,7 @@
 -- Notes:  Omitted arguments return to their defaults; only a pause is kept. An identical call locks
 --         and writes nothing, so every deployment can repeat it.
 --         If the timing is unchanged, the next tick is kept, even if overdue.
+--         The row is updated in place, so that a statement that waits for it finds it afterwards.
 create or replace function schedule(
   name text,
   queue text,
@@ -102,7 +103,7 @@ begin
   perform _check_schedule_runs(updated, clock);
 
   loop
-    delete from schedule s where s.name = schedule.name collate "C" returning s.* into before;
+    select * into before from schedule s where s.name = schedule.name collate "C" for update;
     delete from pruned_pause p where p.schedule = updated.name;
     if found and before.name is null then
       raise warning 'schedule "%" is paused, as it was when it was pruned', name
@@ -124,7 +125,18 @@ begin
     updated.due_at := updated.tick_at;
     updated.last_error := null;
     updated.changed_at := clock;
-    insert into schedule values (updated.*) on conflict do nothing;
+    if before.name is null then
+      insert into schedule values (updated.*) on conflict do nothing;
+    else
+      -- The trigger schedule_edited takes an update that keeps tick_at for an edit of the view.
+      update schedule s set tick_at = '-infinity' where s.name = updated.name;
+      update schedule s
+      set (name, queue, cron, times, every, timezone, misfire, misfire_window, overlap, priority,
+        max_attempts, visibility_timeout, expires_in, retry_backoff, retry_factor, retry_delay,
+        retry_max_delay, retry_jitter, group_key, dedup_key, headers, payload, changed_at, paused,
+        tick_at, due_at, last_run_at, last_job_id, last_skip_at, last_error) = row(updated.*)
+      where s.name = updated.name;
+    end if;
     exit when found;
   end loop;
   delete from schedule_option o where o.schedule = updated.name;

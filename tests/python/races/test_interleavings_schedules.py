@@ -8,6 +8,7 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 
 from harness.races.interleaving import Race, late, run_step
+from support.postgres.servers import wait_for_lock
 
 FIRE = late("count from sweep() where task = 'fired'")
 CLAIM = late("job_id from claim('q', 'w')")
@@ -151,3 +152,47 @@ def test_a_session_that_has_fired_no_tick_can_skip_one(stage, fire):
     with stage.session(fire, reuse=False) as new:
         assert not run_step(new, fire)
     assert stage.select("last_skip_at is not null and last_error is null from schedule")
+
+
+@pytest.mark.parametrize("replacement", [PAYLOAD, TIMES])
+@pytest.mark.parametrize("commits", [True, False])
+@pytest.mark.parametrize(
+    ("given", "change", "effect"),
+    [
+        ([], f"select {PAUSE}", "paused and tick_at = 'infinity' from schedule"),
+        ([PAUSE], "select resume_schedule('s')", "not paused and isfinite(tick_at) from schedule"),
+        ([], f"select {REMOVE}", "count(*) = 0 from schedule"),
+        ([], "select run_schedule('s')", "last_job_id = 1 from schedule"),
+        ([], "update schedules set paused = true", "tick_at = 'infinity' from schedule"),
+        ([], "delete from schedules where name = 's'", "count(*) = 0 from schedule"),
+        ([], "select schedule('s', 'q', cron => '@daily')", "cron = '@daily' from schedule"),
+        (
+            [],
+            """select declare_schedules(
+              'app', array['{"name": "s", "queue": "q", "cron": "@daily"}'::jsonb])""",
+            "cron = '@daily' from schedule join schedule_owner using (changed_at)",
+        ),
+    ],
+    ids=["pause", "resume", "unschedule", "run", "update", "delete", "schedule", "declare"],
+)
+def test_a_change_that_waits_for_a_replacement_takes_effect(
+    stage, replacement, commits, given, change, effect
+):
+    stage.select(SAME, *given)
+    first, second = stage.session(), stage.session()
+    with ThreadPoolExecutor(1) as thread:
+        with first.transaction(force_rollback=not commits):
+            assert run_step(first, replacement) is True
+            waiting = thread.submit(second.execute, change)
+            wait_for_lock(stage.conn, second.info.backend_pid)
+        assert waiting.result().rowcount == 1
+    assert stage.select(effect) is True
+
+
+def test_a_replacement_is_not_treated_as_an_edit_of_the_view(stage):
+    """An edit that only changes misfire also removes the default window of skip."""
+    call = "schedule('s', 'q', every => '10000 days', misfire => '{}', misfire_window => '2 min')"
+    tick = stage.select("tick_at from schedule")
+    stage.select(call.format("skip"), call.format("all"))
+    assert stage.select("misfire_window = '2 min' from schedule") is True
+    assert stage.select("tick_at from schedule") == tick
