@@ -9,6 +9,7 @@ from graphlib import CycleError, TopologicalSorter
 from typing import Any, TypeAlias
 
 from .._sql_interface._catalog import CAPABILITIES
+from .._text._suggestions import missing_queue
 from ..errors import InvalidArgument, NotAllowed, QueueNotFound
 
 QueueSettings: TypeAlias = Mapping[str, Mapping[str, Any]]
@@ -30,6 +31,8 @@ def with_create_hint(hint: str = CREATE_HINT) -> Iterator[None]:
     try:
         yield
     except QueueNotFound as error:
+        if missing_queue(error.detail) is None:
+            raise
         raise QueueNotFound(str(error), detail=error.detail, hint=hint) from error.__cause__
 
 

@@ -42,7 +42,7 @@ begin
     if on_failure ->> 'queue' <> target.name then
       perform from queue q where q.name = (on_failure ->> 'queue') collate "C" and q.current;
       if not found then
-        perform _find_queue(on_failure ->> 'queue'); -- Raises the error.
+        perform _reject_follow_up_queue(on_failure ->> 'queue');
       end if;
     end if;
   end if;

@@ -15,7 +15,7 @@ begin
   end if;
   raise warning 'the on_failure of % needs queue "%"', named_by, left(queue, 200)
     using errcode = '01JQ1',
-      hint = 'Create the queue. While it is missing, jobs die without their follow-up jobs, '
-        'and schedules that name it enqueue nothing.';
+      hint = 'Create the queue, or move it here if it is on another shard. While it is missing, '
+        'jobs die without their follow-up jobs, and schedules that name it enqueue nothing.';
 end
 $$;
