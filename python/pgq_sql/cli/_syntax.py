@@ -7,6 +7,7 @@ import typer
 from typer.core import TyperCommand, TyperGroup
 
 from ._help_panels import in_panels
+from ._repeated_options import reject_repeated
 
 QUEUE_ARGUMENTS = ("queue", "queues")
 """The names of the arguments for which a command also gets the option `--queue`."""
@@ -48,6 +49,8 @@ class Command(TyperCommand):
 
         def parse(args: list[str]) -> Any:
             values, extra, order = parse_as_declared(args.copy())
+            if not ctx.resilient_parsing:
+                reject_repeated(self, ctx, args)
             if QUEUE_OPTION in values:
                 return self._parse_with_queue_option(ctx, args)
             self._move_queue_from_ids(values)
@@ -66,8 +69,8 @@ class Command(TyperCommand):
         if not ctx.resilient_parsing:
             if extra:
                 raise typer.BadParameter("cannot be combined with QUEUE", ctx, None, "--queue")
-            if argument.nargs == 1 and len(names) > 1:
-                raise typer.BadParameter("can be given only once", ctx, None, "--queue")
+            if argument.nargs == 1 and len(set(names)) > 1:
+                raise typer.BadParameter("can have only one value", ctx, None, "--queue")
         values[argument.name] = names[0] if argument.nargs == 1 else tuple(names)
         return values, extra, order
 

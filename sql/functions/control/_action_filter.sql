@@ -2,7 +2,8 @@
 -- that the action applies to, for replay to dead letters, and for reconfigure to outdated jobs.
 --
 -- Locks:  none.
--- Raises: as _check_job_filter; 22023 for an unknown action, an empty filter or another state.
+-- Raises: as _check_job_filter; 22023 for an unknown action, an empty filter, another state, or
+--         a condition of replay that payload_has would replace.
 create or replace function _action_filter(action text, filter jsonb)
 returns jsonb
 language plpgsql
@@ -36,6 +37,12 @@ begin
   end if;
   if action = 'replay' then
     -- The group and the headers of the job that died are in the payload of its dead letter.
+    if not filter #> '{payload_has,group_key}' @> (filter -> 'group_key')
+      or not filter #> '{payload_has,headers}' @> (filter -> 'headers_has')
+    then
+      raise exception 'payload_has must not give other values for group_key or headers_has'
+        using errcode = '22023', hint = 'Give each condition in only one filter key.';
+    end if;
     filter := filter - '{group_key,headers_has}'::text[] || jsonb_build_object('payload_has',
       (select jsonb_object_agg(k.name, k.value)
         from (

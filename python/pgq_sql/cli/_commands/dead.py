@@ -15,7 +15,7 @@ from ...models import Letter, Outcome
 from .._command import Invocation, Result, command
 from .._input.filters import A_FILTER, FilterWithoutState, check_selection
 from .._input.options import DryRun, Queue, Yes, confirm, id_argument, integer_option
-from .._input.parsers import Raw, dumps
+from .._input.parsers import Raw, dumps, with_unique_keys
 from .._operations import compatibility, skipped
 from .._operations.changes import change_matching, note_follow_ups
 from .._output.messages import note_dead_letters, print_note, progress
@@ -116,7 +116,8 @@ def _letter_filter(letters: str, job_filter: JobFilter) -> JobFilter:
     # Only an object can match a dead letter. It is extended as text, so its numbers stay exact.
     if origin != letters and contents.startswith("{"):
         members = filter(None, (contents[1:-1].strip(), f'"queue": {dumps(origin)}'))
-        selection["payload_has"] = Raw("{" + ", ".join(members) + "}")
+        extended = Raw("{" + ", ".join(members) + "}")
+        selection["payload_has"] = with_unique_keys(extended, "--queue and --payload-has")
     return selection
 
 

@@ -8,7 +8,7 @@ import typer
 from ...filters import JobFilter
 from ...words import State, Substate
 from .options import OptionGroup, choice_option, duration_option, integer_option
-from .parsers import Raw, integer, json_object, json_value
+from .parsers import Raw, integer, json_object, json_value, with_unique_keys
 
 
 def _not_null(text: str) -> Raw:
@@ -29,15 +29,16 @@ def _arguments(terms: list[str]) -> dict[str, str]:
         if not name or not equals:
             message = "write NAME=VALUE, or use --any-argument for a value without a name"
             raise typer.BadParameter(message, param_hint="--argument")
-        if name in found:
-            raise typer.BadParameter(f"{name!r} is given more than once", param_hint="--argument")
-        found[name] = value
+        if found.setdefault(name, value) != value:
+            raise typer.BadParameter(f"{name!r} can have only one value", param_hint="--argument")
     return found
 
 
 def _containing(parser: Callable[[str], Raw], what: str) -> Any:
     description = f"Select {what} that contain this value (jsonb @>)."
-    return typer.Option(parser=parser, metavar="JSON", help=description)
+    return typer.Option(
+        parser=lambda text: with_unique_keys(parser(text)), metavar="JSON", help=description
+    )
 
 
 FILTER_OPTIONS: dict[str, object] = {

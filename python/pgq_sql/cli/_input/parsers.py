@@ -93,6 +93,21 @@ def json_object(text: str) -> Raw:
     return raw
 
 
+def with_unique_keys(raw: Raw, option: str | None = None) -> Raw:
+    """Reject an object with two values for one key, of which jsonb would keep only the last."""
+
+    def check(pairs: list[tuple[str, object]]) -> dict[str, object]:
+        members: dict[str, object] = {}
+        for key, value in pairs:
+            if members.setdefault(key, value) != value:
+                raise typer.BadParameter(f"key {key!r} can have only one value", param_hint=option)
+        return members
+
+    # As bytes, a number keeps all its digits, and equals neither a string nor a boolean.
+    json.loads(raw.text, object_pairs_hook=check, parse_float=str.encode, parse_int=str.encode)
+    return raw
+
+
 def _reject_constant(name: str) -> NoReturn:
     raise ValueError(f"{name} is not JSON")
 
