@@ -57,6 +57,7 @@ def test_call_command(tmp_path, empty_database):
         assert "manage.py migrate" in failure(1, "enqueue", "unknown", "1")
         assert "See manage.py pgq stats --help" in failure(2, "stats", "--dsn=dbname=other")
         assert "--schema cannot be used" in failure(2, "schedules", "list", "--schema=other")
+        assert "only one value" in failure(2, "cancel", "--task=a", "--task=b", "--yes")
         text = pgq("stats", "--help")
         assert "manage.py pgq stats" in text and "--dsn" not in text
         text = pgq("enqueue", "--help")
