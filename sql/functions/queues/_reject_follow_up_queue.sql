@@ -26,6 +26,6 @@ begin
   raise exception 'no such queue'
     using errcode = 'JQ001', detail = format('%s is not on shard %s', named, shard),
       hint = 'The queue of on_failure must be on the shard of the job. If it is on another shard, '
-        'use pgq router move. If it is on none, use pgq router place before you create it.';
+        'use pgq router move. If it is on none, create it on this shard.';
 end
 $$;
