@@ -1,6 +1,7 @@
 """The decorator that makes a function a command, and supplies what all commands share."""
 
 import inspect
+import sys
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import AbstractContextManager, ExitStack, contextmanager
 from dataclasses import dataclass
@@ -94,6 +95,11 @@ class Invocation:
     def is_given(self, name: str) -> bool:
         """Return whether an option is on the command line, not from a default or a variable."""
         return name in _given(self.context)
+
+    def may_ask(self, *, yes: bool) -> bool:
+        """Return whether to ask a question that a script must never have to answer."""
+        streams = (sys.stdin, sys.stdout, sys.stderr)  # one that was closed at the start is None
+        return not (yes or self.as_json) and all(one and one.isatty() for one in streams)
 
     def lacks_subcommand(self) -> bool:
         """Return whether a command that has subcommands must do the work itself."""

@@ -26,6 +26,11 @@ def describe(follow_up: Mapping[str, Any]) -> str:
     return _OUTCOMES[follow_up["outcome"]].format_map(follow_up)
 
 
+def count_followed_up(client: Client, job_ids: list[int]) -> int:
+    """Return the number of these jobs whose deaths have started follow-up jobs."""
+    return sum(count for *_, count in client._database.query(_STARTED, ids=job_ids))
+
+
 def redrive_warning(client: Client, job_ids: Collection[int]) -> str:
     """Return a warning if the deaths of these jobs have started follow-up jobs, or else ""."""
     ids = sorted(job_ids)[:_CHECKED]

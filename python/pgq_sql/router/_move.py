@@ -25,7 +25,7 @@ from . import _journal
 from ._admin import _connect_shard, _router
 from ._catalog import set_path
 from ._generate import PORTABLE_FORMATS
-from ._move_shard import MoveShard, configure, value
+from ._move_shard import MoveShard, Separation, configure, value
 from ._move_shard_0002 import MoveShard0002
 
 TIMEOUT = timedelta(minutes=1)
@@ -79,6 +79,25 @@ def move(
         if attempt.entry_id is None or not attempt.settle_after(error):
             raise
     return attempt.counts
+
+
+def check_follow_ups(
+    dsn: str,
+    queues: Sequence[str],
+    shard: int,
+    *,
+    timeout: timedelta,
+    schema: str,
+    warn: Callable[[str], None],
+) -> list[Separation]:
+    """Give the warnings of `move` about follow-up jobs and return their causes, without a move."""
+    cluster, names = _Cluster(dsn, schema, timeout, warn), sorted(set(queues))
+    with cluster.router() as router:
+        router.execute("select _require_owner()")
+        source = value(router, "select _route_all(%s, null)", names)
+        if source == shard:
+            return []
+        return _Move(cluster, names, shard).warn_of_follow_ups(router, source)
 
 
 def recover(
@@ -200,7 +219,7 @@ class _Move:
             source = value(router, "select _route_all(%s, null)", self.queues)
         if source == self.target:
             raise InvalidState(f'queue "{self.queues[0]}" is already routed to shard {source}')
-        self._warn_of_follow_ups(guard, source)
+        self.warn_of_follow_ups(guard, source)
         entry_id = self._pause(guard, source)
         with (
             cluster.router() as router,
@@ -250,10 +269,11 @@ class _Move:
             )
         return ids
 
-    def _warn_of_follow_ups(self, guard: Connection, source: int) -> None:
-        with self.cluster.shard(guard, source) as old:
+    def warn_of_follow_ups(self, router: Connection, source: int) -> list[Separation]:
+        """Warn of each queue that the move separates from its follow-up queue, and return them."""
+        with self.cluster.shard(router, source) as old:
             split = old.split_follow_ups(self.queues)
-        for origin, target, named_by in split:
+        for origin, target, named_by, *_ in split:
             staying = target if origin in self.queues else origin
             self.cluster.warn(
                 f'the move separates queue "{origin}" from queue "{target}", which the on_failure'
@@ -261,6 +281,7 @@ class _Move:
                 " follow-up jobs, and enqueues and schedules with that option fail."
                 f' Move queue "{staying}" to shard {self.target} too.'
             )
+        return split
 
     def _pause(self, guard: Connection, source: int) -> int:
         """Record the move in the journal, pause the queues, and return the id of the entry."""

@@ -6,7 +6,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from datetime import timedelta
 from fnmatch import fnmatchcase
-from typing import Any, LiteralString
+from typing import Any, LiteralString, NamedTuple
 
 from psycopg.types.json import Jsonb
 
@@ -28,25 +28,37 @@ _SETTINGS = """
 # This reads the tables, so that it works on every release that has on_failure. Dead and cancelled
 # jobs can return and die again. A dead letter has the option in its payload.
 _SPLIT_FOLLOW_UPS = """
-    select l.origin, l.target, max(l.label)
+    select l.origin, l.target, max(l.label),
+      count(*) filter (where l.is_job), count(*) filter (where not l.is_job)
     from (
-      select j.queue, h.on_failure ->> 'queue', 'job ' || j.job_id
+      select j.queue, h.on_failure ->> 'queue', 'job ' || j.job_id, true
       from failure_hook h join all_jobs j using (job_id)
       where j.state <> 'done'
       union all
       select j.payload ->> 'queue', j.payload #>> '{options,on_failure,queue}',
-        'dead letter ' || j.job_id
+        'dead letter ' || j.job_id, true
       from jobs j
       where j.queue in (select dead_letter_queue from queues)
         and j.payload ->> 'schema' = 'pgq_sql.dead-letter.v1'
       union all
-      select s.queue, o.options #>> '{on_failure,queue}', 'schedule "' || s.name || '"'
+      select s.queue, o.options #>> '{on_failure,queue}', 'schedule "' || s.name || '"', false
       from schedule s join schedule_option o on o.schedule = s.name
-    ) l (origin, target, label)
+    ) l (origin, target, label, is_job)
     where (l.origin = any (%(queues)s)) <> (l.target = any (%(queues)s))
       and l.target in (select queue from queues)
     group by 1, 2
     order by 1, 2"""
+
+
+class Separation(NamedTuple):
+    """A queue and the queue that its on_failure options name, of which only one moves."""
+
+    origin: str
+    target: str
+    named_by: str
+    """One of the jobs or schedules that have the option."""
+    jobs: int
+    schedules: int
 
 
 def configure(conn: Connection, timeout: timedelta) -> None:
@@ -131,11 +143,12 @@ class MoveShard:
         query = "select pattern, queue from subscriptions where queue = any (%s)"
         return self.conn.execute(query, [queues]).fetchall()
 
-    def split_follow_ups(self, queues: list[str]) -> list[tuple[str, str, str]]:
-        """Return each queue and on_failure queue of which only one moves, and a job or schedule."""
+    def split_follow_ups(self, queues: list[str]) -> list[Separation]:
+        """Return each queue and on_failure queue of which only one moves."""
         if value(self.conn, "select schema_version()") < "0005":
             return []
-        return self.conn.execute(_SPLIT_FOLLOW_UPS, {"queues": queues}).fetchall()
+        rows = self.conn.execute(_SPLIT_FOLLOW_UPS, {"queues": queues})
+        return [Separation(*row) for row in rows]
 
     def split_workers(self, queues: list[str]) -> Iterator[tuple[str, list[str], list[str]]]:
         """Yield each worker that serves some of the queues and others, with both lists."""

@@ -18,6 +18,7 @@ from .._input.options import DryRun, Queue, Yes, confirm, id_argument, integer_o
 from .._input.parsers import Raw, dumps, with_unique_keys
 from .._operations import compatibility, skipped
 from .._operations.changes import change_matching, note_follow_ups
+from .._operations.reruns import confirm_reruns
 from .._output.messages import note_dead_letters, print_note, progress
 from .._output.tables import Table
 from .._output.values import escape, pluralize
@@ -55,6 +56,7 @@ def redrive(
     cascade: Annotated[
         bool, typer.Option("--cascade", help="Also restore the jobs that their deaths cancelled.")
     ] = False,
+    yes: Yes = False,
     dry_run: DryRun = False,
 ) -> Result:
     """Requeue dead jobs and reset their attempts.
@@ -64,11 +66,12 @@ def redrive(
     """
     ways = {"ids": dead_ids, "--letters": letters, A_FILTER: None if letters else job_filter}
     check_selection(ways, {"-n": n is not None})
-    change = partial(change_matching, ctx, dry_run=dry_run, n=n, cascade=cascade)
+    ask = not dry_run and ctx.may_ask(yes=yes)
+    change = partial(change_matching, ctx, dry_run=dry_run, n=n, confirmed=not ask, cascade=cascade)
     if letters and (job_filter or cascade):
         return change("replay", _letter_filter(letters, job_filter))
     if letters is not None:
-        return _replay(ctx, letters, n, dry_run)
+        return _replay(ctx, letters, n, dry_run, ask)
     client, queue = ctx.client, job_filter.get("queue")
     if job_filter:
         note_dead_letters(compatibility.dead_letters(client), queue, REPLAY_HINT)
@@ -80,10 +83,12 @@ def redrive(
     if queue is None:
         # The dry run of redrive does not examine parents, and its error names only the parent.
         left = dict.fromkeys(skipped.orphans(client, dead_ids or []), skipped.PARENT_ENDED)
+        if ask and not left:
+            _confirm_redrive(client, partial(client.redrive, dead_ids))
         results = [] if left else client.redrive(dead_ids, dry_run=dry_run)
         failed = bool(left)
     else:
-        results, left = _redrive_queue(ctx, queue, n, dry_run)
+        results, left = _redrive_queue(ctx, queue, n, dry_run, ask)
         failed = skipped.repeat_may_help(left)
     skipped.report_skipped(left, dry_run=dry_run)
     note_follow_ups(client, [item.job_id for item in results])
@@ -92,8 +97,12 @@ def redrive(
     return Result(results, Table(("id", "outcome"), rows, if_empty=if_empty), failed=failed)
 
 
+def _confirm_redrive(client: Client, call: Callable[..., list[Outcome]]) -> None:
+    confirm_reruns(client, "Redrive", lambda: (item.job_id for item in call(dry_run=True)))
+
+
 def _redrive_queue(
-    ctx: Invocation, queue: str, n: int | None, dry_run: bool
+    ctx: Invocation, queue: str, n: int | None, dry_run: bool, ask: bool
 ) -> tuple[list[Outcome], dict[int, str]]:
     """Redrive the oldest dead jobs of a queue. Also return why each of the others was skipped."""
     client = ctx.client
@@ -102,6 +111,9 @@ def _redrive_queue(
     if dry_run or not selected:
         results = step(n=n, dry_run=dry_run)
     else:
+        if ask:
+            # The limit leaves the jobs that die while the question is open.
+            _confirm_redrive(client, partial(step, n=len(selected)))
         results = _in_batches(ctx, "redriven", len(selected), step)
     others = set(selected) - {item.job_id for item in results}
     missing = len(selected) - len(results)
@@ -121,12 +133,16 @@ def _letter_filter(letters: str, job_filter: JobFilter) -> JobFilter:
     return selection
 
 
-def _replay(ctx: Invocation, letters: str, n: int | None, dry_run: bool) -> Result:
+def _replay(ctx: Invocation, letters: str, n: int | None, dry_run: bool, ask: bool) -> Result:
     step = partial(_quiet_if_empty, ctx.client.redrive_queue, letters)
     if dry_run:
         results = step(n, dry_run=True)
     else:
-        results = _in_batches(ctx, "replayed", _count_ready(ctx.client, letters, n), step)
+        total = _count_ready(ctx.client, letters, n)
+        if ask and total:
+            preview = partial(step, total, dry_run=True)
+            confirm_reruns(ctx.client, "Replay", lambda: (item.letter_id for item in preview()))
+        results = _in_batches(ctx, "replayed", total, step)
     names = ("letter", "target queue") if dry_run else ("letter", "queue", "new id")
     rows = ((item.letter_id, item.queue, item.job_id)[: len(names)] for item in results)
     left, has_ready = {}, False

@@ -2,16 +2,21 @@
 
 import signal
 import sys
+from collections.abc import Callable
+from functools import cache, partial
 from typing import Annotated, Any
 
 import typer
 
 from ... import router
+from ...router._move import check_follow_ups
+from ...router._move_shard import Separation
 from .._command import Invocation, Result, command
-from .._input.options import Capabilities, Queue, Role, duration_option
+from .._input.options import Capabilities, Queue, Role, Yes, confirm, duration_option
 from .._operations.changes import capabilities_changed, record_counts
 from .._output.messages import warn
 from .._output.tables import Table
+from .._output.values import pluralize
 
 group = typer.Typer(help="Route calls to several servers with PL/Proxy.")
 
@@ -81,12 +86,17 @@ def move(
     queues: Annotated[list[str], typer.Argument(metavar="QUEUE...", help="Queues of one shard.")],
     shard: Annotated[int, typer.Argument(metavar="SHARD", help="Number of the new shard.")],
     timeout: Annotated[Any, duration_option("Time to wait for running jobs and locks.")] = "60s",
+    yes: Yes = False,
 ) -> None:
     """Move queues with their jobs, schedules and subscriptions. The jobs get new ids."""
+    # The move repeats the warnings that came before the question.
+    options: dict[str, Any] = {"timeout": timeout, "schema": ctx.schema, "warn": cache(warn)}
+    if ctx.may_ask(yes=yes):
+        _confirm_separations(partial(check_follow_ups, ctx.dsn, queues, shard, **options))
     # Raise KeyboardInterrupt on SIGTERM too, so that the move resumes the queues that it paused.
     previous = signal.signal(signal.SIGTERM, signal.default_int_handler)
     try:
-        counts = router.move(ctx.dsn, queues, shard, timeout=timeout, schema=ctx.schema, warn=warn)
+        counts = router.move(ctx.dsn, queues, shard, **options)
     finally:
         signal.signal(signal.SIGTERM, previous)
     # Report the move now, because it is complete even if the check below fails.
@@ -95,6 +105,21 @@ def move(
     for queue in queues:
         if ctx.client.queue_stats(queue).paused:
             warn(f'queue "{queue}" was paused before the move. To resume it: pgq resume {queue}')
+
+
+def _confirm_separations(check: Callable[[], list[Separation]]) -> None:
+    """Ask if the move separates follow-up queues, and again if more appear before the answer."""
+    accepted: set[tuple[str, str]] = set()
+    while True:
+        found = check()
+        pairs = {(one.origin, one.target) for one in found}
+        if pairs <= accepted:
+            return
+        affected = pluralize(sum(one.jobs for one in found), "job")
+        if schedules := sum(one.schedules for one in found):
+            affected += f" and {pluralize(schedules, 'schedule')}"
+        confirm(f"Move the queues, and leave {affected} without a follow-up queue?", yes=False)
+        accepted = pairs
 
 
 @group.command()

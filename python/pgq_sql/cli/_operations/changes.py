@@ -18,6 +18,7 @@ from .._output.tables import Table
 from .._output.values import escape, pluralize, single_line
 from . import compatibility
 from .error_groups import note_pattern_option, with_stored_pattern
+from .reruns import ask_if_followed_up
 from .skipped import report_skipped
 
 Key = TypeVar("Key", int, str)
@@ -28,6 +29,8 @@ _QUESTIONS = {
     "cancel": "Cancel {}? Only those with keep_done can be restored, and handlers may continue.",
     "discard": "Permanently discard {}?",
 }
+_LISTED_DEPENDENTS = 1000
+"""The most dependents that a dry run of one batch lists."""
 NO_CHANGE_NEEDED = {
     "promote": ("ready", "running"),
     "resume": ("ready", "running", "scheduled", "waiting"),
@@ -140,14 +143,14 @@ def change_matching(
 
     total = None
     if not dry_run and (not confirmed or (sys.stderr.isatty() and not ctx.as_json)):
-        total = run(None, dry_run=True).total()
-        while not confirmed:
+        found = run(None, dry_run=True)
+        while not confirmed and _ask(client, action, changed, found["restored"]):
             counted, ids = changed.copy(), changed | skipped.keys()
-            confirm(_QUESTIONS[action].format(pluralize(len(counted), "job")), yes=False)
             # The range excludes newer jobs. An older one that matches now needs another answer.
             cursor = f"{min(ids, default=1) - 1}:{max(ids, default=0)}"
-            total = run(None, dry_run=True).total()
+            found = run(None, dry_run=True)
             confirmed = changed <= counted
+        total = found.total()
     try:
         counts = run(total, dry_run=dry_run)
     finally:
@@ -168,6 +171,18 @@ def change_matching(
         lines.append(f"{pluralize(count, 'job')} {'would be ' if dry_run else ''}{result}")
     failures = counts.keys() - {*CHANGED, "skipped", *NO_CHANGE_NEEDED.get(action, ())}
     return Result(counts, lines, failed=bool(failures))
+
+
+def _ask(client: Client, action: JobAction, job_ids: Collection[int], restored: int) -> bool:
+    """Ask whether to change the jobs, unless that needs no question. Return whether it did."""
+    jobs = pluralize(len(job_ids) - restored, "job")
+    if action in _QUESTIONS:
+        confirm(_QUESTIONS[action].format(jobs), yes=False)
+        return True
+    if restored:
+        bound = "at least " if restored >= _LISTED_DEPENDENTS else ""
+        jobs += f" and restore {bound}{pluralize(restored, 'job')}"
+    return ask_if_followed_up(client, f"{action.capitalize()} {jobs}?", job_ids)
 
 
 def _batches(

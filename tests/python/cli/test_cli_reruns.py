@@ -1,0 +1,194 @@
+"""In a terminal, commands ask before they run jobs again that have follow-up jobs."""
+
+import os
+from types import SimpleNamespace
+
+import pytest
+import typer
+from psycopg.conninfo import conninfo_to_dict
+
+from pgq_sql import Client
+from pgq_sql._schema import _install
+from pgq_sql.cli import _command
+from pgq_sql.cli._operations import changes, reruns
+from pgq_sql.client import _follow_ups
+from support.commands.cli import pgq
+from support.commands.terminal import on_a_terminal, read_until
+
+HOOK = {"on_failure": {"queue": "refunds"}}
+STREAMS = ("stdin", "stdout", "stderr")
+RISK = "Running a job again does not undo its follow-up job, and"
+
+FORMS = {
+    "1 2 3": 3,
+    "1 2 3 --cascade": 3,
+    "q": 3,
+    "q -n 2": 2,
+    "q --cascade": 3,
+    "--ended-within 1h": 3,
+    "--ended-within 1h -n 2": 2,
+    "--letters dlq": 3,
+    "--letters dlq -n 2": 2,
+    "--letters dlq -q q": 3,
+    "--letters dlq --cascade -n 2": 2,
+}
+"""The arguments of each form of `pgq redrive`, and how many of three jobs it selects."""
+
+
+class Operator:
+    """Records the questions. Each answer is a boolean, or a function that runs before a yes."""
+
+    def __init__(self):
+        self.questions, self.answers = [], []
+
+    def confirm(self, question, **_):
+        self.questions.append(question)
+        answer = self.answers.pop(0)
+        if not answer:
+            raise typer.Abort
+        if callable(answer):
+            answer()
+
+
+@pytest.fixture
+def operator(monkeypatch):
+    """Gives a command in this process three terminals."""
+    operator = Operator()
+    streams = {name: SimpleNamespace(isatty=lambda: True) for name in STREAMS}
+    monkeypatch.setattr(_command, "sys", SimpleNamespace(**streams))
+    monkeypatch.setattr(reruns, "confirm", operator.confirm)
+    monkeypatch.setattr(reruns, "BATCH", 2)
+    monkeypatch.setattr(changes, "BATCH", 2)
+    monkeypatch.setattr(_follow_ups, "_CHECKED", 1)
+    return operator
+
+
+def kill_three(client, form="", hook=HOOK):
+    """Dead-letter three jobs of q, of which only the second has on_failure."""
+    client.create_queue("refunds")
+    if "--letters" in form:
+        client.create_queue("dlq")
+        client.alter_queue("q", dead_letter_queue="dlq")
+    for job in [client.enqueue("q", options=options) for options in ({}, hook, {})]:
+        client.dead_letter_job(job.job_id)
+
+
+def live(client):
+    return [job.job_id for job in client.find_jobs({"queue": "q", "state": "ready"})]
+
+
+@pytest.mark.parametrize(("form", "count"), FORMS.items())
+def test_the_answer_covers_the_counted_jobs(database, client, operator, form, count):
+    def another_dies():
+        client.dead_letter_job(client.enqueue("q", options=HOOK).job_id)
+
+    kill_three(client, form)
+    operator.answers = [False, another_dies]
+    declined = pgq(database, "redrive", *form.split(), fails=True)
+    assert (declined.code, live(client)) == (1, [])
+    pgq(database, "redrive", *form.split())
+    assert live(client) == [1, 2, 3][:count]
+    verb = "Replay" if "--letters" in form else "Redrive"
+    assert operator.questions == [f"{RISK} 1 of these jobs has one. {verb} {count} jobs?"] * 2
+
+
+@pytest.mark.parametrize(("form", "count"), FORMS.items())
+def test_no_question_without_a_follow_up_job(database, client, operator, form, count):
+    kill_three(client, form, hook={})
+    pgq(database, "redrive", *form.split())
+    assert (len(live(client)), operator.questions) == (count, [])
+
+
+@pytest.mark.parametrize("form", ["1 2 3", "q", "--ended-within 1h", "--letters dlq"])
+@pytest.mark.parametrize("reason", ["--yes", "--json", "--dry-run", *STREAMS])
+def test_no_question_for_a_script(database, client, operator, form, reason):
+    kill_three(client, form)
+    if reason in STREAMS:
+        getattr(_command.sys, reason).isatty = lambda: False
+    pgq(database, "redrive", *form.split(), *([] if reason in STREAMS else [reason]))
+    assert (len(live(client)), operator.questions) == (0 if reason == "--dry-run" else 3, [])
+
+
+@pytest.mark.parametrize("form", ["q -n 1", "--ended-within 1h -n 1", "1 3"])
+def test_only_the_selected_jobs_are_checked(database, client, operator, form):
+    kill_three(client)
+    pgq(database, "redrive", *form.split())
+    assert (live(client)[0], operator.questions) == (1, [])
+
+
+@pytest.mark.parametrize("form", ["q", "--ended-within 1h"])
+def test_another_job_in_the_selection_needs_another_answer(database, client, operator, form):
+    def replace_one():
+        client.discard_dead([3])
+        client.dead_letter_job(2)
+
+    kill_three(client)
+    client.redrive([2])
+    client.dead_letter_job(client.enqueue("q", options=HOOK).job_id)
+    operator.answers = [replace_one, False]
+    pgq(database, "redrive", *form.split(), fails=True)
+    assert operator.questions[1] == f"{RISK} 2 of these jobs have one. Redrive 3 jobs?"
+    assert live(client) == []
+
+
+@pytest.mark.parametrize(
+    ("form", "question"),
+    [("2", "Redrive 2 jobs?"), ("2 --cascade", "Redrive 2 jobs and restore 1 job?")],
+)
+def test_trees_and_dependents_are_counted(database, client, operator, form, question):
+    client.create_queue("refunds")
+    client.enqueue("q", options=HOOK)
+    client.enqueue("q", parent_id=1)
+    client.enqueue("q", depends_on=[1], on_dead="cancel", options={"keep_done": "1 day"})
+    client.dead_letter_job(1)
+    client.sweep()
+    assert client.get_job(3).state == "cancelled"
+    operator.answers = [False]
+    pgq(database, "redrive", *form.split(), fails=True)
+    assert operator.questions == [f"{RISK} 1 of these jobs has one. {question}"]
+
+
+def test_restore_asks_about_a_job_that_died_earlier(database, client, operator):
+    kill_three(client, hook={**HOOK, "keep_done": "1 day"})
+    client.redrive([2])
+    client.cancel(2)
+    operator.answers = [False]
+    pgq(database, "restore", "1", "2", fails=True)
+    assert live(client) == []
+    pgq(database, "restore", "2", "--yes")
+    assert live(client) == [2]
+    assert operator.questions == [f"{RISK} 1 of these jobs has one. Restore 1 job?"]
+
+
+@pytest.mark.parametrize("form", ["2", "2 --cascade", "--ids 2"])
+@pytest.mark.parametrize("observer", [False, True])
+def test_the_control_capability(database, client, role, operator, form, observer):
+    kill_three(client)
+    dsn = role()
+    pgq(database, "grant", conninfo_to_dict(dsn)["user"], "control", *["observer"] * observer)
+    operator.answers = [True]
+    pgq(dsn, "redrive", *form.split())
+    assert (live(client), len(operator.questions)) == ([2], observer)
+
+
+@pytest.mark.parametrize("release", ["0005", "0006"])
+@pytest.mark.parametrize("form", ["1 2 3", "q", "--newer-than 1h", "--letters dlq"])
+def test_earlier_schemas(empty_database, operator, release, form):
+    _install.migrate(empty_database, to=release)
+    with Client(empty_database) as client:
+        client.create_queue("q")
+        kill_three(client, form)
+        operator.answers = [True]
+        pgq(empty_database, "redrive", *form.split())
+        assert (len(live(client)), len(operator.questions)) == (3, release >= "0006")
+
+
+@pytest.mark.parametrize(("answer", "code", "jobs"), [(b"\n", 1, []), (b"y\n", 0, [1, 2, 3])])
+def test_on_a_terminal(database, client, answer, code, jobs):
+    kill_three(client)
+    with on_a_terminal(database, "redrive", "q") as (process, terminal):
+        read_until(terminal, b"Redrive 3 jobs?")
+        os.write(terminal, answer)
+        read_until(terminal, b"nothing was changed" if code else b"outcome")
+        assert process.wait() == code
+    assert live(client) == jobs
