@@ -492,14 +492,14 @@ set local pgq_install.added_functions = '{
 "_redrive_with_dependents(text,jsonb,bigint[],boolean)",
 "_reenter_job(job,text,timestamp with time zone,interval)", "_register_job_lanes(bigint[])",
 "_register_producer(bigint)", "_registered_lanes()", "_reinsert_parents(job[])",
-"_reject_remote_topic(text)", "_rejoin_absent_parent(bigint[],bigint)",
-"_release_keys(loose_end[],boolean)", "_release_keys_and_slots(loose_end[],boolean)",
-"_release_suspects(bigint[],text)", "_release_to_wait(bigint,bigint,timestamp with time zone)",
-"_remove_drained_lanes(bigint,integer)", "_remove_jobs(bigint,boolean)", "_renew_budget(text)",
-"_renewable_rows(integer)", "_repair()", "_repair_job_links(bigint[],integer)",
-"_replace_job(job,queue,job_request)", "_replacement_committed()",
-"_replacement_timing(job_request,interval)", "_replaces(text)", "_replayed_id(bigint)",
-"_request_may_wait(job_request)", "_requeue_parents(job[])",
+"_reject_follow_up_queue(text)", "_reject_remote_topic(text)",
+"_rejoin_absent_parent(bigint[],bigint)", "_release_keys(loose_end[],boolean)",
+"_release_keys_and_slots(loose_end[],boolean)", "_release_suspects(bigint[],text)",
+"_release_to_wait(bigint,bigint,timestamp with time zone)", "_remove_drained_lanes(bigint,integer)",
+"_remove_jobs(bigint,boolean)", "_renew_budget(text)", "_renewable_rows(integer)", "_repair()",
+"_repair_job_links(bigint[],integer)", "_replace_job(job,queue,job_request)",
+"_replacement_committed()", "_replacement_timing(job_request,interval)", "_replaces(text)",
+"_replayed_id(bigint)", "_request_may_wait(job_request)", "_requeue_parents(job[])",
 "_requeue_swept_jobs(bigint,bigint[],bigint[],bigint[],text[])", "_require_group_key(text)",
 "_require_live_jobs(bigint[])", "_require_read_committed(text)", "_required_privileges()",
 "_reserve_key(bigint,text,boolean,boolean)", "_reserve_keys(bigint,text[],boolean,boolean)",
@@ -4639,6 +4639,7 @@ begin
     '_register_producer(bigint)',
     '_registered_lanes()',
     '_reinsert_parents(job[])',
+    '_reject_follow_up_queue(text)',
     '_reject_remote_topic(text)',
     '_rejoin_absent_parent(bigint[],bigint)',
     '_release_keys(loose_end[],boolean)',
@@ -7337,6 +7338,40 @@ $$;
 
 comment on function _reconfigured_letter is 'Private: returns the payload of a dead letter after its job has got the current settings of its queue. Returns null if nothing changes, or if the job cannot be replayed.';
 
+-- _reject_follow_up_queue: raises the error for an on_failure whose queue is not in this database.
+--
+-- Locks:  none.
+-- Raises: JQ001.
+-- Notes:  Only a router knows where the queue is. An installation knows that it is a shard if
+--         set_shard has limited its job ids, which shard 0 does not require.
+--         Clients advise creating the queue if DETAIL ends with its name.
+create or replace function _reject_follow_up_queue(queue text)
+returns void
+language plpgsql
+stable
+set search_path from current
+as $$
+declare
+  shard constant integer := (
+    select s.seqmin >> 46 from pg_sequence s
+    where s.seqrelid = 'job_id_seq'::regclass and s.seqmin >> 46 = s.seqmax >> 46);
+  named constant text := format('queue "%s"', left(queue, 200));
+begin
+  if shard is null then
+    raise exception 'no such queue'
+      using errcode = 'JQ001', detail = named,
+        hint = 'Create it with create_queue, unless it is on another shard. The queue of '
+          'on_failure must be in the same installation as the job.';
+  end if;
+  raise exception 'no such queue'
+    using errcode = 'JQ001', detail = format('%s is not on shard %s', named, shard),
+      hint = 'The queue of on_failure must be on the shard of the job. If it is on another shard, '
+        'use pgq router move. If it is on none, create it on this shard.';
+end
+$$;
+
+comment on function _reject_follow_up_queue is 'Private: raises the error for an on_failure whose queue is not in this database.';
+
 -- _try_lock_queue_table: takes the lock of _lock_queue_table if it is free, and returns whether it
 -- did.
 --
@@ -8065,7 +8100,7 @@ begin
     if on_failure ->> 'queue' <> target.name then
       perform from queue q where q.name = (on_failure ->> 'queue') collate "C" and q.current;
       if not found then
-        perform _find_queue(on_failure ->> 'queue'); -- Raises the error.
+        perform _reject_follow_up_queue(on_failure ->> 'queue');
       end if;
     end if;
   end if;
@@ -16559,8 +16594,8 @@ begin
   end if;
   raise warning 'the on_failure of % needs queue "%"', named_by, left(queue, 200)
     using errcode = '01JQ1',
-      hint = 'Create the queue. While it is missing, jobs die without their follow-up jobs, '
-        'and schedules that name it enqueue nothing.';
+      hint = 'Create the queue, or move it here if it is on another shard. While it is missing, '
+        'jobs die without their follow-up jobs, and schedules that name it enqueue nothing.';
 end
 $$;
 
@@ -23277,6 +23312,7 @@ $comment$;
 -- Notes:  Omitted arguments return to their defaults; only a pause is kept. An identical call locks
 --         and writes nothing, so every deployment can repeat it.
 --         If the timing is unchanged, the next tick is kept, even if overdue.
+--         The row is updated in place, so that a statement that waits for it finds it afterwards.
 create or replace function schedule(
   name text,
   queue text,
@@ -23373,7 +23409,7 @@ begin
   perform _check_schedule_runs(updated, clock);
 
   loop
-    delete from schedule s where s.name = schedule.name collate "C" returning s.* into before;
+    select * into before from schedule s where s.name = schedule.name collate "C" for update;
     delete from pruned_pause p where p.schedule = updated.name;
     if found and before.name is null then
       raise warning 'schedule "%" is paused, as it was when it was pruned', name
@@ -23395,7 +23431,18 @@ begin
     updated.due_at := updated.tick_at;
     updated.last_error := null;
     updated.changed_at := clock;
-    insert into schedule values (updated.*) on conflict do nothing;
+    if before.name is null then
+      insert into schedule values (updated.*) on conflict do nothing;
+    else
+      -- The trigger schedule_edited takes an update that keeps tick_at for an edit of the view.
+      update schedule s set tick_at = '-infinity' where s.name = updated.name;
+      update schedule s
+      set (name, queue, cron, times, every, timezone, misfire, misfire_window, overlap, priority,
+        max_attempts, visibility_timeout, expires_in, retry_backoff, retry_factor, retry_delay,
+        retry_max_delay, retry_jitter, group_key, dedup_key, headers, payload, changed_at, paused,
+        tick_at, due_at, last_run_at, last_job_id, last_skip_at, last_error) = row(updated.*)
+      where s.name = updated.name;
+    end if;
     exit when found;
   end loop;
   delete from schedule_option o where o.schedule = updated.name;
@@ -31664,7 +31711,8 @@ comment on function _excess_privileges is 'Private: returns the privileges that 
 -- that the action applies to, for replay to dead letters, and for reconfigure to outdated jobs.
 --
 -- Locks:  none.
--- Raises: as _check_job_filter; 22023 for an unknown action, an empty filter or another state.
+-- Raises: as _check_job_filter; 22023 for an unknown action, an empty filter, another state, or
+--         a condition of replay that payload_has would replace.
 create or replace function _action_filter(action text, filter jsonb)
 returns jsonb
 language plpgsql
@@ -31698,6 +31746,12 @@ begin
   end if;
   if action = 'replay' then
     -- The group and the headers of the job that died are in the payload of its dead letter.
+    if not filter #> '{payload_has,group_key}' @> (filter -> 'group_key')
+      or not filter #> '{payload_has,headers}' @> (filter -> 'headers_has')
+    then
+      raise exception 'payload_has must not give other values for group_key or headers_has'
+        using errcode = '22023', hint = 'Give each condition in only one filter key.';
+    end if;
     filter := filter - '{group_key,headers_has}'::text[] || jsonb_build_object('payload_has',
       (select jsonb_object_agg(k.name, k.value)
         from (

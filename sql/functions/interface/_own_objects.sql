@@ -716,6 +716,7 @@ begin
     '_register_producer(bigint)',
     '_registered_lanes()',
     '_reinsert_parents(job[])',
+    '_reject_follow_up_queue(text)',
     '_reject_remote_topic(text)',
     '_rejoin_absent_parent(bigint[],bigint)',
     '_release_keys(loose_end[],boolean)',
