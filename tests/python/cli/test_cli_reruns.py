@@ -141,7 +141,7 @@ def test_trees_and_dependents_are_counted(database, client, operator, form, ques
     client.enqueue("q", parent_id=1)
     client.enqueue("q", depends_on=[1], on_dead="cancel", options={"keep_done": "1 day"})
     client.dead_letter_job(1)
-    client.sweep()
+    assert not client.claim("q", "w")  # a claim applies on_dead
     assert client.get_job(3).state == "cancelled"
     operator.answers = [False]
     pgq(database, "redrive", *form.split(), fails=True)
