@@ -1388,7 +1388,7 @@ begin
       can_start => first_due <= _now() and not _request_may_wait(shared),
       is_blocked => true = all (
         select _is_held_back(target, k.group_key)
-        from (select distinct unnest(coalesce(group_keys, '{null}'))) k (group_key)));
+        from (select distinct unnest(coalesce(group_keys, array[null::text]))) k (group_key)));
   end if;
   return ids;
 end
@@ -3594,7 +3594,8 @@ begin
           'on_failure must be in the same installation as the job.';
   end if;
   raise exception 'no such queue'
-    using errcode = 'JQ001', detail = format('%s is not on shard %s', named, shard),
+    using errcode = 'JQ001', constraint = 'same_shard',
+      detail = format('%s is not on shard %s', named, shard),
       hint = 'The queue of on_failure must be on the shard of the job. If it is on another shard, '
         'use pgq router move. If it is on none, create it on this shard.';
 end

@@ -8,8 +8,8 @@ from datetime import timedelta
 from graphlib import CycleError, TopologicalSorter
 from typing import Any, TypeAlias
 
+from .._db._constraints import SAME_SHARD, violated_constraint
 from .._sql_interface._catalog import CAPABILITIES
-from .._text._suggestions import missing_queue
 from ..errors import InvalidArgument, NotAllowed, QueueNotFound
 
 QueueSettings: TypeAlias = Mapping[str, Mapping[str, Any]]
@@ -31,8 +31,8 @@ def with_create_hint(hint: str = CREATE_HINT) -> Iterator[None]:
     try:
         yield
     except QueueNotFound as error:
-        if missing_queue(error.detail) is None:
-            raise
+        if violated_constraint(error) == SAME_SHARD:
+            raise  # creating the queue is not the remedy
         raise QueueNotFound(str(error), detail=error.detail, hint=hint) from error.__cause__
 
 

@@ -11,7 +11,7 @@ from django.db import DEFAULT_DB_ALIAS
 from django.db.models import Model, QuerySet
 from django.utils.functional import LazyObject, Promise
 
-from .._text._suggestions import missing_queue
+from .._db._constraints import SAME_SHARD, violated_constraint
 from ..client._new_queues import SERVE_HINT
 from ..errors import MIGRATE, PgqError, QueueNotFound, VersionMismatch
 from . import _settings
@@ -35,8 +35,8 @@ def for_enqueue() -> Iterator[None]:
     try:
         yield
     except QueueNotFound as error:
-        if missing_queue(error.detail) is None:
-            raise
+        if violated_constraint(error) == SAME_SHARD:
+            raise  # creating the queue is not the remedy
         migrate = migrate_command(_settings.current().database)
         hint = f'Name the queue in PGQ["QUEUES"] or in a task in tasks.py, and run {migrate}.'
         raise _replaced(error, f"{hint} {SERVE_HINT}") from error.__cause__

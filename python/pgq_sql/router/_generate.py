@@ -115,7 +115,14 @@ def _remote(function: Function, columns: Columns, source: str) -> str:
         proxy=sql.quote(f"connect _conninfo($1); {query};"),
         arguments="".join(f", ${number}::{kind}" for number, kind in enumerate(sent_types, 3)),
         read_only=str(function.read_only).lower(),
+        job_options=_job_options(function),
     )
+
+
+def _job_options(function: Function) -> str:
+    """Return the last JSON argument of `_on_f`, or a null. Options and trees are in that place."""
+    numbers = [number for number, kind in enumerate(function.input_types, 3) if kind == "jsonb"]
+    return f"${numbers[-1]}" if numbers else "null"
 
 
 def _received(kind: str, number: int) -> str:

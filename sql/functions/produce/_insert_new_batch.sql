@@ -82,7 +82,7 @@ begin
       can_start => first_due <= _now() and not _request_may_wait(shared),
       is_blocked => true = all (
         select _is_held_back(target, k.group_key)
-        from (select distinct unnest(coalesce(group_keys, '{null}'))) k (group_key)));
+        from (select distinct unnest(coalesce(group_keys, array[null::text]))) k (group_key)));
   end if;
   return ids;
 end

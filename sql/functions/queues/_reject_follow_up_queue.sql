@@ -4,7 +4,7 @@
 -- Raises: JQ001.
 -- Notes:  Only a router knows where the queue is. An installation knows that it is a shard if
 --         set_shard has limited its job ids, which shard 0 does not require.
---         Clients advise creating the queue if DETAIL ends with its name.
+--         The constraint name tells clients not to advise creating the queue.
 create or replace function _reject_follow_up_queue(queue text)
 returns void
 language plpgsql
@@ -24,7 +24,8 @@ begin
           'on_failure must be in the same installation as the job.';
   end if;
   raise exception 'no such queue'
-    using errcode = 'JQ001', detail = format('%s is not on shard %s', named, shard),
+    using errcode = 'JQ001', constraint = 'same_shard',
+      detail = format('%s is not on shard %s', named, shard),
       hint = 'The queue of on_failure must be on the shard of the job. If it is on another shard, '
         'use pgq router move. If it is on none, create it on this shard.';
 end

@@ -73,8 +73,9 @@ def test_tasks_and_commands_keep_the_advice_about_shards(cluster, direct):
         with pytest.raises(QueueNotFound) as raised:
             ship.enqueue()
     error = pgq(dsn, "schedules", "run", "s", fails=True).err
-    for text in (f"{raised.value.detail} {raised.value.hint}", error):
-        assert ("is not on shard 1" if direct else "is routed to shard 2") in text
+    assert ("is not on shard 1" if direct else "is routed to shard 2") in raised.value.detail
+    assert "is not on shard 1" in error
+    for text in (raised.value.hint, error):
         assert "pgq router move" in text
         assert "pgq create" not in text
 

@@ -1,5 +1,6 @@
 """Prints errors, warnings, notes and progress bars to stderr, and defines the exit codes."""
 
+import re
 import shlex
 import sys
 from collections.abc import Callable, Iterable, Iterator
@@ -9,7 +10,7 @@ from typing import NoReturn
 import psycopg
 
 from ..._schema import _install
-from ..._text._suggestions import SUGGESTION, missing_queue
+from ..._text._suggestions import SUGGESTION
 from ...errors import QueueNotFound, VersionMismatch
 from ...models import LetterCount
 from .._host import current_host, with_host_name
@@ -45,9 +46,9 @@ def format_error(error: BaseException) -> str:
         return line
     message = (getattr(diag, "message_primary", None) or str(error)).partition("\n")[0].rstrip(".")
     rest = line.removeprefix(message).removeprefix(".").strip()
-    if isinstance(error, QueueNotFound) and (name := missing_queue(detail)) is not None:
+    if isinstance(error, QueueNotFound) and (name := re.fullmatch(r'queue "(.*)"', detail)):
         option = " (or pass --create-queues)" if "--create-queues" in rest else ""
-        rest = f"Create it with: pgq create {shlex.quote(name)}{option}"
+        rest = f"Create it with: pgq create {shlex.quote(name[1])}{option}"
         rest = host.queue_hint if host else rest
         notes = getattr(error, "__notes__", ())
         rest = " ".join([*(note for note in notes if note.startswith(SUGGESTION)), rest])

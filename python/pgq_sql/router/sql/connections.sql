@@ -21,8 +21,7 @@ $$;
 
 -- _handle_error: raises an error of PL/Proxy as the shard raised it, or as 08006 if the connection
 -- failed. With `optional`, a failed connection is a warning. Returns whether to repeat the call,
--- which a read does if its cached connection was closed. If the shard lacks a queue that is routed
--- elsewhere, the error names both shards.
+-- which a read does if its cached connection was closed.
 create or replace function _handle_error(
   shard integer, optional boolean, may_repeat boolean,
   code text, message text, detail text, hint text
@@ -33,7 +32,6 @@ set search_path from current
 as $$
 declare
   connecting constant boolean := message ~ '[]] PQconnect(Start|Poll): ';
-  missing text[];
 begin
   if code ~ '^(08|57P)' or code = 'XX000' and message ~ '[]] (PQ[a-zA-Z]+|REMOTE [(]null[)]): ' then
     if may_repeat and not connecting then
@@ -53,19 +51,8 @@ begin
             'Store a role''s password with pgq router grant --password-stdin.'
           else 'The shard did not receive the call.' end;
   end if;
-  detail := regexp_replace(detail, '^Remote detail: ', '');
-  hint := regexp_replace(hint, '^Remote hint: ', '');
-  if code = 'JQ001' then
-    -- The queue of on_failure does not choose the route, and the shard cannot know where it is.
-    missing := regexp_match(detail, '^(.*queue "([^"]*)")');
-    if missing is not null and _placed_on(missing[2]) <> shard then
-      detail := format('%s is routed to shard %s, but the call ran on shard %s',
-        missing[1], _placed_on(missing[2]), shard);
-      hint := 'The queue of a job and that of its on_failure must be on one shard. Use pgq router '
-        'move for an existing queue, or pgq router place for a new one.';
-    end if;
-  end if;
-  perform _raise(code, regexp_replace(message, '^.*?[]] REMOTE [^:]+: ', ''), detail, hint);
+  perform _raise(code, regexp_replace(message, '^.*?[]] REMOTE [^:]+: ', ''),
+    regexp_replace(detail, '^Remote detail: ', ''), regexp_replace(hint, '^Remote hint: ', ''));
 end
 $$;
 

@@ -20,6 +20,9 @@ begin
       return;
     exception when others then
       get stacked diagnostics error_detail = pg_exception_detail, error_hint = pg_exception_hint;
+      if sqlstate = 'JQ001' then
+        perform _check_follow_up_shard($1, {job_options});
+      end if;
       exit when not _handle_error(
         $1, $2, {read_only} and try = 1, sqlstate, sqlerrm, error_detail, error_hint);
     end;

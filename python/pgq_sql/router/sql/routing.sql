@@ -234,3 +234,29 @@ begin
   return coalesce(holders, array[coalesce(down, 0)]);
 end
 $$;
+
+-- _check_follow_up_shard: explains that a shard has not found a queue, if an on_failure within the
+-- options or the tree of the call names a queue that is routed elsewhere. Such a queue does not
+-- choose the route, and the shard cannot know where it is.
+create or replace function _check_follow_up_shard(shard integer, job_options jsonb)
+returns void
+language plpgsql
+set search_path from current
+as $$
+declare
+  other constant text := (
+    select q.name #>> '{}'
+    from jsonb_path_query(job_options, 'lax $.**.on_failure.queue') q (name)
+    where _placed_on(q.name #>> '{}') <> shard
+    limit 1);
+begin
+  if other is not null then
+    raise exception 'no such queue'
+      using errcode = 'JQ001', constraint = 'same_shard',
+        detail = format('queue "%s" is routed to shard %s, but the call ran on shard %s',
+          left(other, 200), _placed_on(other), shard),
+        hint = 'The queue of a job and that of its on_failure must be on one shard. Use pgq router '
+          'move for an existing queue, or pgq router place for a new one.';
+  end if;
+end
+$$;
