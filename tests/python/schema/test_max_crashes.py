@@ -81,6 +81,26 @@ def test_abandoned_leases_count_and_the_worker_warns_first(client, job_id, caplo
     )
 
 
+def test_the_cli_shows_the_crash_limit_before_the_reason(client, job_id, database):
+    client.alter_queue("q", max_crashes=4)
+    crash(client, job_id, times=4)
+    text = pgq(database, "job", str(job_id)).out
+    assert re.search(r"(?s)died_of +max_crashes reached.*reason +max attempts exceeded", text)
+    shown = pgq_json(database, "job", str(job_id))
+    assert shown["reason"] == "max attempts exceeded"
+    assert "died_of" not in shown
+
+
+def test_attempts_that_are_added_after_a_death_are_no_crash_limit(client, database):
+    client.alter_queue("q", max_attempts=2, max_crashes=4)
+    job_id = client.enqueue("q").job_id
+    crash(client, job_id, times=2)
+    client.alter_queue("q", max_attempts=42)
+    client.change_jobs("reconfigure", {"queue": "q", "state": "dead"})
+    assert client.get_job(job_id).max_attempts == 42
+    assert "died_of" not in pgq(database, "job", str(job_id)).out
+
+
 def test_the_cli_sets_shows_and_resets_the_option(database):
     pgq(database, "create", "q", "--max-crashes", "6")
     assert pgq_json(database, "queues")[0]["max_crashes"] == 6

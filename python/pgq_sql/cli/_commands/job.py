@@ -7,6 +7,7 @@ from itertools import chain
 from typing import Annotated
 
 from ..._sql_interface._job_ids import shard_of
+from ..._text._crash_limit import died_at_crash_limit
 from ..._text._durations import with_forever
 from ..._text._task_names import shown_task
 from ...client import _follow_up_links, _follow_ups
@@ -82,7 +83,13 @@ def job(ctx: Invocation, job_id: JobId) -> Result:
     values["started_at"] = compatibility.started_at(ctx.client, job_id)
     values["keep_dead"] = compatibility.keep_dead(ctx.client, job_id)
     task = shown_task(found.headers, found.payload)
-    shown = {"job_id": job_id, "queue": found.queue, "task": task, **values}
+    is_in_history = any(entry.error == found.last_error for entry in errors)
+    shown: dict[str, object] = {"job_id": job_id, "queue": found.queue, "task": task}
+    if died_at_crash_limit(
+        found.reason, found.attempt, found.max_attempts, error_is_in_history=is_in_history
+    ):
+        shown["died_of"] = found.last_error
+    shown |= values
     shown["external_id"] = ", ".join(external_ids) or None
     options = compatibility.job_options(ctx.client, job_id)
     follow_up = options.pop("follow_up", None) if options else None
@@ -98,7 +105,7 @@ def job(ctx: Invocation, job_id: JobId) -> Result:
     values |= {"options": options, "follow_up": follow_up}
     if compatibility.waits_without_deadline(ctx.client, [found]):
         shown["run_at"] = ON_SIGNAL
-    if found.last_error and any(entry.error == found.last_error for entry in errors):
+    if found.last_error and is_in_history:
         shown["last_error"] = found.last_error.partition("\n")[0]
     steps = compatibility.steps(ctx.client, job_id)
     waits = compatibility.waits(ctx.client, job_id)
