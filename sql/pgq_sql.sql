@@ -384,7 +384,7 @@ set local pgq_install.added_functions = '{
 "_is_plain_follow_up(jsonb)", "_is_postponed(bigint,text,timestamp with time zone,bigint)",
 "_is_queue_pattern(text)", "_is_read_committed()",
 "_is_same_application(schedule_declaration,text,text[])", "_is_small_json(jsonb)",
-"_is_subscriber()", "_is_superseded(bigint)", "_is_unlogged()",
+"_is_stop_announced(bigint,bigint)", "_is_subscriber()", "_is_superseded(bigint)", "_is_unlogged()",
 "_is_valid_batch(bigint[],bigint[])", "_is_valid_content(jsonb,jsonb,integer)",
 "_is_valid_duration(interval)", "_is_valid_external_id(jsonb)", "_is_valid_headers(jsonb,integer)",
 "_is_valid_job(jsonb,jsonb,integer,interval,timestamp with time zone,integer,timestamp with time zone)",
@@ -485,8 +485,8 @@ set local pgq_install.added_functions = '{
 "_record_passed_producers(bigint,timestamp with time zone,timestamp with time zone)",
 "_record_progress(bigint)", "_record_replacement(bigint,bigint,text)",
 "_record_reported_failures(bigint[])", "_record_side_row_sweep(timestamp with time zone)",
-"_record_start(bigint,bigint,timestamp with time zone)", "_record_suspects(bigint[])",
-"_record_sweep(boolean)", "_record_unfinished_maintenance(bigint)",
+"_record_start(bigint,bigint,timestamp with time zone)", "_record_stopped_attempts(bigint[])",
+"_record_suspects(bigint[])", "_record_sweep(boolean)", "_record_unfinished_maintenance(bigint)",
 "_record_unknown_task(bigint,bigint)", "_recover_late_jobs(bigint,integer)",
 "_redrive_jobs(bigint[],boolean)", "_redrive_obstacle(bigint)",
 "_redrive_with_dependents(text,jsonb,bigint[],boolean)",
@@ -561,9 +561,9 @@ set local pgq_install.added_functions = '{
 "_sweep_lanes(bigint,integer,boolean)", "_sweep_locks_tried()", "_sweep_position()",
 "_sweep_queue(bigint,integer,boolean)", "_sweep_queues(bigint[],integer)",
 "_sweep_run_limits(integer)", "_sweep_second(double precision)", "_sweep_side_rows(integer)",
-"_sweep_step_failures(integer)", "_sweep_steps(integer)", "_sweep_suspects(integer)",
-"_sweep_whole_queue(bigint,integer)", "_sync_access_grants()", "_take_death_counts(text)",
-"_take_dedup_key(queue,job_request)", "_take_free_key(bigint,text)",
+"_sweep_step_failures(integer)", "_sweep_steps(integer)", "_sweep_stopping_leases(integer)",
+"_sweep_suspects(integer)", "_sweep_whole_queue(bigint,integer)", "_sync_access_grants()",
+"_take_death_counts(text)", "_take_dedup_key(queue,job_request)", "_take_free_key(bigint,text)",
 "_take_job_keys(queue,job_request)", "_take_new_external_id(bigint,text)", "_task_of(job,boolean)",
 "_tick_after_change(schedule,schedule,timestamp with time zone)",
 "_tick_headers(jsonb,text,timestamp with time zone)", "_time_bucket(timestamp with time zone)",
@@ -594,7 +594,8 @@ set local pgq_install.added_functions = '{
 "_written_by_this_xact(xid)", "_yields_external_ids(bigint,bigint[])", "ack(bigint,bigint,jsonb)",
 "ack_and_keep(bigint,bigint,interval,jsonb)", "ack_many(bigint[],bigint[],jsonb[])",
 "alter_queue(text,integer,interval,text,double precision,interval,interval,numrange,interval,interval,interval,text,text,integer,integer,interval,integer,text,boolean,integer,text[],jsonb)",
-"begin_step(bigint,bigint)", "blocked_groups()", "cancel(bigint,boolean)", "cancel_tree(bigint)",
+"announce_stop(bigint[],bigint[])", "begin_step(bigint,bigint)", "blocked_groups()",
+"cancel(bigint,boolean)", "cancel_tree(bigint)",
 "change_jobs(text,jsonb,text,integer,boolean,boolean)", "child_counts(bigint[])",
 "child_results(bigint)", "claim(text,text,integer,interval)", "claim_delay_ms(text,integer)",
 "claim_group(text,text,integer,interval)", "count_dead_by_error(text,integer)",
@@ -777,13 +778,13 @@ set local pgq_install.added_relations = '{
 {schedule_options,7b9d4e8c596c03a72b373636da7d4290},
 {schedule_owner,a5777dbb65e798bcf1224d46dd77a6db}, {schedules,e045c4f93d40fe4c0ed609ddb4348e8f},
 {starts_known_from,9cc7e56b03126727bdd5a43f53900380},
-{step_failure,55b7dc5c2e38552dd65a7ea39f9d5aed}, {subscription,ab6aa406bc37c013e9aeea4f826c1393},
-{subscriptions,5b0f413218c992bdefc7ba24266ca0bc}, {substate_count,f5db349a6f4809c41f5f86cb87f3a989},
-{suspect,f328d3fc8c3e3ebca4e6cda9bd6494d8}, {sweep_cursor,3da1950f233146707b9870a64d69db72},
-{task_minute,73bbc6e8a7eb1e95765994b47d2ed13f}, {task_state,0dae5163d74efde9efd58460c38c06a4},
-{throttle,eb9cf0ff9894641fd6f103b394355502}, {throttle_seq_seq,d41d8cd98f00b204e9800998ecf8427e},
-{timeline,763e8f444e50332f3b56dc226bc3872c}, {worker_report,0b93226d33b25864ecd811ac0b724c2a},
-{workers,a35d8565dafc7b5143475f087f92be6e}}';
+{step_failure,55b7dc5c2e38552dd65a7ea39f9d5aed}, {stopping_lease,ee169b8c680dba4c1d827d20737e1229},
+{subscription,ab6aa406bc37c013e9aeea4f826c1393}, {subscriptions,5b0f413218c992bdefc7ba24266ca0bc},
+{substate_count,f5db349a6f4809c41f5f86cb87f3a989}, {suspect,f328d3fc8c3e3ebca4e6cda9bd6494d8},
+{sweep_cursor,3da1950f233146707b9870a64d69db72}, {task_minute,73bbc6e8a7eb1e95765994b47d2ed13f},
+{task_state,0dae5163d74efde9efd58460c38c06a4}, {throttle,eb9cf0ff9894641fd6f103b394355502},
+{throttle_seq_seq,d41d8cd98f00b204e9800998ecf8427e}, {timeline,763e8f444e50332f3b56dc226bc3872c},
+{worker_report,0b93226d33b25864ecd811ac0b724c2a}, {workers,a35d8565dafc7b5143475f087f92be6e}}';
 
 -- Rejects a migration that would replace or drop an object of an application, or overload one of
 -- its functions. The caller has set these arrays:
@@ -1292,6 +1293,20 @@ comment on column crash_count.token is
 comment on column crash_count.crashed_at is 'When the expired lease was recovered.';
 comment on column crash_count.attempt is 'The attempt whose lease expired.';
 comment on column crash_count.crashes is 'Number of leases that expired in a row, with this one.';
+
+-- stopping_lease: the leases whose consumer has called announce_stop. Their expiry is no crash.
+--
+-- A row applies until the job gets another token, so settling a job need not touch this table. Rows
+-- are never updated, and the table is empty except after a consumer has stopped.
+create table stopping_lease (
+  job_id bigint not null,
+  token bigint not null,
+  primary key (job_id, token)
+);
+
+comment on table stopping_lease is 'Leases whose consumer has announced that it is stopping.';
+comment on column stopping_lease.job_id is 'Id of the job, which may have ended since.';
+comment on column stopping_lease.token is 'The token of the lease.';
 
 -- run_limit: the max_run_time of jobs (token 0), and the deadlines of their attempts.
 --
@@ -3665,6 +3680,7 @@ as $$
       ('release_many', 'function', '{worker}', '0001', 'worker'),
       ('heartbeat', 'function', '{worker}', '0001', 'worker'),
       ('heartbeat_many', 'function', '{worker}', '0001', 'worker'),
+      ('announce_stop', 'function', '{worker}', '0007', 'worker'),
       ('require_lease', 'function', '{worker}', '0001', 'worker'),
       ('save_step', 'function', '{worker}', '0003', 'worker'),
       ('wait_for', 'function', '{worker}', '0003', 'worker'),
@@ -4370,6 +4386,7 @@ begin
     '_is_read_committed()',
     '_is_same_application(schedule_declaration,text,text[])',
     '_is_small_json(jsonb)',
+    '_is_stop_announced(bigint,bigint)',
     '_is_subscriber()',
     '_is_superseded(bigint)',
     '_is_unlogged()',
@@ -4626,6 +4643,7 @@ begin
     '_record_reported_failures(bigint[])',
     '_record_side_row_sweep(timestamp with time zone)',
     '_record_start(bigint,bigint,timestamp with time zone)',
+    '_record_stopped_attempts(bigint[])',
     '_record_suspects(bigint[])',
     '_record_sweep(boolean)',
     '_record_unfinished_maintenance(bigint)',
@@ -4825,6 +4843,7 @@ begin
     '_sweep_side_rows(integer)',
     '_sweep_step_failures(integer)',
     '_sweep_steps(integer)',
+    '_sweep_stopping_leases(integer)',
     '_sweep_suspects(integer)',
     '_sweep_whole_queue(bigint,integer)',
     '_sync_access_grants()',
@@ -4915,6 +4934,7 @@ begin
     'alter_queue(text,integer,interval,text,double precision,interval,interval,numrange,interva'
     'l,interval,interval,text,text,integer,integer,interval,integer,text,boolean,integer,text[]'
     ',jsonb)',
+    'announce_stop(bigint[],bigint[])',
     'begin_step(bigint,bigint)',
     'blocked_groups()',
     'cancel(bigint,boolean)',
@@ -5133,6 +5153,7 @@ begin
     'schedules',
     'starts_known_from',
     'step_failure',
+    'stopping_lease',
     'subscription',
     'subscriptions',
     'substate_count',
@@ -5789,7 +5810,7 @@ return substring(restore_data ->> 'failed_job_id' from '^[0-9]{1,18}$')::bigint;
 comment on function _cancelled_by is 'Private: returns the child or dependency whose failure cancelled a job, or null. The argument is the column of done_job.';
 
 -- _carry_crash_count: passes the count of crashes that applies to a job's lease on to its next
--- token.
+-- token, and likewise a call of announce_stop, which keeps that count from rising.
 --
 -- Locks:  none. The caller has locked the job.
 -- Raises: nothing.
@@ -5811,10 +5832,13 @@ begin
   from crash_count c
   where c.job_id = job_id and c.token = token - 1
   on conflict do nothing;
+  insert into stopping_lease (job_id, token)
+  select job_id, token + 1 from stopping_lease s where s.job_id = job_id and s.token = token
+  on conflict do nothing;
 end
 $$;
 
-comment on function _carry_crash_count is 'Private: passes the count of crashes that applies to a job''s lease on to its next token.';
+comment on function _carry_crash_count is 'Private: passes the count of crashes that applies to a job''s lease on to its next token, and likewise a call of announce_stop, which keeps that count from rising.';
 
 -- _cleanup_item: returns the dedup key and group slot to release for a job, or null.
 --
@@ -6148,6 +6172,28 @@ return 3;
 
 comment on function _turn_parked_group is 'Private: returns job.turn for a job that is parked until its group has a free slot.';
 
+-- _is_stop_announced: returns whether announce_stop was called for the lease with this token.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _is_stop_announced(job_id bigint, token bigint)
+returns boolean
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_variable
+begin
+  return exists (select from stopping_lease s where s.job_id = job_id and s.token = token);
+end
+$$;
+
+comment on function _is_stop_announced is 'Private: returns whether announce_stop was called for the lease with this token.';
+
 -- _job_of_dead: converts a row of dead_job to a row of job.
 --
 -- Locks:  none.
@@ -6346,22 +6392,26 @@ as $$
 declare
   crashes integer;
   max_crashes numeric;
+  lease_token bigint;
 begin
   -- The row of crash_count does not yet count this lease.
   select c.crashes + 1, (
     select o.value::numeric from queue_option o
-    where o.queue_id = _queue_of(j.lane_id) and o.name = 'max_crashes')
-  into crashes, max_crashes
+    where o.queue_id = _queue_of(j.lane_id) and o.name = 'max_crashes'), j.token
+  into crashes, max_crashes, lease_token
   from crash_count c
   cross join lateral (
-    select x.lane_id from job x
+    select x.lane_id, x.token from job x
     where x.id = c.job_id and _crash_count_applies(x, c.token, c.attempt)
     offset 0
   ) j
   where c.job_id = _max_crashes_error.job_id;
 
-  -- A lease that ended at max_run_time has another error, and is no crash.
-  if crashes >= max_crashes and _expiry_errors(array[job_id]) = array[_expiry_error()] then
+  -- A lease is no crash if it ended at max_run_time, which has another error, or after its consumer
+  -- had begun to stop.
+  if crashes >= max_crashes and _expiry_errors(array[job_id]) = array[_expiry_error()]
+    and not _is_stop_announced(job_id, lease_token)
+  then
     return format('max_crashes reached: the lease expired %s times in a row', crashes);
   end if;
   return null;
@@ -6854,6 +6904,42 @@ end
 $$;
 
 comment on function _sweep_crash_counts is 'Private: checks the first n rows of crash_count and deletes those that no longer apply. It returns whether more may be left.';
+
+-- _sweep_stopping_leases: checks the first n rows of stopping_lease and deletes those that no
+-- longer apply. It returns whether more may be left.
+--
+-- Locks:  the rows that it deletes (SKIP LOCKED).
+-- Raises: nothing.
+-- Notes:  A row outlasts its lease until the job's next claim, because _retry_findings reads it.
+--         Rows behind n that still apply wait until those jobs have run again.
+create or replace function _sweep_stopping_leases(n integer)
+returns boolean
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  examined constant tid[] := array(select s.ctid from stopping_lease s order by s.job_id limit n);
+begin
+  if cardinality(examined) = 0 then
+    return false;
+  end if;
+  delete from stopping_lease s
+  where s.ctid = any (array(
+    select e.ctid
+    from stopping_lease e
+    where e.ctid = any (examined)
+      and not exists (select from job j where j.id = e.job_id and j.token = e.token offset 0)
+    for update skip locked));
+  return found and cardinality(examined) = n;
+end
+$$;
+
+comment on function _sweep_stopping_leases is 'Private: checks the first n rows of stopping_lease and deletes those that no longer apply. It returns whether more may be left.';
 
 -- _sweep_suspects: checks the first n rows of suspect and deletes those of ended jobs. It returns
 -- whether more may be left.
@@ -17539,7 +17625,7 @@ begin
     _sweep_errors(n), _sweep_run_limits(n), _sweep_external_ids(n), _sweep_suspects(n),
     _sweep_attempt_starts(n), _sweep_job_retentions(n), _sweep_group_limits(n), _sweep_steps(n),
     _sweep_failure_hooks(n), _sweep_follow_ups(n), _sweep_step_failures(n),
-    _sweep_crash_counts(n)]);
+    _sweep_crash_counts(n), _sweep_stopping_leases(n)]);
 end
 $$;
 
@@ -20527,6 +20613,64 @@ Errors: 22023.
 Example:
   select array_agg(outcome) from pgq_sql.ack_many(job_ids => '{1,4}', tokens => '{1,1}');
   -- {acked,gone}
+$comment$;
+
+-- announce_stop: records that the consumer of these leases has begun to stop.
+--
+-- Locks:  none on the jobs, so it does not wait for a handler's open transaction.
+-- Raises: 22023 for a null job id or token, or arrays of different lengths.
+create or replace function announce_stop(job_ids bigint[], tokens bigint[])
+returns integer
+language plpgsql
+volatile
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+  announced integer;
+begin
+  perform _check_settle_arrays(job_ids, tokens, '{}', '{}');
+  with held as (
+    select distinct u.id, u.token
+    from unnest(job_ids, tokens) u (id, token)
+    cross join lateral (
+      select from job j where j.id = u.id and j.token = u.token and j.lease_until > clock offset 0
+    ) valid
+  ), inserted as (
+    -- The order keeps concurrent calls for the same leases from deadlocking.
+    insert into stopping_lease (job_id, token)
+    select h.id, h.token from held h order by h.id
+    on conflict do nothing
+  )
+  select count(*)::integer into announced from held;
+  return announced;
+end
+$$;
+
+comment on function announce_stop is $comment$
+Records that the consumer of these leases has begun to stop, so that their expiry is no crash.
+
+Call it as soon as the consumer is told to stop, and again for the jobs of a claim that returns
+later. Continue to renew and settle the leases. If one expires, as after SIGKILL, it uses an
+attempt, but does not count towards `max_crashes` or make the job a suspect. Do not call it if the
+consumer stops because it is unhealthy, since one of its jobs may be the cause.
+
+Returns the number of these leases that are valid, and ignores the others. The call can be repeated.
+
+Arguments:
+  job_ids: The jobs, as `claim` returned them.
+  tokens: The token of each job's lease. Both arrays must have the same length.
+
+Errors: 22023.
+
+Example:
+  select pgq_sql.announce_stop(job_ids => '{1}', tokens => '{1}');
+  -- 1
 $comment$;
 
 -- child_results: returns the outcomes of a job's children.
@@ -34545,6 +34689,8 @@ as $$
       '(job_id, depth, name)'),
     ('step_failure_sweep', 'step_failure', 'plain',
       '(sweep_at)'),
+    ('stopping_lease_pkey', 'stopping_lease', 'primary',
+      '(job_id, token)'),
     ('subscription_pkey', 'subscription', 'primary',
       '(queue_id, pattern)'),
     ('subscription_words', 'subscription', 'plain',
@@ -34886,7 +35032,8 @@ as $$
           'job_retention', 'dead_purge', 'dead_scan', 'failure_hook', 'follow_up', 'crash_count',
           'mark', 'mark_seq_seq', 'throttle', 'throttle_seq_seq', 'replacement',
           'replacement_seq_seq', 'attempt_start', 'custom_lease', 'group_throttle',
-          'passed_producer', 'postponed_job', 'job_step', 'job_wait', 'step_failure']),
+          'passed_producer', 'postponed_job', 'job_step', 'job_wait', 'step_failure',
+          'stopping_lease']),
         ('logged', array[
           'queue', 'queue_id_seq', 'queue_version_seq', 'queue_option', 'lane', 'schedule',
           'schedule_declaration', 'schedule_owner', 'moved_jobs', 'remote_subscription',
@@ -37866,6 +38013,60 @@ return set_config(
 
 comment on function _record_side_row_sweep is 'Private: makes _side_rows_are_swept true for the rest of the minute.';
 
+-- _record_stopped_attempts: passes the count of crashes and the state as a suspect on to the next
+-- attempt of jobs whose leases have expired after announce_stop.
+--
+-- Locks:  the jobs' rows of suspect. The caller has locked the jobs and has not yet requeued them.
+-- Raises: nothing.
+-- Notes:  The new rows of crash_count apply only after the requeue, so _sweep_crash_counts must not
+--         run in between.
+create or replace function _record_stopped_attempts(job_ids bigint[])
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  with_crashes bigint[];
+  suspects bigint[];
+begin
+  with carried as (
+    insert into crash_count (job_id, token, crashed_at, attempt, crashes)
+    select j.id, j.token, c.crashed_at, j.attempt, c.crashes
+    from job j
+    cross join lateral (
+      select * from crash_count i
+      where i.job_id = j.id and _crash_count_applies(j, i.token, i.attempt)
+      offset 0
+    ) c
+    where j.id = any (job_ids)
+    -- An import can bring a job back with an earlier token.
+    on conflict do nothing
+    returning job_id
+  ), still_suspected as (
+    update suspect s
+    set attempt = s.attempt + 1, holder = null
+    where s.job_id = any (job_ids)
+      and s.attempt = (select j.attempt from job j where j.id = s.job_id)
+      -- A row without a limit only records that an attempt did not crash.
+      and s.max_held < _max_integer()
+    returning s.job_id
+  )
+  select array(select * from carried), array(select * from still_suspected)
+  into with_crashes, suspects;
+
+  -- The other jobs get the error of an expired lease too, but their next crash is their first.
+  perform _record_reported_failures(
+    array(select unnest(job_ids) except select unnest(with_crashes || suspects)));
+end
+$$;
+
+comment on function _record_stopped_attempts is 'Private: passes the count of crashes and the state as a suspect on to the next attempt of jobs whose leases have expired after announce_stop.';
+
 -- _record_sweep: records that a sweep starts now, or that a sweep has left work undone.
 --
 -- Locks:  none.
@@ -38089,8 +38290,8 @@ comment on function _repair_job_links is 'Private: removes stale links and repai
 -- _requeue_swept_jobs: gives retryable and late jobs a new run_at above their lane's head, where
 -- claims find them.
 --
--- Locks:  as _record_suspects, _record_crashes and _register_producer. The caller has locked the
---         jobs.
+-- Locks:  as _record_suspects, _record_crashes, _record_stopped_attempts and _register_producer.
+--         The caller has locked the jobs.
 -- Raises: nothing.
 -- Notes:  failed has the ids of all expired leases in ascending order, and errors has their errors.
 --         An expired lease uses its attempt, so `attempt` stays as it is.
@@ -38114,12 +38315,19 @@ declare
   -- Any other error than _expiry_error means that the attempt reached max_run_time.
   overdue constant bigint[] := array(
     select u.id from unnest(failed, errors) u (id, error) where u.error <> _expiry_error());
-  -- A lease that was not renewed suggests that the job crashed its worker.
-  crashed constant bigint[] := array(select unnest(retryable) except select unnest(overdue));
+  unrenewed constant bigint[] := array(select unnest(retryable) except select unnest(overdue));
+  crashed bigint[];
+  stopped bigint[];
 begin
   if retryable is not null then
+    -- A lease that was not renewed suggests that the job crashed its worker, unless the worker had
+    -- begun to stop.
+    stopped := array(
+      select j.id from job j where j.id = any (unrenewed) and _is_stop_announced(j.id, j.token));
+    crashed := array(select unnest(unrenewed) except select unnest(stopped));
     perform _record_suspects(crashed);
     perform _record_crashes(crashed);
+    perform _record_stopped_attempts(stopped);
   end if;
 
   -- The clock is read after this call, so that no watermark has passed the new run_at.
@@ -39104,8 +39312,14 @@ begin
   select 'warning', 'job keeps crashing', format('queue "%s"', c.queue),
     concat(format('the lease of job %s has expired %s times in a row', c.job_id, c.crashes),
       '; task "' || c.task || '"'),
-    'If this number keeps rising, the job kills or blocks its workers. Set the queue''s '
-      'max_crashes to dead-letter such jobs. '
+    'If this number keeps rising, the job kills or blocks its workers. '
+      || coalesce((
+        select format('The queue''s max_crashes dead-letters it at %s crashes in a row. ',
+          trim_scale(o.value::numeric))
+        from queue q
+        join queue_option o on o.queue_id = q.id and o.name = 'max_crashes'
+        where q.name = c.queue collate "C" and q.current
+      ), 'Set the queue''s max_crashes to dead-letter such jobs. ')
       || _listing_hint(jsonb_build_object('queue', c.queue, 'ids', array[c.job_id]))
   from (
     select j.*, row_number() over (partition by j.queue order by j.crashes desc, j.job_id) as place
@@ -40083,6 +40297,9 @@ begin
     where j.id = any (ids)
       -- The jobs of an outbox have their own finding.
       and not _is_outbox_job(j.max_attempts, j.headers)
+      -- A job is not at fault if its lease expired after its worker had begun to stop.
+      and not ((j.lease_until is not null or _may_be_suspect(j.last_error))
+        and _is_stop_announced(j.id, j.token))
       -- CASE makes the cheap test run first.
       and case when _may_have_substate(j, clock) then _substate(j.id, clock) = 'retrying' end
   ), failing as (

@@ -176,6 +176,12 @@ create table crash_count (
 
 create index crash_count_highest on crash_count (crashes);
 
+create table stopping_lease (
+  job_id bigint not null,
+  token bigint not null,
+  primary key (job_id, token)
+);
+
 create table run_limit (
   job_id bigint not null,
   token bigint not null,

@@ -6,4 +6,4 @@ begin
 end $$;
 
 -- At the next downgrade.
-drop table if exists passed_producer;
+drop table if exists passed_producer, stopping_lease;

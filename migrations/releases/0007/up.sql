@@ -5,12 +5,18 @@ begin
   perform _lock_for_migration('{{job, comment}, {access_grant, share row exclusive}}');
 end $$;
 
--- A downgrade keeps this table for running calls, so it may exist.
+-- A downgrade keeps these tables for running calls, so they may exist.
 create table if not exists passed_producer (
   lane_id bigint not null,
   bucket timestamptz not null,
   passed_at timestamptz not null,
   primary key (lane_id, bucket, passed_at)
+);
+
+create table if not exists stopping_lease (
+  job_id bigint not null,
+  token bigint not null,
+  primary key (job_id, token)
 );
 
 -- A role that could dump the schema before the upgrade can dump it afterwards.
@@ -20,7 +26,7 @@ declare
 begin
   for statement in
     select format(
-      'grant select on passed_producer to %s',
+      'grant select on passed_producer, stopping_lease to %s',
       case x.grantee when 0 then 'public' else x.grantee::regrole::text end)
     from pg_class c
     cross join lateral aclexplode(c.relacl) x

@@ -116,9 +116,12 @@ class _Worker(HasApplication):
         The worker stops claiming, waits up to `drain_timeout` for running handlers, and releases
         the remaining jobs. With `now=True` it waits for neither the handlers nor the database, and
         its jobs stay claimed until their leases expire.
+
+        Without `now`, a healthy worker also calls `announce_stop`. If it is then killed, its jobs
+        use an attempt but do not count a crash.
         """
         with self._lock:
-            self._stopping = True
+            is_first, self._stopping = not self._stopping, True
             if now:
                 self._aborting = True
             wait = 0.0 if now else self._options.drain_timeout.total_seconds()
@@ -127,6 +130,9 @@ class _Worker(HasApplication):
         # Call it outside our lock: a signal handler may interrupt a thread that holds the
         # dispatcher's lock.
         if dispatcher is not None:
+            # If the worker has failed or needs a restart, one of its jobs may be the cause.
+            if is_first and not now and self._failure is None and self.health().live:
+                dispatcher.announce_stop()
             dispatcher.stop(self._aborting)
 
     def _locate(self, client: C) -> tuple[C, Options]:

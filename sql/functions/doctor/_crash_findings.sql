@@ -13,8 +13,14 @@ begin
   select 'warning', 'job keeps crashing', format('queue "%s"', c.queue),
     concat(format('the lease of job %s has expired %s times in a row', c.job_id, c.crashes),
       '; task "' || c.task || '"'),
-    'If this number keeps rising, the job kills or blocks its workers. Set the queue''s '
-      'max_crashes to dead-letter such jobs. '
+    'If this number keeps rising, the job kills or blocks its workers. '
+      || coalesce((
+        select format('The queue''s max_crashes dead-letters it at %s crashes in a row. ',
+          trim_scale(o.value::numeric))
+        from queue q
+        join queue_option o on o.queue_id = q.id and o.name = 'max_crashes'
+        where q.name = c.queue collate "C" and q.current
+      ), 'Set the queue''s max_crashes to dead-letter such jobs. ')
       || _listing_hint(jsonb_build_object('queue', c.queue, 'ids', array[c.job_id]))
   from (
     select j.*, row_number() over (partition by j.queue order by j.crashes desc, j.job_id) as place

@@ -177,6 +177,8 @@ as $$
       '(job_id, depth, name)'),
     ('step_failure_sweep', 'step_failure', 'plain',
       '(sweep_at)'),
+    ('stopping_lease_pkey', 'stopping_lease', 'primary',
+      '(job_id, token)'),
     ('subscription_pkey', 'subscription', 'primary',
       '(queue_id, pattern)'),
     ('subscription_words', 'subscription', 'plain',

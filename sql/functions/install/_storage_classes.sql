@@ -26,7 +26,8 @@ as $$
           'job_retention', 'dead_purge', 'dead_scan', 'failure_hook', 'follow_up', 'crash_count',
           'mark', 'mark_seq_seq', 'throttle', 'throttle_seq_seq', 'replacement',
           'replacement_seq_seq', 'attempt_start', 'custom_lease', 'group_throttle',
-          'passed_producer', 'postponed_job', 'job_step', 'job_wait', 'step_failure']),
+          'passed_producer', 'postponed_job', 'job_step', 'job_wait', 'step_failure',
+          'stopping_lease']),
         ('logged', array[
           'queue', 'queue_id_seq', 'queue_version_seq', 'queue_option', 'lane', 'schedule',
           'schedule_declaration', 'schedule_owner', 'moved_jobs', 'remote_subscription',

@@ -50,6 +50,7 @@ as $$
       ('release_many', 'function', '{worker}', '0001', 'worker'),
       ('heartbeat', 'function', '{worker}', '0001', 'worker'),
       ('heartbeat_many', 'function', '{worker}', '0001', 'worker'),
+      ('announce_stop', 'function', '{worker}', '0007', 'worker'),
       ('require_lease', 'function', '{worker}', '0001', 'worker'),
       ('save_step', 'function', '{worker}', '0003', 'worker'),
       ('wait_for', 'function', '{worker}', '0003', 'worker'),

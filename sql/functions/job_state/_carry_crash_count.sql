@@ -1,5 +1,5 @@
 -- _carry_crash_count: passes the count of crashes that applies to a job's lease on to its next
--- token.
+-- token, and likewise a call of announce_stop, which keeps that count from rising.
 --
 -- Locks:  none. The caller has locked the job.
 -- Raises: nothing.
@@ -20,6 +20,9 @@ begin
   select job_id, token, c.crashed_at, c.attempt, c.crashes
   from crash_count c
   where c.job_id = job_id and c.token = token - 1
+  on conflict do nothing;
+  insert into stopping_lease (job_id, token)
+  select job_id, token + 1 from stopping_lease s where s.job_id = job_id and s.token = token
   on conflict do nothing;
 end
 $$;

@@ -1,8 +1,8 @@
 -- _requeue_swept_jobs: gives retryable and late jobs a new run_at above their lane's head, where
 -- claims find them.
 --
--- Locks:  as _record_suspects, _record_crashes and _register_producer. The caller has locked the
---         jobs.
+-- Locks:  as _record_suspects, _record_crashes, _record_stopped_attempts and _register_producer.
+--         The caller has locked the jobs.
 -- Raises: nothing.
 -- Notes:  failed has the ids of all expired leases in ascending order, and errors has their errors.
 --         An expired lease uses its attempt, so `attempt` stays as it is.
@@ -26,12 +26,19 @@ declare
   -- Any other error than _expiry_error means that the attempt reached max_run_time.
   overdue constant bigint[] := array(
     select u.id from unnest(failed, errors) u (id, error) where u.error <> _expiry_error());
-  -- A lease that was not renewed suggests that the job crashed its worker.
-  crashed constant bigint[] := array(select unnest(retryable) except select unnest(overdue));
+  unrenewed constant bigint[] := array(select unnest(retryable) except select unnest(overdue));
+  crashed bigint[];
+  stopped bigint[];
 begin
   if retryable is not null then
+    -- A lease that was not renewed suggests that the job crashed its worker, unless the worker had
+    -- begun to stop.
+    stopped := array(
+      select j.id from job j where j.id = any (unrenewed) and _is_stop_announced(j.id, j.token));
+    crashed := array(select unnest(unrenewed) except select unnest(stopped));
     perform _record_suspects(crashed);
     perform _record_crashes(crashed);
+    perform _record_stopped_attempts(stopped);
   end if;
 
   -- The clock is read after this call, so that no watermark has passed the new run_at.

@@ -187,6 +187,7 @@ def call_every_method(call, role, forever):
     record("reopen_step", kept.job_id, "ship")
     record("wait_for_children", kept.job_id, kept.token)
     record("rerun_for_children", kept.job_id, kept.token, 0, [1])
+    record("announce_stop", [kept.job_id], [kept.token])
     record("restart_attempts", kept.job_id, kept.token)
     record("get_job", kept.job_id)
     record("ack", kept.job_id, kept.token, PAYLOAD)

@@ -299,6 +299,9 @@ FEATURES = {
         "max_crashes": lambda c: c.alter_queue("mails", max_crashes=5),
         "pgq alter --max-crashes": command("alter mails --max-crashes 5"),
     },
+    "0007": {
+        "announce_stop": lambda c: c.announce_stop(*([one] for one in lease(c))),
+    },
 }
 
 

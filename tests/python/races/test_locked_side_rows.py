@@ -66,6 +66,13 @@ def test_sweep_skips_a_locked_crash_count(stage):
     stage.race(Race([], lock_all("crash_count"), sweep, True, [], then={left: 1}))
 
 
+def test_sweep_skips_a_locked_stopping_lease(stage):
+    stage.conn.execute("insert into stopping_lease values (1, 1)")
+    sweep, left = "count(*) > 0 from sweep()", "count(*) from stopping_lease"
+    stage.race(Race([], lock_all("stopping_lease"), sweep, True, [], then={left: 1}))
+    assert stage.select(sweep, left) == 0
+
+
 def test_sweep_skips_a_locked_follow_up(stage):
     stage.conn.execute("insert into follow_up values (1, now(), now(), null, 2, 'q')")
     sweep, left = late("count(*) > 0 from sweep()"), "count(*) from follow_up"

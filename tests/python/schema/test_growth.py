@@ -148,6 +148,7 @@ CALLS = {
     "signal_by_external_id": "signal_by_external_id('q', 'x', 'signal')",
     "get_steps": "get_steps({scheduled})",
     "wait_for_any": f"wait_for_any({LEASE}, 'wait', array['a', 'b'])",
+    "announce_stop": f"announce_stop({LEASES})",
     "restart_attempts": f"restart_attempts({LEASE})",
     "fail_step": f"fail_step({LEASE}, 'failing', 3)",
     "begin_step": f"begin_step({LEASE})",

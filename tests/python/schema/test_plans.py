@@ -427,6 +427,8 @@ def step_calls(session):
     plans("signal(%s, 'd')", job)
     _, (token,) = leases(session, 1, "stepped")
     found["wait_for_any with a signal"] = plans("wait_for_any(%s, %s, 'c', null)", job, token)
+    found["announce_stop"] = plans("announce_stop(array[%s], array[%s])", job, token)
+    found["stopped attempts"] = plans("_record_stopped_attempts(array[%s])", job)
     found["restart_attempts"] = plans("restart_attempts(%s, %s)", job, token)
     found["fail_step"] = plans("fail_step(%s, %s, 'failing', 3)", job, token)
     found["begin_step"] = plans("begin_step(%s, %s)", job, token)

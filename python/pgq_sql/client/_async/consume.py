@@ -278,6 +278,16 @@ class Consuming(BaseClient):
         """
         await self._rows(conn, "require_lease", job_id=job_id, token=token)
 
+    async def announce_stop(
+        self, job_ids: Sequence[int], tokens: Sequence[int], *, conn: AsyncJoinable | None = None
+    ) -> int:
+        """Record that the consumer of these leases has begun to stop, so that expiry is no crash.
+
+        Returns the number of the leases that are valid. `Worker` makes this call itself.
+        """
+        valid: int = await self._value(conn, "announce_stop", job_ids=job_ids, tokens=tokens)
+        return valid
+
     async def pop(self, queue: str, n: int = 1, *, conn: AsyncJoinable | None = None) -> list[Job]:
         """Claim and complete up to `n` ready jobs in one step, for at-most-once delivery."""
         return [Job(*row) for row in await self._rows(conn, "pop", queue=queue, n=n)]

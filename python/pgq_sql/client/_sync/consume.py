@@ -272,6 +272,16 @@ class Consuming(BaseClient):
         """
         self._rows(conn, "require_lease", job_id=job_id, token=token)
 
+    def announce_stop(
+        self, job_ids: Sequence[int], tokens: Sequence[int], *, conn: Joinable | None = None
+    ) -> int:
+        """Record that the consumer of these leases has begun to stop, so that expiry is no crash.
+
+        Returns the number of the leases that are valid. `Worker` makes this call itself.
+        """
+        valid: int = self._value(conn, "announce_stop", job_ids=job_ids, tokens=tokens)
+        return valid
+
     def pop(self, queue: str, n: int = 1, *, conn: Joinable | None = None) -> list[Job]:
         """Claim and complete up to `n` ready jobs in one step, for at-most-once delivery."""
         return [Job(*row) for row in self._rows(conn, "pop", queue=queue, n=n)]

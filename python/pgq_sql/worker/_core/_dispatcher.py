@@ -40,6 +40,7 @@ from ._progress_writer import ProgressWriter
 from ._resender import Resender
 from ._schema_check import check_schema
 from ._service_interface import Services
+from ._stop_announcer import StopAnnouncer
 
 CLOSE_TIMEOUT = 5.0
 """Seconds to wait for each component's threads during a graceful shutdown."""
@@ -83,6 +84,7 @@ class Dispatcher:
         self._exchange = Exchange(access, Claimer(worker, make_job), progress.flush)
         self._resender = Resender(access, self._exchange, self._bell)
         self._leases = Leases(access, self._calls, options.renew_interval)
+        self._announcer = StopAnnouncer(access, self._leases.held)
         task_options = options.tasks.failure_options if options.tasks else {}
         self._missing_options = MissingOptions(access, task_options)
         self._declare, self._reporter, self._sweeper = make_services(self._calls, self._bell.ring)
@@ -217,6 +219,7 @@ class Dispatcher:
         else:
             calls = [HandlerCall(consumer, (job,)) for job in jobs]
         self._leases.add(jobs, sent_at)
+        self._announcer.leases_added()
         self._calls.submit(poller, calls, poll.size, self._resender.pending)
 
     def _conclude(self, responses: Mapping[Settlement, str]) -> None:
@@ -412,7 +415,10 @@ class Dispatcher:
             self._listener.close(timeout)
         self._calls.runner.close(0.0 if handlers_running else timeout)
         self._leases.close(timeout)
+        # Let a call in progress finish. If it hangs, closing the watchdog aborts it.
+        self._announcer.close(min(timeout, self._access.timings.final_report_timeout))
         self._access.watchdog.close(timeout)
+        self._announcer.close(timeout)
 
     # Called from other threads
 
@@ -423,6 +429,10 @@ class Dispatcher:
             self._aborting = True
             self._access.watchdog.abort()
         self._bell.ring()
+
+    def announce_stop(self) -> None:
+        """Keep the expiry of the worker's leases from being a crash. Safe in signal handlers."""
+        self._announcer.begin()
 
     def health(self) -> Health:
         """Return the worker's health. This takes no lock, so that it cannot block."""

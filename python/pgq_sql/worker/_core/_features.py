@@ -38,6 +38,7 @@ class Feature(Enum):
     SWEEPS = ("reserve_sweep", "sweep")
     DECLARATIONS = ("declare_schedules",)
     JOB_OPTIONS = ("get_job_options",)
+    STOP_ANNOUNCEMENTS = ("announce_stop",)
 
 
 class Features:

@@ -90,6 +90,11 @@ class Leases:
             self._unheard_until = time.monotonic()
             self._changed.notify()
 
+    def held(self) -> list[HeldJob]:
+        """Return the jobs that the database may still regard as running in this worker."""
+        with self._changed:
+            return [job for job in self._jobs.values() if job._claim.needs_settlement]
+
     def drop(self, jobs: Iterable[HeldJob]) -> None:
         """Forget jobs whose claims have ended."""
         with self._changed:

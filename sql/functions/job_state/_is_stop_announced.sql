@@ -1,0 +1,19 @@
+-- _is_stop_announced: returns whether announce_stop was called for the lease with this token.
+--
+-- Locks:  none.
+-- Raises: nothing.
+create or replace function _is_stop_announced(job_id bigint, token bigint)
+returns boolean
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_variable
+begin
+  return exists (select from stopping_lease s where s.job_id = job_id and s.token = token);
+end
+$$;

@@ -1,0 +1,13 @@
+-- stopping_lease: the leases whose consumer has called announce_stop. Their expiry is no crash.
+--
+-- A row applies until the job gets another token, so settling a job need not touch this table. Rows
+-- are never updated, and the table is empty except after a consumer has stopped.
+create table stopping_lease (
+  job_id bigint not null,
+  token bigint not null,
+  primary key (job_id, token)
+);
+
+comment on table stopping_lease is 'Leases whose consumer has announced that it is stopping.';
+comment on column stopping_lease.job_id is 'Id of the job, which may have ended since.';
+comment on column stopping_lease.token is 'The token of the lease.';
