@@ -92,10 +92,17 @@ func ack(db *sql.DB, j job, result []byte) (outcome string) {
 	return outcome
 }
 
-func run(ctx context.Context, db *sql.DB, j job, finished chan<- struct{}) {
+func run(ctx, stopping context.Context, db *sql.DB, j job, finished chan<- struct{}) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	go renew(ctx, cancel, db, j)
+	go func() {
+		select {
+		case <-ctx.Done():
+		case <-stopping.Done(): // a SIGKILL from now on is no crash of this job
+			value[int64](db, "select pgq_sql.announce_stop(array[$1::bigint], array[$2::bigint])", j.id, j.token)
+		}
+	}()
 	var outcome string
 	switch result, err := handle(ctx, j); {
 	case err == nil:
@@ -180,7 +187,7 @@ func main() {
 			jobs := claim(session, label, free)
 			for _, j := range jobs {
 				free--
-				go run(work, db, j, finished)
+				go run(work, stopping, db, j, finished)
 			}
 			if len(jobs) > 0 {
 				if idle {

@@ -28,6 +28,7 @@ const pool = new pg.Pool(config); // heartbeats, settle calls and sweeps
 const session = new pg.Client(config); // claims; wait_begin and wait_end need one session
 const listener = new pg.Client(config);
 const running = new Map(); // the promise of each job, by its AbortController
+const held = new Set(); // the running jobs
 let stopping = false;
 let wake = () => {};
 
@@ -73,6 +74,7 @@ async function run(job, sentAt, controller) {
   });
   console.log(`job ${job.job_id}: ${outcome}`);
   running.delete(controller);
+  held.delete(job);
   wake();
 }
 
@@ -87,6 +89,7 @@ async function claim(n) {
   );
   for (const job of rows) {
     const controller = new AbortController();
+    held.add(job);
     running.set(controller, run(job, sentAt, controller));
   }
   return rows.length;
@@ -137,5 +140,8 @@ while (!stopping) {
 
 sweeper.abort();
 setTimeout(() => running.forEach((_, controller) => controller.abort()), DRAIN_MS).unref();
+// A SIGKILL from now on is no crash of these jobs.
+const leases = ["job_id", "token"].map((name) => Array.from(held, (job) => job[name]));
+await pool.query("select pgq_sql.announce_stop($1, $2)", leases);
 await Promise.all([session.end(), listener.end(), sweeping, ...running.values()]);
 await pool.end();

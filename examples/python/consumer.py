@@ -25,6 +25,7 @@ DRAIN_MS = int(os.environ.get("DRAIN_MS", "20000"))
 client = Client(DSN)
 events: SimpleQueue[str] = SimpleQueue()  # a signal handler may call its `put`
 running: dict[threading.Event, threading.Thread] = {}
+held: dict[threading.Event, Job] = {}
 stopping = threading.Event()
 
 
@@ -52,7 +53,7 @@ def run(job: Job, cancelled: threading.Event) -> None:
         client.release(job.job_id, job.token)
     else:
         client.retry(job.job_id, job.token, repr(error))
-    del running[cancelled]
+    del running[cancelled], held[cancelled]
     events.put("job ended")
 
 
@@ -90,6 +91,7 @@ def consume(session: psycopg.Connection[Any]) -> None:
         elif jobs := client.claim(QUEUE, LABEL, free, conn=session):
             for job in jobs:
                 cancelled = threading.Event()
+                held[cancelled] = job
                 running[cancelled] = thread(run, job, cancelled)
                 running[cancelled].start()
             if idle:
@@ -122,6 +124,8 @@ if __name__ == "__main__":
         sweeper.start()
         consume(session)
         stopping.set()
+        jobs = held.copy().values()  # a SIGKILL from now on is no crash of these jobs
+        client.announce_stop([job.job_id for job in jobs], [job.token for job in jobs])
         deadline = time.monotonic() + DRAIN_MS / 1000
         signal.signal(signal.SIGINT, signal.SIG_DFL)  # a second Ctrl-C ends the process
         unfinished = running.copy()

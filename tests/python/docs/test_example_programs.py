@@ -194,6 +194,17 @@ def test_sweep_in_turns(receipts, conn):
     assert receipts.value("select last_value from sweeps") == 1
 
 
+def test_a_kill_during_a_shutdown_is_no_crash(receipts, request):
+    if request.node.callspec.params["command"][1] != MAIN:
+        pytest.skip("the examples of earlier releases do not call announce_stop")
+    receipts.enqueue(1, FOREVER)
+    process = receipts.start(drain_ms=1000 * FOREVER)
+    receipts.wait_started(1)
+    process.terminate()
+    receipts.wait("select count(*) = 1 from stopping_lease join job using (token)")
+    assert receipts.states() == [("running", 1)]
+
+
 def test_shutdown(receipts):
     receipts.enqueue(1, FOREVER)
     receipts.enqueue(2, 0.3)
