@@ -481,6 +481,31 @@ as $$
   from _capabilities() c
 $$;
 
+create or replace function _carry_crash_count(job_id bigint, token bigint)
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_variable
+begin
+  insert into crash_count (job_id, token, crashed_at, attempt, crashes)
+  select job_id, token, c.crashed_at, c.attempt, c.crashes
+  from crash_count c
+  where c.job_id = job_id and c.token = token - 1
+  on conflict do nothing;
+  insert into stopping_lease (job_id, token)
+  select job_id, token + 1 from stopping_lease s where s.job_id = job_id and s.token = token
+  on conflict do nothing;
+end
+$$;
+
+comment on function _carry_crash_count is 'Private: passes the count of crashes that applies to a job''s lease on to its next token, and likewise a call of announce_stop, which keeps that count from rising.';
+
 create or replace function _check_dead_selection(dead_ids bigint[], queue text, n integer)
 returns void
 language plpgsql
@@ -533,6 +558,36 @@ immutable
 return interval '500 ms';
 
 comment on function _commit_check_interval is 'Private: the time between the claims of an idle consumer while a job may become claimable without a notification.';
+
+create or replace function _crash_findings()
+returns table (severity text, finding text, subject text, detail text, hint text)
+language plpgsql
+stable
+set search_path from current
+as $$
+begin
+  return query
+  select 'warning', 'job keeps crashing', format('queue "%s"', c.queue),
+    concat(format('the lease of job %s has expired %s times in a row', c.job_id, c.crashes),
+      '; task "' || c.task || '"'),
+    'If this number keeps rising, the job kills or blocks its workers. '
+      || coalesce((
+        select format('The queue''s max_crashes dead-letters it at %s crashes in a row. ',
+          trim_scale(o.value::numeric))
+        from queue q
+        join queue_option o on o.queue_id = q.id and o.name = 'max_crashes'
+        where q.name = c.queue collate "C" and q.current
+      ), 'Set the queue''s max_crashes to dead-letter such jobs. ')
+      || _listing_hint(jsonb_build_object('queue', c.queue, 'ids', array[c.job_id]))
+  from (
+    select j.*, row_number() over (partition by j.queue order by j.crashes desc, j.job_id) as place
+    from crashing_jobs() j
+  ) c
+  -- Up to four jobs share a third crash, and any of them can be its cause.
+  where c.place <= 4
+  order by c.queue, c.place;
+end
+$$;
 
 create or replace function _defers_maintenance()
 returns boolean
@@ -825,6 +880,8 @@ as $$
       '(job_id, depth, name)'),
     ('step_failure_sweep', 'step_failure', 'plain',
       '(sweep_at)'),
+    ('stopping_lease_pkey', 'stopping_lease', 'primary',
+      '(job_id, token)'),
     ('subscription_pkey', 'subscription', 'primary',
       '(queue_id, pattern)'),
     ('subscription_words', 'subscription', 'plain',
@@ -1494,6 +1551,167 @@ begin
 end
 $$;
 
+create or replace function _interface()
+returns table (name text, kind text, capabilities text[], release text, route text)
+language sql
+immutable
+set search_path from current
+as $$
+  select v.name, v.kind, v.capabilities::text[], v.release, v.route
+  from (
+    values
+      ('enqueue', 'function', '{producer}', '0001', 'custom'),
+      ('enqueue_many', 'function', '{producer}', '0001', 'custom'),
+      ('publish', 'function', '{producer}', '0001', 'custom'),
+      ('schedule', 'function', '{producer,admin}', '0001', 'custom'),
+      ('declare_schedules', 'function', '{producer,admin}', '0003', 'worker'),
+      ('unschedule', 'function', '{admin}', '0001', 'custom'),
+      ('pause_schedule', 'function', '{admin}', '0001', 'custom'),
+      ('resume_schedule', 'function', '{admin}', '0001', 'custom'),
+      ('run_schedule', 'function', '{admin}', '0003', 'custom'),
+      ('next_runs', 'function', '{producer,worker,observer,admin}', '0001', 'custom'),
+      ('enqueue_outbox', 'function', '{producer}', '0002', 'custom'),
+      ('deliver_outbox', 'function', '{producer}', '0002', 'custom'),
+      ('enqueue_tree', 'function', '{producer}', '0001', 'custom'),
+      ('claim', 'function', '{worker}', '0001', 'worker'),
+      ('claim_group', 'function', '{worker}', '0001', 'worker'),
+      ('settle_and_claim', 'function', '{worker}', '0002', 'worker'),
+      ('poll_queues', 'function', '{worker}', '0002', 'worker'),
+      ('report_worker', 'function', '{worker}', '0002', 'worker'),
+      ('ack', 'function', '{worker}', '0001', 'worker'),
+      ('ack_and_keep', 'function', '{worker}', '0002', 'worker'),
+      ('ack_many', 'function', '{worker}', '0001', 'worker'),
+      ('retry', 'function', '{worker}', '0001', 'worker'),
+      ('retry_many', 'function', '{worker}', '0001', 'worker'),
+      ('dead_letter', 'function', '{worker}', '0001', 'worker'),
+      ('dead_letter_many', 'function', '{worker}', '0001', 'worker'),
+      ('release', 'function', '{worker}', '0001', 'worker'),
+      ('release_many', 'function', '{worker}', '0001', 'worker'),
+      ('heartbeat', 'function', '{worker}', '0001', 'worker'),
+      ('heartbeat_many', 'function', '{worker}', '0001', 'worker'),
+      ('announce_stop', 'function', '{worker}', '0007', 'worker'),
+      ('require_lease', 'function', '{worker}', '0001', 'worker'),
+      ('save_step', 'function', '{worker}', '0003', 'worker'),
+      ('wait_for', 'function', '{worker}', '0003', 'worker'),
+      ('wait_for_any', 'function', '{worker}', '0004', 'worker'),
+      ('restart_attempts', 'function', '{worker}', '0004', 'worker'),
+      ('fail_step', 'function', '{worker}', '0005', 'worker'),
+      ('begin_step', 'function', '{worker}', '0005', 'worker'),
+      ('wait_for_children', 'function', '{worker}', '0005', 'worker'),
+      ('rerun_for_children', 'function', '{worker}', '0005', 'worker'),
+      ('reopen_step', 'function', '{control,admin}', '0005', 'job'),
+      ('get_step_failures', 'function', '{worker,observer,admin}', '0005', 'job'),
+      ('get_steps', 'function', '{worker,observer,admin}', '0003', 'job'),
+      ('get_waits', 'function', '{worker,observer,admin}', '0004', 'job'),
+      ('explain_signal', 'function', '{producer,observer,admin}', '0004', 'job'),
+      ('signal', 'function', '{producer,admin}', '0003', 'job'),
+      ('signal_by_external_id', 'function', '{producer,admin}', '0003', 'queue'),
+      ('child_results', 'function', '{worker,observer,admin}', '0001', 'job'),
+      ('get_progress', 'function', '{worker,observer,admin}', '0003', 'job'),
+      ('job_moved_to', 'function', '{observer,admin}', '0003', 'job'),
+      ('pop', 'function', '{worker}', '0001', 'worker'),
+      ('wait_begin', 'function', '{worker}', '0001', 'worker'),
+      ('wait_end', 'function', '{worker}', '0001', 'worker'),
+      ('next_run_at', 'function', '{worker,observer,admin}', '0001', 'queue'),
+      ('claim_delay_ms', 'function', '{worker}', '0002', 'worker'),
+      ('sweep', 'function', '{worker,admin}', '0001', 'custom'),
+      ('sweep_queue', 'function', '{worker,admin}', '0002', 'queue'),
+      ('reserve_sweep', 'function', '{worker,admin}', '0003', 'worker'),
+      ('raise_epoch', 'function', '{admin}', '0002', 'shard'),
+      ('crashing_jobs', 'function', '{worker,observer,admin}', '0006', 'custom'),
+      ('create_queue', 'function', '{admin}', '0001', 'custom'),
+      ('alter_queue', 'function', '{admin}', '0001', 'custom'),
+      ('pause_queue', 'function', '{control,admin}', '0001', 'queue'),
+      ('pause_queue_until', 'function', '{control,admin}', '0005', 'queue'),
+      ('resume_queue', 'function', '{control,admin}', '0001', 'queue'),
+      ('purge_queue', 'function', '{admin}', '0001', 'queue'),
+      ('drop_queue', 'function', '{admin}', '0001', 'custom'),
+      ('export_jobs', 'function', '{admin}', '0002', 'custom'),
+      ('import_jobs', 'function', '{admin}', '0002', 'shard'),
+      ('subscribe', 'function', '{admin}', '0001', 'custom'),
+      ('unsubscribe', 'function', '{admin}', '0001', 'custom'),
+      ('set_remote_subscriptions', 'function', '{admin}', '0003', 'shard'),
+      ('cancel', 'function', '{control,admin}', '0001', 'job'),
+      ('cancel_tree', 'function', '{control,admin}', '0001', 'job'),
+      ('restore_job', 'function', '{control,admin}', '0002', 'job'),
+      ('dead_letter_job', 'function', '{control,admin}', '0002', 'job'),
+      ('discard_done', 'function', '{control,admin}', '0002', 'job'),
+      ('release_dedup_key', 'function', '{control,admin}', '0002', 'queue'),
+      ('promote', 'function', '{control,admin}', '0001', 'job'),
+      ('suspend', 'function', '{control,admin}', '0001', 'job'),
+      ('resume', 'function', '{control,admin}', '0001', 'job'),
+      ('pause_children', 'function', '{control,admin}', '0001', 'job'),
+      ('resume_children', 'function', '{control,admin}', '0001', 'job'),
+      ('reschedule', 'function', '{control,admin}', '0003', 'job'),
+      ('reprioritize', 'function', '{control,admin}', '0001', 'job'),
+      ('redrive', 'function', '{control,admin}', '0001', 'custom'),
+      ('redrive_queue', 'function', '{admin}', '0001', 'custom'),
+      ('discard_dead', 'function', '{control,admin}', '0001', 'custom'),
+      ('unblock_group', 'function', '{control,admin}', '0001', 'queue'),
+      ('pause_group', 'function', '{worker,control,admin}', '0003', 'queue'),
+      ('resume_group', 'function', '{control,admin}', '0003', 'queue'),
+      ('set_group_limits', 'function', '{admin}', '0003', 'queue'),
+      ('group_settings', 'view', '{observer,admin}', '0003', 'all'),
+      ('unlimited', 'function', '{producer,worker,observer,admin}', '0003', 'local'),
+      ('largest_groups', 'function', '{observer,admin}', '0004', 'queue'),
+      ('blocked_groups', 'function', '{observer,admin}', '0001', 'custom'),
+      ('count_dead_by_error', 'function', '{observer,admin}', '0002', 'custom'),
+      ('count_dead_letters', 'function', '{observer,admin}', '0002', 'custom'),
+      ('get_external_ids', 'function', '{observer,admin}', '0002', 'job'),
+      ('get_job_by_external_id', 'function', '{observer,admin}', '0002', 'queue'),
+      ('get_job_errors', 'function', '{observer,admin}', '0002', 'job'),
+      ('job_errors', 'view', '{observer,admin}', '0002', 'all'),
+      ('get_job', 'function', '{observer,admin}', '0001', 'job'),
+      ('get_result', 'function', '{observer,admin}', '0002', 'job'),
+      ('get_started_at', 'function', '{observer,admin}', '0003', 'job'),
+      ('get_job_options', 'function', '{observer,admin}', '0006', 'job'),
+      ('get_keep_dead', 'function', '{observer,admin}', '0003', 'job'),
+      ('explain_job', 'function', '{observer,admin}', '0002', 'job'),
+      ('job_links', 'function', '{observer,admin}', '0002', 'job'),
+      ('list_jobs', 'function', '{observer,admin}', '0001', 'custom'),
+      ('find_jobs', 'function', '{observer,admin}', '0002', 'custom'),
+      ('count_matching', 'function', '{observer,admin}', '0002', 'custom'),
+      ('count_matching_by_error', 'function', '{observer,admin}', '0003', 'custom'),
+      ('change_jobs', 'function', '{control,admin}', '0002', 'custom'),
+      ('count_substates', 'function', '{observer,admin}', '0004', 'custom'),
+      ('estimate_jobs', 'function', '{observer,admin}', '0005', 'custom'),
+      ('count_retrying_by_error', 'function', '{observer,admin}', '0004', 'custom'),
+      ('count_jobs', 'function', '{observer,admin}', '0001', 'custom'),
+      ('child_counts', 'function', '{observer,admin}', '0001', 'custom'),
+      ('queue_stats', 'function', '{observer,admin}', '0001', 'queue'),
+      ('queue_metrics', 'function', '{worker,observer,admin}', '0004', 'custom'),
+      ('stall_metrics', 'function', '{worker,observer,admin}', '0005', 'custom'),
+      ('retry_window', 'function', '{observer,admin}', '0003', 'queue'),
+      ('test_routing', 'function', '{observer,admin}', '0001', 'custom'),
+      ('doctor', 'function', '{observer,admin}', '0001', 'custom'),
+      ('list_workers', 'function', '{observer,admin}', '0002', 'custom'),
+      ('queue_series', 'function', '{observer,admin}', '0002', 'custom'),
+      ('task_stats', 'function', '{observer,admin}', '0004', 'custom'),
+      ('schema_version', 'function', '{producer,worker,observer,control,admin}', '0001', 'local'),
+      ('min_client_version', 'function', '{producer,worker,observer,control,admin}',
+        '0002', 'local'),
+      ('shard_number', 'function', '{producer,worker,observer,control,admin}', '0002', 'local'),
+      ('repair', 'function', '{owner}', '0004', 'custom'),
+      ('set_storage', 'function', '{owner}', '0002', 'shard'),
+      ('set_shard', 'function', '{owner}', '0002', 'shard'),
+      ('grant_access', 'function', '{owner}', '0001', 'custom'),
+      ('revoke_access', 'function', '{owner}', '0001', 'custom'),
+      ('queues', 'view', '{observer,admin}', '0001', 'custom'),
+      ('queue_options', 'view', '{observer,admin}', '0002', 'custom'),
+      ('workers', 'view', '{observer,admin}', '0002', 'all'),
+      ('subscriptions', 'view', '{observer,admin}', '0001', 'all'),
+      ('remote_subscriptions', 'view', '{observer,admin}', '0003', 'custom'),
+      ('dedup_keys', 'view', '{observer,admin}', '0001', 'all'),
+      ('schedule_options', 'view', '{observer,admin}', '0006', 'all'),
+      ('schedules', 'view', '{observer,admin}', '0001', 'all'),
+      ('jobs', 'view', '{observer,admin}', '0001', 'all'),
+      ('dead_jobs', 'view', '{observer,admin}', '0001', 'all'),
+      ('done_jobs', 'view', '{observer,admin}', '0001', 'all'),
+      ('all_jobs', 'view', '{observer,admin}', '0001', 'all'),
+      ('_now', 'function', '{observer,admin}', '0001', null)
+  ) v (name, kind, capabilities, release, route)
+$$;
+
 create or replace function _is_held_back(target queue, group_key text)
 returns boolean
 language sql
@@ -1517,6 +1735,24 @@ end
 $$;
 
 comment on function _is_own_function is 'Private: returns whether a signature, as in table routine, is in _own_objects.';
+
+create or replace function _is_stop_announced(job_id bigint, token bigint)
+returns boolean
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_variable
+begin
+  return exists (select from stopping_lease s where s.job_id = job_id and s.token = token);
+end
+$$;
+
+comment on function _is_stop_announced is 'Private: returns whether announce_stop was called for the lease with this token.';
 
 create or replace function _lock_dead_jobs(dead_ids bigint[], queue text, n integer)
 returns bigint[]
@@ -1656,6 +1892,45 @@ begin
   end if;
   perform _set_next_maintenance(queue_id, next_at);
   return true;
+end
+$$;
+
+create or replace function _max_crashes_error(job_id bigint)
+returns text
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  crashes integer;
+  max_crashes numeric;
+  lease_token bigint;
+begin
+  -- The row of crash_count does not yet count this lease.
+  select c.crashes + 1, (
+    select o.value::numeric from queue_option o
+    where o.queue_id = _queue_of(j.lane_id) and o.name = 'max_crashes'), j.token
+  into crashes, max_crashes, lease_token
+  from crash_count c
+  cross join lateral (
+    select x.lane_id, x.token from job x
+    where x.id = c.job_id and _crash_count_applies(x, c.token, c.attempt)
+    offset 0
+  ) j
+  where c.job_id = _max_crashes_error.job_id;
+
+  -- A lease is no crash if it ended at max_run_time, which has another error, or after its consumer
+  -- had begun to stop.
+  if crashes >= max_crashes and _expiry_errors(array[job_id]) = array[_expiry_error()]
+    and not _is_stop_announced(job_id, lease_token)
+  then
+    return format('max_crashes reached: the lease expired %s times in a row', crashes);
+  end if;
+  return null;
 end
 $$;
 
@@ -2356,6 +2631,7 @@ begin
     '_is_read_committed()',
     '_is_same_application(schedule_declaration,text,text[])',
     '_is_small_json(jsonb)',
+    '_is_stop_announced(bigint,bigint)',
     '_is_subscriber()',
     '_is_superseded(bigint)',
     '_is_unlogged()',
@@ -2612,6 +2888,7 @@ begin
     '_record_reported_failures(bigint[])',
     '_record_side_row_sweep(timestamp with time zone)',
     '_record_start(bigint,bigint,timestamp with time zone)',
+    '_record_stopped_attempts(bigint[])',
     '_record_suspects(bigint[])',
     '_record_sweep(boolean)',
     '_record_unfinished_maintenance(bigint)',
@@ -2811,6 +3088,7 @@ begin
     '_sweep_side_rows(integer)',
     '_sweep_step_failures(integer)',
     '_sweep_steps(integer)',
+    '_sweep_stopping_leases(integer)',
     '_sweep_suspects(integer)',
     '_sweep_whole_queue(bigint,integer)',
     '_sync_access_grants()',
@@ -2901,6 +3179,7 @@ begin
     'alter_queue(text,integer,interval,text,double precision,interval,interval,numrange,interva'
     'l,interval,interval,text,text,integer,integer,interval,integer,text,boolean,integer,text[]'
     ',jsonb)',
+    'announce_stop(bigint[],bigint[])',
     'begin_step(bigint,bigint)',
     'blocked_groups()',
     'cancel(bigint,boolean)',
@@ -3119,6 +3398,7 @@ begin
     'schedules',
     'starts_known_from',
     'step_failure',
+    'stopping_lease',
     'subscription',
     'subscriptions',
     'substate_count',
@@ -3516,6 +3796,53 @@ $$;
 
 comment on function _record_passed_producers is 'Private: records the open producers of a lane that registered between `since` and `until`. The caller has moved the head to `until` or beyond.';
 
+create or replace function _record_stopped_attempts(job_ids bigint[])
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  with_crashes bigint[];
+  suspects bigint[];
+begin
+  with carried as (
+    insert into crash_count (job_id, token, crashed_at, attempt, crashes)
+    select j.id, j.token, c.crashed_at, j.attempt, c.crashes
+    from job j
+    cross join lateral (
+      select * from crash_count i
+      where i.job_id = j.id and _crash_count_applies(j, i.token, i.attempt)
+      offset 0
+    ) c
+    where j.id = any (job_ids)
+    -- An import can bring a job back with an earlier token.
+    on conflict do nothing
+    returning job_id
+  ), still_suspected as (
+    update suspect s
+    set attempt = s.attempt + 1, holder = null
+    where s.job_id = any (job_ids)
+      and s.attempt = (select j.attempt from job j where j.id = s.job_id)
+      -- A row without a limit only records that an attempt did not crash.
+      and s.max_held < _max_integer()
+    returning s.job_id
+  )
+  select array(select * from carried), array(select * from still_suspected)
+  into with_crashes, suspects;
+
+  -- The other jobs get the error of an expired lease too, but their next crash is their first.
+  perform _record_reported_failures(
+    array(select unnest(job_ids) except select unnest(with_crashes || suspects)));
+end
+$$;
+
+comment on function _record_stopped_attempts is 'Private: passes the count of crashes and the state as a suspect on to the next attempt of jobs whose leases have expired after announce_stop.';
+
 create or replace function _recover_late_jobs(queue_id bigint, n integer)
 returns bigint
 language plpgsql
@@ -3676,6 +4003,133 @@ immutable
 return (cardinality(r.depends_on) > 0 or r.options -> 'suspended' = 'true') is true;
 
 comment on function _request_may_wait is 'Private: returns whether the job of a request is suspended or depends on other jobs.';
+
+create or replace function _requeue_swept_jobs(
+  lane_id bigint,
+  retryable bigint[],
+  late bigint[],
+  failed bigint[],
+  errors text[]
+)
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  -- Any other error than _expiry_error means that the attempt reached max_run_time.
+  overdue constant bigint[] := array(
+    select u.id from unnest(failed, errors) u (id, error) where u.error <> _expiry_error());
+  unrenewed constant bigint[] := array(select unnest(retryable) except select unnest(overdue));
+  crashed bigint[];
+  stopped bigint[];
+begin
+  if retryable is not null then
+    -- A lease that was not renewed suggests that the job crashed its worker, unless the worker had
+    -- begun to stop.
+    stopped := array(
+      select j.id from job j where j.id = any (unrenewed) and _is_stop_announced(j.id, j.token));
+    crashed := array(select unnest(unrenewed) except select unnest(stopped));
+    perform _record_suspects(crashed);
+    perform _record_crashes(crashed);
+    perform _record_stopped_attempts(stopped);
+  end if;
+
+  -- The clock is read after this call, so that no watermark has passed the new run_at.
+  perform _register_producer(lane_id);
+  update job j
+  -- An overdue job gets its backoff, as after any failure. The others are due at once.
+  set run_at = _now() + case when j.id = any (overdue) then (
+      select _backoff(
+        j.attempt, coalesce(j.retry_backoff, q.retry_backoff),
+        coalesce(j.retry_factor, q.retry_factor), coalesce(j.retry_delay, q.retry_delay),
+        _max_retry_delay(j.retry_delay, j.retry_max_delay, q),
+        coalesce(j.retry_jitter, q.retry_jitter))
+      from queue q where q.version = j.settings) else '0' end,
+    lease_until = null,
+    worker = null,
+    turn = case
+      when j.turn is null then null
+      -- A job keeps its group's slot between attempts.
+      when j.turn = _turn_holds_slot() or j.lease_until is not null then _turn_holds_slot()
+      -- The tail can now pass a late job's position, and the search for queued jobs starts there.
+      else _turn_unparked() end,
+    -- A job keeps its position if it has a group or becomes unparked.
+    resume_at = case when j.group_key is not null
+        or j.turn <> _turn_holds_slot() and j.lease_until is null
+      then coalesce(j.resume_at, j.run_at) end,
+    -- Jobs of its group may be parked behind it.
+    awaited = j.awaited or j.turn is not null,
+    -- width_bucket finds the id in the sorted array by binary search.
+    last_error = case when j.lease_until is null then j.last_error
+      else errors[width_bucket(j.id, failed)] end
+  where j.id = any (retryable || late);
+end
+$$;
+
+create or replace function _retry_findings(ids bigint[])
+returns table (severity text, finding text, subject text, detail text, hint text)
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+  minutes constant integer := 15;
+begin
+  return query
+  with retrying as (
+    select j.id, _queue_of(j.lane_id) as queue_id,
+      j.attempt >= _failure_threshold() as keeps_failing
+    from job j
+    where j.id = any (ids)
+      -- The jobs of an outbox have their own finding.
+      and not _is_outbox_job(j.max_attempts, j.headers)
+      -- A job is not at fault if its lease expired after its worker had begun to stop.
+      and not ((j.lease_until is not null or _may_be_suspect(j.last_error))
+        and _is_stop_announced(j.id, j.token))
+      -- CASE makes the cheap test run first.
+      and case when _may_have_substate(j, clock) then _substate(j.id, clock) = 'retrying' end
+  ), failing as (
+    select r.queue_id, count(*) filter (where r.keeps_failing) as jobs,
+      coalesce(min(r.id) filter (where r.keeps_failing), min(r.id)) as example
+    from retrying r
+    group by r.queue_id
+  )
+  select 'warning', 'jobs keep failing', format('queue "%s"', q.name),
+    case when failing.jobs > 0
+      then format('%s or more jobs have failed %s or more times, such as job %s',
+        failing.jobs, _failure_threshold(), failing.example)
+      else format('%s attempts have failed in %s minutes and none has succeeded, such as job %s',
+        recent.retried, minutes, failing.example)
+    end,
+    format('Fix the cause, then promote the jobs. To count them by error, run: '
+      'select * from %I.count_retrying_by_error(%L);',
+      current_schema(), jsonb_build_object('queue', q.name))
+  from failing
+  cross join lateral (
+    select v.name from queue v
+    where v.id = failing.queue_id and v.current and not _is_paused(v.id, v.paused) offset 0) q
+  cross join _recent_outcomes(failing.queue_id, minutes, clock) recent
+  where case
+    -- Behind a backlog, a job can wait for hours for its second attempt. If nothing succeeds, the
+    -- failures that workers have reported therefore count too.
+    when recent.completed = 0 then failing.jobs >= 1 or recent.retried >= 20
+    when recent.completed < 100 then failing.jobs >= 3
+    -- A busy queue usually has a few jobs that always fail.
+    else failing.jobs >= 20
+  end
+  order by q.name;
+end
+$$;
 
 create or replace function _revoke_reads(role regrole, capability text, prior_grants text[])
 returns void
@@ -3944,7 +4398,8 @@ as $$
           'job_retention', 'dead_purge', 'dead_scan', 'failure_hook', 'follow_up', 'crash_count',
           'mark', 'mark_seq_seq', 'throttle', 'throttle_seq_seq', 'replacement',
           'replacement_seq_seq', 'attempt_start', 'custom_lease', 'group_throttle',
-          'passed_producer', 'postponed_job', 'job_step', 'job_wait', 'step_failure']),
+          'passed_producer', 'postponed_job', 'job_step', 'job_wait', 'step_failure',
+          'stopping_lease']),
         ('logged', array[
           'queue', 'queue_id_seq', 'queue_version_seq', 'queue_option', 'lane', 'schedule',
           'schedule_declaration', 'schedule_owner', 'moved_jobs', 'remote_subscription',
@@ -4033,6 +4488,50 @@ begin
 end
 $$;
 
+create or replace function _sweep_side_rows(n integer)
+returns boolean
+language plpgsql
+volatile
+set search_path from current
+as $$
+begin
+  return true = any (array[
+    _sweep_errors(n), _sweep_run_limits(n), _sweep_external_ids(n), _sweep_suspects(n),
+    _sweep_attempt_starts(n), _sweep_job_retentions(n), _sweep_group_limits(n), _sweep_steps(n),
+    _sweep_failure_hooks(n), _sweep_follow_ups(n), _sweep_step_failures(n),
+    _sweep_crash_counts(n), _sweep_stopping_leases(n)]);
+end
+$$;
+
+create or replace function _sweep_stopping_leases(n integer)
+returns boolean
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  examined constant tid[] := array(select s.ctid from stopping_lease s order by s.job_id limit n);
+begin
+  if cardinality(examined) = 0 then
+    return false;
+  end if;
+  delete from stopping_lease s
+  where s.ctid = any (array(
+    select e.ctid
+    from stopping_lease e
+    where e.ctid = any (examined)
+      and not exists (select from job j where j.id = e.job_id and j.token = e.token offset 0)
+    for update skip locked));
+  return found and cardinality(examined) = n;
+end
+$$;
+
+comment on function _sweep_stopping_leases is 'Private: checks the first n rows of stopping_lease and deletes those that no longer apply. It returns whether more may be left.';
+
 create or replace function _warn_of_follow_up_queue(queue text, named_by text)
 returns void
 language plpgsql
@@ -4050,6 +4549,60 @@ begin
         'jobs die without their follow-up jobs, and schedules that name it enqueue nothing.';
 end
 $$;
+
+create or replace function announce_stop(job_ids bigint[], tokens bigint[])
+returns integer
+language plpgsql
+volatile
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+  announced integer;
+begin
+  perform _check_settle_arrays(job_ids, tokens, '{}', '{}');
+  with held as (
+    select distinct u.id, u.token
+    from unnest(job_ids, tokens) u (id, token)
+    cross join lateral (
+      select from job j where j.id = u.id and j.token = u.token and j.lease_until > clock offset 0
+    ) valid
+  ), inserted as (
+    -- The order keeps concurrent calls for the same leases from deadlocking.
+    insert into stopping_lease (job_id, token)
+    select h.id, h.token from held h order by h.id
+    on conflict do nothing
+  )
+  select count(*)::integer into announced from held;
+  return announced;
+end
+$$;
+
+comment on function announce_stop is $comment$
+Records that the consumer of these leases has begun to stop, so that their expiry is no crash.
+
+Call it as soon as the consumer is told to stop, and again for the jobs of a claim that returns
+later. Continue to renew and settle the leases. If one expires, as after SIGKILL, it uses an
+attempt, but does not count towards `max_crashes` or make the job a suspect. Do not call it if the
+consumer stops because it is unhealthy, since one of its jobs may be the cause.
+
+Returns the number of these leases that are valid, and ignores the others. The call can be repeated.
+
+Arguments:
+  job_ids: The jobs, as `claim` returned them.
+  tokens: The token of each job's lease. Both arrays must have the same length.
+
+Errors: 22023.
+
+Example:
+  select pgq_sql.announce_stop(job_ids => '{1}', tokens => '{1}');
+  -- 1
+$comment$;
 
 comment on function claim_delay_ms is $comment$
 Returns how many milliseconds to sleep after an empty claim, unless a notification arrives first.
@@ -5094,9 +5647,15 @@ $comment$;
 comment on table passed_producer is
   'Producers whose jobs commit below a head. Processed and deleted by _recover_late_jobs.';
 
+comment on table stopping_lease is 'Leases whose consumer has announced that it is stopping.';
+
 comment on column passed_producer.bucket is 'The time bucket in which the producers registered.';
 
 comment on column passed_producer.lane_id is 'Id of the lane.';
 
 comment on column passed_producer.passed_at is
   'Database time of the insert. It keeps concurrent inserts from waiting for each other.';
+
+comment on column stopping_lease.job_id is 'Id of the job, which may have ended since.';
+
+comment on column stopping_lease.token is 'The token of the lease.';

@@ -132,3 +132,15 @@ def test_a_downgrade_removes_the_option_and_an_upgrade_counts_again(client, job_
     assert client.crashing_jobs() == []
     crash(client, job_id, times=3)
     assert client.crashing_jobs() == [CrashingJob("q", "resize", job_id, 3)]
+
+
+def test_the_dashboard_shows_the_crash_limit_first(client, job_id, database):
+    client.alter_queue("q", max_crashes=4)
+    with TestClient(create_app(database, auth=lambda _: True)) as web:
+        crash(client, job_id, times=3)
+        assert "Why did this job die?" not in web.get(f"/jobs/{job_id}").text
+        crash(client, job_id, times=1)
+        page = web.get(f"/jobs/{job_id}").text
+    assert re.search(
+        r"(?s)Why did this job die\?.*max_crashes reached.*max attempts exceeded", page
+    )

@@ -12,6 +12,7 @@ from starlette.requests import Request
 from starlette.responses import HTMLResponse, RedirectResponse, Response
 
 from ..._text._controls import CONTROLS, escaped
+from ..._text._crash_limit import died_at_crash_limit
 from . import _format
 from ._outcomes import messages
 
@@ -23,6 +24,7 @@ _TEMPLATES = Environment(
     auto_reload=False,
 )
 _TEMPLATES.filters.update({function.__name__: function for function in _format.FILTERS})
+_TEMPLATES.globals["died_at_crash_limit"] = died_at_crash_limit
 _MARKUP_OR_CONTROLS = re.compile(
     rf"(<textarea[^<]*|<[^>]*>)|(?![\t\n\r]){CONTROLS.pattern.removesuffix('+')}"
 )
