@@ -19169,8 +19169,8 @@ If a live job of the queue holds `dedup_key`, `dedup_mode` decides what happens:
 * `debounce` replaces the job and runs it `dedup_for` after the last call, or at most
   `dedup_max_wait` after the first. It requires `dedup_for`, and rejects `delay` and `run_at`.
 
-A job can start up to two seconds late if its transaction commits more than two seconds after its
-first enqueue. A child may depend on earlier siblings and on jobs of older trees.
+A job can start about a second after the commit if workers run other jobs while its transaction is
+open. A child may depend on earlier siblings and on jobs of older trees.
 
 Arguments:
   queue: The name of the queue.
@@ -27712,6 +27712,10 @@ begin
     -- The next claim recomputes the usage. A locked row is being replaced by an open claim.
     delete from throttle t where t.ctid = any (array(
       select x.ctid from throttle x where x.queue_id = updated.id for update skip locked));
+    -- Idle consumers sleep until the time that the old limits allowed.
+    if coalesce(before.max_running, before.rate_limit) is not null then
+      perform _notify_if_idle(updated.id);
+    end if;
   end if;
   if updated.group_limit > before.group_limit then
     -- Later claims unpark any jobs beyond the first batch.
@@ -42656,8 +42660,8 @@ tick, or until a job is due and `rate_limit` and `max_running` allow it to start
 special cases:
 
 * 50 if that time has passed.
-* At most 500 while another transaction that has enqueued to the queue is open, and until its jobs
-  can be claimed, because its commit may send no notification. The queue's pause and limits still
+* At most 500 while another transaction that has enqueued to the queue is open, because its commit
+  may send no notification, and for up to a second afterwards. The queue's pause and limits still
   apply. A transaction that has enqueued to more than 16 queues or priorities counts for all queues.
 * `max_ms` if the queue is empty or paused without an end, or all its jobs are blocked.
 * 1 if this session's claim stopped at a limit on its work, so that the next claim reaches further.
@@ -42665,8 +42669,8 @@ special cases:
 Arguments:
   queue: A queue name, or a pattern in which `*` stands for any characters. For a pattern, the
     result is the shortest delay of the matching queues.
-  max_ms: The longest sleep, at least 1. It bounds how late the consumer notices an expired lease or
-    a missed notification.
+  max_ms: The longest sleep, at least 1. It bounds how late the consumer notices an expired lease, a
+    missed notification, or a new job with a delay of more than a minute.
 
 Errors: JQ001, 22023.
 
@@ -42859,11 +42863,13 @@ Returns the channel to `LISTEN` on, which must be quoted as an identifier. Claim
 you sleep, and keep polling, because a notification can be missed. Pair each call with one
 `wait_end`. A rollback does not undo the registration.
 
-Only an enqueue in another session notifies: a session does not see its own registration. The
-payload is empty for a ready job, `later` for one that is delayed or may wait for others, and
-`blocked` for one in a paused queue or behind waiting jobs of its group. It is only a hint, so claim
-after any payload. If the queue is dropped and created again, call `wait_begin` again, because its
-channel changes.
+The session's own enqueue does not notify it; that of another session does. A job that is due in
+more than a minute sends no notification. The payload is empty if the job is probably ready, `later`
+if it is delayed or may wait for others, and `blocked` if its queue is paused or a claim has found
+its group busy. The payload is only a hint, so claim after each notification.
+
+Dropping the queue ends the registration, and `wait_end` then raises an error. If the queue is
+created again, call `wait_begin` again and listen on the new channel.
 
 Arguments:
   queue: The name of the queue.
@@ -44382,11 +44388,13 @@ With the option `next_claim`, the result instead ends with a row for each queue 
 It has the queue's first `ordinal`, `queue`, `observed_at`, and one of these outcomes:
 
 * `idle`: no job is due before `run_at`, which is null if none is pending. A new job notifies an
-  idle consumer; see `wait_begin`. Keep polling for delayed jobs and expired leases. While
-  `claim_delay_ms` is at most 500 because of an open producer, `run_at` is as close.
+  idle consumer; see `wait_begin`. Keep polling for delayed jobs and expired leases. While another
+  transaction that has enqueued to the queue is open, `run_at` is at most 0.5 seconds away, unless
+  the queue is paused.
 * `poll`: the same, but the next job may not notify, for example because `notify` is off.
 * `blocked`: a job is due. If a limit of the queue delays it, `run_at` is when it may start.
-  Otherwise claim again at once if you got all the jobs that you asked for, or else in 50 ms.
+  Otherwise `run_at` is null: claim again at once if you got all the jobs that you asked for, or
+  else in 50 ms.
 * `again`: the claim stopped at a limit on its work. Claim again at once.
 
 Arguments:
@@ -44418,7 +44426,8 @@ Options:
   next_claim: If true, also returns when to claim again.
   defer_maintenance: If true, only the session's first claim from a queue in each second runs
     maintenance. That claim recovers leases and fires schedules. Use it after a notification, to
-    start the job sooner. In a backlog, each claim would scan the jobs of that second.
+    start the job sooner. Omit it during a backlog, because each claim would scan the jobs that
+    have finished in that second.
 
 Errors: JQ001, JQ005, 22023; 25001 as in `claim`.
 

@@ -4550,6 +4550,109 @@ begin
 end
 $$;
 
+create or replace function alter_queue(
+  queue text,
+  max_attempts integer default null,
+  visibility_timeout interval default null,
+  retry_backoff text default null,
+  retry_factor double precision default null,
+  retry_delay interval default null,
+  retry_max_delay interval default null,
+  retry_jitter numrange default null,
+  expires_in interval default null,
+  keep_done interval default null,
+  keep_dead interval default null,
+  dead_letter_queue text default null,
+  policy text default null,
+  max_running integer default null,
+  rate_limit integer default null,
+  rate_interval interval default null,
+  group_limit integer default null,
+  dead_group text default null,
+  notify boolean default null,
+  max_payload integer default null,
+  reset text[] default '{}',
+  options jsonb default '{}'
+)
+returns boolean
+language plpgsql
+volatile
+security definer
+set search_path from current
+as $$
+#variable_conflict use_variable
+declare
+  before queue;
+  given queue;
+  updated queue;
+  options_changed boolean;
+  limit_is_given boolean;
+  sets_group_rate constant boolean := options ?| '{group_rate_limit,group_rate_interval}'
+    or reset && '{group_rate_limit,group_rate_interval}';
+begin
+  perform _check_caller('alter_queue');
+  before := _lock_limits(queue,
+    lifting => sets_group_rate or exists (
+      select from queue q
+      where q.name = queue collate "C" and q.current and q.group_limit < group_limit),
+    linking => dead_letter_queue is not null);
+  if options ->> 'retry_for' is not null then
+    select * into max_attempts, retry_backoff, retry_factor, retry_delay, retry_max_delay,
+      retry_jitter
+    from _retry_settings(options,
+      coalesce(expires_in, (_reset_queue_settings(before, reset)).expires_in),
+      max_attempts, retry_backoff, retry_factor, retry_delay, retry_max_delay, retry_jitter);
+  elsif options -> 'retry_for' = 'null' or 'retry_for' = any (reset) then
+    reset := reset || '{max_attempts, retry_backoff, retry_factor, retry_delay, retry_max_delay,
+      retry_jitter}'::text[];
+  end if;
+  if options -> 'retry_for' is not null then
+    options := options - 'retry_for';
+  end if;
+  perform _check_queue_options(options);
+  select given.version, given.id, given.current, given.name, max_attempts, visibility_timeout,
+    retry_backoff, retry_factor, retry_delay, retry_max_delay, retry_jitter, expires_in, keep_done,
+    keep_dead, given.dead_letter_queue_id, policy, max_running, rate_limit, rate_interval,
+    group_limit, dead_group, notify, max_payload, given.paused, given.created_at
+  into given;
+  updated := _apply_queue_settings(before, given, dead_letter_queue, reset);
+  limit_is_given := coalesce(retry_max_delay = '5 min',
+    _has_given_retry_limit(before.version) and ('retry_max_delay' = any (reset)) is not true);
+  options_changed := _set_queue_options(before.id, options, reset);
+  if options_changed and sets_group_rate then
+    perform _wake_groups(before, null);
+  end if;
+  if updated is not distinct from before and limit_is_given = _has_given_retry_limit(before.version)
+  then
+    perform _warn_of_capped_delay(before, retry_delay, retry_max_delay);
+    return options_changed;
+  end if;
+  update queue q set current = false where q.version = before.version;
+  updated.version := nextval(pg_get_serial_sequence('queue', 'version'));
+  updated.created_at := _now();
+  insert into queue overriding system value values (updated.*);
+  insert into given_retry_limit select updated.version where limit_is_given;
+  perform _warn_of_capped_delay(updated, retry_delay, retry_max_delay);
+  if (updated.max_running, updated.rate_limit, updated.rate_interval)
+    is distinct from (before.max_running, before.rate_limit, before.rate_interval)
+  then
+    -- The next claim recomputes the usage. A locked row is being replaced by an open claim.
+    delete from throttle t where t.ctid = any (array(
+      select x.ctid from throttle x where x.queue_id = updated.id for update skip locked));
+    -- Idle consumers sleep until the time that the old limits allowed.
+    if coalesce(before.max_running, before.rate_limit) is not null then
+      perform _notify_if_idle(updated.id);
+    end if;
+  end if;
+  if updated.group_limit > before.group_limit then
+    -- Later claims unpark any jobs beyond the first batch.
+    perform _wake_groups(updated, null);
+    perform _retry_unparks(updated.id, 1000);
+  end if;
+  return true;
+end
+$$;
+
 create or replace function announce_stop(job_ids bigint[], tokens bigint[])
 returns integer
 language plpgsql
@@ -4612,8 +4715,8 @@ tick, or until a job is due and `rate_limit` and `max_running` allow it to start
 special cases:
 
 * 50 if that time has passed.
-* At most 500 while another transaction that has enqueued to the queue is open, and until its jobs
-  can be claimed, because its commit may send no notification. The queue's pause and limits still
+* At most 500 while another transaction that has enqueued to the queue is open, because its commit
+  may send no notification, and for up to a second afterwards. The queue's pause and limits still
   apply. A transaction that has enqueued to more than 16 queues or priorities counts for all queues.
 * `max_ms` if the queue is empty or paused without an end, or all its jobs are blocked.
 * 1 if this session's claim stopped at a limit on its work, so that the next claim reaches further.
@@ -4621,8 +4724,8 @@ special cases:
 Arguments:
   queue: A queue name, or a pattern in which `*` stands for any characters. For a pattern, the
     result is the shortest delay of the matching queues.
-  max_ms: The longest sleep, at least 1. It bounds how late the consumer notices an expired lease or
-    a missed notification.
+  max_ms: The longest sleep, at least 1. It bounds how late the consumer notices an expired lease, a
+    missed notification, or a new job with a delay of more than a minute.
 
 Errors: JQ001, 22023.
 
@@ -4821,6 +4924,93 @@ begin
   return dropped;
 end
 $$;
+
+comment on function enqueue is $comment$
+Adds one job to a queue in the caller's transaction.
+
+Returns the job's id and an outcome: `inserted`, `existing` or `replaced`. Intervals range from 0 to
+9007199254740 ms (about 285 years). For the arguments from `max_attempts` to `retry_jitter`, null
+selects the queue's setting.
+
+If a live job of the queue holds `dedup_key`, `dedup_mode` decides what happens:
+
+* `ignore` keeps that job and returns `existing`. Outside a `dedup_for` window, it inserts the new
+  job if the old one can no longer run: it has expired and is not running, has lost the lease of its
+  last attempt, or will be cancelled by `on_dead` as soon as a claim reaches it.
+* `replace` overwrites that job. A running job is not replaced, nor is one whose expired lease has
+  not been swept. In those cases the new job is inserted and takes over the key. The call warns if
+  it deletes signals that the job has not received.
+* `debounce` replaces the job and runs it `dedup_for` after the last call, or at most
+  `dedup_max_wait` after the first. It requires `dedup_for`, and rejects `delay` and `run_at`.
+
+A job can start about a second after the commit if workers run other jobs while its transaction is
+open. A child may depend on earlier siblings and on jobs of older trees.
+
+Arguments:
+  queue: The name of the queue.
+  payload: Any JSON value of up to the queue's `max_payload` bytes. It must not be SQL null.
+  priority: From -32768 to 32767. Higher runs first.
+  delay: How long from now the job is due. It takes precedence over `run_at`.
+  run_at: When the job is due. Null or a past time means now.
+  max_attempts: How many times the job may run, at least 1.
+  visibility_timeout: The length of the job's leases, at least 1 ms.
+  expires_in: How long after its run time the job expires.
+  retry_backoff: How the retry delay grows: `fixed`, `linear` or `exponential`.
+  retry_factor: The multiplier of exponential backoff, from 1 to 1000.
+  retry_delay: The delay before the first retry.
+  retry_max_delay: The longest retry delay, before jitter is applied. If it is below `retry_delay`,
+    the call warns.
+  retry_jitter: The range, within 0 to 10, of a random factor for each retry delay.
+  group_key: 1 to 1000 bytes. Jobs with the same key run in order, `group_limit` at a time. A queue
+    with a policy rejects it.
+  dedup_key: 1 to 1000 bytes. It identifies duplicates within the queue. The next three arguments
+    require it.
+  dedup_mode: `ignore`, `replace` or `debounce`. Null means `ignore`.
+  dedup_for: How long the key is held. Null holds it for the life of the job.
+  dedup_max_wait: With `debounce`, the longest wait after the first call. Null means no limit.
+  parent_id: A live job that runs after its children have ended. A running job may add children, and
+    then runs again after them. If they all end before its ack, the job ends with a warning, so
+    prefer `wait_for_children`.
+  depends_on: Up to 1000 live jobs that must finish first.
+  on_dead: What happens to this job if a child or dependency dies or is cancelled: `run`, `cancel`
+    or `hold`. Null means `run` for children and `cancel` for dependencies.
+  headers: A JSON object of up to `max_payload` bytes.
+  options: A JSON object with any of the keys below. A duration is a string such as `"1 hour"`.
+
+Options:
+  external_id: A string of 1 to 1000 bytes that names the job within its queue while the job is
+    stored. A call that repeats it returns `existing`, but can take the id of a job that `on_dead`
+    has cancelled.
+  keep_done: Overrides the queue's `keep_done`. A replacement does not shorten it.
+  keep_dead: Overrides the queue's `keep_dead`.
+  max_run_time: Overrides the queue's limit on the duration of an attempt. At least 1 ms.
+  retry_for: How long the job is retried, as in `create_queue`. The job then uses none of the
+    queue's retry settings.
+  on_failure: A job that the transaction in which this job dies enqueues, as an object of up to 8192
+    bytes. It has `queue`, and can have `headers`, `priority`, `delay`, the arguments from
+    `max_attempts` to `retry_jitter`, and `options` with the four keys above. Its payload is
+    `{"failure": {...}}` with `job_id`, `queue`, `task`, `arguments` (this job's payload), `reason`
+    and `error`.
+  dedup_aligned: If true, the key is held until the next multiple of `dedup_for`, counted from the
+    Unix epoch plus `dedup_offset`. It cannot be combined with `debounce`.
+  dedup_offset: Shifts the windows of `dedup_aligned`. It must be shorter than `dedup_for`.
+  suspended: If true, the job starts suspended.
+  attempt: The number of attempts that the job has already used, from 0 to 1000000.
+  last_error: The initial error text.
+  child_results: Children that have already ended, as an array of objects with `outcome` (`acked`,
+    `dead` or `cancelled`) and optionally `result` and `error`.
+
+Errors: JQ001, JQ003 (no such live job), JQ004 (dependency cycle), JQ005, JQ007, 22023; 40001 above
+READ COMMITTED if a concurrent transaction took the key.
+
+Example:
+  select outcome from pgq_sql.enqueue(
+    queue => 'emails', payload => '{"to": "eve@example.com"}',
+    delay => '10 minutes', dedup_key => 'welcome:eve');
+  -- inserted
+  select outcome from pgq_sql.enqueue(queue => 'emails', dedup_key => 'welcome:eve');
+  -- existing
+$comment$;
 
 comment on function grant_access is $comment$
 Grants a capability to a role.
@@ -5575,11 +5765,13 @@ With the option `next_claim`, the result instead ends with a row for each queue 
 It has the queue's first `ordinal`, `queue`, `observed_at`, and one of these outcomes:
 
 * `idle`: no job is due before `run_at`, which is null if none is pending. A new job notifies an
-  idle consumer; see `wait_begin`. Keep polling for delayed jobs and expired leases. While
-  `claim_delay_ms` is at most 500 because of an open producer, `run_at` is as close.
+  idle consumer; see `wait_begin`. Keep polling for delayed jobs and expired leases. While another
+  transaction that has enqueued to the queue is open, `run_at` is at most 0.5 seconds away, unless
+  the queue is paused.
 * `poll`: the same, but the next job may not notify, for example because `notify` is off.
 * `blocked`: a job is due. If a limit of the queue delays it, `run_at` is when it may start.
-  Otherwise claim again at once if you got all the jobs that you asked for, or else in 50 ms.
+  Otherwise `run_at` is null: claim again at once if you got all the jobs that you asked for, or
+  else in 50 ms.
 * `again`: the claim stopped at a limit on its work. Claim again at once.
 
 Arguments:
@@ -5611,7 +5803,8 @@ Options:
   next_claim: If true, also returns when to claim again.
   defer_maintenance: If true, only the session's first claim from a queue in each second runs
     maintenance. That claim recovers leases and fires schedules. Use it after a notification, to
-    start the job sooner. In a backlog, each claim would scan the jobs of that second.
+    start the job sooner. Omit it during a backlog, because each claim would scan the jobs that
+    have finished in that second.
 
 Errors: JQ001, JQ005, 22023; 25001 as in `claim`.
 
@@ -5628,11 +5821,13 @@ Returns the channel to `LISTEN` on, which must be quoted as an identifier. Claim
 you sleep, and keep polling, because a notification can be missed. Pair each call with one
 `wait_end`. A rollback does not undo the registration.
 
-Only an enqueue in another session notifies: a session does not see its own registration. The
-payload is empty for a ready job, `later` for one that is delayed or may wait for others, and
-`blocked` for one in a paused queue or behind waiting jobs of its group. It is only a hint, so claim
-after any payload. If the queue is dropped and created again, call `wait_begin` again, because its
-channel changes.
+The session's own enqueue does not notify it; that of another session does. A job that is due in
+more than a minute sends no notification. The payload is empty if the job is probably ready, `later`
+if it is delayed or may wait for others, and `blocked` if its queue is paused or a claim has found
+its group busy. The payload is only a hint, so claim after each notification.
+
+Dropping the queue ends the registration, and `wait_end` then raises an error. If the queue is
+created again, call `wait_begin` again and listen on the new channel.
 
 Arguments:
   queue: The name of the queue.

@@ -134,11 +134,13 @@ With the option `next_claim`, the result instead ends with a row for each queue 
 It has the queue's first `ordinal`, `queue`, `observed_at`, and one of these outcomes:
 
 * `idle`: no job is due before `run_at`, which is null if none is pending. A new job notifies an
-  idle consumer; see `wait_begin`. Keep polling for delayed jobs and expired leases. While
-  `claim_delay_ms` is at most 500 because of an open producer, `run_at` is as close.
+  idle consumer; see `wait_begin`. Keep polling for delayed jobs and expired leases. While another
+  transaction that has enqueued to the queue is open, `run_at` is at most 0.5 seconds away, unless
+  the queue is paused.
 * `poll`: the same, but the next job may not notify, for example because `notify` is off.
 * `blocked`: a job is due. If a limit of the queue delays it, `run_at` is when it may start.
-  Otherwise claim again at once if you got all the jobs that you asked for, or else in 50 ms.
+  Otherwise `run_at` is null: claim again at once if you got all the jobs that you asked for, or
+  else in 50 ms.
 * `again`: the claim stopped at a limit on its work. Claim again at once.
 
 Arguments:
@@ -170,7 +172,8 @@ Options:
   next_claim: If true, also returns when to claim again.
   defer_maintenance: If true, only the session's first claim from a queue in each second runs
     maintenance. That claim recovers leases and fires schedules. Use it after a notification, to
-    start the job sooner. In a backlog, each claim would scan the jobs of that second.
+    start the job sooner. Omit it during a backlog, because each claim would scan the jobs that
+    have finished in that second.
 
 Errors: JQ001, JQ005, 22023; 25001 as in `claim`.
 

@@ -41,8 +41,8 @@ tick, or until a job is due and `rate_limit` and `max_running` allow it to start
 special cases:
 
 * 50 if that time has passed.
-* At most 500 while another transaction that has enqueued to the queue is open, and until its jobs
-  can be claimed, because its commit may send no notification. The queue's pause and limits still
+* At most 500 while another transaction that has enqueued to the queue is open, because its commit
+  may send no notification, and for up to a second afterwards. The queue's pause and limits still
   apply. A transaction that has enqueued to more than 16 queues or priorities counts for all queues.
 * `max_ms` if the queue is empty or paused without an end, or all its jobs are blocked.
 * 1 if this session's claim stopped at a limit on its work, so that the next claim reaches further.
@@ -50,8 +50,8 @@ special cases:
 Arguments:
   queue: A queue name, or a pattern in which `*` stands for any characters. For a pattern, the
     result is the shortest delay of the matching queues.
-  max_ms: The longest sleep, at least 1. It bounds how late the consumer notices an expired lease or
-    a missed notification.
+  max_ms: The longest sleep, at least 1. It bounds how late the consumer notices an expired lease, a
+    missed notification, or a new job with a delay of more than a minute.
 
 Errors: JQ001, 22023.
 

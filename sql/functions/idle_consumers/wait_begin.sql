@@ -29,11 +29,13 @@ Returns the channel to `LISTEN` on, which must be quoted as an identifier. Claim
 you sleep, and keep polling, because a notification can be missed. Pair each call with one
 `wait_end`. A rollback does not undo the registration.
 
-Only an enqueue in another session notifies: a session does not see its own registration. The
-payload is empty for a ready job, `later` for one that is delayed or may wait for others, and
-`blocked` for one in a paused queue or behind waiting jobs of its group. It is only a hint, so claim
-after any payload. If the queue is dropped and created again, call `wait_begin` again, because its
-channel changes.
+The session's own enqueue does not notify it; that of another session does. A job that is due in
+more than a minute sends no notification. The payload is empty if the job is probably ready, `later`
+if it is delayed or may wait for others, and `blocked` if its queue is paused or a claim has found
+its group busy. The payload is only a hint, so claim after each notification.
+
+Dropping the queue ends the registration, and `wait_end` then raises an error. If the queue is
+created again, call `wait_begin` again and listen on the new channel.
 
 Arguments:
   queue: The name of the queue.

@@ -104,8 +104,8 @@ If a live job of the queue holds `dedup_key`, `dedup_mode` decides what happens:
 * `debounce` replaces the job and runs it `dedup_for` after the last call, or at most
   `dedup_max_wait` after the first. It requires `dedup_for`, and rejects `delay` and `run_at`.
 
-A job can start up to two seconds late if its transaction commits more than two seconds after its
-first enqueue. A child may depend on earlier siblings and on jobs of older trees.
+A job can start about a second after the commit if workers run other jobs while its transaction is
+open. A child may depend on earlier siblings and on jobs of older trees.
 
 Arguments:
   queue: The name of the queue.

@@ -92,6 +92,10 @@ begin
     -- The next claim recomputes the usage. A locked row is being replaced by an open claim.
     delete from throttle t where t.ctid = any (array(
       select x.ctid from throttle x where x.queue_id = updated.id for update skip locked));
+    -- Idle consumers sleep until the time that the old limits allowed.
+    if coalesce(before.max_running, before.rate_limit) is not null then
+      perform _notify_if_idle(updated.id);
+    end if;
   end if;
   if updated.group_limit > before.group_limit then
     -- Later claims unpark any jobs beyond the first batch.

@@ -46,6 +46,7 @@ def payloads(conn, connect):
         (BUSY_GROUP, "ack(1, 1)"),
         (RUNNING, "release(1, 1)"),
         (PAUSED, "resume_queue('q')"),
+        ("select alter_queue('q', max_running => 1)", "alter_queue('q', max_running => 5)"),
         ("select enqueue('q', delay => '1 day')", "promote(1)"),
         (f"select alter_queue('q', max_running => 1); {RUNNING}", "retry(1, 1, 'e', '5 s')"),
     ],

@@ -59,6 +59,21 @@ def test_a_job_whose_commit_sends_no_notification(client, conn, connect, queues)
         record.wait(1)
 
 
+@pytest.mark.usefixtures("no_polling")
+def test_the_next_job_of_a_group_after_an_ack_that_commits_late(client, conn, connect):
+    client.alter_queue("q", visibility_timeout=FOREVER)
+    client.enqueue_many("q", [1, 2], group_keys=["g", "g"])
+    (first,) = client.claim("q", "other", visibility_timeout=FOREVER)
+    record, consumer = Record(), connect(autocommit=False)
+    client.ack(first.job_id, first.token, conn=consumer)
+    worker = Worker(client, {"q": record}, poll_interval=FOREVER)
+    with running(worker):
+        wait_until_watched(conn)
+        wait_for_polls(worker, 2)
+        consumer.commit()
+        record.wait(1)
+
+
 def test_jobs_of_a_busy_group_do_not_make_the_worker_defer(client, conn, monkeypatch):
     set_timings(monkeypatch, max_deferral=0.01)
     gate = Gate()

@@ -21,6 +21,9 @@ from ._session import Session
 
 NEXT_CLAIM = JsonText('{"next_claim": true}')
 AFTER_NOTIFICATION = JsonText('{"next_claim": true, "defer_maintenance": true}')
+BLOCKED_PAUSE = 0.5
+"""The most seconds between claims while another transaction keeps a due job from starting, as an
+open ack in the job's group does. Its commit may send no notification."""
 _RUN_AT, _OBSERVED_AT = map(FUNCTIONS["settle_and_claim"].columns.index, ("run_at", "observed_at"))
 
 # The outcome of a resent call whose first attempt was committed, by verb and response.
@@ -86,7 +89,10 @@ def combined_call(
         run_at, observed_at = row[_RUN_AT], row[_OBSERVED_AT]
         poll = entries[row[1] - 1]
         poll.outcome = row[0]
-        poll.due_in = None if run_at is None else (run_at - observed_at).total_seconds()
+        if run_at is not None:
+            poll.due_in = (run_at - observed_at).total_seconds()
+        elif poll.outcome == "blocked":
+            poll.due_in = BLOCKED_PAUSE
     reply.responses.update(zip(settlements, [row[0] for row in rows], strict=False))
     claimed = rows[len(settlements) :]
     batches: list[list[Row]] = [[] for _ in entries]
