@@ -7439,7 +7439,7 @@ set search_path from current
 as $$
 declare
   shard constant integer := (
-    select s.seqmin >> 46 from pg_sequence s
+    select (s.seqmin >> 46)::integer from pg_sequence s
     where s.seqrelid = 'job_id_seq'::regclass and s.seqmin >> 46 = s.seqmax >> 46);
   named constant text := format('queue "%s"', left(queue, 200));
 begin
