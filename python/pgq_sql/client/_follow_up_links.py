@@ -9,8 +9,12 @@ from .._sql_interface._job_ids import shard_of
 from . import Client
 
 _STATE = "select state from {schema}.get_job(%(id)s::bigint) where job_id is not null"
-_LETTER = """select e.job_id from {schema}.get_job_errors(%(id)s::bigint) e
-  where e.job_id <> %(id)s::bigint limit 1"""
+# The history of a job passes to its dead letter, and then to the job that replays the dead letter.
+_SUCCESSOR = """select j.job_id, j.state, j.payload ->> 'schema' = 'pgq_sql.dead-letter.v1'
+  from (select e.job_id from {schema}.get_job_errors(%(id)s::bigint) e
+      where e.job_id <> %(id)s::bigint limit 1) h,
+    {schema}.get_job(h.job_id) j
+  where j.job_id is not null"""
 # Any producer can write such a payload, so only a text of digits is cast.
 _FAILED = """select
     case when p -> 'failure' ->> 'job_id' ~ '^[0-9]+$' and length(p -> 'failure' ->> 'job_id') < 19
@@ -38,14 +42,22 @@ class Origin(NamedTuple):
     recorded: bool
     """Whether the server confirms the payload. It shows only the record of the latest death."""
     stored_as: int | None
-    """The id of the job or of its dead letter, or None if neither is known to be stored."""
+    """The job's current id or that of its dead letter, or None if neither is known to be stored."""
+    is_letter: bool = False
+
+
+class _Location(NamedTuple):
+    state: str | None = None
+    stored_as: int | None = None
+    is_letter: bool = False
 
 
 def with_state(client: Client, follow_up: Mapping[str, Any]) -> dict[str, Any]:
-    """Add `state` and `letter_id` to the `follow_up` of `get_job_options`."""
+    """Add `state`, `letter_id` and `stored_as` to the `follow_up` of `get_job_options`."""
     job_id = follow_up["job_id"]
-    state, letter_id = _locate(client, job_id) if job_id else (None, None)
-    return {**follow_up, "state": state, "letter_id": letter_id}
+    state, stored_as, is_letter = _locate(client, job_id) if job_id else _Location()
+    letter_id = stored_as if is_letter else None
+    return {**follow_up, "state": state, "letter_id": letter_id, "stored_as": stored_as}
 
 
 def describe_state(follow_up: Mapping[str, Any]) -> str:
@@ -54,7 +66,10 @@ def describe_state(follow_up: Mapping[str, Any]) -> str:
         return ""
     if follow_up["letter_id"]:
         return f"It did not finish, and is now dead letter {follow_up['letter_id']}."
-    return _STATES.get(follow_up["state"], f"It has not finished, and is {follow_up['state']}.")
+    text = _STATES.get(follow_up["state"], f"It has not finished, and is {follow_up['state']}.")
+    if follow_up["stored_as"] not in (None, follow_up["job_id"]):
+        return f"It was replayed as job {follow_up['stored_as']}. {text}"
+    return text
 
 
 def origin(client: Client, job_id: int) -> Origin | None:
@@ -69,16 +84,20 @@ def origin(client: Client, job_id: int) -> Origin | None:
     # An import or a move deletes the record, and the id can then belong to another job.
     if not record or record["outcome"] == "unknown":
         return Origin(failed_id, False, None)
-    state, letter_id = _locate(client, failed_id)
-    stored_as = (letter_id or failed_id) if state else None
-    return Origin(failed_id, str(record["job_id"]) == own_id, stored_as)
+    _, stored_as, is_letter = _locate(client, failed_id)
+    return Origin(failed_id, str(record["job_id"]) == own_id, stored_as, is_letter)
 
 
-def _locate(client: Client, job_id: int) -> tuple[str | None, int | None]:
-    """Return the state of a job, or None if it is not stored, and the id of its dead letter."""
+def _locate(client: Client, job_id: int) -> _Location:
+    """Find a job, its dead letter, or the job that replayed the dead letter with a new id."""
     query = client._database.query
     if rows := query(_STATE, id=job_id):
-        return rows[0][0], None
-    if rows := query(_LETTER, id=job_id):
-        return "dead", rows[0][0]
-    return None, None
+        return _Location(rows[0][0], job_id)
+    if rows := query(_SUCCESSOR, id=job_id):
+        ((successor, state, is_letter),) = rows
+        if not is_letter:
+            return _Location(state, successor)
+        # The state of a dead letter that has ended does not say whether the job ran.
+        if state not in ("done", "cancelled"):
+            return _Location("dead", successor, is_letter=True)
+    return _Location()

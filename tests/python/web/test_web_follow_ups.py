@@ -130,3 +130,74 @@ def test_the_links_work_through_a_router(cluster):
     assert note(cluster.dsn, dead, "follow-up")[1] == [refund.job_id]
     assert note(cluster.dsn, refund.job_id, "origin")[1] == [dead]
     assert note(cluster.dsn, moved, "origin")[1] == []
+
+
+def two_letters(client):
+    """Return the dead letters of job 1 and of its follow-up job, and the id of that job."""
+    client.alter_queue("letters", keep_done=timedelta(hours=1))
+    for queue in ("q", "refunds"):
+        client.alter_queue(queue, dead_letter_queue="letters")
+    client.enqueue("q", options=HOOK)
+    for queue in ("q", "refunds"):
+        (job,) = client.claim(queue, "w")
+        client.dead_letter(job.job_id, job.token, "broken")
+    first, second = (letter.job_id for letter in client.find_jobs({"queue": "letters"}))
+    return first, second, job.job_id
+
+
+@pytest.mark.parametrize("end", ["cancel", "ack"])
+def test_a_dead_letter_that_has_ended_is_not_reported(client, database, end):
+    first, second, _ = two_letters(client)
+    if end == "ack":
+        for letter in client.claim("letters", "w", 2):
+            client.ack(letter.job_id, letter.token)
+    else:
+        client.cancel(first)
+        client.cancel(second)
+    text, links = note(database, first, "follow-up")
+    assert ("no longer stored" in text, links) == (True, [])
+    shown = pgq_json(database, "job", str(first))["follow_up"]
+    assert (shown["state"], shown["letter_id"]) == (None, None)
+    text = "This is a follow-up job of job 1, which is no longer stored."
+    assert note(database, second, "origin") == (text, [])
+
+
+def pass_history(conn, letter_id, job_id):
+    """Give a dead letter's history to a job, as does a replay that assigns a new id."""
+    conn.execute("update pgq_sql.job_error set job_id = %s where job_id = %s", [job_id, letter_id])
+
+
+def test_a_follow_up_job_that_was_replayed_with_a_new_id(client, conn, database):
+    def check(state, words, links):
+        text, found = note(database, first, "follow-up", hidden=True)
+        assert (words in text, "dead letter" in text, found) == (True, False, links)
+        shown = pgq_json(database, "job", str(first))["follow_up"]
+        assert shown.keys() == {"outcome", "queue", "job_id", "state", "letter_id"}
+        assert (shown["state"], shown["letter_id"]) == (state, None)
+
+    first, second, _ = two_letters(client)
+    new_id = client.enqueue("refunds").job_id
+    pass_history(conn, second, new_id)
+    (job,) = client.claim("refunds", "w")
+    check("running", f"replayed as job {new_id}. It is running", [new_id])
+    client.ack(job.job_id, job.token)
+    check(None, "no longer stored", [])
+
+
+def test_a_failed_job_that_was_replayed_with_a_new_id(client, conn, database):
+    first, second, _ = two_letters(client)
+    new_id = client.enqueue("q").job_id
+    pass_history(conn, first, new_id)
+    text = f"This is a follow-up job of job 1, which is now job {new_id}."
+    assert note(database, second, "origin") == (text, [new_id])
+    assert f"job 1, now job {new_id}" in pgq(database, "job", str(second)).out
+
+
+def test_a_replayed_follow_up_job_is_not_dead(client, database):
+    first, second, refund = two_letters(client)
+    client.change_jobs("replay", {"ids": [second]})
+    (job,) = client.claim("refunds", "w")
+    assert note(database, first, "follow-up")[1] == [refund]
+    assert pgq_json(database, "job", str(first))["follow_up"]["state"] == "running"
+    client.ack(job.job_id, job.token)
+    assert pgq_json(database, "job", str(first))["follow_up"]["state"] is None

@@ -98,6 +98,7 @@ def job(ctx: Invocation, job_id: JobId) -> Result:
     if follow_up:
         follow_up = _follow_up_links.with_state(ctx.client, follow_up)
         state = _follow_up_links.describe_state(follow_up)
+        del follow_up["stored_as"]  # not a key of the JSON output
         shown["follow_up"] = ". ".join(filter(None, (_follow_ups.describe(follow_up), state)))
     # A schema that lacks get_job_options has no record of follow-up jobs.
     if options is not None and (origin := _follow_up_links.origin(ctx.client, job_id)):
@@ -123,7 +124,7 @@ def job(ctx: Invocation, job_id: JobId) -> Result:
 def _origin(origin: _follow_up_links.Origin) -> str:
     text = f"job {origin.job_id}"
     if origin.stored_as not in (None, origin.job_id):
-        text += f", now dead letter {origin.stored_as}"
+        text += f", now {'dead letter' if origin.is_letter else 'job'} {origin.stored_as}"
     return text if origin.recorded else f"{text}, according to the payload"
 
 
