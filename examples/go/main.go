@@ -100,7 +100,12 @@ func run(ctx, stopping context.Context, db *sql.DB, j job, finished chan<- struc
 		select {
 		case <-ctx.Done():
 		case <-stopping.Done(): // a SIGKILL from now on is no crash of this job
-			value[int64](db, "select pgq_sql.announce_stop(array[$1::bigint], array[$2::bigint])", j.id, j.token)
+			call, end := context.WithTimeout(context.Background(), queryTimeout)
+			defer end()
+			_, err := db.ExecContext(call, "select pgq_sql.announce_stop(array[$1::bigint], array[$2::bigint])", j.id, j.token)
+			if err != nil { // the job can finish without the announcement
+				log.Printf("job %d: could not announce the stop: %v", j.id, err)
+			}
 		}
 	}()
 	var outcome string

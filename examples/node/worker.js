@@ -142,6 +142,8 @@ sweeper.abort();
 setTimeout(() => running.forEach((_, controller) => controller.abort()), DRAIN_MS).unref();
 // A SIGKILL from now on is no crash of these jobs.
 const leases = ["job_id", "token"].map((name) => Array.from(held, (job) => job[name]));
-await pool.query("select pgq_sql.announce_stop($1, $2)", leases);
+await pool
+  .query("select pgq_sql.announce_stop($1, $2)", leases)
+  .catch((error) => console.error(`could not announce the stop: ${error.message}`));
 await Promise.all([session.end(), listener.end(), sweeping, ...running.values()]);
 await pool.end();

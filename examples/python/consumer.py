@@ -3,6 +3,7 @@
 import os
 import signal
 import socket
+import sys
 import threading
 import time
 from collections.abc import Callable
@@ -14,7 +15,7 @@ from typing import Any
 import psycopg
 from psycopg import sql
 
-from pgq_sql import Client, InvalidArgument, Job, PayloadTooLarge
+from pgq_sql import Client, InvalidArgument, Job, PayloadTooLarge, PgqError
 
 DSN, QUEUE = os.environ["PGQ_DSN"], "receipts"
 LABEL = f"{socket.gethostname()}:{os.getpid()}"
@@ -125,7 +126,10 @@ if __name__ == "__main__":
         consume(session)
         stopping.set()
         jobs = held.copy().values()  # a SIGKILL from now on is no crash of these jobs
-        client.announce_stop([job.job_id for job in jobs], [job.token for job in jobs])
+        try:
+            client.announce_stop([job.job_id for job in jobs], [job.token for job in jobs])
+        except (PgqError, psycopg.Error) as error:  # the jobs can finish without the announcement
+            print(f"could not announce the stop: {error}", file=sys.stderr)
         deadline = time.monotonic() + DRAIN_MS / 1000
         signal.signal(signal.SIGINT, signal.SIG_DFL)  # a second Ctrl-C ends the process
         unfinished = running.copy()

@@ -205,6 +205,20 @@ def test_a_kill_during_a_shutdown_is_no_crash(receipts, request):
     assert receipts.states() == [("running", 1)]
 
 
+@pytest.mark.parametrize(
+    "command", [(name, MAIN) for name in ("node", "go", "python")], indirect=True, ids="-".join
+)
+def test_shutdown_without_announce_stop(receipts, conn):
+    conn.execute("drop function announce_stop")
+    receipts.enqueue(1, FOREVER)
+    process = receipts.start(drain_ms=800)
+    receipts.wait_started(1)
+    process.terminate()
+    assert process.wait(30) == 0
+    assert receipts.states() == [("ready", 0)]
+    assert "could not announce the stop" in receipts.log.read_text()
+
+
 def test_shutdown(receipts):
     receipts.enqueue(1, FOREVER)
     receipts.enqueue(2, 0.3)
