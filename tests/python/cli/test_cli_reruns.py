@@ -10,6 +10,7 @@ from psycopg.conninfo import conninfo_to_dict
 from pgq_sql import Client
 from pgq_sql._schema import _install
 from pgq_sql.cli import _command
+from pgq_sql.cli._commands import dead
 from pgq_sql.cli._operations import changes, reruns
 from pgq_sql.client import _follow_ups
 from support.commands.cli import pgq
@@ -192,3 +193,56 @@ def test_on_a_terminal(database, client, answer, code, jobs):
         read_until(terminal, b"nothing was changed" if code else b"outcome")
         assert process.wait() == code
     assert live(client) == jobs
+
+
+@pytest.fixture
+def dry_runs(monkeypatch):
+    """Records how many jobs each dry run returns."""
+    sizes = []
+
+    def record(method):
+        def call(*args, **kwargs):
+            rows = method(*args, **kwargs)
+            if kwargs.get("dry_run"):
+                sizes.append(len(rows))
+            return rows
+
+        return call
+
+    for name in ("redrive", "redrive_queue", "change_jobs"):
+        monkeypatch.setattr(Client, name, record(getattr(Client, name)))
+    return sizes
+
+
+@pytest.mark.parametrize("form", ["q", "q -n 2", "--letters dlq", "--letters dlq -n 2"])
+def test_a_large_preview_runs_in_batches(database, client, operator, dry_runs, monkeypatch, form):
+    for module in (dead, reruns):
+        monkeypatch.setattr(module, "BATCH", 1)
+    kill_three(client, form)
+    operator.answers = [True]
+    pgq(database, "redrive", *form.split())
+    count, verb = FORMS[form], "Replay" if "--letters" in form else "Redrive"
+    assert operator.questions == [f"{RISK} 1 of these jobs has one. {verb} {count} jobs?"]
+    assert (live(client), max(dry_runs)) == ([1, 2, 3][:count], 1)
+
+
+@pytest.mark.parametrize("form", ["q", "--letters dlq"])
+def test_no_preview_on_a_schema_without_follow_up_records(empty_database, operator, dry_runs, form):
+    _install.migrate(empty_database, to="0005")
+    with Client(empty_database) as client:
+        client.create_queue("q")
+        kill_three(client, form)
+        pgq(empty_database, "redrive", *form.split())
+        assert (len(live(client)), dry_runs) == (3, [])
+
+
+@pytest.mark.parametrize("form", ["q", "--letters dlq"])
+def test_a_large_preview_on_a_router(cluster, operator, monkeypatch, form):
+    monkeypatch.setattr(dead, "BATCH", 1)
+    for queue in ("q", "refunds", "dlq"):
+        cluster.place(queue, 1)
+    with Client(cluster.dsn) as front:
+        kill_three(front, form)
+        operator.answers = [True]
+        pgq(cluster.dsn, "redrive", *form.split())
+        assert (len(live(front)), len(operator.questions)) == (3, 1)

@@ -18,7 +18,7 @@ from .._input.options import DryRun, Queue, Yes, confirm, id_argument, integer_o
 from .._input.parsers import Raw, dumps, with_unique_keys
 from .._operations import compatibility, skipped
 from .._operations.changes import change_matching, note_follow_ups
-from .._operations.reruns import confirm_reruns
+from .._operations.reruns import confirm_reruns, preview_in_batches
 from .._output.messages import note_dead_letters, print_note, progress
 from .._output.tables import Table
 from .._output.values import escape, pluralize
@@ -84,7 +84,8 @@ def redrive(
         # The dry run of redrive does not examine parents, and its error names only the parent.
         left = dict.fromkeys(skipped.orphans(client, dead_ids or []), skipped.PARENT_ENDED)
         if ask and not left:
-            _confirm_redrive(client, partial(client.redrive, dead_ids))
+            preview = partial(client.redrive, dead_ids, dry_run=True)
+            confirm_reruns(client, "Redrive", lambda: (item.job_id for item in preview()))
         results = [] if left else client.redrive(dead_ids, dry_run=dry_run)
         failed = bool(left)
     else:
@@ -97,8 +98,21 @@ def redrive(
     return Result(results, Table(("id", "outcome"), rows, if_empty=if_empty), failed=failed)
 
 
-def _confirm_redrive(client: Client, call: Callable[..., list[Outcome]]) -> None:
-    confirm_reruns(client, "Redrive", lambda: (item.job_id for item in call(dry_run=True)))
+def _preview_redrive(client: Client, queue: str, total: int) -> set[int]:
+    """Return the jobs that a redrive would return. No statement selects more than a batch."""
+    if total > BATCH:
+        candidates = skipped.oldest_dead(client, queue, None)
+        return preview_in_batches(client, "redrive", candidates, total)
+    results = _quiet_if_empty(client.redrive, queue=queue, n=total, dry_run=True)
+    return {item.job_id for item in results}
+
+
+def _preview_replay(client: Client, letters: str, total: int) -> set[int]:
+    """Return the dead letters that a replay would take. No statement selects more than a batch."""
+    if total > BATCH:
+        return preview_in_batches(client, "replay", skipped.ready_jobs(client, letters), total)
+    results = _quiet_if_empty(client.redrive_queue, letters, total, dry_run=True)
+    return {item.letter_id for item in results}
 
 
 def _redrive_queue(
@@ -113,7 +127,9 @@ def _redrive_queue(
     else:
         if ask:
             # The limit leaves the jobs that die while the question is open.
-            _confirm_redrive(client, partial(step, n=len(selected)))
+            confirm_reruns(
+                client, "Redrive", lambda: _preview_redrive(client, queue, len(selected))
+            )
         results = _in_batches(ctx, "redriven", len(selected), step)
     others = set(selected) - {item.job_id for item in results}
     missing = len(selected) - len(results)
@@ -140,8 +156,8 @@ def _replay(ctx: Invocation, letters: str, n: int | None, dry_run: bool, ask: bo
     else:
         total = _count_ready(ctx.client, letters, n)
         if ask and total:
-            preview = partial(step, total, dry_run=True)
-            confirm_reruns(ctx.client, "Replay", lambda: (item.letter_id for item in preview()))
+            preview = partial(_preview_replay, ctx.client, letters, total)
+            confirm_reruns(ctx.client, "Replay", preview)
         results = _in_batches(ctx, "replayed", total, step)
     names = ("letter", "target queue") if dry_run else ("letter", "queue", "new id")
     rows = ((item.letter_id, item.queue, item.job_id)[: len(names)] for item in results)

@@ -153,6 +153,11 @@ def redrive_warning(client: Client, job_ids: Collection[int]) -> str:
     return _if_available(lambda: _follow_ups.redrive_warning(client, job_ids), "")
 
 
+def shows_follow_ups(client: Client) -> bool:
+    """Return whether the schema records follow-up jobs, and the role can read that record."""
+    return _if_available(lambda: _follow_ups.count_followed_up(client, []), None) is not None
+
+
 def count_followed_up(client: Client, job_ids: list[int]) -> int:
     """Return the number of these jobs whose deaths have started follow-up jobs."""
     return _if_available(lambda: _follow_ups.count_followed_up(client, job_ids), 0)

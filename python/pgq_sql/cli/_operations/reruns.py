@@ -1,8 +1,9 @@
 """Asks before a command runs jobs again whose deaths have started follow-up jobs."""
 
-from collections.abc import Callable, Collection, Iterable
+from collections.abc import Callable, Collection, Iterable, Sequence
 
 from ...client import Client
+from ...words import JobAction
 from .._input.options import confirm
 from .._output.messages import progress
 from .._output.values import pluralize
@@ -27,8 +28,27 @@ def ask_if_followed_up(client: Client, question: str, job_ids: Collection[int]) 
 
 def confirm_reruns(client: Client, verb: str, select: Callable[[], Iterable[int]]) -> None:
     """Ask about the jobs that `select` returns, and again if it returns others after the answer."""
+    if not compatibility.shows_follow_ups(client):
+        return
     counted: set[int] = set()
     while not (ids := set(select())) <= counted:
         if not ask_if_followed_up(client, f"{verb} {pluralize(len(ids), 'job')}?", ids):
             return
         counted = ids
+
+
+def preview_in_batches(
+    client: Client, action: JobAction, candidates: Sequence[int], total: int
+) -> set[int]:
+    """Return the jobs that an action changes if it takes the candidates in order, up to `total`.
+
+    A dry run of a whole queue always starts at the first job, so it cannot be split into batches.
+    """
+    found: set[int] = set()
+    start = 0
+    while len(found) < total and start < len(candidates):
+        ids = list(candidates[start : start + min(BATCH, total - len(found))])
+        changes = client.change_jobs(action, {"ids": ids}, n=len(ids), dry_run=True)
+        found.update(job.job_id for job in changes if job.changed)
+        start += len(ids)
+    return found

@@ -46,6 +46,15 @@ def oldest_dead(client: Client, queue: str, n: int | None) -> list[int]:
     return [row[0] for row in database_of(client).query(query, queue=queue, n=n)]
 
 
+def ready_jobs(client: Client, queue: str) -> list[int]:
+    """Return the ids of a queue's ready jobs, in run order."""
+    query = (
+        "select job_id from {schema}.jobs where queue = %(queue)s and state = 'ready'"
+        " order by priority desc, run_at, job_id"
+    )
+    return [row[0] for row in database_of(client).query(query, queue=queue)]
+
+
 def left_dead(
     client: Client, action: JobAction, queue: str, ids: Collection[int], missing: int
 ) -> dict[int, str]:
