@@ -66,6 +66,34 @@ def test_no_offered_search_uses_a_hidden_key(database):
         assert offered_jobs(web, "timed out") == {'"timed out" in errors': "1"}
 
 
+@pytest.mark.parametrize(
+    "text",
+    [
+        "TimeoutError: timed out",
+        "ValueError: invalid email",
+        "Net::ReadTimeout",
+        "status=502",
+        "HTTP status=502",
+        "status=502 retry=no",
+        "YQ==",
+        "group:admins",
+    ],
+)
+def test_the_whole_text_as_an_error_or_an_argument(web, client, database, text):
+    client.dead_letter_job(4, text)
+    client.enqueue("q", {"value": text})
+    found = offered_jobs(web, text)
+    assert (found[f'"{text}" in errors'], found[f'"{text}" in any argument']) == ("4", "5")
+    with TestClient(create_app(database, auth=lambda _: True, hide_payloads=True)) as hiding:
+        assert offered_jobs(hiding, text) == {f'"{text}" in errors': "4"}
+
+
+def test_an_argument_with_the_name_of_a_key(web, client):
+    client.enqueue("q", {"state": "CA"})
+    for text in ("state:CA", "queue:q state:CA"):
+        assert offered_jobs(web, text) == {text.replace("state:", "state="): "5"}
+
+
 def test_a_value_with_spaces(web, client):
     client.enqueue("q", {"name": "Ada Lovelace", "title": "Countess of Lovelace"})
     for text, label, expected in [

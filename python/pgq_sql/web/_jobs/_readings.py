@@ -34,6 +34,8 @@ _UNQUOTED = re.compile(r'(?<!\S)([\w.-]+[:=])([^\s"{]+(?: +[^\s":=]+(?!\S))+)')
 
 def of_rejected(text: str, active: dict[str, str]) -> Iterator[Reading]:
     """Yield the readings of a text such as `order 123` or `order_id: 123`."""
+    yield from _whole(active, text)
+    yield from _placed(active, "external_id", text)
     for label, corrected, may_vary in _corrections(text):
         # The text can have another fault.
         with suppress(HTTPException):
@@ -45,13 +47,21 @@ def of_rejected(text: str, active: dict[str, str]) -> Iterator[Reading]:
             if label:
                 yield label + note, conditions
             if may_vary:
-                yield from ((other + note, found) for other, found in of_unmatched(conditions))
-    for key in ("external_id", "error_has"):
-        yield from _placed(active, key, text)
+                yield from ((other + note, found) for other, found in _variations(conditions))
+
+
+def _whole(others: dict[str, str], text: str) -> Iterator[Reading]:
+    """Yield the readings of a text as one value. They come first, so that no limit omits them."""
+    for key in ("error_has", "any_argument"):
+        yield from _placed(others, key, text.strip())
 
 
 def _corrections(text: str) -> Iterator[tuple[str, str, bool]]:
     """Yield a label, a corrected text, and whether the text's own readings are worth trying."""
+    # An argument can have the name of a key, as in `state:CA`.
+    for known in KEYS.values():
+        if (argument := re.sub(rf"(?<!\S)({known.word}):", r"\1=", text)) != text:
+            yield argument, argument, False
     yield "", text, True
     if (joined := _SPACED_SEPARATOR.sub(r"\1", text)) != text:
         yield joined, joined, True
@@ -77,6 +87,22 @@ def _with_quotes(found: re.Match[str]) -> str:
 
 def of_unmatched(active: dict[str, str]) -> Iterator[Reading]:
     """Yield the readings of a filter. Each keeps the conditions that it does not read anew."""
+    # The URL has only the filter, so the order of the terms and their separator are unknown.
+    arguments = arguments_in(active.get("arguments", "{}"))
+    value, others = active.get("any_argument", ""), without(active, "any_argument")
+    if arguments:
+        for separator in ":=":
+            terms = " ".join(f"{name}{separator}{one}" for name, one in arguments.items())
+            for text in (f"{terms} {value}", f"{value} {terms}"):
+                yield from _whole(without(others, "arguments"), text)
+    yield from _variations(active)
+    for key in ("task", "group_key", "worker", "reason"):
+        if key in active:
+            yield from _whole(without(active, key), term(key, active[key]))
+
+
+def _variations(active: dict[str, str]) -> Iterator[Reading]:
+    """Yield the readings that join, move or respell a value of the filter."""
     arguments = arguments_in(active.get("arguments", "{}"))
     value, others = active.get("any_argument", ""), without(active, "any_argument")
     if value:
