@@ -50,12 +50,20 @@ def test_two_values_are_rejected_and_one_can_be_repeated(path, option):
         ("cancel", "--task=a", "--task=b", "--task=a"),
         ("redrive", "--letters", "dlq", "-q", "a", "--payload-has", '{"queue": "b"}'),
         ("drop", "-q", "a", "-q", "b"),
+        ("discard", "-q", "a", "--error-has", "501", "-n", "1", "-n", "100", "--yes"),
+        ("redrive", "-q", "a", "-n1", "-n100"),
     ],
     ids=" ".join,
 )
 def test_other_ways_to_give_two_values(arguments):
     refused = pgq(UNREACHABLE, *arguments, fails=True)
     assert (refused.code, "only one value" in refused.err) == (2, True)
+
+
+@pytest.mark.parametrize(("n", "jobs"), [("1", "1 dead job"), ("2", "2 dead jobs")])
+def test_a_limit_can_be_repeated_with_one_value(database, n, jobs):
+    unconfirmed = pgq(database, "discard", "-q", "q", "-n", n, "-n", n, fails=True)
+    assert f"the first {jobs} of q" in unconfirmed.err
 
 
 def test_repetitions_that_select_no_other_job(database, client):

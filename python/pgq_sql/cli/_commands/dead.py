@@ -61,7 +61,7 @@ def redrive(
 ) -> Result:
     """Requeue dead jobs and reset their attempts.
 
-    Exit with 1 if a job is skipped. If a whole queue is selected, only a locked job counts.
+    Exit with 1 if a job is skipped. For a whole queue, exit with 1 only if a skipped job is locked.
     With --cascade, a dry run counts at most 1,000 dependents for each batch.
     """
     ways = {"ids": dead_ids, "--letters": letters, A_FILTER: None if letters else job_filter}
@@ -196,7 +196,7 @@ def discard(
 ) -> Result:
     """Permanently delete dead jobs.
 
-    Exit with 1 if a job is skipped. If a whole queue is selected, only a locked job counts.
+    Exit with 1 if a job is skipped. For a whole queue, exit with 1 only if a skipped job is locked.
     """
     check_selection(
         {"ids": dead_ids, A_FILTER: job_filter}, {"-n": n is not None, "--dry-run": dry_run}
@@ -204,7 +204,7 @@ def discard(
     queue = job_filter.get("queue")
     in_batches = dry_run or job_filter.keys() - {"queue"}
     if queue is not None and not in_batches:
-        which = "all dead jobs" if n is None else f"the first {n} dead jobs"
+        which = "all dead jobs" if n is None else f"the first {pluralize(n, 'dead job')}"
         confirm(f"Permanently delete {which} of {queue}?", yes=yes)
     if job_filter:
         note_dead_letters(compatibility.dead_letters(ctx.client), queue)
