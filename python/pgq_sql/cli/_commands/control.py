@@ -148,7 +148,7 @@ def _outcomes(results: Mapping[int, str], *successes: str) -> Result:
 def restore(ctx: Invocation, job_ids: JobIds, yes: Yes = False) -> Result:
     """Return cancelled jobs to their queues.
 
-    Exit with 1 if any is not restored from history.
+    Exit with 1 if any job cannot be restored, such as one that is not cancelled or not in history.
     """
     client = ctx.client
     if ctx.may_ask(yes=yes):

@@ -169,7 +169,10 @@ def pause(ctx: Invocation, names: Names) -> Result:
 @group.command()
 @command("admin")
 def resume(ctx: Invocation, names: Names) -> Result:
-    """Resume paused schedules at their next tick."""
+    """Resume paused schedules at their next tick.
+
+    Ticks that fell during the pause are dropped.
+    """
     changed = call_for_each(ctx.client, "resume_schedule", names)
     return changes("schedule", changed, "resumed", "was not paused")
 
