@@ -7453,7 +7453,7 @@ begin
     using errcode = 'JQ001', constraint = 'same_shard',
       detail = format('%s is not on shard %s', named, shard),
       hint = 'The queue of on_failure must be on the shard of the job. If it is on another shard, '
-        'use pgq router move. If it is on none, create it on this shard.';
+        'move one of the two queues. If it is on none, create it on this shard.';
 end
 $$;
 

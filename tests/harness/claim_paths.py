@@ -58,10 +58,10 @@ PATHS = {
 """The condition under which a lease lies on each path. `new` is the row of the leased job."""
 
 BRANCHES = {
-    "settle_and_claim": 4,
+    "settle_and_claim": 7,
     "_claim_from_queues": 6,
     "_claim_jobs": 4,
-    "_prepare_claim": 10,
+    "_prepare_claim": 11,
     "_claim_within_limits": 4,
     "_claim_in_rounds": 5,
     "_choose_for_round": 11,

@@ -93,6 +93,12 @@ class Receipts:
         return self.conn.execute("select state, attempt from all_jobs order by job_id").fetchall()
 
 
+only_current = pytest.mark.parametrize(
+    "command", [(name, MAIN) for name in ("node", "go", "python")], indirect=True, ids="-".join
+)
+"""Omits the examples of earlier releases."""
+
+
 @pytest.fixture
 def receipts(command, conn, role, tmp_path):
     dsn = role()
@@ -172,9 +178,7 @@ def test_idle_wake_up_and_failure(receipts, admin):
     assert receipts.value("select result from done_jobs where job_id = %s", oversized) is None
 
 
-@pytest.mark.parametrize(
-    "command", [(name, MAIN) for name in ("node", "go", "python")], indirect=True, ids="-".join
-)
+@only_current
 def test_sweep_in_turns(receipts, conn):
     receipts.enqueue(1)
     conn.execute("""
@@ -194,9 +198,8 @@ def test_sweep_in_turns(receipts, conn):
     assert receipts.value("select last_value from sweeps") == 1
 
 
-def test_a_kill_during_a_shutdown_is_no_crash(receipts, request):
-    if request.node.callspec.params["command"][1] != MAIN:
-        pytest.skip("the examples of earlier releases do not call announce_stop")
+@only_current
+def test_a_kill_during_a_shutdown_is_no_crash(receipts):
     receipts.enqueue(1, FOREVER)
     process = receipts.start(drain_ms=1000 * FOREVER)
     receipts.wait_started(1)
@@ -205,9 +208,7 @@ def test_a_kill_during_a_shutdown_is_no_crash(receipts, request):
     assert receipts.states() == [("running", 1)]
 
 
-@pytest.mark.parametrize(
-    "command", [(name, MAIN) for name in ("node", "go", "python")], indirect=True, ids="-".join
-)
+@only_current
 def test_shutdown_without_announce_stop(receipts, conn):
     conn.execute("drop function announce_stop")
     receipts.enqueue(1, FOREVER)

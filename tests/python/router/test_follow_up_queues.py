@@ -76,7 +76,7 @@ def test_tasks_and_commands_keep_the_advice_about_shards(cluster, direct):
     assert ("is not on shard 1" if direct else "is routed to shard 2") in raised.value.detail
     assert "is not on shard 1" in error
     for text in (raised.value.hint, error):
-        assert "pgq router move" in text
+        assert "move" in text
         assert "pgq create" not in text
 
 
