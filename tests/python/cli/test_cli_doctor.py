@@ -48,24 +48,6 @@ def test_warning_exits_with_0(monkeypatch, database):
     assert (result.code, "backlog" in result.out) == (0, True)
 
 
-def test_only_a_terminal_folds_stalled_workers(monkeypatch, database):
-    stalled = [
-        Finding("warning", "stalled worker", f'worker "w{n}"', "no report", hint)
-        for n, hint in enumerate(["Killed?", "Blocked?", "Killed?"])
-    ]
-    other = Finding("warning", "backlog", "mails", "9 ready", "hire")
-    monkeypatch.setattr(Client, "doctor", lambda _: [*stalled, other])
-    terminal = {"TTY_COMPATIBLE": "1", "NO_COLOR": "1", "COLUMNS": "200"}
-    _, *lines = pgq(database, "doctor", env=terminal).out.splitlines()
-    assert [" ".join(line.split()) for line in lines] == [
-        'warning stalled worker 3 workers such as worker "w0": no report'
-        " Killed? Blocked? To list them, run: pgq workers",
-        "warning backlog mails 9 ready hire",
-    ]
-    assert pgq(database, "doctor").out.count("stalled worker") == 3
-    assert len(json.loads(pgq(database, "doctor", "--json", env=terminal).out)) == 4
-
-
 def test_missing_or_incompatible_schema(empty_database, database, conn):
     conn.execute("drop function pgq_sql.schema_version()")
     conn.execute(

@@ -3,14 +3,12 @@
 import secrets
 import time
 from collections.abc import Iterator
-from dataclasses import replace
 from operator import attrgetter
 
 import psycopg
 from psycopg import sql
 
 from ..._schema import _install
-from ..._text._health_lines import health_lines
 from ...client import Client
 from ...client._internal import database_of
 from ...errors import VersionMismatch
@@ -18,7 +16,7 @@ from ...models import Finding
 from ...worker._internal import PROBE_CHANNEL, TIMINGS
 from .._command import Invocation, Result, command
 from .._output.messages import is_unreachable
-from .._output.tables import Table, terminal
+from .._output.tables import Table
 
 MAX_CLOCK_SKEW = 2.0
 """The largest clock difference that is not reported, in seconds."""
@@ -51,25 +49,9 @@ def doctor(ctx: Invocation) -> Result:
             hint += " The files in sql/plain install and upgrade the schema without Python."
         findings = [Finding("error", "does not fit", "schema", str(error), hint)]
     names = ("severity", "finding", "subject", "detail", "hint")
-    # A script that reads the table gets a row for each finding.
-    shown = map(_folded, health_lines(findings)) if terminal() else findings
-    table = Table(names, map(attrgetter(*names), shown), wrap=True)
+    table = Table(names, map(attrgetter(*names), findings), wrap=True)
     text = table if findings else "no problems found in the schema, notifications or clocks"
     return Result(findings, text, failed=any(item.severity == "error" for item in findings))
-
-
-def _folded(line: list[Finding]) -> Finding:
-    """Return one row for the findings of a line. Only those of stalled workers share one."""
-    first = line[0]
-    if len(line) == 1:
-        return first
-    hints = dict.fromkeys(found.hint for found in line)
-    return replace(
-        first,
-        subject=f"{len(line)} workers",
-        detail=f"such as {first.subject}: {first.detail}",
-        hint=" ".join([*hints, "To list them, run: pgq workers"]),
-    )
 
 
 def _check_clocks(client: Client) -> Iterator[Finding]:

@@ -1,4 +1,4 @@
-"""Prepares the findings of `doctor` for the overview: their links and hidden parts."""
+"""Prepares the findings of `doctor` for the overview: their lines, links and hidden parts."""
 
 from __future__ import annotations
 
@@ -25,6 +25,22 @@ _STATES = {
     "group backlog": None,
 }
 """The findings about a queue whose hint has no filter, and the state of their jobs."""
+
+
+def health_lines(findings: list[Finding]) -> list[list[Finding]]:
+    """Return the findings of each line, in the given order.
+
+    All stalled workers share a line. A job that kills workers leaves one such finding for each
+    restart, and they would displace the other findings.
+    """
+    lines: list[list[Finding]] = []
+    stalled = [found for found in findings if found.finding == "stalled worker"]
+    for found in findings:
+        if found.finding != "stalled worker":
+            lines.append([found])
+        elif found is stalled[0]:
+            lines.append(stalled)
+    return lines
 
 
 def without_hidden(found: Finding) -> Finding:

@@ -9,7 +9,6 @@ from typing import get_args
 from starlette.requests import Request
 from starlette.responses import Response
 
-from ..._text._health_lines import health_lines
 from ..._text._retry_window import format_window
 from ..._text._task_names import MAX_SHOWN
 from ...client._figures import EXACT, NAMED_QUEUES, Count
@@ -32,7 +31,7 @@ from .._common._queries import (
 from .._common._render import render
 from .._groups import _groups
 from ._charts import activity
-from ._findings import jobs_link, without_hidden
+from ._findings import health_lines, jobs_link, without_hidden
 
 OVERVIEW_QUEUES = 10
 
