@@ -58,7 +58,7 @@ def test_a_failed_search_offers_searches_that_work(web, client):
     for text in ("order_id:123", "qeue:q order 123", "queue:mials", "a=1 b=2"):
         assert offered_jobs(web, text) == {}, text
     for text in ("queue:mails order 123", "queue:mails order:123"):
-        assert offered_jobs(web, text) == {}, text
+        assert offered_jobs(web, text)['"123" in any argument'] == "", text
 
 
 def test_no_offered_search_uses_a_hidden_key(database):
@@ -106,7 +106,7 @@ def test_a_value_with_spaces(web, client):
         ("error:timed out", 'error:"timed out"', "1"),
     ]:
         assert offered_jobs(web, text).get(label) == expected, text
-    assert offered_jobs(web, "name:Ada Lovelace queue:mails") == {}
+    assert not any(offered_jobs(web, "name:Ada Lovelace queue:mails").values())
 
 
 def test_an_external_id_or_a_dedup_key(web, client):
@@ -118,7 +118,7 @@ def test_an_external_id_or_a_dedup_key(web, client):
     assert list(offered_jobs(web, TASK_ID.upper()).values()) == ["5"]
     assert offered_jobs(web, "order:7") == {'"order:7" as an external id': "6"}
     assert offered_jobs(web, "cart:7") == {'"cart:7" as a dedup key': "6"}
-    assert offered_jobs(web, f"external_id:other {TASK_ID}") == {}
+    assert not any(offered_jobs(web, f"external_id:other {TASK_ID}").values())
 
 
 def test_another_spelling(web, client):

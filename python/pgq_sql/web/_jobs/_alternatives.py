@@ -25,22 +25,32 @@ _MAX_READ = 200
 """A long text has thousands of readings, of which none may be usable."""
 _SECONDS = 2
 """No search starts after this time, because each can read every payload."""
+_NOT_TRIED = "not tried, because the searches took too long"
+_NO_MATCH = "probably no match"
 
 
 class Offer(NamedTuple):
-    """A search that finds a job, or that there was no time to try."""
+    """A link to another search. `note` is empty if the search finds a job."""
 
     label: str
     conditions: dict[str, str]
-    tried: bool
+    note: str = ""
 
 
 def offers(
-    request: Request, readings: Iterable[Reading], active: dict[str, str], keys: Collection[str]
+    request: Request,
+    readings: Iterable[Reading],
+    usual: Iterable[Reading],
+    active: dict[str, str],
+    keys: Collection[str],
 ) -> list[Offer]:
-    """Return the readings that differ from the `active` filter, use only `keys`, and find a job."""
+    """Return the readings that find a job, or else the `usual` ones.
+
+    Each differs from the `active` filter and uses only `keys`.
+    """
     usable = islice(_usable(islice(readings, _MAX_READ), active, keys), _MAX_TRIED)
-    return list(islice(_with_matches(request, usable), _MAX_OFFERED))
+    found = list(islice(_with_matches(request, usable), _MAX_OFFERED))
+    return found or [Offer(*one, _NO_MATCH) for one in _usable(usual, active, keys)]
 
 
 def _usable(
@@ -58,13 +68,13 @@ def _with_matches(request: Request, readings: Iterable[Reading]) -> Iterator[Off
     deadline = monotonic() + _SECONDS
     for label, conditions in readings:
         if monotonic() >= deadline:
-            yield Offer(label, conditions, tried=False)
+            yield Offer(label, conditions, _NOT_TRIED)
             continue
         try:
             if _counts.matching(request, _filter.as_json(request, conditions), 1).value:
-                yield Offer(label, conditions, tried=True)
+                yield Offer(label, conditions)
         except (HTTPException, InvalidArgument, QueueNotFound, UnknownOption, VersionMismatch):
             continue  # The reading has an invalid value, or a key that the schema lacks.
         except QueryCanceled:
             deadline = monotonic()
-            yield Offer(label, conditions, tried=False)
+            yield Offer(label, conditions, _NOT_TRIED)

@@ -123,7 +123,9 @@ def search(request: Request) -> Response:
             problem=problem,
             tabs={},
             completions=completions,
-            alternatives=offers(_readings.of_rejected(text, given)),
+            alternatives=offers(
+                _readings.of_rejected(text, given), _readings.usual_of_rejected(text, given)
+            ),
         )
     except QueryCanceled:
         # The page keeps the search box and the filter, so that the user can add to it.
@@ -154,11 +156,14 @@ def search(request: Request) -> Response:
     _substates.add_to(request, jobs)
     _add_times(request, jobs)
     values["task"] = _task_names(request, given.get("queue"), queues, jobs)
+    alternatives = []
+    if not (jobs or has_other_pages):
+        alternatives = offers(_readings.of_unmatched(given), _readings.usual_of_unmatched(given))
     return page(
         # A search by argument reads every payload, so it repeats only if the user asks for that.
         starts_live=not reads_payloads,
         problem=None,
-        alternatives=[] if jobs or has_other_pages else offers(_readings.of_unmatched(given)),
+        alternatives=alternatives,
         jobs=jobs,
         preview=_PREVIEW,
         task_length=MAX_SHOWN,

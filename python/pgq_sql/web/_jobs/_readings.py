@@ -67,6 +67,11 @@ def _corrections(text: str) -> Iterator[tuple[str, str, bool]]:
         yield joined, joined, True
     if (whole := _UNQUOTED.sub(_with_quotes, joined)) != joined:
         yield whole, whole, True
+    yield from _without_bare_words(text)
+
+
+def _without_bare_words(text: str) -> Iterator[tuple[str, str, bool]]:
+    """Like `_corrections`, for a text with several words that have no key."""
     words = _WORD.findall(text)
     named = [word for word in words if ":" in word or "=" in word]
     bare = [word.strip('"') for word in words if word not in named]
@@ -79,6 +84,25 @@ def _corrections(text: str) -> Iterator[tuple[str, str, bool]]:
         ]:
             corrected = " ".join([*named, term(key, value)])
             yield _label(key, value), corrected, (key, value) == ("any_argument", phrase)
+
+
+def usual_of_rejected(text: str, active: dict[str, str]) -> Iterator[Reading]:
+    """Yield the readings of a rejected text to offer if no reading finds a job."""
+    joined = _SPACED_SEPARATOR.sub(r"\1", text)
+    corrections = [(joined, joined, True)] if joined != text else _without_bare_words(text)
+    for label, corrected, _ in corrections:
+        with suppress(HTTPException):  # The text has another fault.
+            yield label, combine(active, parse(corrected, KEYS))
+
+
+def usual_of_unmatched(active: dict[str, str]) -> Iterator[Reading]:
+    """Yield the readings of a filter to offer if no reading finds a job."""
+    arguments = arguments_in(active.get("arguments", "{}"))
+    if value := active.get("any_argument"):
+        for key in ("error_has", "task"):
+            yield from _placed(without(active, "any_argument"), key, value)
+    elif len(arguments) == 1:
+        yield from _placed(without(active, "arguments"), "any_argument", *arguments.values())
 
 
 def _with_quotes(found: re.Match[str]) -> str:
