@@ -326,10 +326,11 @@ set local pgq_install.added_functions = '{
 "_explain_next_in_group(bigint,text,timestamp with time zone,timestamp with time zone)",
 "_export_records(bigint[])", "_export_schedules(text[])",
 "_exported_jobs(bigint[],timestamp with time zone)", "_external_id_holder(bigint,text)",
-"_failed_dependency(bigint,text)", "_failover_is_checked()", "_failure_hook(bigint,integer)",
-"_failure_of(bigint,bigint)", "_failure_threshold()", "_filter_direction(jsonb)",
-"_filter_ids(jsonb)", "_filter_run_time(jsonb)", "_filter_sources(jsonb)", "_find_queue(text)",
-"_find_schedule(text)", "_finish_jobs(job[],text,bigint[],jsonb[])", "_finish_release()",
+"_failed_dependency(bigint,text)", "_failed_runs(bigint,integer,text)", "_failover_is_checked()",
+"_failure_hook(bigint,integer)", "_failure_of(bigint,bigint)", "_failure_threshold()",
+"_filter_direction(jsonb)", "_filter_ids(jsonb)", "_filter_run_time(jsonb)",
+"_filter_sources(jsonb)", "_find_queue(text)", "_find_schedule(text)",
+"_finish_jobs(job[],text,bigint[],jsonb[])", "_finish_release()",
 "_fire_due_schedules(integer,bigint)", "_fire_schedule(schedule,timestamp with time zone,integer)",
 "_first_bit(bigint,integer)", "_first_due_at(queue,timestamp with time zone)",
 "_first_in_groups(queue,text[],timestamp with time zone,timestamp with time zone)",
@@ -495,11 +496,12 @@ set local pgq_install.added_functions = '{
 "_reject_follow_up_queue(text)", "_reject_remote_topic(text)",
 "_rejoin_absent_parent(bigint[],bigint)", "_release_keys(loose_end[],boolean)",
 "_release_keys_and_slots(loose_end[],boolean)", "_release_suspects(bigint[],text)",
-"_release_to_wait(bigint,bigint,timestamp with time zone)", "_remove_drained_lanes(bigint,integer)",
-"_remove_jobs(bigint,boolean)", "_renew_budget(text)", "_renewable_rows(integer)", "_repair()",
-"_repair_job_links(bigint[],integer)", "_replace_job(job,queue,job_request)",
-"_replacement_committed()", "_replacement_timing(job_request,interval)", "_replaces(text)",
-"_replayed_id(bigint)", "_request_may_wait(job_request)", "_requeue_parents(job[])",
+"_release_to_wait(bigint,bigint,timestamp with time zone)", "_released_failures(bigint)",
+"_remove_drained_lanes(bigint,integer)", "_remove_jobs(bigint,boolean)", "_renew_budget(text)",
+"_renewable_rows(integer)", "_repair()", "_repair_job_links(bigint[],integer)",
+"_replace_job(job,queue,job_request)", "_replacement_committed()",
+"_replacement_timing(job_request,interval)", "_replaces(text)", "_replayed_id(bigint)",
+"_request_may_wait(job_request)", "_requeue_parents(job[])",
 "_requeue_swept_jobs(bigint,bigint[],bigint[],bigint[],text[])", "_require_group_key(text)",
 "_require_live_jobs(bigint[])", "_require_read_committed(text)", "_required_privileges()",
 "_reserve_key(bigint,text,boolean,boolean)", "_reserve_keys(bigint,text[],boolean,boolean)",
@@ -560,11 +562,12 @@ set local pgq_install.added_functions = '{
 "_sweep_keys(bigint,integer,boolean)", "_sweep_lane(bigint,integer,boolean)",
 "_sweep_lanes(bigint,integer,boolean)", "_sweep_locks_tried()", "_sweep_position()",
 "_sweep_queue(bigint,integer,boolean)", "_sweep_queues(bigint[],integer)",
-"_sweep_run_limits(integer)", "_sweep_second(double precision)", "_sweep_side_rows(integer)",
-"_sweep_step_failures(integer)", "_sweep_steps(integer)", "_sweep_stopping_leases(integer)",
-"_sweep_suspects(integer)", "_sweep_whole_queue(bigint,integer)", "_sync_access_grants()",
-"_take_death_counts(text)", "_take_dedup_key(queue,job_request)", "_take_free_key(bigint,text)",
-"_take_job_keys(queue,job_request)", "_take_new_external_id(bigint,text)", "_task_of(job,boolean)",
+"_sweep_retry_states(integer)", "_sweep_run_limits(integer)", "_sweep_second(double precision)",
+"_sweep_side_rows(integer)", "_sweep_step_failures(integer)", "_sweep_steps(integer)",
+"_sweep_stopping_leases(integer)", "_sweep_suspects(integer)", "_sweep_whole_queue(bigint,integer)",
+"_sync_access_grants()", "_take_death_counts(text)", "_take_dedup_key(queue,job_request)",
+"_take_free_key(bigint,text)", "_take_job_keys(queue,job_request)",
+"_take_new_external_id(bigint,text)", "_task_of(job,boolean)",
 "_tick_after_change(schedule,schedule,timestamp with time zone)",
 "_tick_headers(jsonb,text,timestamp with time zone)", "_time_bucket(timestamp with time zone)",
 "_time_to_resume(job,timestamp with time zone)", "_to_record(text,text,jsonb)", "_tombstone()",
@@ -615,16 +618,16 @@ set local pgq_install.added_functions = '{
 "export_jobs(text[],jsonb)", "fail_step(bigint,bigint,text,integer,text,text,jsonb,text)",
 "find_jobs(jsonb,bigint,integer)", "get_external_ids(bigint)", "get_job(bigint)",
 "get_job_by_external_id(text,text)", "get_job_errors(bigint)", "get_job_options(bigint)",
-"get_keep_dead(bigint)", "get_progress(bigint)", "get_result(bigint)", "get_started_at(bigint)",
-"get_step_failures(bigint)", "get_steps(bigint)", "get_waits(bigint)", "grant_access(name,text)",
-"heartbeat(bigint,bigint,interval,jsonb)", "heartbeat_many(bigint[],bigint[],interval[],jsonb[])",
-"import_jobs(text[],jsonb)", "job_links(bigint,integer)", "job_moved_to(bigint)",
-"largest_groups(text,integer,integer)", "list_jobs(text,text,text,jsonb,bigint,integer)",
-"list_workers(text)", "min_client_version()", "next_run_at(text)",
-"next_runs(text,interval,text,integer,timestamp with time zone)", "pause_children(bigint)",
-"pause_group(text,text,timestamp with time zone,interval)", "pause_queue(text)",
-"pause_queue_until(text,timestamp with time zone,interval)", "pause_schedule(text)",
-"poll_queues(text[])", "pop(text,integer)", "promote(bigint)",
+"get_keep_dead(bigint)", "get_progress(bigint)", "get_result(bigint)", "get_retry_state(bigint)",
+"get_started_at(bigint)", "get_step_failures(bigint)", "get_steps(bigint)", "get_waits(bigint)",
+"grant_access(name,text)", "heartbeat(bigint,bigint,interval,jsonb)",
+"heartbeat_many(bigint[],bigint[],interval[],jsonb[])", "import_jobs(text[],jsonb)",
+"job_links(bigint,integer)", "job_moved_to(bigint)", "largest_groups(text,integer,integer)",
+"list_jobs(text,text,text,jsonb,bigint,integer)", "list_workers(text)", "min_client_version()",
+"next_run_at(text)", "next_runs(text,interval,text,integer,timestamp with time zone)",
+"pause_children(bigint)", "pause_group(text,text,timestamp with time zone,interval)",
+"pause_queue(text)", "pause_queue_until(text,timestamp with time zone,interval)",
+"pause_schedule(text)", "poll_queues(text[])", "pop(text,integer)", "promote(bigint)",
 "publish(text,jsonb,integer,interval,timestamp with time zone,text,jsonb,text,text,interval,interval,interval,boolean,jsonb)",
 "purge_queue(text)", "queue_metrics()", "queue_series(text,interval,interval)",
 "queue_stats(text,integer)", "raise_epoch(bigint)", "redrive(bigint[],text,integer,boolean)",
@@ -639,7 +642,7 @@ set local pgq_install.added_functions = '{
 "resume_children(bigint)", "resume_group(text,text)", "resume_queue(text)", "resume_schedule(text)",
 "retry(bigint,bigint,text,interval)", "retry_many(bigint[],bigint[],text[],interval[])",
 "retry_window(text)", "revoke_access(name,text)", "run_schedule(text)",
-"save_step(bigint,bigint,text,jsonb)",
+"save_retry_state(bigint,bigint,integer,jsonb,text)", "save_step(bigint,bigint,text,jsonb)",
 "schedule(text,text,text,interval,jsonb,text,text,interval,text,integer,integer,interval,interval,text,double precision,interval,interval,numrange,text,text,jsonb,jsonb)",
 "schema_version()", "set_group_limits(text,text,integer,integer,interval)",
 "set_remote_subscriptions(integer,text[])", "set_shard(integer)", "set_storage(text)",
@@ -771,7 +774,8 @@ set local pgq_install.added_relations = '{
 {remote_subscription,7529b1b7eab9613bf5c646fd352bc718},
 {remote_subscriptions,1b453abdff86186d05bda9c9ecb7282c},
 {replacement,82fcf54bbce26037b0c6f1aaf20a8a84},
-{replacement_seq_seq,d41d8cd98f00b204e9800998ecf8427e}, {routine,a13157d35246390dc8a1ba1d8716b79f},
+{replacement_seq_seq,d41d8cd98f00b204e9800998ecf8427e},
+{retry_state,66b8544c2e314a5f67d77cabdb04715a}, {routine,a13157d35246390dc8a1ba1d8716b79f},
 {run_limit,b371dbf0bba58d259f6c864b14258554}, {schedule,5d2445cec6a7a5a74a1892405e631438},
 {schedule_declaration,551df5aece522371fb74df04a12eb1d2},
 {schedule_option,2848c87ee632265a12ef999644659197},
@@ -1530,6 +1534,29 @@ comment on column step_failure.name is 'Name of the step.';
 comment on column step_failure.exception is 'Name of the class of the last exception.';
 comment on column step_failure.message is 'Message of the last exception.';
 comment on column step_failure.data is 'JSON value that the step has passed to its handler.';
+
+-- retry_state: the retries that a consumer counts itself, and what it needs to continue the job.
+--
+-- Such a consumer releases the job, so the retries use no attempt. Neither claims nor acks read
+-- this table: _sweep_retry_states deletes the row of a job after the job.
+create table retry_state (
+  job_id bigint primary key,
+  sweep_at timestamptz not null,
+  retries integer not null,
+  failures integer not null,
+  state jsonb
+);
+
+create index retry_state_sweep on retry_state (sweep_at);
+
+comment on table retry_state is
+  'Retries that use no attempt, including those of recently deleted jobs.';
+comment on column retry_state.job_id is 'Id of the job.';
+comment on column retry_state.sweep_at is 'When _sweep_retry_states next looks for the job.';
+comment on column retry_state.retries is 'Number of retries, as the consumer counts them.';
+comment on column retry_state.failures is
+  'Number of the latest retries that had an error. A retry without one resets it to 0.';
+comment on column retry_state.state is 'JSON value that the consumer has left for the next run.';
 
 -- link: one row for each child or dependency (on_id) that a job (job_id) waits for.
 --
@@ -3681,6 +3708,8 @@ as $$
       ('heartbeat', 'function', '{worker}', '0001', 'worker'),
       ('heartbeat_many', 'function', '{worker}', '0001', 'worker'),
       ('announce_stop', 'function', '{worker}', '0007', 'worker'),
+      ('save_retry_state', 'function', '{worker}', '0007', 'worker'),
+      ('get_retry_state', 'function', '{worker,observer,admin}', '0007', 'job'),
       ('require_lease', 'function', '{worker}', '0001', 'worker'),
       ('save_step', 'function', '{worker}', '0003', 'worker'),
       ('wait_for', 'function', '{worker}', '0003', 'worker'),
@@ -4237,6 +4266,7 @@ begin
     '_exported_jobs(bigint[],timestamp with time zone)',
     '_external_id_holder(bigint,text)',
     '_failed_dependency(bigint,text)',
+    '_failed_runs(bigint,integer,text)',
     '_failover_is_checked()',
     '_failure_hook(bigint,integer)',
     '_failure_of(bigint,bigint)',
@@ -4664,6 +4694,7 @@ begin
     '_release_keys_and_slots(loose_end[],boolean)',
     '_release_suspects(bigint[],text)',
     '_release_to_wait(bigint,bigint,timestamp with time zone)',
+    '_released_failures(bigint)',
     '_remove_drained_lanes(bigint,integer)',
     '_remove_jobs(bigint,boolean)',
     '_renew_budget(text)',
@@ -4838,6 +4869,7 @@ begin
     '_sweep_position()',
     '_sweep_queue(bigint,integer,boolean)',
     '_sweep_queues(bigint[],integer)',
+    '_sweep_retry_states(integer)',
     '_sweep_run_limits(integer)',
     '_sweep_second(double precision)',
     '_sweep_side_rows(integer)',
@@ -4987,6 +5019,7 @@ begin
     'get_keep_dead(bigint)',
     'get_progress(bigint)',
     'get_result(bigint)',
+    'get_retry_state(bigint)',
     'get_started_at(bigint)',
     'get_step_failures(bigint)',
     'get_steps(bigint)',
@@ -5044,6 +5077,7 @@ begin
     'retry_window(text)',
     'revoke_access(name,text)',
     'run_schedule(text)',
+    'save_retry_state(bigint,bigint,integer,jsonb,text)',
     'save_step(bigint,bigint,text,jsonb)',
     'schedule(text,text,text,interval,jsonb,text,text,interval,text,integer,integer,interval,in'
     'terval,text,double precision,interval,interval,numrange,text,text,jsonb,jsonb)',
@@ -5143,6 +5177,7 @@ begin
     'remote_subscriptions',
     'replacement',
     'replacement_seq_seq',
+    'retry_state',
     'routine',
     'run_limit',
     'schedule',
@@ -6680,6 +6715,7 @@ comment on function _record_suspects is 'Private: records which of these jobs wi
 --         expiry       restarts       restarts       kept              by the new call
 --         dedup key    dropped        kept           kept              kept
 --         steps        kept           kept           kept              deleted (_reset_steps)
+--         retry state  deleted        deleted        kept              deleted
 --
 --         A job that died only because of its parent has the entry "redrive with parent". It keeps
 --         a delay that has not passed, unless that is the backoff of a failed attempt.
@@ -11379,6 +11415,42 @@ $$;
 
 comment on function _sweep_history is 'Private: removes history that expired before today (UTC), and returns the number of days removed.';
 
+-- _sweep_retry_states: checks up to n rows of retry_state, deletes those whose job is no longer
+-- stored, and returns whether more may be due.
+--
+-- Locks:  those rows (SKIP LOCKED).
+-- Raises: nothing.
+create or replace function _sweep_retry_states(n integer)
+returns boolean
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+  due constant tid[] := array(
+    select s.ctid from retry_state s
+    where s.sweep_at <= clock
+    order by s.sweep_at
+    limit n
+    for update skip locked);
+begin
+  if cardinality(due) = 0 then
+    return false;
+  end if;
+  delete from retry_state s
+  where s.ctid = any (due) and not exists (select from _stored_job(s.job_id, clock) offset 0);
+  update retry_state s set sweep_at = clock + interval '6 hours' where s.ctid = any (due);
+  return cardinality(due) = n;
+end
+$$;
+
+comment on function _sweep_retry_states is 'Private: checks up to n rows of retry_state, deletes those whose job is no longer stored, and returns whether more may be due.';
+
 -- _sweep_step_failures: checks up to n rows of step_failure, deletes those whose job is no longer
 -- stored, and returns whether more may be due.
 --
@@ -13226,6 +13298,7 @@ comment on function _dedup_window is 'Private: returns the length of the window 
 -- job is running, has children or no longer exists.
 --
 -- Locks:  the job's row; waits for a concurrent claim. As _reset_side_rows and _reset_steps.
+--         Its row of retry_state, for which it can wait for a sweep.
 -- Raises: nothing.
 create or replace function _delete_for_replace(job_id bigint)
 returns job
@@ -13252,6 +13325,7 @@ begin
   end if;
   if deleted.token > 0 or _has_side_rows(deleted) then
     perform _reset_side_rows(array[deleted.id], options => _has_side_rows(deleted));
+    delete from retry_state s where s.job_id = deleted.id;
   end if;
   return case when deleted.id is not null then _reset_steps(deleted) end;
 end
@@ -17070,6 +17144,9 @@ begin
   delete from step_failure f
   where f.ctid = any (array(
     select x.ctid from step_failure x where x.job_id = any (ids) for update skip locked));
+  delete from retry_state s
+  where s.ctid = any (array(
+    select x.ctid from retry_state x where x.job_id = any (ids) for update skip locked));
 end
 $$;
 
@@ -17625,7 +17702,7 @@ begin
     _sweep_errors(n), _sweep_run_limits(n), _sweep_external_ids(n), _sweep_suspects(n),
     _sweep_attempt_starts(n), _sweep_job_retentions(n), _sweep_group_limits(n), _sweep_steps(n),
     _sweep_failure_hooks(n), _sweep_follow_ups(n), _sweep_step_failures(n),
-    _sweep_crash_counts(n), _sweep_stopping_leases(n)]);
+    _sweep_crash_counts(n), _sweep_stopping_leases(n), _sweep_retry_states(n)]);
 end
 $$;
 
@@ -21416,6 +21493,120 @@ Example:
   select * from pgq_sql.retry_many(
     job_ids => '{1}', tokens => '{1}', errors => array['connection refused']);
   -- 1 | 1 | retried
+$comment$;
+
+-- save_retry_state: stores the number of a job's own retries, and records the error of a new one.
+--
+-- Locks:  the job's row, FOR NO KEY UPDATE with an error and otherwise FOR KEY SHARE; its row of
+--         retry_state, for which it can wait for a sweep; as _record_errors.
+-- Raises: 22023 for a null job_id or token or an invalid number; JQ007 if the state is too large;
+--         JQ006 after a downgrade.
+create or replace function save_retry_state(
+  job_id bigint,
+  token bigint,
+  retries integer,
+  state jsonb default null,
+  error text default null
+)
+returns text
+language plpgsql
+volatile
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_variable
+declare
+  settings bigint;
+  max_bytes integer;
+  stored retry_state;
+  failures integer;
+begin
+  if num_nulls(job_id, token, retries) > 0 or retries < 0 then
+    raise exception 'job_id and token must not be null, and retries must be at least 0'
+      using errcode = '22023';
+  end if;
+
+  -- Only an error changes the job's row. The weaker lock does not wait for a transaction in which
+  -- the handler is adding children.
+  if error is null then
+    select j.settings into settings from job j
+    where j.id = job_id and j.token = token and j.lease_until > _now()
+    for key share;
+  else
+    select j.settings into settings from job j
+    where j.id = job_id and j.token = token and j.lease_until > _now()
+    for no key update;
+  end if;
+  if not found then
+    return _lost_or_gone(job_id);
+  end if;
+
+  -- The state may hold the arguments of a whole call, and a description of the error beside them.
+  select q.max_payload + 65536 into max_bytes from queue q where q.version = settings;
+  if not _fits(state, max_bytes) then
+    raise exception 'the retry state is too large'
+      using errcode = 'JQ007',
+        detail = format('job %s: it has %s bytes as JSON text', job_id, octet_length(state::text)),
+        hint = format('The limit is %s bytes, which is max_payload plus 65536.', max_bytes);
+  end if;
+
+  select * into stored from retry_state s where s.job_id = job_id for update;
+  if retries <= coalesce(stored.retries, 0) then
+    -- This is no new retry, so a repeated call records its error only once.
+    failures := least(coalesce(stored.failures, 0), retries);
+  elsif error is null then
+    failures := 0;
+  else
+    failures := coalesce(stored.failures, 0) + 1;
+    perform _record_errors(array[job_id], array[error]);
+    update job j set last_error = left(error, 8192) where j.id = job_id;
+  end if;
+
+  insert into retry_state (job_id, sweep_at, retries, failures, state)
+  values (job_id, _now() + interval '10 minutes', retries, failures, state)
+  on conflict on constraint retry_state_pkey do update
+  set retries = excluded.retries, failures = excluded.failures, state = excluded.state;
+  if schema_version() < '0007' then
+    -- A downgrade that found no such state has committed since this call began.
+    raise exception 'the schema was downgraded to a release without retry states'
+      using errcode = 'JQ006';
+  end if;
+  return 'saved';
+end
+$$;
+
+comment on function save_retry_state is $comment$
+Stores the number of a running job's retries, for a consumer that counts them itself.
+
+Call it before you `release` the job, and read the values with `get_retry_state` after the next
+claim. Such a retry uses no attempt, so `max_attempts` limits only the runs that crash.
+
+If `retries` has increased and `error` is given, the error is added to the job's history, and the
+released job counts as `retrying`. A retry without an error, such as that of a job that polls, ends
+that substate. A call that does not increase `retries` records no error, so it is safe to repeat.
+
+A redrive, a restore or a replacement deletes the values, and a dead letter does not get them.
+
+Returns `saved`, or `lost` or `gone` as in `ack`.
+
+Arguments:
+  job_id: The job, as `claim` returned it.
+  token: The token of the lease, as `claim` returned it.
+  retries: The number of retries, including the one that follows this run.
+  state: Any JSON value for the next run, which replaces the stored one. It may exceed the queue's
+    `max_payload` by 65536 bytes.
+  error: The error that has caused the retry, of which the first 8192 characters are stored.
+
+Errors: 22023, JQ007.
+
+Example:
+  select pgq_sql.save_retry_state(
+    job_id => 1, token => 1, retries => 1, state => '{"page": 2}', error => 'connection refused');
+  -- saved
 $comment$;
 
 -- queues: queues and their current settings.
@@ -25778,6 +25969,7 @@ begin
   delete from job_step s where s.job_id = job_id;
   delete from job_wait w where w.job_id = job_id;
   delete from step_failure f where f.job_id = job_id;
+  delete from retry_state s where s.job_id = job_id;
   perform _reset_side_rows(array[job_id], options => true);
 end
 $$;
@@ -26655,6 +26847,7 @@ begin
     (select q.expires_in from queue q where q.version = r.settings)) j;
   perform _reset_side_rows(ids, options => false);
   delete from step_failure f where f.job_id = any (ids) and f.depth = 0 and not f.is_followed;
+  delete from retry_state s where s.job_id = any (ids);
   if exists (select from job j where j.id = any (ids) and num_nonnulls(j.linked, j.parent_id) > 0)
   then
     perform _restore_links(ids);
@@ -28695,6 +28888,49 @@ Example:
   -- done | {"sent": true}
 $comment$;
 
+-- get_retry_state: returns what save_retry_state has stored for a job.
+--
+-- Locks:  none.
+-- Raises: 22023 if job_id is null.
+-- Notes:  The row of a deleted job remains until a sweep, and is not returned.
+create or replace function get_retry_state(job_id bigint)
+returns table (retries integer, failures integer, state jsonb)
+language plpgsql
+stable
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_column
+begin
+  perform _check_not_null('job_id', get_retry_state.job_id);
+  return query
+  select s.retries, s.failures, s.state
+  from retry_state s
+  where s.job_id = get_retry_state.job_id
+    and exists (select from _stored_job(get_retry_state.job_id, _now()));
+end
+$$;
+
+comment on function get_retry_state is $comment$
+Returns what `save_retry_state` has stored for a job, or no row.
+
+`failures` is the number of the latest retries that had an error.
+
+Arguments:
+  job_id: A live, dead or done job.
+
+Errors: 22023.
+
+Example:
+  select pgq_sql.save_retry_state(job_id => 1, token => 1, retries => 1, error => 'timeout');
+  select retries, failures from pgq_sql.get_retry_state(job_id => 1);
+  -- 1 | 1
+$comment$;
+
 -- get_started_at: returns when the last attempt of a job started.
 --
 -- Locks:  none.
@@ -29040,6 +29276,41 @@ return nullif(rtrim(left(split_part(ltrim(
 
 comment on function _error_message is 'Private: returns the message of an error, or null if it has none.';
 
+-- _released_failures: returns how often in a row a job has failed without using an attempt, either
+-- in the retries that its consumer counts or in a step that has its own attempts.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  Both kinds of failure set last_error, so a caller can skip a job that has none.
+create or replace function _released_failures(job_id bigint)
+returns integer
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_variable
+begin
+  return greatest(
+    0,
+    (select r.failures from retry_state r where r.job_id = job_id),
+    (
+      select max(f.attempts)
+      from step_failure f
+      where f.job_id = job_id and f.depth = 0 and not f.is_final
+        -- A step that has succeeded since keeps its row.
+        and not exists (
+          select from job_step s
+          where s.job_id = f.job_id and s.depth = 0 and not s.is_signal and s.name = f.name
+          offset 0)));
+end
+$$;
+
+comment on function _released_failures is 'Private: returns how often in a row a job has failed without using an attempt, either in the retries that its consumer counts or in a step that has its own attempts.';
+
 -- _filter_direction: returns -1 if a filter of find_jobs asks for descending ids, and otherwise 1.
 --
 -- Locks:  none.
@@ -29224,7 +29495,7 @@ create or replace function _may_have_substate(j job, clock timestamptz)
 returns boolean
 language sql
 immutable
-return (j.attempt > 0 or j.run_at > clock and _has_started(j.token))
+return (j.attempt > 0 or _has_started(j.token) and (j.run_at > clock or j.last_error is not null))
   and j.run_at < 'infinity' and (j.lease_until is null or j.lease_until <= clock);
 
 comment on function _may_have_substate is 'Private: returns false for a live job that cannot have a substate.';
@@ -29778,7 +30049,8 @@ comment on function _stored_by_task is 'Private: counts the live and dead jobs o
 -- Locks:  none.
 -- Raises: nothing.
 -- Notes:  A release refunds its attempt, and a redrive or the ack of a parent resets the count. A
---         job without a lease therefore has attempts only if they failed.
+--         job without a lease therefore has attempts only if they failed. _failed_runs adds the
+--         failures after which the job was released.
 --         A job can have both failed attempts and open waits. It is in a wait if that began after
 --         the last failure, or chose the job's run time and had not timed out before the failure.
 create or replace function _substate(job_id bigint, clock timestamptz)
@@ -29798,6 +30070,7 @@ declare
   waits record;
 begin
   select j.attempt, j.run_at, j.lease_until, j.max_attempts, j.settings,
+    _failed_runs(j.id, j.attempt, j.last_error) > 0 as has_failed,
     exists (select from job_step s where s.job_id = j.id and s.depth = 0 offset 0) as has_steps
   into subject
   from job j where j.id = job_id;
@@ -29807,7 +30080,7 @@ begin
       (select q.max_attempts from queue q where q.version = subject.settings))
       and _max_crashes_error(job_id) is null then 'retrying' end;
   elsif subject.has_steps then
-    if subject.attempt > 0 then
+    if subject.has_failed then
       select e.failed_at into failed_at
       from job_error e where e.job_id = job_id order by e.number desc limit 1;
     end if;
@@ -29824,7 +30097,7 @@ begin
         case waits.only_sleeps when true then 'sleeping' when false then 'awaiting_signal' end end;
     end if;
   end if;
-  return case when subject.attempt > 0 then 'retrying' end;
+  return case when subject.has_failed then 'retrying' end;
 end
 $$;
 
@@ -30285,7 +30558,8 @@ Counts the jobs that are retrying, sleeping or awaiting a signal.
 These substates select some of the `ready` and `scheduled` jobs. A job has at most one.
 
 - `retrying`: The job's last attempt failed or its lease expired, and it waits for the next attempt.
-  A release is not an attempt, so it does not change this. A redriven job is not retrying.
+  A release is not an attempt, so it does not change this, unless it follows a failure that
+  `fail_step` or `save_retry_state` has recorded. A redriven job is not retrying.
 - `sleeping`: The job was released until the end of a sleep.
 - `awaiting_signal`: The job was released until a signal, whether or not it also sleeps.
 
@@ -30635,6 +30909,20 @@ return nullif(rtrim(left(regexp_replace(
   '#', 'g'), 200), E' \t' || chr(13)), '');
 
 comment on function _error_pattern is 'Private: returns the message of an error, with # in place of ids and numbers.';
+
+-- _failed_runs: returns how many runs of a job have failed, with or without using an attempt. A
+-- running attempt counts too.
+--
+-- Locks:  none.
+-- Raises: nothing.
+-- Notes:  The arguments are columns of job.
+create or replace function _failed_runs(job_id bigint, attempt integer, last_error text)
+returns integer
+language sql
+stable
+return attempt + case when last_error is null then 0 else _released_failures(job_id) end;
+
+comment on function _failed_runs is 'Private: returns how many runs of a job have failed, with or without using an attempt. A running attempt counts too.';
 
 -- _unambiguous_pattern: returns a pattern with which a filter selects only its own error group.
 --
@@ -32243,7 +32531,8 @@ comment on function _ids_to_lock is 'Private: returns the live jobs, and optiona
 
 -- _insert_restored_job: makes a live job from a history row. Returns restored or suspended.
 --
--- Locks:  as _register_producer, _reset_side_rows and _restore_links.
+-- Locks:  as _register_producer, _reset_side_rows and _restore_links; the job's row of
+--         retry_state, for which it can wait for a sweep.
 -- Raises: as _restore_links.
 -- Notes:  Only _cancel_dependent keeps the links to a job's prerequisites. Such a job waits for
 --         them again, and is held while one is failed. Any other job that had some is suspended.
@@ -32269,6 +32558,7 @@ begin
   restored := _reenter_job(
     restored, 'restore', _register_producer(restored.lane_id), settings.expires_in);
   perform _reset_side_rows(array[ended.id], options => false);
+  delete from retry_state s where s.job_id = ended.id;
   perform _add_lane(restored.lane_id, restored.group_key is not null, has_links and suspended);
   -- Release 0001 stored no restore_data.
   if ended.restore_data is null then
@@ -34673,6 +34963,10 @@ as $$
       '((pattern || ''.''))'),
     ('replacement_pkey', 'replacement', 'primary',
       '(xact, queue_id, key, seq)'),
+    ('retry_state_pkey', 'retry_state', 'primary',
+      '(job_id)'),
+    ('retry_state_sweep', 'retry_state', 'plain',
+      '(sweep_at)'),
     ('routine_pkey', 'routine', 'primary',
       '(signature)'),
     ('run_limit_pkey', 'run_limit', 'primary',
@@ -35037,7 +35331,7 @@ as $$
           'mark', 'mark_seq_seq', 'throttle', 'throttle_seq_seq', 'replacement',
           'replacement_seq_seq', 'attempt_start', 'custom_lease', 'group_throttle',
           'passed_producer', 'postponed_job', 'job_step', 'job_wait', 'step_failure',
-          'stopping_lease']),
+          'stopping_lease', 'retry_state']),
         ('logged', array[
           'queue', 'queue_id_seq', 'queue_version_seq', 'queue_option', 'lane', 'schedule',
           'schedule_declaration', 'schedule_owner', 'moved_jobs', 'remote_subscription',
@@ -35460,6 +35754,11 @@ begin
   from import_line l, jsonb_populate_record(null::step_failure, l.fields) r
   where l.type = 'step_failure';
 
+  insert into retry_state (job_id, sweep_at, retries, failures, state)
+  select _imported_id(r.job_id), _now(), r.retries, r.failures, l.fields -> 'state'
+  from import_line l, jsonb_populate_record(null::retry_state, l.fields - 'state') r
+  where l.type = 'retry_state';
+
   insert into link (job_id, on_id, child, outcome, error, result)
   select _imported_id(r.job_id), _imported_id(r.on_id), r.child, r.outcome, r.error,
     l.fields -> 'result'
@@ -35556,7 +35855,8 @@ begin
   join (
     values ('queue', '{version}'::text[]), ('link', '{job_id,on_id}'), ('error', '{job_id,number}'),
       ('step_failure', '{job_id,depth,name}'), ('external_id', '{queue,external_id}'),
-      ('group_setting', '{queue,group_key}'), ('group_starts', '{queue,group_key}')
+      ('group_setting', '{queue,group_key}'), ('group_starts', '{queue,group_key}'),
+      ('retry_state', '{job_id}')
   ) k (type, key) on k.type = l.type
   group by l.type, l.fields ->> k.key[1], l.fields ->> k.key[2], l.fields ->> k.key[3]
   having count(*) > 1
@@ -35664,6 +35964,7 @@ declare
   j job;
   t group_throttle;
   f step_failure;
+  r retry_state;
   invalid text;
 begin
   if fields - known <> '{}' then
@@ -35762,6 +36063,12 @@ begin
         or f.max_attempts < 1 or not isfinite(f.failed_at) or f.is_followed and not f.is_final
       then
         raise exception 'a field of the failure has an invalid value' using errcode = '22023';
+      end if;
+    when 'retry_state' then
+      r := jsonb_populate_record(r, given - 'state');
+      -- The upper limit leaves room for adding the job's attempts.
+      if r.failures not between 0 and least(r.retries, 1000000000) then
+        raise exception 'a field of the retry state has an invalid value' using errcode = '22023';
       end if;
     when 'unpark' then
       perform jsonb_populate_record(null::passed_over, given);
@@ -36126,6 +36433,13 @@ begin
   from _exported_jobs(queue_ids, clock) x
   cross join lateral (select * from step_failure k where k.job_id = x.id offset 0) f
   order by f.job_id, f.depth, f.name;
+
+  return query
+  select (_to_record('retry_state', null, to_jsonb(s) - '{sweep_at,state}'::text[])
+    || _json_field('state', s.state))::text
+  from _exported_jobs(queue_ids, clock) x
+  cross join lateral (select * from retry_state k where k.job_id = x.id offset 0) s
+  order by s.job_id;
 
   -- A dead letter brings the links of the job that died.
   return query
@@ -36836,6 +37150,7 @@ begin
       ('failure_hook', 'failure_hook', '{}'),
       ('step', 'job_step', '{name}'),
       ('step_failure', 'step_failure', '{name}'),
+      ('retry_state', 'retry_state', '{}'),
       ('link', 'link', '{}'),
       ('dedup_key', 'dedup', '{queue}'),
       ('external_id', null, '{queue,external_id,job_id}'),
@@ -36988,7 +37303,8 @@ $$;
 
 comment on function _skip_stored_jobs is 'Private: removes from an import the jobs that their queue still has after a purge, and returns their number.';
 
--- _steps_digest: returns a hash of a job's steps, failures, waits and signals, or 0 without any.
+-- _steps_digest: returns a hash of a job's steps, failures, waits, signals and own retries, or 0
+-- without any.
 --
 -- Locks:  none.
 -- Raises: nothing.
@@ -37014,11 +37330,14 @@ begin
     select coalesce(bit_xor(hashtextextended(
       concat_ws(' ', f.depth, f.attempts, f.is_followed, f.name), 1)), 0)
     from step_failure f
-    where f.job_id = _steps_digest.job_id);
+    where f.job_id = _steps_digest.job_id) # (
+    select coalesce(bit_xor(hashtextextended(r.retries::text, 2)), 0)
+    from retry_state r
+    where r.job_id = _steps_digest.job_id);
 end
 $$;
 
-comment on function _steps_digest is 'Private: returns a hash of a job''s steps, failures, waits and signals, or 0 without any.';
+comment on function _steps_digest is 'Private: returns a hash of a job''s steps, failures, waits, signals and own retries, or 0 without any.';
 
 -- _to_record: converts a row to an export record, without null columns and JSON columns.
 --
@@ -39816,7 +40135,8 @@ begin
 
   return query
   with seen as materialized (
-    select j.lane_id, q.name, j.id, j.attempt, j.run_at, j.lease_until,
+    select j.lane_id, q.name, j.id, j.run_at, j.lease_until,
+      _failed_runs(j.id, j.attempt, j.last_error) as failures,
       case when j.token > 0 and j.lease_until is null and j.headers ? 'task'
         and (select * from _has_unknown_task(j.id, j.token, j.last_error, j.run_at, clock))
         then left(j.headers ->> 'task', 200)
@@ -39830,7 +40150,7 @@ begin
     cross join _first_jobs(l.id, r.earliest, r.latest, _lane_sample_size()) j
     where q.current
   ), attempted as (
-    select s.lane_id, s.id, s.attempt, s.lease_until from seen s where s.attempt > 0
+    select s.lane_id, s.id, s.failures, s.lease_until from seen s where s.failures > 0
     union all
     select backlog.lane_id, j.*
     from (
@@ -39838,14 +40158,14 @@ begin
       group by s.lane_id having count(*) = _lane_sample_size()
     ) backlog
     cross join lateral (
-      select r.id, r.attempt, r.lease_until
+      select r.id, _failed_runs(r.id, r.attempt, r.last_error) as failures, r.lease_until
       from job r
       where r.lane_id = backlog.lane_id and r.lane_id > 0
         and r.run_at between backlog.run_at and clock
       order by r.run_at desc, r.id desc
       limit 100
     ) j
-    where j.attempt > 0
+    where j.failures > 0
   )
   (select 'warning', case when s.task is null then 'outbox fails' else 'unknown task' end,
     format('queue "%s"', s.name),
@@ -39866,9 +40186,9 @@ begin
   order by s.name, s.task)
   union all
   select * from _retry_findings(array(
-    select a.id from attempted a where a.attempt >= _failure_threshold()
+    select a.id from attempted a where a.failures >= _failure_threshold()
     union all
-    -- For jobs with fewer attempts, the finding needs only an example. A job that has failed can
+    -- For jobs with fewer failures, the finding needs only an example. A job that has failed can
     -- have reached a wait since then.
     select (
       select u.id from unnest(l.ids) u (id) where _substate(u.id, clock) = 'retrying' limit 1)
@@ -40296,7 +40616,7 @@ begin
   return query
   with retrying as (
     select j.id, _queue_of(j.lane_id) as queue_id,
-      j.attempt >= _failure_threshold() as keeps_failing
+      _failed_runs(j.id, j.attempt, j.last_error) >= _failure_threshold() as keeps_failing
     from job j
     where j.id = any (ids)
       -- The jobs of an outbox have their own finding.
@@ -40916,7 +41236,7 @@ begin
       count(*) filter (where s.substate = 'sleeping') as sleeping,
       count(*) filter (where s.substate = 'awaiting_signal') as awaiting_signal,
       bool_and(s.job_id is not null) as exact,
-      max((select j.attempt from job j where j.id = s.job_id))
+      max((select _failed_runs(j.id, j.attempt, j.last_error) from job j where j.id = s.job_id))
         filter (where s.substate = 'retrying') as attempts
     from _scan_substates(array(select q.id from queue q where q.current), 1000, waits => true) s
     group by s.queue_id
@@ -40949,8 +41269,8 @@ Returns one row of figures for each queue, for a metrics exporter.
 
 The columns from `paused` to `oldest_ready` are those of `queue_stats`. The next four are those of
 `count_substates`, and `retrying_attempts` is the highest number of attempts that a retrying job has
-used. The three columns about dead letters are those of `count_dead_letters`. Each count has the
-default bound of its function.
+used, plus the failures that `fail_step` or `save_retry_state` has counted. The three columns about
+dead letters are those of `count_dead_letters`. Each count has the default bound of its function.
 
 `deaths` counts every job that has died in a queue of this name on this server, also as a dead
 letter. It is exact, and does not fall when dead jobs are redriven or deleted. An import adds

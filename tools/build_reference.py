@@ -87,7 +87,7 @@ TASKS = {
     "Claim jobs": "claim claim_group pop next_run_at",
     "Hold a lease": "heartbeat heartbeat_many require_lease announce_stop",
     "Settle jobs": """ack ack_many ack_and_keep retry retry_many release release_many dead_letter
-        dead_letter_many""",
+        dead_letter_many save_retry_state get_retry_state""",
     "Save steps and send signals": """save_step reopen_step
         wait_for wait_for_any wait_for_children signal signal_by_external_id
         explain_signal get_steps get_step_failures get_waits""",

@@ -280,6 +280,16 @@ create table step_failure (
 
 create index step_failure_sweep on step_failure (sweep_at);
 
+create table retry_state (
+  job_id bigint primary key,
+  sweep_at timestamptz not null,
+  retries integer not null,
+  failures integer not null,
+  state jsonb
+);
+
+create index retry_state_sweep on retry_state (sweep_at);
+
 create function _link_committed()
 returns trigger
 language plpgsql

@@ -151,6 +151,16 @@ class StepFailure:
 
 
 @dataclass(frozen=True, slots=True)
+class RetryState:
+    """What a consumer that counts its own retries has stored with `save_retry_state`."""
+
+    retries: int
+    failures: int
+    """The number of the latest retries that had an error."""
+    state: Any
+
+
+@dataclass(frozen=True, slots=True)
 class ChildrenWait:
     """The result of `wait_for_children`. After 'waiting', the caller no longer holds the job."""
 

@@ -313,6 +313,159 @@ $$;
 
 comment on function _apply_grants is 'Private: grants what the recorded capabilities call for, and revokes all other privileges on the queue''s objects except read privileges.';
 
+create or replace function _apply_import()
+returns table (item text, count bigint)
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  existing bigint[];
+  released bigint;
+  skipped bigint;
+begin
+  perform _check_import();
+  skipped := _skip_stored_jobs();
+  insert into import_id
+  select u.id, _next_job_id(), 'job'
+  from (
+    select unnest(array_remove(l.id || array[
+      l.fields ->> 'parent_id', l.fields ->> 'tree_id', l.fields ->> 'waits_for',
+      l.fields ->> 'job_id', l.fields ->> 'on_id', l.fields ->> 'failed_job_id']::bigint[], null))
+    from import_line l
+  ) u (id)
+  group by u.id
+  order by u.id;
+  existing := _import_queues();
+  perform _import_groups(existing);
+  perform _import_external_ids();
+  perform _import_keys();
+
+  insert into dead_job (
+    id, queue_id, settings, token, parent_id, tree_id, priority, run_at, enqueued_at, attempt,
+    worker, expires_at, expires_in, keep_done, redrives, dedup_key, group_key, linked, on_dead,
+    max_attempts, visibility_timeout, retry_backoff, retry_factor, retry_delay, retry_max_delay,
+    retry_jitter, reason, error, dead_at, blocks, headers, progress, payload
+  )
+  select _imported_id(r.id), (select q.id from queue q where q.version = v.version), v.version,
+    _set_started(0, _has_started(r.token)),
+    _imported_id(r.parent_id), _imported_id(r.tree_id), r.priority,
+    r.run_at, r.enqueued_at, r.attempt, r.worker, r.expires_at, r.expires_in, r.keep_done,
+    r.redrives, r.dedup_key, r.group_key, r.linked, r.on_dead, r.max_attempts, r.visibility_timeout,
+    r.retry_backoff, r.retry_factor, r.retry_delay, r.retry_max_delay, r.retry_jitter, r.reason,
+    r.error, r.dead_at, r.blocks, r.headers, l.fields -> 'progress', l.fields -> 'payload'
+  from import_line l, jsonb_populate_record(null::dead_job, l.fields) r,
+    _imported_id(r.settings, 'settings') v (version)
+  where l.type = 'dead_job';
+
+  insert into done_job (
+    id, queue_id, settings, token, parent_id, priority, outcome, run_at, enqueued_at, attempt,
+    max_attempts, worker, expires_at, redrives, dedup_key, group_key, last_error, done_at,
+    keep_until, restore_data, headers, progress, payload, result
+  )
+  select _imported_id(r.id), (select q.id from queue q where q.version = v.version), v.version,
+    _set_started(0, _has_started(r.token)),
+    _imported_id(r.parent_id), r.priority, r.outcome, r.run_at,
+    r.enqueued_at, r.attempt, r.max_attempts, r.worker, r.expires_at, r.redrives, r.dedup_key,
+    r.group_key, r.last_error, r.done_at, r.keep_until,
+    -- Only an export by release 0002 has this key. The start does not follow from it here.
+    r.restore_data - '{lease_end,failed_job_id}'::text[] || jsonb_strip_nulls(jsonb_build_object(
+      'failed_job_id', _imported_id(_cancelled_by(r.restore_data)))),
+    r.headers,
+    l.fields -> 'progress', l.fields -> 'payload', l.fields -> 'result'
+  from import_line l, jsonb_populate_record(null::done_job, l.fields) r,
+    _imported_id(r.settings, 'settings') v (version)
+  where l.type = 'done_job';
+
+  insert into job_error (
+    job_id, failed_job_id, number, failed_at, attempt, worker, error, details, sweep_at)
+  select _imported_id(r.job_id), _imported_id(r.failed_job_id), r.number, r.failed_at, r.attempt,
+    r.worker, r.error, l.fields -> 'details', case when r.number = 1 then _now() end
+  from import_line l, jsonb_populate_record(null::job_error, l.fields) r
+  where l.type = 'error';
+
+  insert into job_step (
+    job_id, created_at, sweep_at, deadline, ended_at, bytes, depth, is_signal, name, signal,
+    outcome, value)
+  select _imported_id(r.job_id), r.created_at,
+    case when row_number() over (partition by r.job_id, r.depth) = 1 then _now() end, r.deadline,
+    r.ended_at, coalesce(octet_length((l.fields -> 'value')::text), 0), r.depth, r.is_signal,
+    r.name, r.signal, r.outcome, l.fields -> 'value'
+  from import_line l, jsonb_populate_record(null::job_step, l.fields - 'value') r
+  where l.type = 'step';
+
+  insert into job_wait (job_id, depth, name, signals, sleep, abandoned)
+  select _imported_id(r.job_id), r.depth, r.name, r.signals, r.sleep is true, r.abandoned is true
+  from import_line l, jsonb_populate_record(null::job_wait, l.fields - 'value') r
+  where l.type = 'step' and (r.signals is not null or r.sleep or r.abandoned);
+
+  insert into step_failure (
+    job_id, failed_at, sweep_at, depth, attempts, max_attempts, is_final, is_followed, name,
+    exception, message, data)
+  select _imported_id(r.job_id), r.failed_at, _now(), r.depth, r.attempts, r.max_attempts,
+    r.is_final, r.is_followed, r.name, r.exception, r.message, r.data
+  from import_line l, jsonb_populate_record(null::step_failure, l.fields) r
+  where l.type = 'step_failure';
+
+  insert into retry_state (job_id, sweep_at, retries, failures, state)
+  select _imported_id(r.job_id), _now(), r.retries, r.failures, l.fields -> 'state'
+  from import_line l, jsonb_populate_record(null::retry_state, l.fields - 'state') r
+  where l.type = 'retry_state';
+
+  insert into link (job_id, on_id, child, outcome, error, result)
+  select _imported_id(r.job_id), _imported_id(r.on_id), r.child, r.outcome, r.error,
+    l.fields -> 'result'
+  from import_line l, jsonb_populate_record(null::link, l.fields) r
+  where l.type = 'link';
+
+  -- The ids change, so a job's batches of dependents become one row that covers them all.
+  insert into passed_over (queue_id, group_key, job_id)
+  select distinct (_find_queue(l.fields ->> 'queue')).id,
+    case when r.job_id is null then r.group_key end, _imported_id(r.job_id)
+  from import_line l, jsonb_populate_record(null::passed_over, l.fields) r
+  where l.type = 'unpark';
+
+  released := _import_live_jobs(existing);
+  perform _import_expired_leases();
+  perform _flag_side_rows(array[o.job_id]), _store_side_options(array[o.job_id], o.options)
+  from (
+    select _imported_id((l.fields ->> 'job_id')::bigint),
+      jsonb_build_object(t.key, l.fields -> t.key)
+    from import_line l
+    join (
+      values ('run_limit', 'max_run_time'), ('retention', 'keep_dead'),
+        ('failure_hook', 'on_failure')
+    ) t (type, key) on t.type = l.type
+  ) o (job_id, options);
+  perform _warn_of_follow_up_queue(h.name, 'an imported job')
+  from (
+    select distinct l.fields #>> '{on_failure,queue}'
+    from import_line l where l.type = 'failure_hook'
+  ) h (name);
+  perform _start_dead_retention(
+    array(select _imported_id(l.id) from import_line l where l.type = 'dead_job'));
+  -- The existing queue may have a higher group_limit.
+  perform _defer_group_unparks(q), _notify_if_idle(q.id)
+  from queue q
+  where q.id = any (existing) and q.current;
+
+  delete from import_id where true;
+  return query
+  with removed as (
+    -- A queue has one record for each version of its settings.
+    delete from import_line l where true
+    returning l.type, case when l.type = 'queue' then l.fields ->> 'queue' end as name
+  )
+  select r.type, case when r.type = 'queue' then count(distinct r.name) else count(*) end
+  from removed r where r.type not in ('header', 'end') group by r.type
+  union all
+  values ('existing_queue', cardinality(existing)), ('released_job', released)
+  union all
+  select 'existing_job', skipped where skipped > 0
+  order by 1;
+end
+$$;
+
 create or replace function _apply_job_options(target queue, options jsonb)
 returns queue
 language plpgsql
@@ -531,6 +684,240 @@ $$;
 
 comment on function _check_dead_selection is 'Private: checks the arguments with which redrive and discard_dead select jobs.';
 
+create or replace function _check_import()
+returns void
+language plpgsql
+stable
+set search_path from current
+as $$
+declare
+  records constant bigint := (select count(*) - 2 from import_line);
+  problem record;
+begin
+  with versions as materialized (
+    select l.line, l.fields ->> 'queue' as name, q.id, q.version, q.current, q.dead_letter_queue_id
+    from import_line l, jsonb_populate_record(null::queue, l.fields) q
+    where l.type = 'queue'
+  ), steps as materialized (
+    select l.line, s.job_id, s.depth, s.is_signal, s.name, s.signal, s.outcome
+    from import_line l, jsonb_populate_record(null::job_step, l.fields - 'value') s
+    where l.type = 'step'
+  )
+  select l.line, format('the export should have %s records but has %s',
+    left(l.fields ->> 'records', 20), records) as message
+  into problem
+  from import_line l
+  where l.type = 'end' and l.fields -> 'records' <> to_jsonb(records)
+  union all
+  select max(l.line), format('the record repeats line %s', min(l.line))
+  from import_line l
+  where l.id is not null
+  group by l.id
+  having count(*) > 1
+  union all
+  select max(l.line), format('the record repeats line %s', min(l.line))
+  from import_line l
+  join (
+    values ('queue', '{version}'::text[]), ('link', '{job_id,on_id}'), ('error', '{job_id,number}'),
+      ('step_failure', '{job_id,depth,name}'), ('external_id', '{queue,external_id}'),
+      ('group_setting', '{queue,group_key}'), ('group_starts', '{queue,group_key}'),
+      ('retry_state', '{job_id}')
+  ) k (type, key) on k.type = l.type
+  group by l.type, l.fields ->> k.key[1], l.fields ->> k.key[2], l.fields ->> k.key[3]
+  having count(*) > 1
+  union all
+  select max(s.line), format('the record repeats line %s', min(s.line))
+  from steps s
+  group by s.job_id, s.depth, s.is_signal, s.name
+  having count(*) > 1
+  union all
+  select max(s.line), 'no record matches the signal that ended the wait'
+  from steps s
+  where s.outcome in ('signalled', 'delivered')
+  group by s.job_id, s.depth, coalesce(s.signal, s.name)
+  having not bool_or(s.is_signal)
+  union all
+  select max(v.line), 'the queue has two current versions'
+  from versions v
+  where v.current
+  group by v.name
+  having count(*) > 1
+  union all
+  select max(v.line), 'the queue has two names'
+  from versions v
+  group by v.id
+  having count(distinct v.name) > 1
+  union all
+  select v.line, 'no queue record matches dead_letter_queue_id'
+  from versions v
+  where v.dead_letter_queue_id not in (select o.id from versions o)
+  union all
+  select l.line, 'no queue record matches its queue and settings'
+  from import_line l
+  where case
+    when l.id is not null then (l.fields ->> 'queue') is distinct from
+      (select jsonb_object_agg(v.version, v.name) from versions v) ->> (l.fields ->> 'settings')
+    when l.type in ('dedup_key', 'external_id', 'unpark', 'group_setting', 'group_starts') then
+      l.fields ->> 'queue' not in (select v.name from versions v where v.current)
+  end
+  order by 1
+  limit 1;
+  if found then
+    raise exception 'line %: %', problem.line, problem.message using errcode = '22023';
+  end if;
+end
+$$;
+
+create or replace function _check_record(type text, fields jsonb, known text[], required text[])
+returns void
+language plpgsql
+stable
+set search_path from current
+as $$
+declare
+  given constant jsonb := jsonb_strip_nulls(fields - 'payload')
+    || case when fields ? 'payload' then '{"payload": 0}'::jsonb else '{}' end;
+  q queue;
+  j job;
+  t group_throttle;
+  f step_failure;
+  r retry_state;
+  invalid text;
+begin
+  if fields - known <> '{}' then
+    raise exception 'unknown field "%"',
+      (select left(min(k), 200) from jsonb_object_keys(fields - known) k) using errcode = '22023';
+  elsif not given ?& required then
+    raise exception 'field "%" is missing',
+      (select min(k) from unnest(required) k where not given ? k) using errcode = '22023';
+  end if;
+
+  if type in ('job', 'dead_job', 'done_job') then
+    j := jsonb_populate_record(jsonb_populate_record(j, given -> 'restore_data'), given);
+    invalid := case
+      when not _is_valid_priority((given ->> 'priority')::integer) then 'priority'
+      when jsonb_typeof(fields -> 'headers') <> 'object' then 'headers'
+      when j.attempt not between num_nonnulls(j.lease_until) and 2147483646 then 'attempt'
+      when j.token < 0 then 'token'
+      when j.keep_done < '0' then 'keep_done'
+      when not isfinite(j.enqueued_at) then 'enqueued_at'
+      when octet_length(j.group_key) > 1000 then 'group_key'
+      when j.on_dead not in ('run', 'cancel', 'hold') then 'on_dead'
+      when j.parent_id = j.id then 'parent_id'
+      when type <> 'job' then null
+      when not isfinite(coalesce(j.resume_at, j.run_at)) then 'run_at'
+      when j.turn not between _turn_queued() and _turn_parked_dependency()
+        or j.turn is null and j.group_key is not null
+        or _is_parked(j.turn) and j.run_at <> 'infinity' then 'turn'
+    end;
+    if invalid is not null then
+      raise exception 'field "%" has an invalid value', invalid using errcode = '22023';
+    end if;
+    if num_nonnulls(j.max_attempts, j.visibility_timeout, j.expires_in, j.retry_backoff,
+      j.retry_factor, j.retry_delay, j.retry_max_delay, j.retry_jitter) > 0
+    then
+      perform _check_run_options(j.max_attempts, j.visibility_timeout, j.expires_in,
+        j.retry_backoff, j.retry_factor, j.retry_delay, j.retry_max_delay, j.retry_jitter);
+    end if;
+  end if;
+
+  case type
+    when 'queue' then
+      q := jsonb_populate_record(q, given);
+      perform _check_queue_name(given ->> 'queue');
+      perform _check_queue_options(given -> 'options');
+      perform (given ->> 'retry_limit_given')::boolean, (given ->> 'paused_until')::timestamptz;
+      -- The id belongs to the source. Here it may name a queue with other groups.
+      q.id := null;
+      perform _apply_queue_settings(q, q, null, '{}');
+    when 'group_setting' then
+      perform jsonb_populate_record(null::group_setting, given);
+    when 'group_starts' then
+      t := jsonb_populate_record(t, given);
+      perform _require_group_key(t.group_key);
+      if (array_ndims(t.starts) = 1 and 0 < all (t.starts)
+        and (select sum(n) from unnest(t.starts) n) <= unlimited()) is not true
+      then
+        raise exception 'field "starts" must be a list of positive integers'
+          using errcode = '22023', detail = format('Their sum can be at most %s.', unlimited());
+      elsif cardinality(t.started_at) <> cardinality(t.starts) or t.started_at <> array(
+        select u.at from unnest(t.started_at) u (at) where isfinite(u.at) order by u.at)
+      then
+        raise exception 'field "started_at" must have one ascending time for each of "starts"'
+          using errcode = '22023';
+      end if;
+    when 'dead_job' then
+      perform _check_choice('reason', (jsonb_populate_record(null::dead_job, given)).reason,
+        '{failed,max attempts exceeded,expired,parent died,queue dropped}');
+    when 'done_job' then
+      perform _check_choice(
+        'outcome', (jsonb_populate_record(null::done_job, given)).outcome, '{acked,cancelled}');
+    when 'link' then
+      perform _check_choice(
+        'outcome', (jsonb_populate_record(null::link, given)).outcome, '{acked,dead,cancelled}');
+    when 'external_id' then
+      perform _check_job_option('external_id', given -> 'external_id'),
+        jsonb_populate_record(null::job_external_id, given);
+    when 'dedup_key' then
+      perform jsonb_populate_record(null::dedup, given);
+    when 'error' then
+      perform jsonb_populate_record(null::job_error, given);
+    when 'run_limit' then
+      perform jsonb_populate_record(null::run_limit, given),
+        _check_lease('max_run_time', _duration_option(given, 'max_run_time'));
+    when 'retention' then
+      perform jsonb_populate_record(null::job_retention, given),
+        _duration_option(given, 'keep_dead', forever => true);
+    when 'failure_hook' then
+      perform jsonb_populate_record(null::failure_hook, given),
+        _follow_up_request(fields -> 'on_failure');
+    when 'step' then
+      perform _check_step_record(fields);
+    when 'step_failure' then
+      f := jsonb_populate_record(f, fields);
+      perform _check_step_name('name', f.name);
+      if f.depth not between 0 and 1000000 or f.attempts not between 1 and 2147483646
+        or f.max_attempts < 1 or not isfinite(f.failed_at) or f.is_followed and not f.is_final
+      then
+        raise exception 'a field of the failure has an invalid value' using errcode = '22023';
+      end if;
+    when 'retry_state' then
+      r := jsonb_populate_record(r, given - 'state');
+      -- The upper limit leaves room for adding the job's attempts.
+      if r.failures not between 0 and least(r.retries, 1000000000) then
+        raise exception 'a field of the retry state has an invalid value' using errcode = '22023';
+      end if;
+    when 'unpark' then
+      perform jsonb_populate_record(null::passed_over, given);
+    else
+      null;
+  end case;
+end
+$$;
+
+create or replace function _clear_side_rows(job_id bigint)
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_variable
+begin
+  perform from job_error e where e.job_id = job_id and e.number = 1 for update;
+  delete from job_error e where e.job_id = job_id;
+  perform from job_step s where s.job_id = job_id and s.sweep_at is not null for update;
+  delete from job_step s where s.job_id = job_id;
+  delete from job_wait w where w.job_id = job_id;
+  delete from step_failure f where f.job_id = job_id;
+  delete from retry_state s where s.job_id = job_id;
+  perform _reset_side_rows(array[job_id], options => true);
+end
+$$;
+
 create or replace function _column_write_privileges()
 returns table (grantee oid, table_name name, column_name name, privilege text)
 language sql
@@ -597,6 +984,37 @@ return (current_setting(_setting_name('deferred'), true) = 'true') is true;
 
 comment on function _defers_maintenance is 'Private: returns whether the current claim has the option defer_maintenance. Such a claim runs maintenance only if its session has not yet swept the queue in the current second.';
 
+create or replace function _delete_for_replace(job_id bigint)
+returns job
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  deleted job;
+begin
+  delete from job j
+  where j.id = _delete_for_replace.job_id and j.lease_until is null
+  returning j.* into deleted;
+  if deleted.linked
+    and exists (select from link l where l.job_id = _delete_for_replace.job_id and l.child)
+  then
+    -- Put the job back. The check needed the row lock, which excludes concurrent new children.
+    insert into job overriding system value values (deleted.*);
+    return null;
+  end if;
+  if deleted.token > 0 or _has_side_rows(deleted) then
+    perform _reset_side_rows(array[deleted.id], options => _has_side_rows(deleted));
+    delete from retry_state s where s.job_id = deleted.id;
+  end if;
+  return case when deleted.id is not null then _reset_steps(deleted) end;
+end
+$$;
+
 create or replace function _delete_queue_rows(queue_id bigint, n integer)
 returns void
 language plpgsql
@@ -648,6 +1066,46 @@ begin
     where x.queue_id = queue_id limit n for update skip locked));
   delete from passed_over d where d.ctid = any (array(
     select x.ctid from passed_over x where x.queue_id = queue_id limit n for update skip locked));
+end
+$$;
+
+create or replace function _delete_side_rows(ids bigint[])
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  perform _delete_links(ids);
+  perform _reset_side_rows(ids, options => false);
+  delete from job_error e
+  where e.job_id = any (array(
+    select x.job_id from job_error x
+    where x.job_id = any (ids) and x.number = 1
+    for update skip locked));
+  delete from run_limit r
+  where r.ctid = any (array(
+    select x.ctid from run_limit x where x.job_id = any (ids) for update skip locked));
+  delete from job_retention r
+  where r.ctid = any (array(
+    select x.ctid from job_retention x where x.job_id = any (ids) for update skip locked));
+  delete from failure_hook h
+  where h.ctid = any (array(
+    select x.ctid from failure_hook x where x.job_id = any (ids) for update skip locked));
+  delete from attempt_start s
+  where s.ctid = any (array(
+    select x.ctid from attempt_start x where x.job_id = any (ids) for update skip locked));
+  perform _delete_steps(ids, null);
+  delete from step_failure f
+  where f.ctid = any (array(
+    select x.ctid from step_failure x where x.job_id = any (ids) for update skip locked));
+  delete from retry_state s
+  where s.ctid = any (array(
+    select x.ctid from retry_state x where x.job_id = any (ids) for update skip locked));
 end
 $$;
 
@@ -860,6 +1318,10 @@ as $$
       '((pattern || ''.''))'),
     ('replacement_pkey', 'replacement', 'primary',
       '(xact, queue_id, key, seq)'),
+    ('retry_state_pkey', 'retry_state', 'primary',
+      '(job_id)'),
+    ('retry_state_sweep', 'retry_state', 'plain',
+      '(sweep_at)'),
     ('routine_pkey', 'routine', 'primary',
       '(signature)'),
     ('run_limit_pkey', 'run_limit', 'primary',
@@ -897,6 +1359,264 @@ as $$
     ('worker_report_pkey', 'worker_report', 'primary',
       '(instance)')
 $$;
+
+create or replace function _export_records(queue_ids bigint[])
+returns setof text
+language plpgsql
+stable
+set search_path from current
+set timezone = 'UTC'
+set intervalstyle = iso_8601
+set extra_float_digits = 1
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+  names constant jsonb := (
+    select jsonb_object_agg(q.id, q.name) from queue q where q.id = any (queue_ids));
+  crossing text;
+  described bigint[];
+begin
+  -- A queue can be named twice.
+  queue_ids := array(select distinct unnest(queue_ids));
+  select format('job %s of queue %s waits for job %s of queue %s',
+    l.job_id, (select q.name from queue q where q.id = _queue_of_job(l.job_id) limit 1),
+    l.on_id, (select q.name from queue q where q.id = _queue_of_job(l.on_id) limit 1))
+  into crossing
+  from _exported_jobs(queue_ids, clock) x
+  cross join lateral (
+    select k.job_id, k.on_id, k.on_id as other_id from link k where k.job_id = x.id
+    union all
+    select k.job_id, k.on_id, k.job_id from link k where k.on_id = x.id and k.on_id > 0
+    offset 0
+  ) l
+  where x.outcome is null and _queue_of_job(l.other_id) <> all (queue_ids)
+  limit 1;
+  if found then
+    raise exception 'cannot export only one of two linked jobs'
+      using errcode = 'JQ004', detail = crossing, hint = 'Export both queues together.';
+  end if;
+
+  described := array(
+    with recursive needed (id) as (
+      select unnest(queue_ids)
+      union
+      select q.dead_letter_queue_id
+      from needed n, lateral (select * from queue v where v.id = n.id offset 0) q
+    )
+    table needed);
+  return query
+  select _to_record('queue', q.name, to_jsonb(q) - 'name' || jsonb_build_object('options', (
+    select coalesce(jsonb_object_agg(o.name, o.value), '{}')
+    from queue_option o
+    where o.queue_id = q.id and q.current),
+    'paused', _is_paused(q.id, q.paused),
+    'paused_until', case when q.current and _is_paused(q.id, q.paused)
+      then nullif(_pause_end(q.id), 'infinity') end,
+    'retry_limit_given', nullif(_has_given_retry_limit(q.version), false)))::text
+  from unnest(described) n (id), lateral (select * from queue v where v.id = n.id offset 0) q
+  order by q.version;
+
+  return query
+  select _to_record('group_setting', q.name, to_jsonb(s)
+    || jsonb_build_object('paused_until', p.until))::text
+  from (select * from queue v where v.id = any (described) offset 0) q
+  cross join lateral (
+    select * from group_setting k where k.queue_id = q.id and q.current offset 0) s
+  cross join lateral (select case when s.paused_until > clock then s.paused_until end) p (until)
+  where num_nonnulls(s.group_limit, s.rate_limit, s.rate_interval, p.until) > 0
+  order by q.name, s.group_key;
+
+  return query
+  select distinct on (n.id, t.group_key)
+    _to_record('group_starts', names ->> n.id::text, to_jsonb(t) - 'counted_until')::text
+  from unnest(queue_ids) n (id)
+  cross join lateral (select v from queue v where v.id = n.id and v.current offset 0) q (target)
+  cross join lateral (select * from group_throttle k where k.queue_id = n.id offset 0) t
+  cross join lateral _group_limits(q.target, t.group_key, clock) l
+  where l.rate_limit is not null and t.started_at[cardinality(t.starts)] > clock - l.rate_interval
+  order by n.id, t.group_key, t.counted_until desc;
+
+  -- The subqueries sort rows instead of their longer records.
+  return query
+  select (_to_record('job', names ->> _queue_of(j.lane_id)::text, to_jsonb(j))
+    || jsonb_build_object('priority', _priority_of(j.lane_id), 'payload', j.payload)
+    || case when j.awaited and j.run_at > clock then jsonb_build_object('run_at', _own_run_at(j))
+      else '{}' end
+    || case when j.lease_until <= clock then '{"lease_until": "-infinity"}'::jsonb else '{}' end
+    || _json_field('headers', j.headers) || _json_field('progress', j.progress))::text
+  from (
+    select x.*
+    from unnest(queue_ids) q (id)
+    cross join lateral (
+      select * from job r
+      where r.lane_id between _first_lane(q.id) and _last_lane(q.id) and r.lane_id > 0
+      offset 0
+    ) x
+    order by x.id
+  ) j
+  order by j.id;
+
+  return query
+  select (_to_record('dead_job', names ->> d.queue_id::text, to_jsonb(d))
+    || _json_field('payload', d.payload) || _json_field('headers', d.headers)
+    || _json_field('progress', d.progress))::text
+  from (
+    select x.*
+    from unnest(queue_ids) q (id)
+    cross join lateral (select * from dead_job r where r.queue_id = q.id offset 0) x
+    order by x.id
+  ) d
+  order by d.id;
+
+  return query
+  select (_to_record('done_job', names ->> d.queue_id::text, to_jsonb(d))
+    || case when d.restore_data ? 'lease_end' then jsonb_build_object('restore_data',
+      jsonb_strip_nulls(d.restore_data - 'lease_end'
+        || jsonb_build_object('started_at', _start_of_done(d)))) else '{}' end
+    || _json_field('payload', d.payload) || _json_field('headers', d.headers)
+    || _json_field('progress', d.progress) || _json_field('result', d.result))::text
+  from (
+    select x.*
+    from unnest(queue_ids) q (id)
+    cross join lateral (
+      select * from (table done_job union all table done_job_legacy) r
+      where r.queue_id = q.id and r.keep_until > clock
+      offset 0
+    ) x
+    order by x.id
+  ) d
+  order by d.id;
+
+  return query
+  select (_to_record('error', null, to_jsonb(e)) || _json_field('details', e.details))::text
+  from _exported_jobs(queue_ids, clock) x
+  cross join lateral (
+    select r.job_id, r.number, r.failed_job_id, r.failed_at, r.attempt, r.worker, r.error, r.details
+    from job_error r
+    where r.job_id = x.id
+    union all
+    select j.id, (select coalesce(max(r.number), 0) + 1 from job_error r where r.job_id = j.id),
+      j.id, _lease_end(j), j.attempt, j.worker, _expiry_error(), null
+    from job j
+    where j.id = x.id and j.lease_until <= clock
+    offset 0
+  ) e
+  order by e.job_id, e.number;
+
+  return query
+  select _to_record('run_limit', null, to_jsonb(r) - '{token,deadline,sweep_at}'::text[])::text
+  from _exported_jobs(queue_ids, clock) x
+  cross join lateral (select * from run_limit k where k.job_id = x.id and k.token = 0 offset 0) r
+  where x.outcome is distinct from 'acked'
+  order by r.job_id;
+
+  return query
+  select _to_record('retention', null, to_jsonb(r) - 'sweep_at')::text
+  from _exported_jobs(queue_ids, clock) x
+  cross join lateral (select * from job_retention k where k.job_id = x.id offset 0) r
+  where x.outcome is distinct from 'acked'
+  order by r.job_id;
+
+  return query
+  select _to_record('failure_hook', null, to_jsonb(h) - 'sweep_at')::text
+  from _exported_jobs(queue_ids, clock) x
+  cross join lateral (select * from failure_hook k where k.job_id = x.id offset 0) h
+  where x.outcome is distinct from 'acked'
+  order by h.job_id;
+
+  return query
+  select (_to_record('step', null, (to_jsonb(s) - '{sweep_at,bytes,value}'::text[])
+    || coalesce(w.fields, '{}')) || _json_field('value', s.value))::text
+  from _exported_jobs(queue_ids, clock) x
+  cross join lateral (select * from job_step k where k.job_id = x.id offset 0) s
+  left join lateral (
+    select jsonb_build_object(
+      'signals', k.signals, 'sleep', nullif(k.sleep, false),
+      'abandoned', nullif(k.abandoned, false)) as fields
+    from job_wait k
+    where k.job_id = s.job_id and k.depth = s.depth and k.name = s.name and not s.is_signal
+    offset 0) w on true
+  order by s.job_id, s.depth, s.is_signal, s.name;
+
+  return query
+  select (_to_record('step_failure', null, to_jsonb(f) - '{sweep_at,data}'::text[])
+    || _json_field('data', f.data))::text
+  from _exported_jobs(queue_ids, clock) x
+  cross join lateral (select * from step_failure k where k.job_id = x.id offset 0) f
+  order by f.job_id, f.depth, f.name;
+
+  return query
+  select (_to_record('retry_state', null, to_jsonb(s) - '{sweep_at,state}'::text[])
+    || _json_field('state', s.state))::text
+  from _exported_jobs(queue_ids, clock) x
+  cross join lateral (select * from retry_state k where k.job_id = x.id offset 0) s
+  order by s.job_id;
+
+  -- A dead letter brings the links of the job that died.
+  return query
+  with recursive waiting (id) as (
+    select x.id from _exported_jobs(queue_ids, clock) x where x.outcome is distinct from 'acked'
+    union
+    select l.on_id
+    from waiting w, lateral (select * from link k where k.job_id = w.id offset 0) l
+    where _is_letter_link(l.child, l.outcome)
+  )
+  select (_to_record('link', null, to_jsonb(l) - 'at_commit')
+    || _json_field('result', l.result))::text
+  from waiting w
+  cross join lateral (select * from link k where k.job_id = w.id offset 0) l
+  order by l.job_id, l.on_id;
+
+  return query
+  select _to_record('dedup_key', q.name, to_jsonb(d) - 'sweep_at')::text
+  from (select * from queue v where v.id = any (queue_ids) offset 0) q
+  cross join lateral (select * from dedup k where k.queue_id = q.id and q.current offset 0) d
+  where d.until > clock or exists (select from job j where j.id = d.job_id offset 0)
+  order by q.name, d.key;
+
+  -- An external id can name a job through one of its predecessors; see _external_id_holder.
+  return query
+  with recursive named (id, holder_id) as (
+    select x.id, x.id from _exported_jobs(queue_ids, clock) x
+    union
+    select e.failed_job_id, n.holder_id
+    from named n, lateral (select * from job_error r where r.job_id = n.id offset 0) e
+    where e.failed_job_id <> e.job_id
+  ), candidate as materialized (
+    select distinct x.queue_id, x.external_id, n.holder_id
+    from named n, lateral (select * from job_external_id r where r.job_id = n.id offset 0) x
+    where x.queue_id = any (queue_ids)
+  )
+  select _to_record('external_id', q.name,
+    jsonb_build_object('external_id', c.external_id, 'job_id', c.holder_id))::text
+  from candidate c
+  cross join lateral (select * from queue v where v.id = c.queue_id and v.current offset 0) q
+  where _external_id_holder(c.queue_id, c.external_id) = c.holder_id
+    and exists (
+      select from job_external_id f
+      where (f.external_id, f.queue_id, f.number) = (c.external_id, c.queue_id, 1)
+      offset 0)
+  order by q.name, c.external_id;
+
+  return query
+  select _to_record('unpark', q.name, to_jsonb(p))::text
+  from (select * from queue v where v.id = any (queue_ids) offset 0) q
+  cross join lateral (select * from passed_over k where k.queue_id = q.id and q.current offset 0) p
+  order by q.name, p.group_key, p.job_id;
+end
+$$;
+
+create or replace function _failed_runs(job_id bigint, attempt integer, last_error text)
+returns integer
+language sql
+stable
+return attempt + case when last_error is null then 0 else _released_failures(job_id) end;
+
+comment on function _failed_runs is 'Private: returns how many runs of a job have failed, with or without using an attempt. A running attempt counts too.';
 
 create or replace function _first_due_at(target queue, clock timestamptz)
 returns setof timestamptz
@@ -1551,6 +2271,53 @@ begin
 end
 $$;
 
+create or replace function _insert_restored_job(ended done_job)
+returns text
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  suspended boolean := ended.restore_data ? 'had_prerequisites';
+  has_links constant boolean := exists (select from link l where l.job_id = ended.id);
+  restored job := _job_of_done(ended);
+  settings queue;
+begin
+  select * into settings from queue q where q.version = ended.settings;
+  -- Release 0003 kept the run time of a wait.
+  restored.run_at := _due_before_wait(restored.id, restored.run_at);
+  restored := _reenter_job(
+    restored, 'restore', _register_producer(restored.lane_id), settings.expires_in);
+  perform _reset_side_rows(array[ended.id], options => false);
+  delete from retry_state s where s.job_id = ended.id;
+  perform _add_lane(restored.lane_id, restored.group_key is not null, has_links and suspended);
+  -- Release 0001 stored no restore_data.
+  if ended.restore_data is null then
+    restored.keep_done := settings.keep_done;
+  end if;
+  restored.waits_for := _failed_dependency(restored.id, restored.on_dead);
+  if has_links and ended.restore_data ? 'cause' then
+    suspended := restored.waits_for is not null;
+  end if;
+  if suspended then
+    restored.resume_at := restored.run_at;
+    restored.run_at := 'infinity';
+  end if;
+  insert into job overriding system value values (restored.*);
+  if has_links or ended.parent_id is not null
+    or exists (select from link l where l.on_id = ended.id and l.on_id > 0)
+  then
+    perform _restore_links(array[ended.id]);
+  end if;
+  perform _notify_if_idle(ended.queue_id);
+  return case when suspended then 'suspended' else 'restored' end;
+end
+$$;
+
 create or replace function _interface()
 returns table (name text, kind text, capabilities text[], release text, route text)
 language sql
@@ -1590,6 +2357,8 @@ as $$
       ('heartbeat', 'function', '{worker}', '0001', 'worker'),
       ('heartbeat_many', 'function', '{worker}', '0001', 'worker'),
       ('announce_stop', 'function', '{worker}', '0007', 'worker'),
+      ('save_retry_state', 'function', '{worker}', '0007', 'worker'),
+      ('get_retry_state', 'function', '{worker,observer,admin}', '0007', 'job'),
       ('require_lease', 'function', '{worker}', '0001', 'worker'),
       ('save_step', 'function', '{worker}', '0003', 'worker'),
       ('wait_for', 'function', '{worker}', '0003', 'worker'),
@@ -1753,6 +2522,121 @@ end
 $$;
 
 comment on function _is_stop_announced is 'Private: returns whether announce_stop was called for the lease with this token.';
+
+create or replace function _job_findings()
+returns table (severity text, finding text, subject text, detail text, hint text)
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_column
+declare
+  clock constant timestamptz := _now();
+begin
+  return query
+  select 'warning', 'blocked group', format('queue "%s"', q.name),
+    case when w.jobs = 0 then '1000 or more dead jobs block their groups'
+      else format('%s%s jobs wait behind dead jobs that block their groups, such as job %s',
+        w.jobs, case when w.jobs = 1000 then ' or more' end, w.blocker)
+    end,
+    format('Call redrive or discard_dead for each dead job, or unblock_group. To list them, run: '
+      'select * from %I.blocked_groups() where queue = %L;', current_schema(), q.name)
+  from queue q
+  cross join lateral (
+    select array_agg(d.id) as ids, array_agg(d.group_key) as keys
+    from (
+      select x.id, x.group_key from dead_job x where x.queue_id = q.id and x.blocks limit 1000
+    ) d
+  ) b
+  cross join lateral (
+    select count(*) as jobs, min(s.id) as blocker
+    from (
+      select g.id
+      from (select min(u.id) as id, u.key from unnest(b.ids, b.keys) u (id, key) group by u.key) g
+      cross join lateral (
+        select from job j
+        where _queue_of(j.lane_id) = q.id and j.group_key = g.key and j.turn <> _turn_holds_slot()
+        union all
+        select from job j
+        where _queue_of(j.lane_id) = q.id and j.group_key = g.key and j.turn = _turn_holds_slot()
+          and j.lease_until is null
+        limit 1000
+      ) behind
+      limit 1000
+    ) s
+  ) w
+  where q.current and (w.jobs > 0 or cardinality(b.ids) = 1000)
+  order by q.name;
+
+  return query
+  with seen as materialized (
+    select j.lane_id, q.name, j.id, j.run_at, j.lease_until,
+      _failed_runs(j.id, j.attempt, j.last_error) as failures,
+      case when j.token > 0 and j.lease_until is null and j.headers ? 'task'
+        and (select * from _has_unknown_task(j.id, j.token, j.last_error, j.run_at, clock))
+        then left(j.headers ->> 'task', 200)
+      end as task,
+      _is_outbox_job(j.max_attempts, j.headers) and j.attempt >= _failure_threshold() as undelivered
+    from queue q
+    cross join _queue_lanes(q.id, clock) l
+    cross join lateral (
+      values (l.tail, clock), (clock + interval '1 microsecond', '294276-01-01Z')
+    ) r (earliest, latest)
+    cross join _first_jobs(l.id, r.earliest, r.latest, _lane_sample_size()) j
+    where q.current
+  ), attempted as (
+    select s.lane_id, s.id, s.failures, s.lease_until from seen s where s.failures > 0
+    union all
+    select backlog.lane_id, j.*
+    from (
+      select s.lane_id, max(s.run_at) as run_at from seen s where s.run_at <= clock
+      group by s.lane_id having count(*) = _lane_sample_size()
+    ) backlog
+    cross join lateral (
+      select r.id, _failed_runs(r.id, r.attempt, r.last_error) as failures, r.lease_until
+      from job r
+      where r.lane_id = backlog.lane_id and r.lane_id > 0
+        and r.run_at between backlog.run_at and clock
+      order by r.run_at desc, r.id desc
+      limit 100
+    ) j
+    where j.failures > 0
+  )
+  (select 'warning', case when s.task is null then 'outbox fails' else 'unknown task' end,
+    format('queue "%s"', s.name),
+    case when s.task is null
+      then format('%s or more deliveries keep failing, such as job %s', count(*), min(s.id))
+      else format('a worker does not know the task "%s" of %s or more jobs, such as job %s',
+        s.task, count(*), min(s.id))
+    end,
+    case when s.task is null
+      then format('Check that the target is up and has the queue and grants. To read the error, '
+        'run: select last_error from %I.get_job(%s);', current_schema(), min(s.id))
+      else 'Start a worker that imports the module of the task, or cancel the jobs. '
+        || _listing_hint(jsonb_build_object('queue', s.name, 'task', s.task))
+    end
+  from seen s
+  where s.task is not null or s.undelivered
+  group by s.name, s.task
+  order by s.name, s.task)
+  union all
+  select * from _retry_findings(array(
+    select a.id from attempted a where a.failures >= _failure_threshold()
+    union all
+    -- For jobs with fewer failures, the finding needs only an example. A job that has failed can
+    -- have reached a wait since then.
+    select (
+      select u.id from unnest(l.ids) u (id) where _substate(u.id, clock) = 'retrying' limit 1)
+    from (
+      select array_agg(a.id order by a.id desc) as ids
+      from attempted a where a.lease_until is null group by a.lane_id
+    ) l));
+end
+$$;
 
 create or replace function _lock_dead_jobs(dead_ids bigint[], queue text, n integer)
 returns bigint[]
@@ -1941,6 +2825,13 @@ immutable
 return 6000;
 
 comment on function _max_tested_buckets is 'Private: the number of time buckets whose locks one call tests. They span ten minutes.';
+
+create or replace function _may_have_substate(j job, clock timestamptz)
+returns boolean
+language sql
+immutable
+return (j.attempt > 0 or _has_started(j.token) and (j.run_at > clock or j.last_error is not null))
+  and j.run_at < 'infinity' and (j.lease_until is null or j.lease_until <= clock);
 
 create or replace function _next_claim(
   target queue,
@@ -2482,6 +3373,7 @@ begin
     '_exported_jobs(bigint[],timestamp with time zone)',
     '_external_id_holder(bigint,text)',
     '_failed_dependency(bigint,text)',
+    '_failed_runs(bigint,integer,text)',
     '_failover_is_checked()',
     '_failure_hook(bigint,integer)',
     '_failure_of(bigint,bigint)',
@@ -2909,6 +3801,7 @@ begin
     '_release_keys_and_slots(loose_end[],boolean)',
     '_release_suspects(bigint[],text)',
     '_release_to_wait(bigint,bigint,timestamp with time zone)',
+    '_released_failures(bigint)',
     '_remove_drained_lanes(bigint,integer)',
     '_remove_jobs(bigint,boolean)',
     '_renew_budget(text)',
@@ -3083,6 +3976,7 @@ begin
     '_sweep_position()',
     '_sweep_queue(bigint,integer,boolean)',
     '_sweep_queues(bigint[],integer)',
+    '_sweep_retry_states(integer)',
     '_sweep_run_limits(integer)',
     '_sweep_second(double precision)',
     '_sweep_side_rows(integer)',
@@ -3232,6 +4126,7 @@ begin
     'get_keep_dead(bigint)',
     'get_progress(bigint)',
     'get_result(bigint)',
+    'get_retry_state(bigint)',
     'get_started_at(bigint)',
     'get_step_failures(bigint)',
     'get_steps(bigint)',
@@ -3289,6 +4184,7 @@ begin
     'retry_window(text)',
     'revoke_access(name,text)',
     'run_schedule(text)',
+    'save_retry_state(bigint,bigint,integer,jsonb,text)',
     'save_step(bigint,bigint,text,jsonb)',
     'schedule(text,text,text,interval,jsonb,text,text,interval,text,integer,integer,interval,in'
     'terval,text,double precision,interval,interval,numrange,text,text,jsonb,jsonb)',
@@ -3388,6 +4284,7 @@ begin
     'remote_subscriptions',
     'replacement',
     'replacement_seq_seq',
+    'retry_state',
     'routine',
     'run_limit',
     'schedule',
@@ -3765,6 +4662,51 @@ $$;
 
 comment on function _reader_findings is 'Private: returns a finding of doctor for each role that can read payloads without the capability observer or admin.';
 
+create or replace function _record_fields(type text, out known text[], out required text[])
+language plpgsql
+stable
+set search_path from current
+as $$
+begin
+  select t.added || array_agg(a.attname::text),
+    t.added || array_agg(a.attname::text) filter (where a.attnotnull)
+  into known, required
+  from (
+    values
+      ('header', null::regclass, '{format,version}'::text[]),
+      ('queue', 'queue', '{queue,options}'),
+      ('group_setting', 'group_setting', '{queue}'),
+      ('group_starts', null, '{queue,group_key,started_at,starts}'),
+      ('job', 'job', '{queue,priority}'),
+      ('dead_job', 'dead_job', '{queue}'),
+      ('done_job', 'done_job', '{queue}'),
+      ('error', 'job_error', '{}'),
+      ('run_limit', null, '{job_id,max_run_time}'),
+      ('retention', null, '{job_id,keep_dead}'),
+      ('failure_hook', 'failure_hook', '{}'),
+      ('step', 'job_step', '{name}'),
+      ('step_failure', 'step_failure', '{name}'),
+      ('retry_state', 'retry_state', '{}'),
+      ('link', 'link', '{}'),
+      ('dedup_key', 'dedup', '{queue}'),
+      ('external_id', null, '{queue,external_id,job_id}'),
+      ('unpark', 'passed_over', '{queue}'),
+      ('end', null, '{records,omitted}')
+  ) t (name, relation, added)
+  left join pg_attribute a on a.attrelid = t.relation and a.attnum > 0 and not a.attisdropped
+    and a.attname not in ('name', 'lane_id', 'queue_id', 'at_commit', 'sweep_at', 'bytes')
+  where t.name = type
+  group by t.added;
+  if not found then
+    raise exception 'unknown record type "%"', left(type, 200) using errcode = '22023';
+  elsif type = 'queue' then
+    known := known || '{retry_limit_given,paused_until}'::text[];  -- rows of other tables
+  elsif type = 'step' then
+    known := known || '{signals,sleep,abandoned}'::text[];  -- the columns of job_wait
+  end if;
+end
+$$;
+
 create or replace function _record_passed_producers(
   lane_id bigint,
   since timestamptz,
@@ -3902,6 +4844,106 @@ $$;
 
 comment on function _recover_late_jobs is 'Private: recovers up to n jobs that the ended producers in passed_producer have committed below the heads of a queue, and returns their number.';
 
+create or replace function _redrive_jobs(ids bigint[], dry_run boolean)
+returns table (letter_id bigint, queue text, job_id bigint)
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_column
+declare
+  -- The order of their ids is that of the deaths, which a group keeps.
+  letters constant bigint[] := array(select j.id from job j where j.id = any (ids) order by j.id);
+  members constant bigint[] := array(select d.id from dead_job d where d.id = any (ids))
+    || array_remove(array(select _job_of_letter(u.id) from unnest(letters) u (id)), null);
+  options jsonb;
+  with_options bigint[] := '{}'::bigint[];
+  all_options jsonb[] := '{}'::jsonb[];
+  orphan_id bigint;
+  lane bigint;
+  ordered boolean;
+  linked boolean;
+  stamp timestamptz := _now();
+begin
+  select x.id into orphan_id
+  from (select d.id, d.queue_id from dead_job d where d.id = any (ids) offset 0) x
+  where not exists (select from queue q where q.id = x.queue_id and q.current offset 0)
+  order by x.id
+  limit 1;
+  if found then
+    raise exception 'cannot redrive a job whose queue was dropped'
+      using errcode = 'JQ001',
+        detail = format('job %s', orphan_id),
+        hint = 'Discard it, or enqueue its payload into another queue.';
+  end if;
+
+  perform from job j
+  where letters <> '{}' and not dry_run
+    and j.id = any (array(select _linked_parent(u.id) from unnest(members) u (id)))
+  order by j.id
+  for key share;
+  foreach letter_id in array letters loop
+    select j.payload ->> 'queue', j.payload -> 'options' into queue, options
+    from job j where j.id = letter_id;
+    if dry_run then
+      job_id := (_read_dead_letter(letter_id)).id;
+    else
+      job_id := _unwrap_dead_letter(letter_id, members);
+      ids := array_append(ids, job_id);
+    end if;
+    if options is not null then
+      with_options := array_append(with_options, job_id);
+      all_options := array_append(all_options, options);
+    end if;
+    return next;
+  end loop;
+  if dry_run then
+    perform _warn_of_repeated_work(
+      array(select coalesce(_job_of_letter(u.id), u.id) from unnest(ids) u (id)));
+    return;
+  end if;
+
+  for lane, ordered, linked in
+    select _lane_id(d.queue_id, d.priority), bool_or(d.group_key is not null),
+      coalesce(bool_or(d.linked), false)
+    from dead_job d where d.id = any (ids) group by 1 order by 1
+  loop
+    stamp := _register_producer(lane);
+    perform _add_lane(lane, ordered, linked);
+  end loop;
+  with removed as (
+    delete from dead_job d where d.id = any (ids)
+    returning _job_of_dead(d) as dead, d.queue_id, d.settings, d.group_key, d.blocks,
+      -- Release 0003 kept the run time of a wait, which is no delay.
+      case when d.reason = 'parent died' and _due_before_wait(d.id, d.run_at) = d.run_at
+        then 'redrive with parent' else 'redrive' end as entry
+  ), unblocked as (
+    insert into passed_over (queue_id, group_key)
+    select distinct r.queue_id, r.group_key from removed r where r.blocks
+  )
+  insert into job overriding system value
+  select j.*
+  from removed r
+  cross join _reenter_job(r.dead, r.entry, stamp,
+    (select q.expires_in from queue q where q.version = r.settings)) j;
+  perform _reset_side_rows(ids, options => false);
+  delete from step_failure f where f.job_id = any (ids) and f.depth = 0 and not f.is_followed;
+  delete from retry_state s where s.job_id = any (ids);
+  if exists (select from job j where j.id = any (ids) and num_nonnulls(j.linked, j.parent_id) > 0)
+  then
+    perform _restore_links(ids);
+    perform _warn_of_repeated_work(members);
+  end if;
+  perform _notify_job_queues(ids);
+  perform _set_initial_state(array[u.id], u.options), _store_side_options(array[u.id], u.options)
+  from unnest(with_options, all_options) u (id, options);
+end
+$$;
+
 create or replace function _reject_follow_up_queue(queue text)
 returns void
 language plpgsql
@@ -3929,6 +4971,35 @@ end
 $$;
 
 comment on function _reject_follow_up_queue is 'Private: raises the error for an on_failure whose queue is not in this database.';
+
+create or replace function _released_failures(job_id bigint)
+returns integer
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_variable
+begin
+  return greatest(
+    0,
+    (select r.failures from retry_state r where r.job_id = job_id),
+    (
+      select max(f.attempts)
+      from step_failure f
+      where f.job_id = job_id and f.depth = 0 and not f.is_final
+        -- A step that has succeeded since keeps its row.
+        and not exists (
+          select from job_step s
+          where s.job_id = f.job_id and s.depth = 0 and not s.is_signal and s.name = f.name
+          offset 0)));
+end
+$$;
+
+comment on function _released_failures is 'Private: returns how often in a row a job has failed without using an attempt, either in the retries that its consumer counts or in a step that has its own attempts.';
 
 create or replace function _replace_job(replaced job, target queue, r job_request)
 returns bigint
@@ -4088,7 +5159,7 @@ begin
   return query
   with retrying as (
     select j.id, _queue_of(j.lane_id) as queue_id,
-      j.attempt >= _failure_threshold() as keeps_failing
+      _failed_runs(j.id, j.attempt, j.last_error) >= _failure_threshold() as keeps_failing
     from job j
     where j.id = any (ids)
       -- The jobs of an outbox have their own finding.
@@ -4381,6 +5452,35 @@ begin
 end
 $$;
 
+create or replace function _steps_digest(job_id bigint)
+returns bigint
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  return (
+    select coalesce(bit_xor(hashtextextended(
+      concat_ws(' ', s.depth, s.is_signal, extract(epoch from s.created_at), s.outcome, s.name), 0
+    )), 0)
+    from job_step s
+    where s.job_id = _steps_digest.job_id) # (
+    select coalesce(bit_xor(hashtextextended(
+      concat_ws(' ', f.depth, f.attempts, f.is_followed, f.name), 1)), 0)
+    from step_failure f
+    where f.job_id = _steps_digest.job_id) # (
+    select coalesce(bit_xor(hashtextextended(r.retries::text, 2)), 0)
+    from retry_state r
+    where r.job_id = _steps_digest.job_id);
+end
+$$;
+
+comment on function _steps_digest is 'Private: returns a hash of a job''s steps, failures, waits, signals and own retries, or 0 without any.';
+
 create or replace function _storage_classes(unlogged_jobs boolean)
 returns table (relation regclass, unlogged boolean)
 language sql
@@ -4399,7 +5499,7 @@ as $$
           'mark', 'mark_seq_seq', 'throttle', 'throttle_seq_seq', 'replacement',
           'replacement_seq_seq', 'attempt_start', 'custom_lease', 'group_throttle',
           'passed_producer', 'postponed_job', 'job_step', 'job_wait', 'step_failure',
-          'stopping_lease']),
+          'stopping_lease', 'retry_state']),
         ('logged', array[
           'queue', 'queue_id_seq', 'queue_version_seq', 'queue_option', 'lane', 'schedule',
           'schedule_declaration', 'schedule_owner', 'moved_jobs', 'remote_subscription',
@@ -4417,6 +5517,54 @@ as $$
   select c.relation::regclass, c.class = 'unlogged' or (c.class = 'jobs' and unlogged_jobs)
   from classified c
   where (select r.relkind from pg_class r where r.oid = c.relation) <> 'p'
+$$;
+
+create or replace function _substate(job_id bigint, clock timestamptz)
+returns text
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_variable
+declare
+  subject record;
+  failed_at timestamptz;
+  waits record;
+begin
+  select j.attempt, j.run_at, j.lease_until, j.max_attempts, j.settings,
+    _failed_runs(j.id, j.attempt, j.last_error) > 0 as has_failed,
+    exists (select from job_step s where s.job_id = j.id and s.depth = 0 offset 0) as has_steps
+  into subject
+  from job j where j.id = job_id;
+  if subject.lease_until is not null then
+    -- The lease has expired. Without another attempt, the next sweep dead-letters the job.
+    return case when subject.attempt < coalesce(subject.max_attempts,
+      (select q.max_attempts from queue q where q.version = subject.settings))
+      and _max_crashes_error(job_id) is null then 'retrying' end;
+  elsif subject.has_steps then
+    if subject.has_failed then
+      select e.failed_at into failed_at
+      from job_error e where e.job_id = job_id order by e.number desc limit 1;
+    end if;
+    select
+      bool_or(failed_at is null or w.created_at > failed_at
+        or _is_due_by_wait(subject.run_at, w.created_at, w.deadline)
+          and (w.deadline <= failed_at) is not true) as entered,
+      bool_and(w.sleep) filter (where (w.deadline <= clock) is not true) as only_sleeps
+    into waits
+    from _open_waits(job_id) w
+    where not w.abandoned;
+    if waits.entered then
+      return case when subject.run_at > clock then
+        case waits.only_sleeps when true then 'sleeping' when false then 'awaiting_signal' end end;
+    end if;
+  end if;
+  return case when subject.has_failed then 'retrying' end;
+end
 $$;
 
 create or replace function _sweep_is_done(queue_id bigint, unix_time double precision)
@@ -4488,6 +5636,37 @@ begin
 end
 $$;
 
+create or replace function _sweep_retry_states(n integer)
+returns boolean
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+  due constant tid[] := array(
+    select s.ctid from retry_state s
+    where s.sweep_at <= clock
+    order by s.sweep_at
+    limit n
+    for update skip locked);
+begin
+  if cardinality(due) = 0 then
+    return false;
+  end if;
+  delete from retry_state s
+  where s.ctid = any (due) and not exists (select from _stored_job(s.job_id, clock) offset 0);
+  update retry_state s set sweep_at = clock + interval '6 hours' where s.ctid = any (due);
+  return cardinality(due) = n;
+end
+$$;
+
+comment on function _sweep_retry_states is 'Private: checks up to n rows of retry_state, deletes those whose job is no longer stored, and returns whether more may be due.';
+
 create or replace function _sweep_side_rows(n integer)
 returns boolean
 language plpgsql
@@ -4499,7 +5678,7 @@ begin
     _sweep_errors(n), _sweep_run_limits(n), _sweep_external_ids(n), _sweep_suspects(n),
     _sweep_attempt_starts(n), _sweep_job_retentions(n), _sweep_group_limits(n), _sweep_steps(n),
     _sweep_failure_hooks(n), _sweep_follow_ups(n), _sweep_step_failures(n),
-    _sweep_crash_counts(n), _sweep_stopping_leases(n)]);
+    _sweep_crash_counts(n), _sweep_stopping_leases(n), _sweep_retry_states(n)]);
 end
 $$;
 
@@ -4733,6 +5912,30 @@ Example:
   select pgq_sql.create_queue('reports');
   select pgq_sql.claim_delay_ms(queue => 'reports', max_ms => 5000);
   -- 5000
+$comment$;
+
+comment on function count_substates is $comment$
+Counts the jobs that are retrying, sleeping or awaiting a signal.
+
+These substates select some of the `ready` and `scheduled` jobs. A job has at most one.
+
+- `retrying`: The job's last attempt failed or its lease expired, and it waits for the next attempt.
+  A release is not an attempt, so it does not change this, unless it follows a failure that
+  `fail_step` or `save_retry_state` has recorded. A redriven job is not retrying.
+- `sleeping`: The job was released until the end of a sleep.
+- `awaiting_signal`: The job was released until a signal, whether or not it also sleeps.
+
+Arguments:
+  queue: The queue to count. Null means all queues that have such a job or an inexact count.
+  bound: How many due jobs and how many scheduled jobs to read per priority, at least 1. At this
+    limit, `exact` is false and the counts are lower bounds, which include a sample of further jobs.
+
+Errors: JQ001, 22023.
+
+Example:
+  select pgq_sql.retry(job_id => 1, token => 1, error => 'timeout');
+  select retrying, sleeping, exact from pgq_sql.count_substates('emails');
+  -- 1 | 0 | t
 $comment$;
 
 create or replace function create_queue(
@@ -5012,6 +6215,44 @@ Example:
   -- existing
 $comment$;
 
+create or replace function get_retry_state(job_id bigint)
+returns table (retries integer, failures integer, state jsonb)
+language plpgsql
+stable
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_column
+begin
+  perform _check_not_null('job_id', get_retry_state.job_id);
+  return query
+  select s.retries, s.failures, s.state
+  from retry_state s
+  where s.job_id = get_retry_state.job_id
+    and exists (select from _stored_job(get_retry_state.job_id, _now()));
+end
+$$;
+
+comment on function get_retry_state is $comment$
+Returns what `save_retry_state` has stored for a job, or no row.
+
+`failures` is the number of the latest retries that had an error.
+
+Arguments:
+  job_id: A live, dead or done job.
+
+Errors: 22023.
+
+Example:
+  select pgq_sql.save_retry_state(job_id => 1, token => 1, retries => 1, error => 'timeout');
+  select retries, failures from pgq_sql.get_retry_state(job_id => 1);
+  -- 1 | 1
+$comment$;
+
 comment on function grant_access is $comment$
 Grants a capability to a role.
 
@@ -5260,6 +6501,98 @@ begin
 end
 $$;
 
+create or replace function queue_metrics()
+returns table (
+  queue text,
+  dropped boolean,
+  paused boolean,
+  ready bigint,
+  scheduled bigint,
+  waiting bigint,
+  suspended bigint,
+  running bigint,
+  dead bigint,
+  exact boolean,
+  oldest_ready interval,
+  retrying bigint,
+  sleeping bigint,
+  awaiting_signal bigint,
+  substates_exact boolean,
+  retrying_attempts integer,
+  dead_letter_queue text,
+  dead_letters bigint,
+  dead_letters_exact boolean,
+  deaths bigint,
+  last_death_at timestamptz
+)
+language plpgsql
+stable
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_column
+declare
+  recently constant timestamptz := _now() - interval '1 hour';
+begin
+  return query
+  with substates as (
+    select s.queue_id,
+      count(*) filter (where s.substate = 'retrying') as retrying,
+      count(*) filter (where s.substate = 'sleeping') as sleeping,
+      count(*) filter (where s.substate = 'awaiting_signal') as awaiting_signal,
+      bool_and(s.job_id is not null) as exact,
+      max((select _failed_runs(j.id, j.attempt, j.last_error) from job j where j.id = s.job_id))
+        filter (where s.substate = 'retrying') as attempts
+    from _scan_substates(array(select q.id from queue q where q.current), 1000, waits => true) s
+    group by s.queue_id
+  ), died as (
+    select d.queue, sum(d.deaths)::bigint as deaths, max(d.last_at) as last_at
+    from death_count d
+    group by d.queue
+  ), living as (
+    select q.id, q.name, s.*
+    from queue q, queue_stats(q.name) s
+    where q.current
+  )
+  select coalesce(q.name, d.queue) collate "default", q.id is null, q.paused, q.ready, q.scheduled,
+    q.waiting, q.suspended, q.running, q.dead, q.exact, q.oldest_ready,
+    coalesce(s.retrying, 0), coalesce(s.sleeping, 0), coalesce(s.awaiting_signal, 0),
+    s.exact is not false, coalesce(s.attempts, 0),
+    l.dead_letter_queue, coalesce(l.count, 0), l.exact is not false,
+    coalesce(d.deaths, 0), d.last_at
+  from living q
+  full join died d on d.queue = q.name collate "C"
+  left join substates s on s.queue_id = q.id
+  left join count_dead_letters() l on l.origin = q.name collate "C"
+  where q.id is not null or d.last_at > recently
+  order by coalesce(q.name, d.queue) collate "C";
+end
+$$;
+
+comment on function queue_metrics is $comment$
+Returns one row of figures for each queue, for a metrics exporter.
+
+The columns from `paused` to `oldest_ready` are those of `queue_stats`. The next four are those of
+`count_substates`, and `retrying_attempts` is the highest number of attempts that a retrying job has
+used, plus the failures that `fail_step` or `save_retry_state` has counted. The three columns about
+dead letters are those of `count_dead_letters`. Each count has the default bound of its function.
+
+`deaths` counts every job that has died in a queue of this name on this server, also as a dead
+letter. It is exact, and does not fall when dead jobs are redriven or deleted. An import adds
+nothing to it. `last_death_at` is null if it is 0.
+
+A dropped queue has a row for an hour after its last death. `dropped` is then true, and the columns
+of `queue_stats` are null.
+
+Example:
+  select ready, retrying, deaths from pgq_sql.queue_metrics() where queue = 'emails';
+  -- 1 | 0 | 1
+$comment$;
+
 create or replace function redrive(
   dead_ids bigint[] default null,
   queue text default null,
@@ -5471,6 +6804,114 @@ Errors: 25001 above READ COMMITTED.
 
 Example:
   select pgq_sql.repair();
+$comment$;
+
+create or replace function save_retry_state(
+  job_id bigint,
+  token bigint,
+  retries integer,
+  state jsonb default null,
+  error text default null
+)
+returns text
+language plpgsql
+volatile
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_variable
+declare
+  settings bigint;
+  max_bytes integer;
+  stored retry_state;
+  failures integer;
+begin
+  if num_nulls(job_id, token, retries) > 0 or retries < 0 then
+    raise exception 'job_id and token must not be null, and retries must be at least 0'
+      using errcode = '22023';
+  end if;
+
+  -- Only an error changes the job's row. The weaker lock does not wait for a transaction in which
+  -- the handler is adding children.
+  if error is null then
+    select j.settings into settings from job j
+    where j.id = job_id and j.token = token and j.lease_until > _now()
+    for key share;
+  else
+    select j.settings into settings from job j
+    where j.id = job_id and j.token = token and j.lease_until > _now()
+    for no key update;
+  end if;
+  if not found then
+    return _lost_or_gone(job_id);
+  end if;
+
+  -- The state may hold the arguments of a whole call, and a description of the error beside them.
+  select q.max_payload + 65536 into max_bytes from queue q where q.version = settings;
+  if not _fits(state, max_bytes) then
+    raise exception 'the retry state is too large'
+      using errcode = 'JQ007',
+        detail = format('job %s: it has %s bytes as JSON text', job_id, octet_length(state::text)),
+        hint = format('The limit is %s bytes, which is max_payload plus 65536.', max_bytes);
+  end if;
+
+  select * into stored from retry_state s where s.job_id = job_id for update;
+  if retries <= coalesce(stored.retries, 0) then
+    -- This is no new retry, so a repeated call records its error only once.
+    failures := least(coalesce(stored.failures, 0), retries);
+  elsif error is null then
+    failures := 0;
+  else
+    failures := coalesce(stored.failures, 0) + 1;
+    perform _record_errors(array[job_id], array[error]);
+    update job j set last_error = left(error, 8192) where j.id = job_id;
+  end if;
+
+  insert into retry_state (job_id, sweep_at, retries, failures, state)
+  values (job_id, _now() + interval '10 minutes', retries, failures, state)
+  on conflict on constraint retry_state_pkey do update
+  set retries = excluded.retries, failures = excluded.failures, state = excluded.state;
+  if schema_version() < '0007' then
+    -- A downgrade that found no such state has committed since this call began.
+    raise exception 'the schema was downgraded to a release without retry states'
+      using errcode = 'JQ006';
+  end if;
+  return 'saved';
+end
+$$;
+
+comment on function save_retry_state is $comment$
+Stores the number of a running job's retries, for a consumer that counts them itself.
+
+Call it before you `release` the job, and read the values with `get_retry_state` after the next
+claim. Such a retry uses no attempt, so `max_attempts` limits only the runs that crash.
+
+If `retries` has increased and `error` is given, the error is added to the job's history, and the
+released job counts as `retrying`. A retry without an error, such as that of a job that polls, ends
+that substate. A call that does not increase `retries` records no error, so it is safe to repeat.
+
+A redrive, a restore or a replacement deletes the values, and a dead letter does not get them.
+
+Returns `saved`, or `lost` or `gone` as in `ack`.
+
+Arguments:
+  job_id: The job, as `claim` returned it.
+  token: The token of the lease, as `claim` returned it.
+  retries: The number of retries, including the one that follows this run.
+  state: Any JSON value for the next run, which replaces the stored one. It may exceed the queue's
+    `max_payload` by 65536 bytes.
+  error: The error that has caused the retry, of which the first 8192 characters are stored.
+
+Errors: 22023, JQ007.
+
+Example:
+  select pgq_sql.save_retry_state(
+    job_id => 1, token => 1, retries => 1, state => '{"page": 2}', error => 'connection refused');
+  -- saved
 $comment$;
 
 create or replace function schedule(
@@ -5842,6 +7283,9 @@ $comment$;
 comment on table passed_producer is
   'Producers whose jobs commit below a head. Processed and deleted by _recover_late_jobs.';
 
+comment on table retry_state is
+  'Retries that use no attempt, including those of recently deleted jobs.';
+
 comment on table stopping_lease is 'Leases whose consumer has announced that it is stopping.';
 
 comment on column passed_producer.bucket is 'The time bucket in which the producers registered.';
@@ -5850,6 +7294,17 @@ comment on column passed_producer.lane_id is 'Id of the lane.';
 
 comment on column passed_producer.passed_at is
   'Database time of the insert. It keeps concurrent inserts from waiting for each other.';
+
+comment on column retry_state.failures is
+  'Number of the latest retries that had an error. A retry without one resets it to 0.';
+
+comment on column retry_state.job_id is 'Id of the job.';
+
+comment on column retry_state.retries is 'Number of retries, as the consumer counts them.';
+
+comment on column retry_state.state is 'JSON value that the consumer has left for the next run.';
+
+comment on column retry_state.sweep_at is 'When _sweep_retry_states next looks for the job.';
 
 comment on column stopping_lease.job_id is 'Id of the job, which may have ended since.';
 

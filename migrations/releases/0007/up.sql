@@ -19,6 +19,16 @@ create table if not exists stopping_lease (
   primary key (job_id, token)
 );
 
+create table if not exists retry_state (
+  job_id bigint primary key,
+  sweep_at timestamptz not null,
+  retries integer not null,
+  failures integer not null,
+  state jsonb
+);
+
+create index if not exists retry_state_sweep on retry_state (sweep_at);
+
 -- A role that could dump the schema before the upgrade can dump it afterwards.
 do $$
 declare
@@ -26,7 +36,7 @@ declare
 begin
   for statement in
     select format(
-      'grant select on passed_producer, stopping_lease to %s',
+      'grant select on passed_producer, retry_state, stopping_lease to %s',
       case x.grantee when 0 then 'public' else x.grantee::regrole::text end)
     from pg_class c
     cross join lateral aclexplode(c.relacl) x

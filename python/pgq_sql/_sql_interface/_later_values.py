@@ -41,6 +41,7 @@ _VALUES = (
     LaterValue('the capability "control"', "0005", 'capability = "control"'),
     LaterValue("the import of a failed step", "0005", 'unknown record type "step_failure"'),
     LaterValue("the import of on_failure", "0005", 'unknown record type "failure_hook"'),
+    LaterValue("the import of a retry state", "0007", 'unknown record type "retry_state"'),
     LaterValue("the import of a pause with an end", "0005", 'unknown field "paused_until"'),
     *(
         LaterValue(f'the setting "{name}"', option.release, f'reset names "{name}"')

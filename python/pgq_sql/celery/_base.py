@@ -4,11 +4,12 @@ from __future__ import annotations
 
 import logging
 import random
+import sys
 from collections.abc import Callable, Mapping, Sequence
 from contextvars import ContextVar
 from dataclasses import dataclass
 from datetime import datetime
-from functools import cached_property
+from functools import cached_property, partial
 from traceback import format_exception
 from typing import Any
 
@@ -61,6 +62,22 @@ class BaseTask(Options):
 
     MaxRetriesExceededError = exceptions.MaxRetriesExceededError
     _function: Callable[..., Any]
+    _has_warned_of_sharing = False
+
+    def __setattr__(self, name: str, value: object) -> None:
+        job = self.request._job
+        # A property decides itself where it keeps the value.
+        is_plain = not hasattr(getattr(type(self), name, None), "__set__")
+        if job and job.shares_process and is_plain and not self._has_warned_of_sharing:
+            vars(self)["_has_warned_of_sharing"] = True
+            log.warning(
+                "task %s sets self.%s, but the jobs of this process share the task object;"
+                " if the value belongs to one job, keep it on self.request, or start the worker"
+                " with --processes",
+                self.name,
+                name,
+            )
+        super().__setattr__(name, value)
 
     def __call__(self, /, *args: Any, **kwargs: Any) -> Any:
         return self.run(*args, **kwargs)
@@ -111,7 +128,8 @@ class BaseTask(Options):
     ) -> exceptions.Retry:
         """Run the job again later, and raise `Retry`, or return it without `throw`.
 
-        If no retry is left, this raises `exc`, or else `MaxRetriesExceededError`.
+        The run counts as failed if `exc` is given or the task is handling an exception. If no
+        retry is left, this raises `exc`, or else `MaxRetriesExceededError`.
         """
         _unsupported.reject_options(options)
         request = self.request
@@ -125,15 +143,37 @@ class BaseTask(Options):
         when = without_countdown if countdown is None else countdown
         delay = delay_until(when)
         retry = exceptions.Retry(f"retry in {delay.total_seconds():g} s", exc, when)
+        handled = sys.exception()
+        if handled is request._outer_error or isinstance(handled, exceptions.Retry):
+            handled = None
         request.next_run = NextRun(
             retry,
             delay,
             request.args if args is None else args,
             request.kwargs if kwargs is None else dict(kwargs),
+            handled if exc is None else _as_exception(exc),
         )
         if throw:
             raise retry
         return retry
+
+    def update_state(
+        self, task_id: str | None = None, state: str | None = None, meta: object = None
+    ) -> None:
+        """Set the `state` and the `info` that handles show while this run lasts, or after `Ignore`.
+
+        Outside a job, this does nothing. Raises EncodeError or PayloadTooLarge for `meta`.
+        """
+        request = self.request
+        if task_id is not None and str(task_id) != request.id:
+            raise TypeError(
+                "update_state applies only to the job that runs in this thread; to use it in"
+                " another thread, start that thread through contextvars.copy_context().run"
+            )
+        if not isinstance(state, str | None):
+            raise TypeError(f"state must be str, not {type(state).__name__}")
+        if request._job:
+            request._job.report(state or "STARTED", meta)
 
     def before_start(self, task_id: Any, args: Any, kwargs: Any) -> None:
         """A hook that precedes each run."""
@@ -162,38 +202,67 @@ class BaseTask(Options):
         return random.randint(0, int(seconds)) if self.retry_jitter else seconds  # noqa: S311
 
     def _run_once(
-        self, request: Request, convert: Callable[[Any], object], throw: bool = False
+        self, request: Request, keep: Callable[[Any], None] | None = None, throw: bool = False
     ) -> object:
-        """Run the task and its hooks. Return the converted result, or the `NextRun`.
+        """Run the task and its hooks. Return the result, or the `NextRun`.
 
-        With `throw`, no hook follows a failure.
+        `keep` receives the result before the hooks. With `throw`, no hook follows a failure.
         """
-        call = request.id, request.args, request.kwargs
+        request._outer_error = sys.exception()
         token = _requests.set((*_requests.get(), (self, request)))
         try:
             try:
-                self.before_start(*call)
+                self.before_start(request.id, request.args, request.kwargs)
                 value = self(*request.args, **request.kwargs)
-                result = convert(value)
+                if keep:
+                    keep(value)
             except postponements():
                 raise
             except Exception as error:
                 if request.next_run is None:
                     if not (throw or isinstance(error, exceptions.Ignore)):
-                        self.on_failure(error, *call, ExceptionInfo(error))
-                        self.after_return("FAILURE", error, *call, None)
-                    raise
+                        _call_hooks(request, partial(self._after_failure, request, error))
+                    if request.next_run is None:
+                        raise
+                    return request.next_run  # a hook has asked for it
                 if error is not request.next_run.retry:
                     log.exception("task %s failed after it had asked for a retry", self.name)
             # A call of retry counts even if the task has caught its exception.
-            if next_run := request.next_run:
-                self.on_retry(next_run.retry.exc, *call, ExceptionInfo(next_run.retry))
-                return next_run
-            self.on_success(value, *call)
-            self.after_return("SUCCESS", value, *call, None)
-            return result
+            if request.next_run:
+                _call_hooks(request, partial(self._after_retry, request, request.next_run.retry))
+                return request.next_run
+            _call_hooks(request, partial(self._after_success, request, value))
+            return request.next_run or value
         finally:
+            request._outer_error = None
             _requests.reset(token)
+
+    def _after_failure(self, request: Request, error: Exception) -> None:
+        self.on_failure(error, request.id, request.args, request.kwargs, ExceptionInfo(error))
+        self.after_return("FAILURE", error, request.id, request.args, request.kwargs, None)
+
+    def _after_retry(self, request: Request, retry: exceptions.Retry) -> None:
+        self.on_retry(retry.exc, request.id, request.args, request.kwargs, ExceptionInfo(retry))
+
+    def _after_success(self, request: Request, value: object) -> None:
+        self.on_success(value, request.id, request.args, request.kwargs)
+        self.after_return("SUCCESS", value, request.id, request.args, request.kwargs, None)
+
+
+def _call_hooks(request: Request, hooks: Callable[[], None]) -> None:
+    """Call the hooks that follow a run. A hook's `retry` ends them, and sets `next_run`."""
+    if request._job and request._job.has_timed_out():
+        return  # the outcome of this run no longer counts
+    try:
+        hooks()
+    except exceptions.Retry as raised:
+        if request.next_run is None or raised is not request.next_run.retry:
+            raise
+
+
+def _as_exception(exc: object) -> BaseException:
+    """Celery also accepts an exception's class, or any other value, as `exc`."""
+    return exc if isinstance(exc, BaseException) else exceptions.Retry(repr(exc))
 
 
 def postponements() -> tuple[type[Exception], ...]:

@@ -1,28 +1,43 @@
 """The registry that `shared_task` and `AsyncResult` use."""
 
 from collections.abc import Callable
+from typing import Any
 
 from .. import InvalidState
 from ..tasks import Tasks
 from . import _django
 
+DefaultBase = Callable[[], Any] | None
+"""Returns the default base class of an `App`, which it may have to import."""
+
 _tasks: Tasks | None = None
-_shared: dict[str, Callable[[Tasks], None]] = {}
+_default_base: DefaultBase = None
+_shared: dict[str, Callable[[Tasks, DefaultBase], None]] = {}
 """The function that registers each shared task, by the task's name."""
 
 
-def use(tasks: Tasks) -> None:
+def use(tasks: Tasks, base: DefaultBase = None) -> None:
     """Make a registry the current one, and add the shared tasks to it."""
-    global _tasks
-    _tasks = tasks
-    for register in _shared.values():
-        register(tasks)
+    global _tasks, _default_base
+    _tasks, _default_base = tasks, base
+    for register in list(_shared.values()):  # the import of `base` may add tasks
+        register(tasks, base)
 
 
-def share(name: str, register: Callable[[Tasks], None]) -> None:
+def is_current(tasks: Tasks) -> bool:
+    """Return whether shared tasks use this registry."""
+    return tasks is _tasks
+
+
+def default_base() -> DefaultBase:
+    """Return the default base class of the latest `App`, if there is one."""
+    return None if _find() is None else _default_base
+
+
+def share(name: str, register: Callable[[Tasks, DefaultBase], None]) -> None:
     """Add a task to the current registry, if there is one, and to each later one."""
     if (tasks := _find()) is not None:
-        register(tasks)
+        register(tasks, _default_base)
     elif name in _shared:
         raise InvalidState(f"task {name} is already registered", hint="Pass another name=.")
     _shared[name] = register

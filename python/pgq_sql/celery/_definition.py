@@ -7,6 +7,8 @@ from pathlib import Path
 from types import MethodType
 from typing import Any
 
+from .. import InvalidState
+from ..tasks import Tasks
 from . import _unsupported
 from ._base import Options
 from ._task import Task
@@ -15,15 +17,21 @@ _RETRY_KEYWORDS = inspect.signature(Task.retry).parameters.keys() - {"self", "ex
 
 
 def define(
-    function: Callable[..., Any], *, base: type[Task] = Task, bind: bool = False, **options: Any
+    function: Callable[..., Any],
+    default_base: Callable[[], type[Task]] | None,
+    /,
+    *,
+    base: type[Task] | None = None,
+    bind: bool = False,
+    **options: Any,
 ) -> Task:
     """Return a task that no registry has yet. Raises TypeError for what is not supported."""
     if not callable(function):
         raise TypeError(f"a task must be a function, not {type(function).__name__}; pass name=")
     if inspect.iscoroutinefunction(function) or inspect.isgeneratorfunction(function):
         raise TypeError(_unsupported.message("coroutine functions and generators"))
-    if not (isinstance(base, type) and issubclass(base, Task)):
-        raise TypeError("base must be a subclass of pgq_sql.celery.Task")
+    has_own_base = base is not None
+    base = checked_base("base", base) if has_own_base else _resolved(default_base)
     # An option may also set a hook, or an attribute that the base class declares.
     _unsupported.reject_options({key: options[key] for key in options if not hasattr(base, key)})
 
@@ -37,6 +45,7 @@ def define(
     task: Task = type(function.__name__, (base,), attributes)()
     _check_options(task)
     task._registered = {}
+    task._definition, task._default_base = attributes, None if has_own_base else base
     task._function = MethodType(function, task) if bind else function
     vars(task).update(
         __name__=function.__name__, __qualname__=function.__qualname__, __wrapped__=task._function
@@ -51,7 +60,42 @@ def define(
     return task
 
 
-def _check_options(task: Options) -> None:
+def register(task: Task, tasks: Tasks, default_base: Callable[[], type[Task]] | None) -> None:
+    """Give a task the default base class of a registry's `App`, and add it to the registry."""
+    if task._default_base is not None and task._default_base is not _resolved(default_base):
+        _change_base(task, tasks, _resolved(default_base))
+    task._register(tasks)
+
+
+def checked_base(name: str, base: object) -> type[Task]:
+    """Return a base class, or raise TypeError."""
+    if not (isinstance(base, type) and issubclass(base, Task)):
+        raise TypeError(f"{name} must be a subclass of pgq_sql.celery.Task")
+    return base
+
+
+def _resolved(default_base: Callable[[], type[Task]] | None) -> type[Task]:
+    return Task if default_base is None else default_base()
+
+
+def _change_base(task: Task, tasks: Tasks, base: type[Task]) -> None:
+    """The object must stay the same, because the application has already imported it."""
+    changed: type[Task] = type(type(task).__name__, (base,), task._definition)
+    _check_options(changed)
+    # The registry has taken these two options, and cannot change them.
+    if tasks in task._registered:
+        for name in ("queue", "time_limit"):
+            if getattr(changed, name) != getattr(type(task), name):
+                raise InvalidState(
+                    f"the base class cannot change the {name} of task {task.name}, which is"
+                    " already registered",
+                    hint="Pass the class to App as task_cls=.",
+                )
+    task.__class__, task._default_base = changed, base
+    changed.__init__(task)
+
+
+def _check_options(task: Options | type[Options]) -> None:
     names = *_unsupported.ATTRIBUTES, *_unsupported.ALREADY_SO
     _unsupported.reject_options({name: getattr(task, name, None) for name in names})
     _unsupported.reject_options(

@@ -1,6 +1,6 @@
 """The description of one run, and the times in it."""
 
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field
 from datetime import UTC, datetime, timedelta
 from socket import gethostname
@@ -16,6 +16,18 @@ class NextRun(NamedTuple):
     delay: timedelta
     args: Sequence[Any]
     kwargs: dict[str, Any]
+    cause: BaseException | None
+    """The exception after which the task retries. A task that polls has none."""
+
+
+class JobRun(NamedTuple):
+    """What a task needs of the job that it runs."""
+
+    report: Callable[[str, object], None]
+    """Stores the state and the `meta` of `Task.update_state`."""
+    has_timed_out: Callable[[], bool]
+    shares_process: bool
+    """Whether other jobs can use the task object at the same time."""
 
 
 @dataclass
@@ -35,6 +47,10 @@ class Request:
     next_run: NextRun | None = None
     retry_limit: int | None = None
     """The `max_retries` that this run has passed to `Task.retry`."""
+    _job: JobRun | None = field(default=None, repr=False)
+    """None in a direct call and in `Task.apply`."""
+    _outer_error: BaseException | None = field(default=None, repr=False)
+    """The exception that the caller of `apply` or of an eager call is handling."""
 
     def __getattr__(self, name: str) -> Any:
         if self.headers and name in self.headers:

@@ -1,8 +1,15 @@
 """How a job stores a call, its retries and its exception.
 
 The payload has the arguments by name, as that of a typed task does. The header `celery` has the
-id, the expiry and the names of the arguments that were passed by position. The key `celery` of
-the progress has what one run leaves for the next run and for `AsyncResult`.
+id, the expiry and the names of the arguments that were passed by position.
+
+The saved values are what one run leaves for the next run and for `AsyncResult`:
+
+    retries       the number of retries
+    call          the arguments, if `retry` has changed them
+    retried_for   the argument `exc` of the last retry
+    failed_with   the final exception
+    report        the arguments of the last `update_state`
 """
 
 import sys
@@ -24,10 +31,57 @@ IGNORED = {"ignored": True}
 EXPIRED = "the task has expired"
 """The error of a job that did not start before `expires`."""
 
+Outcomes = dict[int, tuple[object, str]]
+"""The result or exception and the state of each job that has ended, by job id."""
+
+TEXT_LIMIT = 2000
+"""The length of an exception's stored arguments or message, in characters."""
+
 
 def own_part(stored: object) -> dict[str, Any]:
     """Return the adapter's part of a job's headers or progress."""
-    return dict(stored.get(KEY, {})) if isinstance(stored, dict) else {}
+    part = stored.get(KEY) if isinstance(stored, dict) else None
+    return dict(part) if isinstance(part, dict) else {}
+
+
+def is_copy(progress: object) -> bool:
+    """Return whether a job's progress is only a copy of the saved values."""
+    return isinstance(progress, dict) and progress.keys() == {KEY}
+
+
+def saved_values(progress: object, retries: int | None, state: object) -> dict[str, Any]:
+    """Return the saved values, from the progress and the retry state, whichever is later.
+
+    The progress is later if a worker of package 0.6 has retried the job.
+    """
+    copy = own_part(progress)
+    if retries is None or retries < copy.get("retries", 0):
+        return copy
+    # Such a worker also adds `failed_with` to the copy, without changing the number.
+    same_run = copy if retries == copy.get("retries", 0) else {}
+    return {**same_run, **(state if isinstance(state, dict) else {}), "retries": retries}
+
+
+def encode_report(retries: int, state: str, meta: object) -> dict[str, Any]:
+    """Describe a call of `update_state`. The number of retries identifies its run."""
+    if isinstance(meta, BaseException):
+        return {"run": retries, "state": state, "exception": encode_exception(meta)}
+    return _json.encode({"run": retries, "state": state, "meta": meta})
+
+
+def reported(saved: Mapping[str, Any]) -> tuple[object, str] | None:
+    """Return the `meta` and the state that the job's latest run has reported, if any."""
+    report = saved.get("report")
+    if report is None or report["run"] != saved.get("retries", 0):
+        return None
+    if "exception" in report:
+        return decode_exception(report["exception"]), report["state"]
+    return _json.decode(report)["meta"], report["state"]
+
+
+def dropped_result(error: Exception) -> dict[str, Any]:
+    """Return what is stored in place of a result that could not be encoded."""
+    return _json.encode({"result": None, "dropped": str(error).partition("\n")[0][:200]})
 
 
 def encode_call(
@@ -52,14 +106,15 @@ def decode_call(
     return [*(kwargs.pop(name) for name in positional), *kwargs.pop(REST, ())], kwargs
 
 
-def encode_exception(error: BaseException) -> dict[str, Any]:
+def encode_exception(error: object) -> dict[str, Any]:
     """Describe an exception. Its message replaces arguments that are long or cannot be stored."""
-    limit = 2000
+    if not isinstance(error, BaseException):
+        return {}  # see `_base._as_exception`
     kind = {"module": type(error).__module__, "class": type(error).__qualname__}
     with suppress(EncodeError):
-        if len(str(whole := _json.encode({**kind, "args": error.args}))) <= limit:
+        if len(str(whole := _json.encode({**kind, "args": error.args}))) <= TEXT_LIMIT:
             return whole
-    return _json.encode({**kind, "args": [str(error)[:limit]]})
+    return _json.encode({**kind, "args": [str(error)[:TEXT_LIMIT]]})
 
 
 def decode_exception(stored: Mapping[str, Any]) -> Exception | None:

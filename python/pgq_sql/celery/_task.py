@@ -29,6 +29,10 @@ class Task(BaseTask):
     _signature: Signature
     _positional: list[str]
     _registered: dict[typed.Tasks, typed.Task[..., Any, Any]]
+    _definition: dict[str, Any]
+    """The attributes that the decorator adds to the base class."""
+    _default_base: type[Task] | None
+    """The base class that the task has from its `App`. None if the decorator has `base=`."""
     _own_tasks: typed.Tasks | None = None
     """The registry of the task's `App`. A shared task has none."""
 
@@ -102,7 +106,7 @@ class Task(BaseTask):
         request = Request(task_id, self.name, args or (), dict(kwargs or {}), retries, headers)
         request.called_directly, request.is_eager = False, True
         try:
-            while isinstance(outcome := self._run_once(request, lambda one: one, throw), NextRun):
+            while isinstance(outcome := self._run_once(request, throw=throw), NextRun):
                 request = replace(request, args=outcome.args, kwargs=outcome.kwargs, next_run=None)
                 request.retries += 1
                 request.retry_limit = None

@@ -22,12 +22,10 @@ _REPLACED = {
     "import the modules of the tasks; in Django, the worker finds tasks.py": "autodiscover_tasks",
     "use AsyncResult(id).revoke(), Client or the pgq command": "control",
     "use client.enqueue(queue, arguments, headers={'task': name})": "send_task",
-    "decorate a function, and pass a subclass of pgq_sql.celery.Task as base=": (
-        "Task register_task"
-    ),
+    "decorate a function, and pass a subclass of pgq_sql.celery.Task as base=": "register_task",
+    "remove the call, because shared tasks use the latest App": "set_default set_current",
     "use bind=True": "current_task",
     "compare the state with a string, such as 'SUCCESS'": "states",
-    "use pgq_sql.tasks.current_job().set_progress(...)": "update_state",
     "give the task a queue of its own that has a rate limit": "rate_limit",
     "use time_limit, which raises nothing in the task": (
         "soft_time_limit SoftTimeLimitExceeded TimeLimitExceeded"
@@ -52,7 +50,7 @@ _REPLACED = {
 }
 INSTEAD = {name: advice for advice, names in _REPLACED.items() for name in names.split()}
 
-METHODS = ("s", "si", "signature", "subtask", "chunks", "map", "starmap", "replace", "update_state")
+METHODS = ("s", "si", "signature", "subtask", "chunks", "map", "starmap", "replace")
 """The methods of a task that fail when they are called."""
 
 ATTRIBUTES = (

@@ -3,21 +3,31 @@
 from __future__ import annotations
 
 import logging
-import re
 from contextlib import suppress
 from traceback import format_exception
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, NamedTuple
 from uuid import UUID
 
-from .. import Client, JobFailed, QueueNotFound, ResultNotKept, WaitTimeout
+from .. import Client, JobFailed, JobResult, JobState, NotAllowed, ResultNotKept, WaitTimeout
 from ..tasks import TaskJob, Tasks
-from . import _current, _json, _stored, _unsupported, exceptions
+from . import _current, _json, _lookup, _stored, _unsupported, exceptions
 
 log = logging.getLogger("pgq_sql.client")
 
+_NOT_STORED = "the task has succeeded, but its result is not stored"
+
+
+class _Status(NamedTuple):
+    state: str
+    value: Any = None
+    """The result, the exception or the reported `meta`."""
+    has_ended: bool = True
+    is_error: bool = False
+    """Whether `get` raises the value."""
+
 
 class AsyncResult:
-    """The job that has an id, in the queues of the latest `App` or of Django."""
+    """The job that has an id, in the database of the latest `App` or of Django."""
 
     def __init__(self, id: str | UUID) -> None:  # noqa: A002
         self.id = self.task_id = str(id)
@@ -45,20 +55,20 @@ class AsyncResult:
     def state(self) -> str:
         """PENDING, STARTED, RETRY, SUCCESS, FAILURE, IGNORED or REVOKED.
 
-        An unknown id is PENDING.
+        An unknown id is PENDING. `Task.update_state` replaces STARTED and IGNORED.
         """
-        return self._read()[0]
+        return self._read().state
 
     @property
     def result(self) -> Any:
-        """The task's result or exception, or None if it has neither yet."""
-        return self._read()[1]
+        """The task's result or exception, else the `meta` of `Task.update_state`, else None."""
+        return self._read().value
 
     @property
     def traceback(self) -> str | None:
         """The traceback of a task that has failed, or None."""
-        state, error = self._read()
-        if state != "FAILURE":
+        state, error, *_ = self._read()
+        if state != "FAILURE" or not isinstance(error, BaseException):
             return None
         for one in (error.__cause__, error):
             if isinstance(one, JobFailed) and one.error:
@@ -70,7 +80,7 @@ class AsyncResult:
 
     def ready(self) -> bool:
         """Return whether the job has ended."""
-        return self.state in ("SUCCESS", "FAILURE", "IGNORED", "REVOKED")
+        return self._read().has_ended
 
     def successful(self) -> bool:
         """Return whether the state is SUCCESS."""
@@ -83,15 +93,16 @@ class AsyncResult:
     def get(self, timeout: float | None = None, propagate: bool = True, **options: object) -> Any:
         """Wait for the result. Raises the task's exception, or returns it without `propagate`.
 
-        The exception is `JobFailed` if this process has not imported the original's class.
+        The exception is `JobFailed` if this process has not imported the original's class. If
+        the task has succeeded but its result is not stored, it is `EncodeError` or `ResultNotKept`.
         """
         _unsupported.reject_options(options)
         if self._is_ignored:
             return None
-        state, value = self._wait(timeout)
-        if propagate and state == "FAILURE":
-            raise value
-        return value
+        status = self._wait(timeout)
+        if propagate and status.is_error:
+            raise status.value
+        return status.value
 
     wait = get
     forget = _unsupported.method("forget")
@@ -101,7 +112,7 @@ class AsyncResult:
         _unsupported.reject_options(options)
         if (job_id := self._job_id()) is None:
             log.warning("task %s is not revoked, because no job has that id", self.id)
-        elif not terminate and self.state == "STARTED":
+        elif not terminate and (job := self._client().get_job(job_id)) and job.state == "running":
             log.warning("task %s is not revoked, because it runs; pass terminate=True", self.id)
         else:
             self._client().cancel(job_id, cascade=True)
@@ -112,25 +123,19 @@ class AsyncResult:
     def _job_id(self) -> int | None:
         if self._job:
             return self._job.job_id
-        for queue in (self._tasks or _current.require()).queues:
-            with suppress(QueueNotFound):
-                if job := self._client().get_job_by_external_id(queue, self.id):
-                    # A job in another queue is the dead letter of the one that had the id.
-                    return job.job_id if job.queue == queue else int(job.payload["job_id"])
-        numbered = re.fullmatch(_stored.JOB_PREFIX + r"(\d{1,18})", self.id)
-        return int(numbered[1]) if numbered else None
+        return _lookup.job_with_id(self._tasks or _current.require(), self.id)
 
-    def _read(self) -> tuple[str, Any]:
-        """Return the state, and the result or the exception."""
+    def _read(self) -> _Status:
         client, job_id = self._client(), self._job_id()
         if job_id is None or (found := client.get_result(job_id)) is None:
-            return "PENDING", None
+            return _Status("PENDING", has_ended=False)
         if found.state == "done":
-            return _decoded(found.result)
+            return self._of_done(job_id, found)
         if found.state == "cancelled" or found.error == _stored.EXPIRED:
-            return "REVOKED", exceptions.TaskRevokedError(f"task {self} is revoked", job_id=job_id)
+            revoked = exceptions.TaskRevokedError(f"task {self} is revoked", job_id=job_id)
+            return _Status("REVOKED", revoked)
         job = client.get_job(job_id)
-        saved = _stored.own_part(job and job.progress)
+        saved = self._saved(job)
         if found.state == "dead":
             headline = (found.error or str(found.reason)).partition("\n")[0]
             failed = JobFailed(
@@ -141,16 +146,45 @@ class AsyncResult:
                 letter_id=found.letter_id,
             )
             if (original := _stored.decode_exception(saved.get("failed_with", {}))) is None:
-                return "FAILURE", failed
+                return _Status("FAILURE", failed, is_error=True)
             original.__cause__ = failed  # it shows the worker's traceback
-            return "FAILURE", original
+            return _Status("FAILURE", original, is_error=True)
         if job and job.state == "running":
-            return "STARTED", None
+            meta, state = _stored.reported(saved) or (None, "STARTED")
+            return _Status(state, meta, has_ended=False)
         if saved.get("retries"):
-            return "RETRY", _stored.decode_exception(saved.get("retried_for", {}))
-        return "PENDING", None
+            error = _stored.decode_exception(saved.get("retried_for", {}))
+            return _Status("RETRY", error, has_ended=False)
+        return _Status("PENDING", has_ended=False)
 
-    def _wait(self, timeout: float | None) -> tuple[str, Any]:
+    def _of_done(self, job_id: int, found: JobResult) -> _Status:
+        if found.result == _stored.IGNORED:
+            saved = self._saved(self._client().get_job(job_id))
+            return _ended(*_stored.reported(saved) or (None, "IGNORED"))
+        if found.result is not None:
+            return _succeeded(found.result)
+        # With ignore_result, the job has kept JSON null. A typed task may have no result at all.
+        job = None if found.kept else self._client().get_job(job_id)
+        if job is None or _stored.KEY not in (job.headers or {}):
+            return _Status("SUCCESS")
+        error = ResultNotKept(
+            f"{_NOT_STORED}: job {job_id} has none",
+            hint="The result exceeds the queue's max_payload, or the task acked the job itself.",
+        )
+        return _Status("SUCCESS", error, is_error=True)
+
+    def _saved(self, job: JobState | None) -> dict[str, Any]:
+        """Return what the job's runs have saved."""
+        if job is None:
+            return {}
+        client = self._client()
+        # A role with its own grants for single functions may lack this one.
+        with suppress(NotAllowed):
+            if client.schema_version() >= "0007" and (found := client.get_retry_state(job.job_id)):
+                return _stored.saved_values(job.progress, found.retries, found.state)
+        return _stored.own_part(job.progress)
+
+    def _wait(self, timeout: float | None) -> _Status:
         """Like `_read`, after the job has ended."""
         if (job_id := self._job_id()) is None:
             raise ResultNotKept(f"no job has the id {self.id}")
@@ -160,8 +194,18 @@ class AsyncResult:
         except WaitTimeout as error:
             raise exceptions.TimeoutError(str(error), hint=error.hint) from None
         except JobFailed as error:
-            return "FAILURE", self.result if self.ready() else error
-        return _decoded(value)
+            status = self._read()
+            return _Status("FAILURE", status.value if status.has_ended else error, is_error=True)
+        except ResultNotKept:
+            # A TaskJob also raises this if the job is done without its result.
+            if not (status := self._read()).has_ended:
+                raise
+            return status
+        if value is None or value == _stored.IGNORED:
+            # The job's row says more, unless the job's history has just expired.
+            status = self._read()
+            return status if status.has_ended else _Status("SUCCESS")
+        return _succeeded(value)
 
 
 class EagerResult(AsyncResult):
@@ -169,23 +213,33 @@ class EagerResult(AsyncResult):
 
     def __init__(self, task_id: str, value: object, state: str) -> None:
         super().__init__(task_id)
-        self._outcome = state, value
+        self._outcome = _ended(value, state)
 
     def _job_id(self) -> None:
         return None
 
-    def _read(self) -> tuple[str, Any]:
+    def _read(self) -> _Status:
         return self._outcome
 
-    def _wait(self, timeout: float | None) -> tuple[str, Any]:  # noqa: ARG002
+    def _wait(self, timeout: float | None) -> _Status:  # noqa: ARG002
         return self._outcome
 
 
-def _decoded(stored: Any) -> tuple[str, Any]:
-    """Return the state and the result of a job that is done."""
-    if stored == _stored.IGNORED:
-        return "IGNORED", None
-    return "SUCCESS", None if stored is None else _json.decode(stored)["result"]
+def _ended(value: object, state: str) -> _Status:
+    """Return the status for a final state, which `update_state` may have set with any value."""
+    if state != "FAILURE":
+        return _Status(state, value)
+    is_exception = isinstance(value, BaseException)
+    error = value if is_exception else JobFailed(f"the task has reported a failure: {value!r}")
+    return _Status(state, error, is_error=True)
+
+
+def _succeeded(result: Any) -> _Status:
+    stored = _json.decode(result)
+    if "dropped" in stored:
+        error = exceptions.EncodeError(f"{_NOT_STORED}: {stored['dropped']}")
+        return _Status("SUCCESS", error, is_error=True)
+    return _Status("SUCCESS", stored["result"])
 
 
 if not TYPE_CHECKING:

@@ -12,6 +12,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from typing import Any
 
+from .._db._json import dumps as json_text
 from ._application import Rebuildable
 from ._core._listener import PROBE_CHANNEL
 from ._host import _django
@@ -23,9 +24,12 @@ from ._host._django_setup import (
 )
 from ._host._exit import after_child_exit, event_loop, limit_exit
 from ._host._signals import handle_signals
+from ._job._error_text import describe
 from ._job._framework_ack import FrameworkAck, result_encoder
+from ._job._held_job import context_of
+from ._job._outcomes import RecordedRetry
 from ._job._settlements import is_fatal
-from ._job._traceback import is_library
+from ._job._traceback import from_handler, is_library
 from ._options import FailureOptions, Options, TaskDeclarations
 from ._runners._context import adopt
 from ._runners._coroutines import in_thread
@@ -34,6 +38,7 @@ from ._runtime._encoded import Encoded, decoded, passing_json_through
 from ._runtime._failures import log_failure, new_thread
 from ._runtime._log import log, log_job
 from ._runtime._timings import TIMINGS
+from ._steps._own_retries import OwnRetries
 from ._worker import DRAIN_TIMEOUT, SWEEP_INTERVAL, AsyncWorker, Worker
 
 

@@ -1,6 +1,7 @@
 -- _insert_restored_job: makes a live job from a history row. Returns restored or suspended.
 --
--- Locks:  as _register_producer, _reset_side_rows and _restore_links.
+-- Locks:  as _register_producer, _reset_side_rows and _restore_links; the job's row of
+--         retry_state, for which it can wait for a sweep.
 -- Raises: as _restore_links.
 -- Notes:  Only _cancel_dependent keeps the links to a job's prerequisites. Such a job waits for
 --         them again, and is held while one is failed. Any other job that had some is suspended.
@@ -26,6 +27,7 @@ begin
   restored := _reenter_job(
     restored, 'restore', _register_producer(restored.lane_id), settings.expires_in);
   perform _reset_side_rows(array[ended.id], options => false);
+  delete from retry_state s where s.job_id = ended.id;
   perform _add_lane(restored.lane_id, restored.group_key is not null, has_links and suspended);
   -- Release 0001 stored no restore_data.
   if ended.restore_data is null then

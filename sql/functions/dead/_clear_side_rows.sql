@@ -22,6 +22,7 @@ begin
   delete from job_step s where s.job_id = job_id;
   delete from job_wait w where w.job_id = job_id;
   delete from step_failure f where f.job_id = job_id;
+  delete from retry_state s where s.job_id = job_id;
   perform _reset_side_rows(array[job_id], options => true);
 end
 $$;

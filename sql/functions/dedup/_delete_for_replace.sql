@@ -2,6 +2,7 @@
 -- job is running, has children or no longer exists.
 --
 -- Locks:  the job's row; waits for a concurrent claim. As _reset_side_rows and _reset_steps.
+--         Its row of retry_state, for which it can wait for a sweep.
 -- Raises: nothing.
 create or replace function _delete_for_replace(job_id bigint)
 returns job
@@ -28,6 +29,7 @@ begin
   end if;
   if deleted.token > 0 or _has_side_rows(deleted) then
     perform _reset_side_rows(array[deleted.id], options => _has_side_rows(deleted));
+    delete from retry_state s where s.job_id = deleted.id;
   end if;
   return case when deleted.id is not null then _reset_steps(deleted) end;
 end

@@ -58,7 +58,8 @@ begin
 
   return query
   with seen as materialized (
-    select j.lane_id, q.name, j.id, j.attempt, j.run_at, j.lease_until,
+    select j.lane_id, q.name, j.id, j.run_at, j.lease_until,
+      _failed_runs(j.id, j.attempt, j.last_error) as failures,
       case when j.token > 0 and j.lease_until is null and j.headers ? 'task'
         and (select * from _has_unknown_task(j.id, j.token, j.last_error, j.run_at, clock))
         then left(j.headers ->> 'task', 200)
@@ -72,7 +73,7 @@ begin
     cross join _first_jobs(l.id, r.earliest, r.latest, _lane_sample_size()) j
     where q.current
   ), attempted as (
-    select s.lane_id, s.id, s.attempt, s.lease_until from seen s where s.attempt > 0
+    select s.lane_id, s.id, s.failures, s.lease_until from seen s where s.failures > 0
     union all
     select backlog.lane_id, j.*
     from (
@@ -80,14 +81,14 @@ begin
       group by s.lane_id having count(*) = _lane_sample_size()
     ) backlog
     cross join lateral (
-      select r.id, r.attempt, r.lease_until
+      select r.id, _failed_runs(r.id, r.attempt, r.last_error) as failures, r.lease_until
       from job r
       where r.lane_id = backlog.lane_id and r.lane_id > 0
         and r.run_at between backlog.run_at and clock
       order by r.run_at desc, r.id desc
       limit 100
     ) j
-    where j.attempt > 0
+    where j.failures > 0
   )
   (select 'warning', case when s.task is null then 'outbox fails' else 'unknown task' end,
     format('queue "%s"', s.name),
@@ -108,9 +109,9 @@ begin
   order by s.name, s.task)
   union all
   select * from _retry_findings(array(
-    select a.id from attempted a where a.attempt >= _failure_threshold()
+    select a.id from attempted a where a.failures >= _failure_threshold()
     union all
-    -- For jobs with fewer attempts, the finding needs only an example. A job that has failed can
+    -- For jobs with fewer failures, the finding needs only an example. A job that has failed can
     -- have reached a wait since then.
     select (
       select u.id from unnest(l.ids) u (id) where _substate(u.id, clock) = 'retrying' limit 1)

@@ -20,7 +20,7 @@ begin
   return query
   with retrying as (
     select j.id, _queue_of(j.lane_id) as queue_id,
-      j.attempt >= _failure_threshold() as keeps_failing
+      _failed_runs(j.id, j.attempt, j.last_error) >= _failure_threshold() as keeps_failing
     from job j
     where j.id = any (ids)
       -- The jobs of an outbox have their own finding.

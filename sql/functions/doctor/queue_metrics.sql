@@ -47,7 +47,7 @@ begin
       count(*) filter (where s.substate = 'sleeping') as sleeping,
       count(*) filter (where s.substate = 'awaiting_signal') as awaiting_signal,
       bool_and(s.job_id is not null) as exact,
-      max((select j.attempt from job j where j.id = s.job_id))
+      max((select _failed_runs(j.id, j.attempt, j.last_error) from job j where j.id = s.job_id))
         filter (where s.substate = 'retrying') as attempts
     from _scan_substates(array(select q.id from queue q where q.current), 1000, waits => true) s
     group by s.queue_id
@@ -80,8 +80,8 @@ Returns one row of figures for each queue, for a metrics exporter.
 
 The columns from `paused` to `oldest_ready` are those of `queue_stats`. The next four are those of
 `count_substates`, and `retrying_attempts` is the highest number of attempts that a retrying job has
-used. The three columns about dead letters are those of `count_dead_letters`. Each count has the
-default bound of its function.
+used, plus the failures that `fail_step` or `save_retry_state` has counted. The three columns about
+dead letters are those of `count_dead_letters`. Each count has the default bound of its function.
 
 `deaths` counts every job that has died in a queue of this name on this server, also as a dead
 letter. It is exact, and does not fall when dead jobs are redriven or deleted. An import adds

@@ -38,5 +38,8 @@ begin
   delete from step_failure f
   where f.ctid = any (array(
     select x.ctid from step_failure x where x.job_id = any (ids) for update skip locked));
+  delete from retry_state s
+  where s.ctid = any (array(
+    select x.ctid from retry_state x where x.job_id = any (ids) for update skip locked));
 end
 $$;

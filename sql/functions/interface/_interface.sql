@@ -51,6 +51,8 @@ as $$
       ('heartbeat', 'function', '{worker}', '0001', 'worker'),
       ('heartbeat_many', 'function', '{worker}', '0001', 'worker'),
       ('announce_stop', 'function', '{worker}', '0007', 'worker'),
+      ('save_retry_state', 'function', '{worker}', '0007', 'worker'),
+      ('get_retry_state', 'function', '{worker,observer,admin}', '0007', 'job'),
       ('require_lease', 'function', '{worker}', '0001', 'worker'),
       ('save_step', 'function', '{worker}', '0003', 'worker'),
       ('wait_for', 'function', '{worker}', '0003', 'worker'),

@@ -17,6 +17,7 @@
 --         expiry       restarts       restarts       kept              by the new call
 --         dedup key    dropped        kept           kept              kept
 --         steps        kept           kept           kept              deleted (_reset_steps)
+--         retry state  deleted        deleted        kept              deleted
 --
 --         A job that died only because of its parent has the entry "redrive with parent". It keeps
 --         a delay that has not passed, unless that is the backoff of a failed attempt.

@@ -8,5 +8,5 @@ create or replace function _may_have_substate(j job, clock timestamptz)
 returns boolean
 language sql
 immutable
-return (j.attempt > 0 or j.run_at > clock and _has_started(j.token))
+return (j.attempt > 0 or _has_started(j.token) and (j.run_at > clock or j.last_error is not null))
   and j.run_at < 'infinity' and (j.lease_until is null or j.lease_until <= clock);

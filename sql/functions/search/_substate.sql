@@ -4,7 +4,8 @@
 -- Locks:  none.
 -- Raises: nothing.
 -- Notes:  A release refunds its attempt, and a redrive or the ack of a parent resets the count. A
---         job without a lease therefore has attempts only if they failed.
+--         job without a lease therefore has attempts only if they failed. _failed_runs adds the
+--         failures after which the job was released.
 --         A job can have both failed attempts and open waits. It is in a wait if that began after
 --         the last failure, or chose the job's run time and had not timed out before the failure.
 create or replace function _substate(job_id bigint, clock timestamptz)
@@ -24,6 +25,7 @@ declare
   waits record;
 begin
   select j.attempt, j.run_at, j.lease_until, j.max_attempts, j.settings,
+    _failed_runs(j.id, j.attempt, j.last_error) > 0 as has_failed,
     exists (select from job_step s where s.job_id = j.id and s.depth = 0 offset 0) as has_steps
   into subject
   from job j where j.id = job_id;
@@ -33,7 +35,7 @@ begin
       (select q.max_attempts from queue q where q.version = subject.settings))
       and _max_crashes_error(job_id) is null then 'retrying' end;
   elsif subject.has_steps then
-    if subject.attempt > 0 then
+    if subject.has_failed then
       select e.failed_at into failed_at
       from job_error e where e.job_id = job_id order by e.number desc limit 1;
     end if;
@@ -50,6 +52,6 @@ begin
         case waits.only_sleeps when true then 'sleeping' when false then 'awaiting_signal' end end;
     end if;
   end if;
-  return case when subject.attempt > 0 then 'retrying' end;
+  return case when subject.has_failed then 'retrying' end;
 end
 $$;

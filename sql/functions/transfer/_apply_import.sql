@@ -100,6 +100,11 @@ begin
   from import_line l, jsonb_populate_record(null::step_failure, l.fields) r
   where l.type = 'step_failure';
 
+  insert into retry_state (job_id, sweep_at, retries, failures, state)
+  select _imported_id(r.job_id), _now(), r.retries, r.failures, l.fields -> 'state'
+  from import_line l, jsonb_populate_record(null::retry_state, l.fields - 'state') r
+  where l.type = 'retry_state';
+
   insert into link (job_id, on_id, child, outcome, error, result)
   select _imported_id(r.job_id), _imported_id(r.on_id), r.child, r.outcome, r.error,
     l.fields -> 'result'

@@ -38,7 +38,8 @@ begin
   join (
     values ('queue', '{version}'::text[]), ('link', '{job_id,on_id}'), ('error', '{job_id,number}'),
       ('step_failure', '{job_id,depth,name}'), ('external_id', '{queue,external_id}'),
-      ('group_setting', '{queue,group_key}'), ('group_starts', '{queue,group_key}')
+      ('group_setting', '{queue,group_key}'), ('group_starts', '{queue,group_key}'),
+      ('retry_state', '{job_id}')
   ) k (type, key) on k.type = l.type
   group by l.type, l.fields ->> k.key[1], l.fields ->> k.key[2], l.fields ->> k.key[3]
   having count(*) > 1

@@ -15,6 +15,7 @@ declare
   j job;
   t group_throttle;
   f step_failure;
+  r retry_state;
   invalid text;
 begin
   if fields - known <> '{}' then
@@ -113,6 +114,12 @@ begin
         or f.max_attempts < 1 or not isfinite(f.failed_at) or f.is_followed and not f.is_final
       then
         raise exception 'a field of the failure has an invalid value' using errcode = '22023';
+      end if;
+    when 'retry_state' then
+      r := jsonb_populate_record(r, given - 'state');
+      -- The upper limit leaves room for adding the job's attempts.
+      if r.failures not between 0 and least(r.retries, 1000000000) then
+        raise exception 'a field of the retry state has an invalid value' using errcode = '22023';
       end if;
     when 'unpark' then
       perform jsonb_populate_record(null::passed_over, given);

@@ -196,6 +196,13 @@ begin
   cross join lateral (select * from step_failure k where k.job_id = x.id offset 0) f
   order by f.job_id, f.depth, f.name;
 
+  return query
+  select (_to_record('retry_state', null, to_jsonb(s) - '{sweep_at,state}'::text[])
+    || _json_field('state', s.state))::text
+  from _exported_jobs(queue_ids, clock) x
+  cross join lateral (select * from retry_state k where k.job_id = x.id offset 0) s
+  order by s.job_id;
+
   -- A dead letter brings the links of the job that died.
   return query
   with recursive waiting (id) as (

@@ -27,6 +27,7 @@ begin
       ('failure_hook', 'failure_hook', '{}'),
       ('step', 'job_step', '{name}'),
       ('step_failure', 'step_failure', '{name}'),
+      ('retry_state', 'retry_state', '{}'),
       ('link', 'link', '{}'),
       ('dedup_key', 'dedup', '{queue}'),
       ('external_id', null, '{queue,external_id,job_id}'),

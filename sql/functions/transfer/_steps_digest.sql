@@ -1,4 +1,5 @@
--- _steps_digest: returns a hash of a job's steps, failures, waits and signals, or 0 without any.
+-- _steps_digest: returns a hash of a job's steps, failures, waits, signals and own retries, or 0
+-- without any.
 --
 -- Locks:  none.
 -- Raises: nothing.
@@ -24,6 +25,9 @@ begin
     select coalesce(bit_xor(hashtextextended(
       concat_ws(' ', f.depth, f.attempts, f.is_followed, f.name), 1)), 0)
     from step_failure f
-    where f.job_id = _steps_digest.job_id);
+    where f.job_id = _steps_digest.job_id) # (
+    select coalesce(bit_xor(hashtextextended(r.retries::text, 2)), 0)
+    from retry_state r
+    where r.job_id = _steps_digest.job_id);
 end
 $$;

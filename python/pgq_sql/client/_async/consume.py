@@ -9,8 +9,8 @@ from typing import Any
 from ..._db._caller_transaction import AsyncJoinable
 from ..._db._job_options import plain_options
 from ...errors import UnknownOption
-from ...models import Extension, Heartbeat, Job, Outcome, QueuePoll
-from ...words import Acked, Dead, Released, Retried
+from ...models import Extension, Heartbeat, Job, Outcome, QueuePoll, RetryState
+from ...words import Acked, Dead, Released, Retried, Saved
 from .base import BaseClient
 
 
@@ -287,6 +287,38 @@ class Consuming(BaseClient):
         """
         valid: int = await self._value(conn, "announce_stop", job_ids=job_ids, tokens=tokens)
         return valid
+
+    async def save_retry_state(
+        self,
+        job_id: int,
+        token: int,
+        retries: int,
+        state: object = None,
+        *,
+        error: str | None = None,
+        conn: AsyncJoinable | None = None,
+    ) -> Saved:
+        """Store the number of a claimed job's retries, before a `release` that uses no attempt.
+
+        With `error`, a new retry is added to the job's errors, and the job counts as retrying.
+        """
+        outcome: Saved = await self._value(
+            conn,
+            "save_retry_state",
+            job_id=job_id,
+            token=token,
+            retries=retries,
+            state=state,
+            error=error,
+        )
+        return outcome
+
+    async def get_retry_state(
+        self, job_id: int, *, conn: AsyncJoinable | None = None
+    ) -> RetryState | None:
+        """Return what `save_retry_state` has stored for a job, or None."""
+        rows = await self._rows(conn, "get_retry_state", job_id=job_id)
+        return RetryState(*rows[0]) if rows else None
 
     async def pop(self, queue: str, n: int = 1, *, conn: AsyncJoinable | None = None) -> list[Job]:
         """Claim and complete up to `n` ready jobs in one step, for at-most-once delivery."""

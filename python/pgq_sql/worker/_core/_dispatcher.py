@@ -79,7 +79,14 @@ class Dispatcher:
         self._lock = self._calls.lock
         progress = ProgressWriter(access)
         self._shutdown = Shutdown()
-        context = WorkerContext(handler_client, access.call_timeout, progress, log, self._shutdown)
+        context = WorkerContext(
+            handler_client,
+            access.call_timeout,
+            progress,
+            log,
+            self._shutdown,
+            shares_process=options.slots > 1,
+        )
         make_job = job_factory(context)
         self._exchange = Exchange(access, Claimer(worker, make_job), progress.flush)
         self._resender = Resender(access, self._exchange, self._bell)
@@ -230,7 +237,8 @@ class Dispatcher:
             outcome = conclude(settlement, response)
             if outcome is not None:
                 job = settlement.job
-                outcomes.append((job.queue, job._state.task, outcome))
+                counted = "retried" if settlement.is_retry and outcome == "released" else outcome
+                outcomes.append((job.queue, job._state.task, counted))
                 if settlement.error or outcome != "acked":
                     log_outcome(settlement, outcome, response)
                 if outcome == "lost":

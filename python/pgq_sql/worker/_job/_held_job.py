@@ -127,6 +127,8 @@ class HandlerState:
     """The argument of `keep_for`, which applies to any ack of this attempt."""
     progress: JsonText | None = None
     """The value of the last call of `set_progress`."""
+    hidden_progress_key: str | None = None
+    """A progress with only this key belongs to an adapter, so `get_progress` hides it."""
     retries: bool = True
     """False if the exception that the handler is about to raise must dead-letter the job."""
     begun_waits: tuple[BegunWait, ...] = ()
@@ -136,7 +138,7 @@ class HandlerState:
     step_delay: timedelta | None = None
     """The longest backoff of the steps that have failed in this run and have attempts left."""
     step_calls: tuple[tuple[str, dict[str, object]], ...] = ()
-    """The calls that have recorded such failures, which a test repeats after its rollback."""
+    """The calls that have recorded failures or retries, which a test repeats after its rollback."""
     known_children: int | None = None
     """`job.children` or 0, once the handler has read it."""
     ended_jobs: set[int] = field(default_factory=set)
@@ -174,6 +176,8 @@ class WorkerContext(NamedTuple):
     setup: str = ""
     """A statement, with its semicolon, to run first in the transactions of a job or a step."""
     savepoints: Savepoints | None = None
+    shares_process: bool = False
+    """Whether other handlers can run in this process at the same time."""
 
 
 @dataclass(frozen=True, slots=True, repr=False)

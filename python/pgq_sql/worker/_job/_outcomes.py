@@ -63,6 +63,10 @@ class UnknownTask(Snooze):
     """Snoozes a job and tells the database that this worker lacks its task, for `doctor`."""
 
 
+class RecordedRetry(Snooze):
+    """Snoozes a job whose failure `save_retry_state` has recorded. It counts as retried."""
+
+
 class AbandonLease(Exception):
     """Raise in a handler to leave the job unsettled until its lease expires, as after a crash."""
 

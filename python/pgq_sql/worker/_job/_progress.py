@@ -40,6 +40,12 @@ def send_progress(job: HeldJob, value: object) -> bool:
 
 async def read_progress(job: HeldJob, conn: object) -> Any:
     """Return the progress of this attempt, or else the stored one."""
+    progress = await _latest(job, conn)
+    is_hidden = isinstance(progress, dict) and progress.keys() == {job._state.hidden_progress_key}
+    return None if is_hidden else progress
+
+
+async def _latest(job: HeldJob, conn: object) -> Any:
     client = context_of(job).client
     if job._state.progress is not None:
         return (database_of(client).loads or json.loads)(str(job._state.progress))

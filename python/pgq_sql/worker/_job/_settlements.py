@@ -23,6 +23,7 @@ from ._outcomes import (
     JobWaiting,
     Pause,
     PauseGroup,
+    RecordedRetry,
     Retry,
     Snooze,
     StepFailed,
@@ -65,6 +66,8 @@ class Settlement:
     """The outcome that was logged when the handler failed."""
     pause: Pause | None = None
     """The pause of the job's group, until it has been sent."""
+    is_retry: bool = False
+    """Whether a release follows a failure that the handler has recorded."""
     failure: tuple[BaseException, Description] | None = None
     """The handler's exception, until it has been logged."""
     in_doubt: bool = False
@@ -238,6 +241,8 @@ def _classify(consumer: AnyConsumer, job: HeldJob, error: BaseException) -> Sett
             return failed_with_reason("retry", delay)
         case DeadLetter():
             return failed_with_reason("dead_letter")
+        case RecordedRetry():
+            return Settlement(job, "release", delay=chosen.delay, is_retry=True)
         case Snooze():
             reason = "unknown task" if isinstance(chosen, UnknownTask) else None
             return Settlement(job, "release", reason, checked_delay(chosen.delay))

@@ -21,7 +21,16 @@ _TIMES = [n for n, one in enumerate(fields(Job)) if one.type in (datetime, "date
 _columns = attrgetter(*_NAMES[:-1])  # without `children`
 # The first fields of a settlement, in order, with the job's key in place of the job.
 settlement_row = attrgetter(
-    "job.key", "verb", "error", "delay", "result", "keep_done", "exception_class", "logged", "pause"
+    "job.key",
+    "verb",
+    "error",
+    "delay",
+    "result",
+    "keep_done",
+    "exception_class",
+    "logged",
+    "pause",
+    "is_retry",
 )
 _dump_zone = lru_cache(pickle.dumps)
 _load_zone = lru_cache(pickle.loads)

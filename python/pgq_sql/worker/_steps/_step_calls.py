@@ -135,6 +135,13 @@ class StepCalls:
         finally:
             del error  # its traceback refers to this frame
 
+    async def trying_once(self, attempt: Callable[[bool], Awaitable[T]]) -> T:
+        """Like `retrying`, but raise the database's error instead of repeating `attempt`."""
+        try:
+            return await attempt(False)
+        except _Repeatable as failure:
+            raise failure.error from None
+
     @asynccontextmanager
     async def transaction(self) -> AsyncIterator[tuple[Any, Any]]:
         """Open a transaction. Yield its connection and a context for the application's code."""

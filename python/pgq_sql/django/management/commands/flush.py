@@ -19,7 +19,7 @@ JOB_TABLES = """
     passed_over suspect run_limit throttle group_cursor group_sweep queue_minute moved_jobs
     schedule schedule_option schedule_declaration schedule_owner worker_report attempt_start
     custom_lease group_setting group_throttle postponed_job job_step job_wait pruned_pause
-    task_minute queue_pause crash_count follow_up passed_producer stopping_lease
+    task_minute queue_pause crash_count follow_up passed_producer stopping_lease retry_state
 """.split()  # noqa: SIM905
 
 EXISTING = """

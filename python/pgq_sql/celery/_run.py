@@ -1,0 +1,158 @@
+"""Runs the job of a task. Only workers import this module."""
+
+from __future__ import annotations
+
+import logging
+import time
+from datetime import datetime, timedelta
+from functools import partial
+from typing import Any
+
+import psycopg
+
+from .. import DeadLetter, RunningJob, Snooze
+from ..worker._internal import (
+    RecordedRetry,
+    context_of,
+    describe,
+    from_handler,
+    json_text,
+    log_job,
+)
+from . import _json, _stored
+from ._base import BaseTask, postponements
+from ._request import JobRun, NextRun, Request
+from ._saved import Saved
+from .exceptions import Ignore
+
+
+def run(task: BaseTask, job: RunningJob, outcomes: _stored.Outcomes) -> object:
+    """Run the task and its hooks. Return the job's result, or raise what decides its outcome."""
+    header, saved = _stored.own_part(job.headers), _read_saved(job)
+    if _has_expired(job, header.get("expires")):
+        raise DeadLetter(_stored.EXPIRED)
+
+    request = _request(task, job, saved)
+    encoded: object = None
+
+    def keep_result(value: object) -> None:
+        nonlocal encoded
+        outcomes[job.job_id] = value, "SUCCESS"
+        # This precedes the hooks, which may change the value.
+        if not header.get("ignore_result", task.ignore_result):
+            encoded = _encode_result(job, value)
+
+    try:
+        outcome = task._run_once(request, keep_result)
+    except postponements():
+        raise
+    except Ignore:
+        outcomes[job.job_id] = _stored.reported(saved.values) or (None, "IGNORED")
+        return _stored.IGNORED
+    except Exception as error:
+        outcomes[job.job_id] = error, "FAILURE"
+        saved.note("failed_with", _stored.encode_exception(error))
+        raise
+    if not isinstance(outcome, NextRun):
+        return encoded
+    outcomes.pop(job.job_id, None)  # the task may have returned after its call of `retry`
+    raise _retry(task, job, saved, outcome)
+
+
+def _read_saved(job: RunningJob) -> Saved:
+    try:
+        return Saved(job)
+    except psycopg.OperationalError as error:
+        # This exception would make the job dead, although its task has not started.
+        log_job(logging.WARNING, job, "snoozed, because its retries cannot be read: %s", error)
+        raise Snooze(timedelta(seconds=1)) from error
+
+
+def _has_expired(job: RunningJob, expires: str | float | None) -> bool:
+    """The option `expires_in` would not do, because it limits the end of a job."""
+    if isinstance(expires, str):
+        return job.observed_at > datetime.fromisoformat(expires)
+    return expires is not None and job.observed_at > job.enqueued_at + timedelta(seconds=expires)
+
+
+def _request(task: BaseTask, job: RunningJob, saved: Saved) -> Request:
+    changed_call = saved.values.get("call")
+    args, kwargs = (
+        _first_call(job) if changed_call is None else _stored.decode_call(changed_call, ())
+    )
+    headers = _json.decode(job.headers or {})
+    return Request(
+        id=_stored.own_part(headers).get("id", f"{_stored.JOB_PREFIX}{job.job_id}"),
+        task=task.name,
+        args=args,
+        kwargs=kwargs,
+        retries=saved.retries,
+        headers={key: one for key, one in headers.items() if key not in ("task", _stored.KEY)},
+        delivery_info={"routing_key": job.queue},
+        called_directly=False,
+        _job=JobRun(
+            report=partial(_report, saved),
+            has_timed_out=partial(_has_timed_out, task, job),
+            shares_process=context_of(job).shares_process,
+        ),
+    )
+
+
+def _first_call(job: RunningJob) -> tuple[list[Any], dict[str, Any]]:
+    return _stored.decode_call(job.payload, _stored.own_part(job.headers).get("positional", ()))
+
+
+def _report(saved: Saved, state: str, meta: object) -> None:
+    saved.note("report", _stored.encode_report(saved.retries, state, meta))
+
+
+def _has_timed_out(task: BaseTask, job: RunningJob) -> bool:
+    """A task with `time_limit` has one attempt, so any loss of its lease ends the job."""
+    return bool(job.lost) and (bool(task.time_limit) or job._claim.is_overdue(time.monotonic()))
+
+
+def _encode_result(job: RunningJob, value: object) -> dict[str, Any]:
+    """Return the result to store. The work is done, so an invalid value is no failure."""
+    try:
+        encoded = _json.encode({"result": value})
+        json_text(encoded)  # it rejects keys that jsonb cannot store
+    except Exception as error:
+        log_job(logging.WARNING, job, "result dropped: %s", error)
+        return _stored.dropped_result(error)
+    return encoded
+
+
+def _retry(task: BaseTask, job: RunningJob, saved: Saved, next_run: NextRun) -> Snooze:
+    """Save and log a retry. A snooze uses no attempt, so max_attempts limits only the crashes."""
+    values = _for_next_run(job, saved, next_run)
+    if (cause := next_run.cause) is None:
+        saved.add_retry(values, None)
+        log_job(logging.WARNING, job, "%s", next_run.retry)
+        return Snooze(next_run.delay)
+
+    text, _, log_text = describe(cause, task.__module__.partition(".")[0])
+    is_recorded = saved.add_retry(values, text)
+    log_job(
+        logging.WARNING,
+        job,
+        "%s: %s",
+        next_run.retry,
+        text.partition("\n")[0],
+        exc_info=(type(cause), cause, from_handler(cause)),
+        exc_text=log_text,
+    )
+    return RecordedRetry(next_run.delay) if is_recorded else Snooze(next_run.delay)
+
+
+def _for_next_run(job: RunningJob, saved: Saved, next_run: NextRun) -> dict[str, Any]:
+    """Return the values to save for a retry. The arguments are saved only if they differ."""
+    values: dict[str, Any] = {}
+    if next_run.retry.exc is not None:
+        values["retried_for"] = _stored.encode_exception(next_run.retry.exc)
+    first, _ = _stored.encode_call((), *_first_call(job))
+    call, _ = _stored.encode_call((), next_run.args, next_run.kwargs)
+    if call != first:
+        values["call"] = call
+    if "report" in saved.values:
+        values["report"] = saved.values["report"]  # it is the task's progress
+    return values

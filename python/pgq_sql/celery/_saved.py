@@ -1,0 +1,81 @@
+"""What the runs of a job leave for the next run and for `AsyncResult`. Only workers import this.
+
+The values are the job's retry state. They are also copied into the progress, unless the task has
+its own there, because that is where package 0.6 reads them and where schemas before 0007 keep them.
+"""
+
+from __future__ import annotations
+
+import json
+import logging
+from contextlib import suppress
+from typing import Any
+
+import psycopg
+
+from .. import LeaseLost, PayloadTooLarge, RunningJob, VersionMismatch
+from ..worker._internal import OwnRetries, log_job
+from . import _stored
+
+
+class Saved:
+    """The saved values of a running job. `_stored` describes them."""
+
+    def __init__(self, job: RunningJob) -> None:
+        self._job, self._calls = job, OwnRetries(job)
+        earlier = self._calls.read()
+        self._has_retry_state = earlier is not None
+        if earlier is None:
+            self._first_progress = job.get_progress()
+            self.values = _stored.own_part(self._first_progress)
+            return
+        self._first_progress = earlier.progress
+        self.values = _stored.saved_values(earlier.progress, earlier.retries, earlier.state)
+        job._state.hidden_progress_key = _stored.KEY
+        if self.retries > (earlier.retries or 0):
+            # Only the progress has the latest retry, and the task may now overwrite it.
+            self._save(None, repeat=True)
+
+    @property
+    def retries(self) -> int:
+        """The number of retries so far."""
+        return int(self.values.get("retries", 0))
+
+    def add_retry(self, values: dict[str, Any], error: str | None) -> bool:
+        """Count a retry, and replace the values. Return whether the database has got the error."""
+        self.values = {**values, "retries": self.retries + 1}
+        is_saved = self._save(error, repeat=True)
+        self._copy_to_progress(is_saved)
+        return is_saved and error is not None
+
+    def note(self, name: str, value: object) -> None:
+        """Add a value for `AsyncResult`. Raises PayloadTooLarge."""
+        earlier, self.values = self.values, {**self.values, name: value}
+        try:
+            self._copy_to_progress(is_saved=self._save(None, repeat=False))
+        except PayloadTooLarge:
+            self.values = earlier
+            raise
+
+    def _save(self, error: str | None, *, repeat: bool) -> bool:
+        """Store the values as the retry state, and return whether that was possible."""
+        if not self._has_retry_state:
+            return False
+        state = {name: value for name, value in self.values.items() if name != "retries"}
+        try:
+            self._calls.save(self.retries, state, error, repeat=repeat)
+        except (psycopg.OperationalError, LeaseLost, VersionMismatch) as failure:
+            # The exception would make the job dead, although its task has not failed.
+            log_job(logging.WARNING, self._job, "the retry state was not saved: %s", failure)
+            return False
+        return True
+
+    def _copy_to_progress(self, is_saved: bool) -> None:
+        own_text = self._job._state.progress
+        progress = self._first_progress if own_text is None else json.loads(str(own_text))
+        belongs_to_task = progress is not None and not _stored.is_copy(progress)
+        if belongs_to_task and self._has_retry_state:
+            return
+        # Values that are saved need no copy, so the limit of the progress does not apply to them.
+        with suppress(*[PayloadTooLarge] if is_saved else []):
+            self._job.set_progress({_stored.KEY: self.values})

@@ -1,0 +1,416 @@
+"""The adapter's retries, results, reports and hooks lose and repeat nothing."""
+
+import logging
+import threading
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import contextmanager
+from datetime import timedelta
+from decimal import Decimal
+
+import pytest
+
+from pgq_sql import InvalidState, JobFailed, ResultNotKept, celery
+from pgq_sql.celery import App, Task, shared_task
+from pgq_sql.tasks import Tasks, current_job
+from pgq_sql.testing import drain, eager
+from support.postgres.servers import wait_until
+
+
+@pytest.fixture(autouse=True)
+def no_app(monkeypatch):
+    monkeypatch.setattr("pgq_sql.celery._current._tasks", None)
+    monkeypatch.setattr("pgq_sql.celery._current._shared", {})
+    monkeypatch.setattr("pgq_sql.celery._django.installed_tasks", lambda: None)
+
+
+@pytest.fixture
+def tasks(client):
+    client.create_queue("default", retry_for=timedelta(hours=1))
+    return Tasks(client)
+
+
+@pytest.fixture
+def app(tasks):
+    return App(tasks)
+
+
+@contextmanager
+def running(worker):
+    with ThreadPoolExecutor(1) as pool:
+        finished = pool.submit(worker.run)
+        try:
+            yield
+        finally:
+            worker.stop()
+        finished.result()
+
+
+def job_of(client, handle):
+    return client.get_job_by_external_id("default", handle.id)
+
+
+def retrying(client):
+    return [job.job_id for job in client.find_jobs({"state": "retrying"})]
+
+
+def warnings_in(caplog):
+    return [one.getMessage() for one in caplog.records if one.levelno == logging.WARNING]
+
+
+class TestRetries:
+    def test_an_outage_is_visible(self, app, tasks, client, conn):
+        @app.task(bind=True, autoretry_for=(OSError,), max_retries=50, default_retry_delay=0)
+        def sync(self):
+            error = ConnectionError("503 Service Unavailable")
+            raise error if self.request.retries < 3 else self.retry(exc=error, countdown=600)
+
+        job_id = job_of(client, sync.delay()).job_id
+        tasks.worker().run(until_idle=True)
+
+        assert (retrying(client), client.get_job(job_id).attempt) == ([job_id], 0)
+        errors = [one.error.partition("\n")[0] for one in client.get_job_errors(job_id)]
+        assert errors == ["ConnectionError: 503 Service Unavailable"] * 4
+        assert "jobs keep failing" in [one.finding for one in client.doctor()]
+        metrics = next(one for one in client.queue_metrics() if one.queue == "default")
+        assert (metrics.retrying, metrics.retrying_attempts) == (1, 4)
+        assert conn.execute("select sum(retried) from pgq_sql.queue_minute").fetchone() == (4,)
+        client.change_jobs("promote", {"state": "retrying"})
+        assert client.get_job(job_id).state == "ready"
+
+    @pytest.mark.parametrize(
+        ("how", "is_failing"),
+        [("exc", True), ("while handling", True), ("poll", False), ("poll after error", False)],
+    )
+    def test_only_an_exception_makes_a_retry_a_failure(self, app, tasks, client, how, is_failing):
+        @app.task(bind=True)
+        def fetch(self):
+            if how == "exc":
+                self.retry(exc=OSError("down"))
+            if how == "poll after error" and not self.request.retries:
+                self.retry(exc=OSError("down"), countdown=0)
+            if how == "while handling":
+                try:
+                    raise OSError("down")
+                except OSError:
+                    self.retry()
+            self.retry()
+
+        handle = fetch.delay()
+        assert drain(client, tasks).retried == 0
+        assert (handle.state, bool(retrying(client))) == ("RETRY", is_failing)
+
+    def test_the_exception_of_an_eager_caller_is_not_the_tasks(self, app, client):
+        poll = app.task(lambda self: self.retry(), name="poll", bind=True)
+        try:
+            raise KeyError("caller")
+        except KeyError:
+            with eager():
+                assert poll.delay().state == "RETRY"
+        assert retrying(client) == []
+
+    @pytest.mark.parametrize("fails_at", [0, 8])
+    def test_progress_stays(self, app, tasks, client, fails_at):
+        sent = []
+
+        @app.task(bind=True, autoretry_for=(OSError,), default_retry_delay=0)
+        def newsletter(self):
+            job = current_job()
+            for reader in range(job.get_progress() or 0, 10):
+                if reader == fails_at and self.request.retries < 2:
+                    raise OSError("busy")
+                sent.append(reader)
+                job.set_progress(reader + 1)
+            raise KeyError("last")
+
+        handle = newsletter.delay()
+        tasks.worker().run(until_idle=True)
+        assert (sent, job_of(client, handle).progress) == (list(range(10)), 10)
+        assert repr(handle.result) == "KeyError('last')"
+
+    def test_arguments_may_be_as_large_as_those_of_a_call(self, app, tasks, client):
+        @app.task(bind=True)
+        def grow(self, text):
+            return len(text) or self.retry(args=["x" * 1_000_000], exc=OSError("x" * 9000))
+
+        handle = grow.delay("")
+        drain(client, tasks)
+        assert (handle.state, type(handle.result)) == ("RETRY", OSError)
+        drain(client, tasks, with_scheduled=True)
+        assert handle.get(60) == 1_000_000
+
+    def test_a_retry_of_package_0_6_is_continued(self, app, tasks, client):
+        runs = []
+
+        @app.task(bind=True, max_retries=9)
+        def page(self, number):
+            runs.append((self.request.retries, number))
+            self.retry(args=[number + 1])
+
+        job_id = job_of(client, page.delay(0)).job_id
+        drain(client, tasks)
+        client.promote(job_id)
+        (job,) = client.claim("default", "earlier")
+        assert client.get_progress(job_id) == {"celery": {"retries": 1, "call": {"*": [1]}}}
+        later = {"celery": {"retries": 2, "call": {"*": [7]}}}
+        client.heartbeat(job_id, job.token, progress=later)
+        client.release(job_id, job.token)
+        drain(client, tasks)
+        assert runs == [(0, 0), (2, 7)]
+        assert client.get_retry_state(job_id).retries == 3
+
+    def test_a_restored_job_starts_afresh(self, app, tasks, client):
+        runs = []
+
+        @app.task(bind=True)
+        def poll(self):
+            runs.append(self.request.retries)
+            self.retry(exc=OSError("down"))
+
+        handle = poll.delay()
+        job_id = job_of(client, handle).job_id
+        drain(client, tasks)
+        handle.revoke()
+        client.restore_job(job_id)
+        assert retrying(client) == []
+        client.promote(job_id)
+        drain(client, tasks)
+        assert runs == [0, 0]
+
+    def test_the_log_escapes_the_error(self, app, tasks, client, caplog):
+        @app.task(autoretry_for=(OSError,))
+        def greet():
+            raise OSError("cannot reach Ada\x1b[2J\n2030-01-01 ERROR forged")
+
+        greet.delay()
+        drain(client, tasks)
+        assert "retry in 180 s: OSError: cannot reach Ada" in caplog.text
+        assert "\x1b[2J" not in caplog.text
+        assert "\n2030-01-01 ERROR forged" not in caplog.text
+
+
+class TestResults:
+    @pytest.mark.parametrize(
+        "value",
+        [object(), "x" * 1_500_000, {"\0": 1}, 10**5000],
+        ids=lambda one: type(one).__name__,
+    )
+    def test_a_result_that_cannot_be_stored(self, app, tasks, caplog, value):
+        hooks = []
+        task = app.task(
+            lambda: value,
+            name="report",
+            on_success=lambda *_: hooks.append("success"),
+            on_failure=lambda *_: hooks.append("failure"),
+        )
+        handle, ignored = task.delay(), task.apply_async(ignore_result=True)
+        tasks.worker().run(until_idle=True)
+
+        assert (hooks, ignored.get()) == (["success"] * 2, None)
+        assert sum("result dropped" in text for text in warnings_in(caplog)) == 1
+        expected = ResultNotKept if isinstance(value, str) else celery.EncodeError
+        for one in (handle, app.AsyncResult(handle.id)):
+            assert (one.state, type(one.result)) == ("SUCCESS", expected)
+            assert isinstance(one.get(60, propagate=False), expected)
+            with pytest.raises(expected, match="has succeeded"):
+                one.get(60)
+
+    @pytest.mark.parametrize("value", [None, "x" * 100_000], ids=["none", "large"])
+    def test_a_result_that_fits(self, app, value):
+        with eager():
+            assert app.task(lambda: value, name="report").delay().get() == value
+
+
+class TestHandlesOfOtherQueues:
+    @pytest.fixture
+    def view(self, client):
+        """The App of a process that has imported no task."""
+        return App(Tasks(client))
+
+    def test_finds_and_revokes(self, app, view, tasks, client):
+        export = app.task(lambda name: name, name="export")
+        finished = export.delay("wanted")
+        drain(client, tasks)
+        waiting = export.delay("revoked")
+        view.AsyncResult(waiting.id).revoke()
+        assert (view.AsyncResult(finished.id).get(60), waiting.state) == ("wanted", "REVOKED")
+
+    def test_finds_a_dead_letter(self, app, view, tasks, client):
+        client.create_queue("letters")
+        client.create_queue("work", dead_letter_queue="letters")
+        handle = app.task(lambda: 1 / 0, name="fail", queue="work").delay()
+        drain(client, tasks)
+        assert view.AsyncResult(handle.id).state == "FAILURE"
+
+    def test_ignores_other_producers_and_ambiguous_ids(self, app, view, client, caplog):
+        client.create_queue("other")
+        client.enqueue("other", {}, external_id="foreign")
+        app.task(lambda: 1, name="first").apply_async(task_id="twice")
+        app.task(lambda: 2, name="second", queue="other").apply_async(task_id="twice")
+        for task_id in ("foreign", "twice", "", "x" * 2000):
+            view.AsyncResult(task_id).revoke()
+            with pytest.raises(ResultNotKept):
+                view.AsyncResult(task_id).get(1)
+        assert client.count_matching({"state": "ready"}) == 3
+        assert "jobs of several queues have the id 'twice'" in caplog.text
+
+
+class TestHooks:
+    @pytest.mark.parametrize("throw", [True, False])
+    @pytest.mark.parametrize("hook", ["on_failure", "on_success", "after_return"])
+    def test_retry_in_a_hook_runs(self, app, tasks, client, hook, throw):
+        runs = []
+
+        def retry_twice(self, *_):
+            if self.request.retries < 2:
+                self.retry(countdown=0, throw=throw)
+
+        @app.task(bind=True, base=type("Persistent", (Task,), {hook: retry_twice}))
+        def deliver(self):
+            runs.append(self.request.retries)
+            if hook == "on_failure" and self.request.retries < 2:
+                raise OSError("down")
+            return "sent"
+
+        handle = deliver.delay()
+        drain(client, tasks)
+        assert (handle.get(60), runs) == ("sent", [0, 1, 2])
+        errors = client.get_job_errors(job_of(client, handle).job_id)
+        assert len(errors) == (2 if hook == "on_failure" else 0)
+        assert deliver.apply().get() == "sent"
+
+    @pytest.mark.parametrize("fails", [False, True])
+    def test_no_hook_follows_a_timeout(self, tasks, fails):
+        hooks, has_ended = [], threading.Event()
+
+        def note_end(handler):
+            def run(job):
+                try:
+                    return handler(job)
+                finally:
+                    has_ended.set()
+
+            return run
+
+        tasks = Tasks(tasks.get_client(), middleware=[note_end])
+        names = "on_success", "on_failure", "after_return"
+
+        @App(tasks).task(time_limit=0.1, **dict.fromkeys(names, lambda *_: hooks.append(1)))
+        def convert():
+            current_job().lost.wait(60)
+            assert not fails
+
+        handle = convert.delay()
+        with running(tasks.worker()):
+            assert has_ended.wait(60)
+            assert isinstance(handle.get(60, propagate=False), JobFailed)
+        assert hooks == []
+
+    @pytest.mark.parametrize(("concurrency", "warnings"), [(1, 0), (4, 1)])
+    def test_data_on_self(self, app, tasks, caplog, concurrency, warnings):
+        @app.task(bind=True)
+        def bill(self, customer):
+            self.request.customer = customer
+            self.customer = customer
+
+        bill(0)
+        for customer in range(4):
+            bill.delay(customer)
+        tasks.worker(concurrency=concurrency).run(until_idle=True)
+        found = [text for text in warnings_in(caplog) if "self.customer" in text]
+        assert ["--processes" in text for text in found] == [True] * warnings
+
+
+class TestUpdateState:
+    @pytest.mark.parametrize("checkpoint", [None, 8])
+    def test_handle_shows_it(self, app, tasks, checkpoint):
+        may_end, meta = threading.Event(), {"done": Decimal(3), "of": 10}
+
+        @app.task(bind=True)
+        def export(self):
+            if checkpoint:
+                current_job().set_progress(checkpoint)
+            self.update_state(self.request.id, "PROGRESS", meta)
+            may_end.wait(60)
+            return current_job().get_progress()
+
+        handle = app.AsyncResult(export.delay().id)
+        with running(tasks.worker()):
+            try:
+                wait_until(lambda: handle.state == "PROGRESS", 60)
+                assert (handle.info, handle.ready()) == (meta, False)
+                handle.revoke()  # a running job needs terminate=True
+            finally:
+                may_end.set()
+            assert (handle.get(60), handle.state) == (checkpoint, "SUCCESS")
+
+    @pytest.mark.parametrize("ignore_result", [False, True])
+    def test_ignore_keeps_it(self, app, ignore_result):
+        @app.task(bind=True, ignore_result=ignore_result)
+        def decline(self, state, meta):
+            self.update_state(state=state, meta=meta or KeyError("card"))
+            raise celery.Ignore
+
+        with eager():
+            skipped = decline.delay("SKIPPED", "why")
+            failed, described = decline.delay("FAILURE", None), decline.delay("FAILURE", "why")
+        assert (skipped.state, skipped.ready(), skipped.get()) == ("SKIPPED", True, "why")
+        with pytest.raises(KeyError, match="card"):
+            failed.get()
+        with pytest.raises(JobFailed, match="why"):
+            described.get()
+
+    def test_it_belongs_to_one_run_and_does_not_end_a_failure(self, app, tasks, client):
+        states = []
+
+        @app.task(bind=True, default_retry_delay=0)
+        def export(self):
+            states.append(self.AsyncResult(self.request.id).state)
+            self.update_state(state="PROGRESS")
+            self.retry(exc=OSError("down"), countdown=600 * self.request.retries)
+
+        handle = export.delay()
+        tasks.worker().run(until_idle=True)
+        assert (states, handle.state) == (["STARTED"] * 2, "RETRY")
+        assert client.get_retry_state(job_of(client, handle).job_id).failures == 2
+
+    def test_outside_a_job(self, app):
+        task = app.task(lambda self: self.update_state(state="PROGRESS") or 1, name="a", bind=True)
+        assert (task(), task.apply().get()) == (1, 1)
+        with pytest.raises(TypeError, match="runs in this thread"):
+            task.update_state("other", "PROGRESS")
+
+
+class InContext(Task):
+    def __init__(self):
+        self.context = "app"
+
+    def __call__(self, *args, **kwargs):
+        return self.context, self.run(*args, **kwargs)
+
+
+class TestDefaultBase:
+    @pytest.mark.parametrize("base", [InContext, f"{__name__}:InContext", f"{__name__}.InContext"])
+    @pytest.mark.parametrize("assigned", [False, True])
+    def test_applies_to_earlier_and_later_tasks(self, tasks, base, assigned):
+        found = [shared_task(lambda: 1, name="before the app")]
+        app = App(tasks, task_cls=None if assigned else base)
+        found.append(app.task(lambda: 1, name="before the assignment"))
+        if assigned:
+            app.Task = base
+        found += [app.task(lambda: 1, name="after"), shared_task(lambda: 1, name="shared")]
+        with eager():
+            assert [task.delay().get() for task in found] == [["app", 1]] * 4
+        assert app.Task is InContext
+        assert app.task(lambda: 1, name="own", base=Task)() == 1
+
+    def test_options_of_the_class(self, tasks):
+        class Slow(Task):
+            queue = "slow"
+
+        early = shared_task(lambda: 1, name="early")
+        app = App(tasks, task_cls=Slow)
+        assert (early.queue, list(tasks.queues)) == ("slow", ["slow"])
+        with pytest.raises(InvalidState, match="task_cls"):
+            app.Task = Task
+        with pytest.raises(TypeError, match="must be a subclass"):
+            App(tasks, task_cls=dict)
