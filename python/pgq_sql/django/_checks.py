@@ -27,24 +27,13 @@ from ..client._new_queues import creation_order
 from ..errors import NotAllowed, PgqError, QueueNotFound, VersionMismatch
 from ..tasks._option_faults import option_faults
 from ..tasks._registry import QUEUE_KEYWORDS
-from . import _migrating, _queues, _setting_functions, _settings
+from . import _celery_checks, _migrating, _queues, _setting_functions, _settings
 from ._connections import client
 from ._discovery import discover, skipped
 from ._hints import migrate_command
 from ._registry import tasks
 
 _DJANGO_TASK = [("django.tasks.base", "Task"), ("django_tasks.base", "Task")]
-
-# Celery's older and newer names of a setting have the same ending.
-_CELERY_REPLACEMENTS = {
-    "BEAT_SCHEDULE": "Replace each entry with tasks.schedule(task.prepare(...), cron=...).",
-    "_ROUTES": "Give each task its queue=.",
-    "_DEFAULT_QUEUE": "Give each task its queue=.",
-    "_TIME_LIMIT": "Give each task its time_limit=.",
-    "_RATE_LIMIT": "Give the queue a rate limit.",
-    "_ANNOTATIONS": "Give these options to the tasks.",
-    "_ALWAYS_EAGER": "Use pgq_sql.testing.eager.",
-}
 
 
 def check_configuration(**_: Any) -> list[checks.CheckMessage]:
@@ -76,17 +65,7 @@ def check_environment(**_: Any) -> list[checks.CheckMessage]:
     """Report what makes a valid configuration behave otherwise than its author would expect."""
     if is_migrate() or any(one.is_serious() for one in check_configuration()):
         return []
-    return [*_environment_messages(), *_celery_warnings()]
-
-
-def _celery_warnings() -> Iterator[checks.CheckMessage]:
-    """Report the settings of Celery whose work would stop without an error."""
-    if "pgq_sql.celery" not in sys.modules:
-        return
-    for name in dir(settings):
-        for suffix, hint in _CELERY_REPLACEMENTS.items():
-            if name.startswith("CELERY") and name.endswith(suffix) and getattr(settings, name):
-                yield checks.Warning(f"pgq_sql.celery ignores {name}", hint=hint, id="pgq_sql.W010")
+    return [*_environment_messages(), *_celery_checks.messages()]
 
 
 def _environment_messages() -> Iterator[checks.CheckMessage]:

@@ -1,8 +1,12 @@
 """`shared_task` uses Django's tasks and transactions."""
 
+import re
+
+import pytest
 from psycopg.conninfo import conninfo_to_dict
 
 from support.integrations.django_project import Project
+from support.pages import code
 
 TASKS = """
 from pgq_sql.celery import shared_task
@@ -88,3 +92,188 @@ def test_check_names_the_ignored_settings_once_the_adapter_is_used(tmp_path, dat
     assert "ignores CELERY_BEAT_SCHEDULE" in report
     assert "tasks.schedule" in report
     assert "CELERY_TASK_ROUTES" not in report
+
+
+def reported(project, *arguments):
+    """Return the id, the setting and the hint of each message about an ignored setting."""
+    report = project.manage("check", *arguments).stderr
+    assert "secret" not in report
+    return re.findall(r"\(pgq_sql\.(\w+)\) pgq_sql.celery ignores (\w+)\n\s+HINT: (.*)", report)
+
+
+def write_settings(project, values):
+    project.write("settings.py", "".join(f"{name} = {one!r}\n" for name, one in values.items()))
+
+
+def test_further_settings_are_named_without_failing_a_deployment(tmp_path, database):
+    ignored = {
+        "CELERY_BEAT_SCHEDULER": ("secret", "client.schedule"),
+        "CELERYBEAT_SCHEDULER": ("secret", "client.schedule"),
+        "CELERY_TIMEZONE": ("Europe/Berlin", "timezone="),
+        "CELERY_ENABLE_UTC": (False, "eta"),
+        "CELERY_IMPORTS": (["secret"], "TASK_MODULES"),
+        "CELERY_INCLUDE": (["secret"], "TASK_MODULES"),
+        "CELERY_TASK_IGNORE_RESULT": (True, "ignore_result=True"),
+        "CELERY_TASK_SERIALIZER": ("pickle", "JSON"),
+        "CELERY_TASK_RESULT_EXPIRES": (None, "keep_for"),
+        "CELERY_WORKER_CONCURRENCY": (2, "--concurrency"),
+        "CELERYD_CONCURRENCY": (2, "--concurrency"),
+        "CELERY_UNKNOWN": ({"password": "secret"}, "Remove"),
+    }
+    harmless = {
+        "CELERY_BROKER_URL": "redis://:secret@localhost",
+        "CELERY_RESULT_BACKEND": "django-db",
+        "CELERY_RESULT_SERIALIZER": "json",
+        "CELERY_TASK_ACKS_LATE": True,
+        "CELERY_TASK_ALWAYS_EAGER": False,
+        "CELERYD_PREFETCH_MULTIPLIER": 1,
+    }
+    project = Project(tmp_path, database)
+    write_settings(project, harmless | {name: value for name, (value, _) in ignored.items()})
+    assert reported(project) == []
+
+    project.write("shop/tasks.py", TASKS)
+    found = reported(project, "--fail-level", "WARNING")
+
+    assert [one[:2] for one in found] == [("I003", name) for name in sorted(ignored)]
+    for _, name, hint in found:
+        assert ignored[name][1] in hint
+
+
+def test_a_setting_with_a_warning_is_named_once(tmp_path, database):
+    project = Project(tmp_path, database)
+    project.write("shop/tasks.py", TASKS)
+    write_settings(project, {"CELERY_TASK_DEFAULT_QUEUE": "mail"})
+
+    assert reported(project) == [
+        ("W010", "CELERY_TASK_DEFAULT_QUEUE", "Give each task its queue=.")
+    ]
+
+
+def test_settings_are_named_if_only_the_views_import_the_adapter(tmp_path, database):
+    project = Project(tmp_path, database)
+    project.write("urls.py", TASKS + "urlpatterns = []")
+    values = {"CELERY_IMPORTS": ["urls"], "CELERY_TASK_TIME_LIMIT": 5}
+    write_settings(project, {"ROOT_URLCONF": "urls", **values})
+
+    found = reported(project, "--tag", "pgq_sql")  # without Django's check of the URLs
+
+    assert [one[:2] for one in found] == [("I003", name) for name in values]
+
+
+SCHEDULES = """
+from datetime import timedelta
+from pgq_sql.django import tasks
+
+tasks.schedule(echo.prepare(1), name="no zone", cron="0 7 * * *")
+tasks.schedule(echo.prepare(1), name="zone", cron="0 7 * * *", timezone="UTC")
+tasks.schedule(echo.prepare(1), name="interval", every=timedelta(hours=1))
+"""
+
+
+@pytest.mark.parametrize(
+    ("values", "is_reported"),
+    [
+        ({"TIME_ZONE": "Europe/Berlin"}, True),
+        ({"TIME_ZONE": "UTC"}, False),
+        ({"TIME_ZONE": "Europe/Berlin", "CELERY_TIMEZONE": "UTC"}, False),
+    ],
+)
+def test_check_names_schedules_that_leave_djangos_zone(tmp_path, database, values, is_reported):
+    project = Project(tmp_path, database)
+    project.write("shop/tasks.py", TASKS + SCHEDULES)
+    write_settings(project, values)
+
+    report = project.manage("check", "--fail-level", "WARNING").stderr
+
+    expected = "(pgq_sql.I004) Celery obeys TIME_ZONE, but these schedules use UTC: no zone\n"
+    assert expected in report if is_reported else not report
+
+
+ADMIN_SETTINGS = """
+TIME_ZONE = "Europe/Berlin"
+ROOT_URLCONF = "urls"
+ALLOWED_HOSTS = ["testserver"]
+STATIC_URL = "/static/"
+INSTALLED_APPS += [
+    f"django.contrib.{app}" for app in ("admin", "auth", "contenttypes", "messages", "sessions")
+]
+MIDDLEWARE = [
+    "django.contrib.sessions.middleware.SessionMiddleware",
+    "django.contrib.auth.middleware.AuthenticationMiddleware",
+    "django.contrib.messages.middleware.MessageMiddleware",
+]
+TEMPLATES = [{
+    "BACKEND": "django.template.backends.django.DjangoTemplates",
+    "APP_DIRS": True,
+    "OPTIONS": {"context_processors": [
+        "django.template.context_processors.request",
+        "django.contrib.auth.context_processors.auth",
+        "django.contrib.messages.context_processors.messages",
+    ]},
+}]
+"""
+
+ADMIN_URLS = """
+from django.contrib import admin
+from django.urls import path
+from shop.models import Report
+
+admin.site.register(Report)
+urlpatterns = [path("", admin.site.urls)]
+"""
+
+REPORT_TASK = """
+from pgq_sql.celery import shared_task
+from .models import Report
+
+@shared_task
+def send_report(pk):
+    print("sent", Report.objects.get(pk=pk).cron)
+"""
+
+ADMINISTRATOR = """
+from django.contrib.auth.models import User
+from django.db import transaction
+from django.test import Client
+from pgq_sql.django import client, tasks
+from shop.models import Report
+
+def schedules():
+    return [(one.name, one.cron, one.timezone) for one in client.list_schedules()]
+
+browser = Client()
+browser.force_login(User.objects.create_superuser("admin"))
+
+for invalid in ("", "daily", "61 * * * *"):
+    page = browser.post("/shop/report/add/", {"cron": invalid})
+    assert "cron" in page.context_data["adminform"].form.errors
+assert schedules() == []
+
+browser.post("/shop/report/add/", {"cron": "0 7 * * *"})
+browser.post("/shop/report/1/change/", {"cron": "0 8 * * *"})
+with transaction.atomic():
+    Report.objects.create(cron="0 9 * * *")
+    transaction.set_rollback(True)
+assert schedules() == [("report 1", "0 8 * * *", "Europe/Berlin")], schedules()
+
+client.run_schedule("report 1")
+tasks.worker(prune_schedules=True).run(until_idle=True)
+assert len(schedules()) == 1
+
+browser.post("/shop/report/", {"action": "delete_selected", "_selected_action": 1, "post": "yes"})
+assert schedules() == []
+"""
+
+
+def test_guides_schedules_that_administrators_edit(tmp_path, database):
+    recipe = code("docs/howto/celery.md#Let administrators edit schedules", "python")
+    project = Project(tmp_path, database)
+    project.write("settings.py", ADMIN_SETTINGS)
+    project.write("urls.py", ADMIN_URLS)
+    project.write("shop/models.py", recipe)
+    project.write("shop/tasks.py", REPORT_TASK)
+    project.manage("makemigrations", "shop")
+    project.manage("migrate")
+
+    assert "sent 0 8 * * *" in project.script(ADMINISTRATOR).stdout
