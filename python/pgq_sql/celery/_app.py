@@ -40,7 +40,7 @@ class App:
         for queue in set(queues):
             # Workers serve the queues that have a task.
             tasks.task(f"pgq_sql.celery.serve.{queue}", queue=queue)(lambda: None)
-        _current.use(tasks, self._default_base)
+        _current.use(tasks, None if task_cls is None else self._default_base)
 
     @property
     def Task(self) -> type[_task.Task]:  # noqa: N802

@@ -22,6 +22,8 @@ log = logging.getLogger("pgq_sql.worker")
 
 _requests: ContextVar[tuple[tuple[BaseTask, Request], ...]] = ContextVar(__name__, default=())
 """The running tasks of this thread or coroutine. The last is the innermost."""
+_running: dict[str | None, Request] = {}
+"""The runs of this process by their id, for the threads that a task starts."""
 
 
 @dataclass
@@ -65,7 +67,8 @@ class BaseTask(Options):
     _has_warned_of_sharing = False
 
     def __setattr__(self, name: str, value: object) -> None:
-        job = self.request._job
+        request: object = self.request  # a test may have replaced it
+        job = request._job if isinstance(request, Request) else None
         # A property decides itself where it keeps the value.
         is_plain = not hasattr(getattr(type(self), name, None), "__set__")
         if job and job.shares_process and is_plain and not self._has_warned_of_sharing:
@@ -162,17 +165,19 @@ class BaseTask(Options):
     ) -> None:
         """Set the `state` and the `info` that handles show while this run lasts, or after `Ignore`.
 
-        Outside a job, this does nothing. Raises EncodeError or PayloadTooLarge for `meta`.
+        Outside a job, this stores nothing. Raises TypeError if no task with `task_id` runs in this
+        process, and EncodeError or PayloadTooLarge for `meta`.
         """
         request = self.request
         if task_id is not None and str(task_id) != request.id:
-            raise TypeError(
-                "update_state applies only to the job that runs in this thread; to use it in"
-                " another thread, start that thread through contextvars.copy_context().run"
-            )
+            if (running := _running.get(str(task_id))) is None:
+                raise TypeError(
+                    f"update_state requires a task that runs in this process: {task_id}"
+                )
+            request = running
         if not isinstance(state, str | None):
             raise TypeError(f"state must be str, not {type(state).__name__}")
-        if request._job:
+        if isinstance(request, Request) and request._job:
             request._job.report(state or "STARTED", meta)
 
     def before_start(self, task_id: Any, args: Any, kwargs: Any) -> None:
@@ -210,6 +215,7 @@ class BaseTask(Options):
         """
         request._outer_error = sys.exception()
         token = _requests.set((*_requests.get(), (self, request)))
+        _running[request.id] = request
         try:
             try:
                 self.before_start(request.id, request.args, request.kwargs)
@@ -228,13 +234,14 @@ class BaseTask(Options):
                 if error is not request.next_run.retry:
                     log.exception("task %s failed after it had asked for a retry", self.name)
             # A call of retry counts even if the task has caught its exception.
-            if request.next_run:
-                _call_hooks(request, partial(self._after_retry, request, request.next_run.retry))
-                return request.next_run
+            if asked := request.next_run:
+                _call_hooks(request, partial(self._after_retry, request, asked.retry))
+                return _amended(asked, request)
             _call_hooks(request, partial(self._after_success, request, value))
             return request.next_run or value
         finally:
             request._outer_error = None
+            _running.pop(request.id, None)
             _requests.reset(token)
 
     def _after_failure(self, request: Request, error: Exception) -> None:
@@ -258,6 +265,16 @@ def _call_hooks(request: Request, hooks: Callable[[], None]) -> None:
     except exceptions.Retry as raised:
         if request.next_run is None or raised is not request.next_run.retry:
             raise
+
+
+def _amended(asked: NextRun, request: Request) -> NextRun:
+    """Return the task's retry, with whatever a call of `retry` in `on_retry` has changed."""
+    later = request.next_run or asked
+    return later._replace(
+        args=asked.args if later.args is request.args else later.args,
+        kwargs=asked.kwargs if later.kwargs is request.kwargs else later.kwargs,
+        cause=asked.cause if later.retry.exc is None else later.cause,
+    )
 
 
 def _as_exception(exc: object) -> BaseException:

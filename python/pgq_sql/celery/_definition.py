@@ -31,7 +31,9 @@ def define(
     if inspect.iscoroutinefunction(function) or inspect.isgeneratorfunction(function):
         raise TypeError(_unsupported.message("coroutine functions and generators"))
     has_own_base = base is not None
-    base = checked_base("base", base) if has_own_base else _resolved(default_base)
+    if base is None:
+        base = default_base() if default_base else Task
+    checked_base("base", base)
     # An option may also set a hook, or an attribute that the base class declares.
     _unsupported.reject_options({key: options[key] for key in options if not hasattr(base, key)})
 
@@ -62,8 +64,9 @@ def define(
 
 def register(task: Task, tasks: Tasks, default_base: Callable[[], type[Task]] | None) -> None:
     """Give a task the default base class of a registry's `App`, and add it to the registry."""
-    if task._default_base is not None and task._default_base is not _resolved(default_base):
-        _change_base(task, tasks, _resolved(default_base))
+    # Without a default of its own, a later App must not take the hooks from a shared task.
+    if task._default_base is not None and default_base and task._default_base is not default_base():
+        _change_base(task, tasks, default_base())
     task._register(tasks)
 
 
@@ -72,10 +75,6 @@ def checked_base(name: str, base: object) -> type[Task]:
     if not (isinstance(base, type) and issubclass(base, Task)):
         raise TypeError(f"{name} must be a subclass of pgq_sql.celery.Task")
     return base
-
-
-def _resolved(default_base: Callable[[], type[Task]] | None) -> type[Task]:
-    return Task if default_base is None else default_base()
 
 
 def _change_base(task: Task, tasks: Tasks, base: type[Task]) -> None:
@@ -89,7 +88,7 @@ def _change_base(task: Task, tasks: Tasks, base: type[Task]) -> None:
                 raise InvalidState(
                     f"the base class cannot change the {name} of task {task.name}, which is"
                     " already registered",
-                    hint="Pass the class to App as task_cls=.",
+                    hint="Create the App with task_cls= before you import the tasks.",
                 )
     task.__class__, task._default_base = changed, base
     changed.__init__(task)

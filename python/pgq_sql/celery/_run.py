@@ -25,6 +25,9 @@ from ._request import JobRun, NextRun, Request
 from ._saved import Saved
 from .exceptions import Ignore
 
+SMALL_RESULT = 1000
+"""The length of a result's JSON text that any usual `max_payload` allows."""
+
 
 def run(task: BaseTask, job: RunningJob, outcomes: _stored.Outcomes) -> object:
     """Run the task and its hooks. Return the job's result, or raise what decides its outcome."""
@@ -40,7 +43,7 @@ def run(task: BaseTask, job: RunningJob, outcomes: _stored.Outcomes) -> object:
         outcomes[job.job_id] = value, "SUCCESS"
         # This precedes the hooks, which may change the value.
         if not header.get("ignore_result", task.ignore_result):
-            encoded = _encode_result(job, value)
+            encoded = _encode_result(job, saved, value)
 
     try:
         outcome = task._run_once(request, keep_result)
@@ -51,6 +54,7 @@ def run(task: BaseTask, job: RunningJob, outcomes: _stored.Outcomes) -> object:
         return _stored.IGNORED
     except Exception as error:
         outcomes[job.job_id] = error, "FAILURE"
+        saved.values.pop("report", None)  # a large one would leave no room for the exception
         saved.note("failed_with", _stored.encode_exception(error))
         raise
     if not isinstance(outcome, NextRun):
@@ -103,7 +107,7 @@ def _first_call(job: RunningJob) -> tuple[list[Any], dict[str, Any]]:
 
 
 def _report(saved: Saved, state: str, meta: object) -> None:
-    saved.note("report", _stored.encode_report(saved.retries, state, meta))
+    saved.note("report", _stored.encode_report(state, meta))
 
 
 def _has_timed_out(task: BaseTask, job: RunningJob) -> bool:
@@ -111,20 +115,24 @@ def _has_timed_out(task: BaseTask, job: RunningJob) -> bool:
     return bool(job.lost) and (bool(task.time_limit) or job._claim.is_overdue(time.monotonic()))
 
 
-def _encode_result(job: RunningJob, value: object) -> dict[str, Any]:
+def _encode_result(job: RunningJob, saved: Saved, value: object) -> dict[str, Any]:
     """Return the result to store. The work is done, so an invalid value is no failure."""
     try:
         encoded = _json.encode({"result": value})
-        json_text(encoded)  # it rejects keys that jsonb cannot store
+        text = json_text(encoded)  # it rejects keys that jsonb cannot store
     except Exception as error:
         log_job(logging.WARNING, job, "result dropped: %s", error)
         return _stored.dropped_result(error)
+    if len(text) > SMALL_RESULT:
+        # A worker cannot read max_payload. If the database drops the result, the worker logs that,
+        # and this note tells a handle that there was one.
+        saved.note_if_possible("has_result", True)
     return encoded
 
 
 def _retry(task: BaseTask, job: RunningJob, saved: Saved, next_run: NextRun) -> Snooze:
     """Save and log a retry. A snooze uses no attempt, so max_attempts limits only the crashes."""
-    values = _for_next_run(job, saved, next_run)
+    values = _for_next_run(job, next_run)
     if (cause := next_run.cause) is None:
         saved.add_retry(values, None)
         log_job(logging.WARNING, job, "%s", next_run.retry)
@@ -144,7 +152,7 @@ def _retry(task: BaseTask, job: RunningJob, saved: Saved, next_run: NextRun) -> 
     return RecordedRetry(next_run.delay) if is_recorded else Snooze(next_run.delay)
 
 
-def _for_next_run(job: RunningJob, saved: Saved, next_run: NextRun) -> dict[str, Any]:
+def _for_next_run(job: RunningJob, next_run: NextRun) -> dict[str, Any]:
     """Return the values to save for a retry. The arguments are saved only if they differ."""
     values: dict[str, Any] = {}
     if next_run.retry.exc is not None:
@@ -153,6 +161,4 @@ def _for_next_run(job: RunningJob, saved: Saved, next_run: NextRun) -> dict[str,
     call, _ = _stored.encode_call((), next_run.args, next_run.kwargs)
     if call != first:
         values["call"] = call
-    if "report" in saved.values:
-        values["report"] = saved.values["report"]  # it is the task's progress
     return values

@@ -57,6 +57,18 @@ class Saved:
             self.values = earlier
             raise
 
+    def note_if_possible(self, name: str, value: object) -> None:
+        """Like `note` at the end of a run, but never replace the task's progress or raise."""
+        with suppress(PayloadTooLarge):
+            if not self._task_has_progress():
+                # The worker stores the progress of many jobs in one call, before it settles them.
+                copy = {name: value, "retries": self.retries}
+                self._job.set_progress(
+                    {_stored.KEY: {**_stored.own_part(self._progress()), **copy}}
+                )
+            elif self._has_retry_state:
+                self.note(name, value)
+
     def _save(self, error: str | None, *, repeat: bool) -> bool:
         """Store the values as the retry state, and return whether that was possible."""
         if not self._has_retry_state:
@@ -66,16 +78,29 @@ class Saved:
             self._calls.save(self.retries, state, error, repeat=repeat)
         except (psycopg.OperationalError, LeaseLost, VersionMismatch) as failure:
             # The exception would make the job dead, although its task has not failed.
-            log_job(logging.WARNING, self._job, "the retry state was not saved: %s", failure)
+            log_job(
+                logging.WARNING,
+                self._job,
+                "the retry state was not saved, so a further run may get an earlier count and"
+                " earlier arguments: %s",
+                failure,
+            )
             return False
         return True
 
     def _copy_to_progress(self, is_saved: bool) -> None:
-        own_text = self._job._state.progress
-        progress = self._first_progress if own_text is None else json.loads(str(own_text))
-        belongs_to_task = progress is not None and not _stored.is_copy(progress)
-        if belongs_to_task and self._has_retry_state:
+        if self._has_retry_state and self._task_has_progress():
             return
-        # Values that are saved need no copy, so the limit of the progress does not apply to them.
-        with suppress(*[PayloadTooLarge] if is_saved else []):
+        try:
             self._job.set_progress({_stored.KEY: self.values})
+        except PayloadTooLarge:
+            if not is_saved:  # saved values need no copy, so the limit does not apply to them
+                raise
+
+    def _progress(self) -> object:
+        of_this_run = self._job._state.progress
+        return self._first_progress if of_this_run is None else json.loads(str(of_this_run))
+
+    def _task_has_progress(self) -> bool:
+        progress = self._progress()
+        return progress is not None and not _stored.is_copy(progress)

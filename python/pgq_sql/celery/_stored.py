@@ -9,7 +9,8 @@ The saved values are what one run leaves for the next run and for `AsyncResult`:
     call          the arguments, if `retry` has changed them
     retried_for   the argument `exc` of the last retry
     failed_with   the final exception
-    report        the arguments of the last `update_state`
+    report        the arguments of the last `update_state` since the last retry
+    has_result    true if the task has returned a result that may exceed max_payload
 """
 
 import sys
@@ -62,17 +63,17 @@ def saved_values(progress: object, retries: int | None, state: object) -> dict[s
     return {**same_run, **(state if isinstance(state, dict) else {}), "retries": retries}
 
 
-def encode_report(retries: int, state: str, meta: object) -> dict[str, Any]:
-    """Describe a call of `update_state`. The number of retries identifies its run."""
+def encode_report(state: str, meta: object) -> dict[str, Any]:
+    """Describe a call of `update_state`."""
     if isinstance(meta, BaseException):
-        return {"run": retries, "state": state, "exception": encode_exception(meta)}
-    return _json.encode({"run": retries, "state": state, "meta": meta})
+        return {"state": state, "exception": encode_exception(meta)}
+    return _json.encode({"state": state, "meta": meta})
 
 
 def reported(saved: Mapping[str, Any]) -> tuple[object, str] | None:
     """Return the `meta` and the state that the job's latest run has reported, if any."""
     report = saved.get("report")
-    if report is None or report["run"] != saved.get("retries", 0):
+    if report is None:
         return None
     if "exception" in report:
         return decode_exception(report["exception"]), report["state"]
@@ -129,3 +130,17 @@ def decode_exception(stored: Mapping[str, Any]) -> Exception | None:
             error.args = tuple(described["args"])  # the constructor may have formatted them again
             return error
     return None
+
+
+def celery_exception(meta: object) -> Exception | None:
+    """Return the exception that `meta` describes in the form that Celery requires for FAILURE."""
+    if not (isinstance(meta, dict) and "exc_type" in meta):
+        return None
+    message = meta.get("exc_message", [])
+    return decode_exception(
+        {
+            "module": meta.get("exc_module") or "builtins",
+            "class": meta["exc_type"],
+            "args": list(message) if isinstance(message, list | tuple) else [message],
+        }
+    )

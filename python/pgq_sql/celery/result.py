@@ -163,14 +163,10 @@ class AsyncResult:
             return _ended(*_stored.reported(saved) or (None, "IGNORED"))
         if found.result is not None:
             return _succeeded(found.result)
-        # With ignore_result, the job has kept JSON null. A typed task may have no result at all.
-        job = None if found.kept else self._client().get_job(job_id)
-        if job is None or _stored.KEY not in (job.headers or {}):
+        # With ignore_result, the job has kept JSON null. A task that acks its job has no result.
+        if found.kept or not self._saved(self._client().get_job(job_id)).get("has_result"):
             return _Status("SUCCESS")
-        error = ResultNotKept(
-            f"{_NOT_STORED}: job {job_id} has none",
-            hint="The result exceeds the queue's max_payload, or the task acked the job itself.",
-        )
+        error = ResultNotKept(f"{_NOT_STORED}: it exceeds the queue's max_payload")
         return _Status("SUCCESS", error, is_error=True)
 
     def _saved(self, job: JobState | None) -> dict[str, Any]:
@@ -197,8 +193,8 @@ class AsyncResult:
             status = self._read()
             return _Status("FAILURE", status.value if status.has_ended else error, is_error=True)
         except ResultNotKept:
-            # A TaskJob also raises this if the job is done without its result.
-            if not (status := self._read()).has_ended:
+            # A TaskJob also raises this if the job is done without a result.
+            if not (status := self._read()).is_error:
                 raise
             return status
         if value is None or value == _stored.IGNORED:
@@ -227,10 +223,13 @@ class EagerResult(AsyncResult):
 
 def _ended(value: object, state: str) -> _Status:
     """Return the status for a final state, which `update_state` may have set with any value."""
+    if state == "REVOKED":
+        return _Status(state, exceptions.TaskRevokedError("the task is revoked"), is_error=True)
     if state != "FAILURE":
         return _Status(state, value)
-    is_exception = isinstance(value, BaseException)
-    error = value if is_exception else JobFailed(f"the task has reported a failure: {value!r}")
+    error = value if isinstance(value, BaseException) else _stored.celery_exception(value)
+    if error is None:
+        error = JobFailed(f"the task has reported a failure: {value!r}")
     return _Status(state, error, is_error=True)
 
 

@@ -6,6 +6,8 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
 from datetime import timedelta
 from decimal import Decimal
+from types import SimpleNamespace
+from unittest import mock
 
 import pytest
 
@@ -219,6 +221,28 @@ class TestResults:
         with eager():
             assert app.task(lambda: value, name="report").delay().get() == value
 
+    def test_a_task_that_acks_its_job_has_no_result(self, app, tasks):
+        @app.task
+        def charge():
+            with current_job().transaction():
+                pass
+
+        handle = app.AsyncResult(charge.delay().id)
+        tasks.worker().run(until_idle=True)
+        assert (handle.state, handle.result, handle.get(60)) == ("SUCCESS", None, None)
+
+    @pytest.mark.parametrize("progress", [None, 8])
+    def test_a_large_result_after_a_retry(self, app, tasks, progress):
+        @app.task(bind=True)
+        def report(self, size):
+            if progress:
+                current_job().set_progress(progress)
+            return "x" * size or self.retry(args=[1_500_000], countdown=0)
+
+        handle = report.delay(0)
+        tasks.worker().run(until_idle=True)
+        assert isinstance(handle.result, ResultNotKept)
+
 
 class TestHandlesOfOtherQueues:
     @pytest.fixture
@@ -278,6 +302,28 @@ class TestHooks:
         assert len(errors) == (2 if hook == "on_failure" else 0)
         assert deliver.apply().get() == "sent"
 
+    def test_on_retry_amends_the_retry(self, app, tasks, client):
+        def postpone(self, *_):
+            self.retry(countdown=500)
+
+        @app.task(bind=True, on_retry=postpone)
+        def page(self, number):
+            return number or self.retry(args=[2], exc=OSError("down"), countdown=0)
+
+        handle = page.delay(0)
+        drain(client, tasks)
+        assert len(retrying(client)) == 1
+        drain(client, tasks, with_scheduled=True)
+        assert handle.get(60) == 2
+
+    def test_a_test_may_replace_the_request(self, app):
+        task = app.task(lambda self: self.update_state() or self.retry(), name="a", bind=True)
+        with (
+            mock.patch.object(Task, "request", SimpleNamespace(retries=2)),
+            mock.patch.object(task, "retry", return_value="mocked"),
+        ):
+            assert task() == "mocked"
+
     @pytest.mark.parametrize("fails", [False, True])
     def test_no_hook_follows_a_timeout(self, tasks, fails):
         hooks, has_ended = [], threading.Event()
@@ -329,7 +375,8 @@ class TestUpdateState:
         def export(self):
             if checkpoint:
                 current_job().set_progress(checkpoint)
-            self.update_state(self.request.id, "PROGRESS", meta)
+            with ThreadPoolExecutor(1) as pool:
+                pool.submit(self.update_state, self.request.id, "PROGRESS", meta).result()
             may_end.wait(60)
             return current_job().get_progress()
 
@@ -353,6 +400,8 @@ class TestUpdateState:
         with eager():
             skipped = decline.delay("SKIPPED", "why")
             failed, described = decline.delay("FAILURE", None), decline.delay("FAILURE", "why")
+            in_celerys_form = decline.delay("FAILURE", {"exc_type": "OSError", "exc_message": "x"})
+        assert repr(in_celerys_form.result) == "OSError('x')"
         assert (skipped.state, skipped.ready(), skipped.get()) == ("SKIPPED", True, "why")
         with pytest.raises(KeyError, match="card"):
             failed.get()
@@ -376,7 +425,7 @@ class TestUpdateState:
     def test_outside_a_job(self, app):
         task = app.task(lambda self: self.update_state(state="PROGRESS") or 1, name="a", bind=True)
         assert (task(), task.apply().get()) == (1, 1)
-        with pytest.raises(TypeError, match="runs in this thread"):
+        with pytest.raises(TypeError, match="runs in this process"):
             task.update_state("other", "PROGRESS")
 
 
@@ -402,6 +451,8 @@ class TestDefaultBase:
             assert [task.delay().get() for task in found] == [["app", 1]] * 4
         assert app.Task is InContext
         assert app.task(lambda: 1, name="own", base=Task)() == 1
+        App(Tasks(tasks.get_client()))
+        assert found[0]() == ("app", 1)
 
     def test_options_of_the_class(self, tasks):
         class Slow(Task):
