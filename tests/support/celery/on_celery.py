@@ -13,6 +13,7 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 
 import celery
+from celery.result import EagerResult
 
 from . import scenarios
 
@@ -47,8 +48,11 @@ def main(folder, stack):
     stack.callback(worker.terminate)
 
     def finish(result):
-        wait_until(result.ready)
+        # A handle caches the first final state that it reads, which a retry in a hook replaces.
+        if not isinstance(result, EagerResult):
+            wait_until(lambda: app.backend.get_state(result.id) not in ("PENDING", "RETRY"))
         barrier.delay().get(timeout=60)  # the hooks run after the result is stored
+        barrier.delay().get(timeout=60)  # a hook may have enqueued a retry behind the first barrier
 
     Path(sys.argv[1]).write_text(scenarios.as_text(scenarios.observe(tasks, log, finish)))
 

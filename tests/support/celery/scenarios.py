@@ -2,6 +2,7 @@
 
 import json
 import pickle
+from contextvars import ContextVar
 from datetime import UTC, date, datetime, time, timedelta, timezone
 from decimal import Decimal
 from enum import IntEnum
@@ -137,8 +138,74 @@ def define(app, library, log):
         failing("failing before_start", BadStart),
     ]
     return SimpleNamespace(
-        echo=echo, add=add, describe=describe, again=again, automatic=automatic, failures=failures
+        echo=echo,
+        add=add,
+        describe=describe,
+        again=again,
+        automatic=automatic,
+        failures=failures,
+        **define_retry_in_hook(app, library, note),
+        **define_states(app, library, Hooks),
+        **define_default_base(app, library),
     )
+
+
+def define_retry_in_hook(app, library, note):
+    # The hook notes nothing, because Celery calls it a second time in the worker's main process.
+    class RetryOnFailure(library.Task):
+        def on_failure(self, exc, *_):
+            self.retry(exc=exc, countdown=0, max_retries=1)
+
+    @app.task(bind=True, base=RetryOnFailure)
+    def recover(self, failures):
+        note("run", self.request.retries)
+        if self.request.retries < failures:
+            raise Declined("no")
+        return "recovered"
+
+    return {"recover": recover}
+
+
+def define_states(app, library, hooks):
+    @app.task(bind=True, base=hooks)
+    def report(self, state, meta):
+        self.update_state(state=state, meta=meta)
+        handle = self.AsyncResult(self.request.id)
+        return [handle.state, handle.info]
+
+    @app.task(bind=True, base=hooks)
+    def end_as(self, state):
+        meta = Declined("no", 51) if state == "FAILURE" else {"rows": 3}
+        self.update_state(state=state, meta=meta)
+        raise library.exceptions.Ignore
+
+    return {"report": report, "end_as": end_as}
+
+
+def define_default_base(app, library):
+    """Wrap tasks in a context, as Flask applications do."""
+    context = ContextVar("context", default="outside")
+
+    class InContext(app.Task):
+        def __call__(self, *args, **kwargs):
+            token = context.set("inside")
+            try:
+                return super().__call__(*args, **kwargs)
+            finally:
+                context.reset(token)
+
+    def reading_context(name, **options):
+        @app.task(name=name, bind=True, **options)
+        def read(self):
+            return [context.get(), self.request.called_directly]
+
+        return read
+
+    earlier = reading_context("default base of an earlier task")
+    app.Task = InContext
+    later = reading_context("default base")
+    explicit = reading_context("base instead of the default", base=library.Task)
+    return {"context_readers": [earlier, later, explicit]}
 
 
 def with_request(task, **attributes):
@@ -148,7 +215,13 @@ def with_request(task, **attributes):
     return during, task()
 
 
-def calls(tasks):
+def state_and_info(handle, finish):
+    """Observe a custom state without `get`, which would wait for ever on Celery."""
+    finish(handle)
+    return handle.state, handle.info
+
+
+def calls(tasks, finish):
     """Return the calls by name."""
     add, again, describe = tasks.add, tasks.again, tasks.describe
     return {
@@ -187,13 +260,23 @@ def calls(tasks):
         ),
         "pushed request": lambda: with_request(describe, id="mine", retries=2),
         "pickled handle": lambda: pickle.loads(pickle.dumps(add.delay(1))),
+        "retry in on_failure": lambda: tasks.recover.delay(failures=1),
+        "retry in on_failure beyond the limit": lambda: tasks.recover.delay(failures=2),
+        "progress": lambda: tasks.report.delay("PROGRESS", {"share": Decimal("0.5")}),
+        "ignore after FAILURE": lambda: tasks.end_as.delay("FAILURE"),
+        "ignore after SUCCESS": lambda: tasks.end_as.delay("SUCCESS"),
+        "ignore after a custom state": lambda: state_and_info(
+            tasks.end_as.delay("SKIPPED"), finish
+        ),
+        **{task.name: task.delay for task in tasks.context_readers},
+        **{f"direct {task.name}": task for task in tasks.context_readers},
     }
 
 
 def observe(tasks, log, finish):
     """Make each call, and return what it did. `finish` waits for the work behind a handle."""
     observed = {}
-    for name, call in calls(tasks).items():
+    for name, call in calls(tasks, finish).items():
         log.write_text("")
         outcome = []
         try:
