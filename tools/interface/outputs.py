@@ -49,6 +49,7 @@ job RETRIED
 job UNREADABLE
 job STEPPED
 job FAILED_STEP
+job OWN_RETRY
 reopen FAILED_STEP ship
 signal READY paid
 wait DONE
@@ -139,6 +140,9 @@ NEW_JOBS = {
     "FAILED_STEP": """select c.job_id from enqueue('scratch', priority => 9) e,
         claim('scratch', e.outcome) c, fail_step(c.job_id, c.token, 'ship', 1) f,
         dead_letter(c.job_id, c.token, f.outcome)""",
+    "OWN_RETRY": """select c.job_id from enqueue('scratch', priority => 9) e,
+        claim('scratch', e.outcome) c, save_retry_state(c.job_id, c.token, 1, '1', 'failed') s,
+        dead_letter(c.job_id, c.token, s)""",
     "RETRIED": """select c.job_id from enqueue('scratch', priority => 9) e,
         claim('scratch', e.outcome) c, retry(c.job_id, c.token, 'failed', '1 hour')""",
 }

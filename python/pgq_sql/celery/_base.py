@@ -161,13 +161,21 @@ class BaseTask(Options):
         return retry
 
     def update_state(
-        self, task_id: str | None = None, state: str | None = None, meta: object = None
+        self,
+        task_id: str | None = None,
+        state: str | None = None,
+        meta: object = None,
+        *args: object,
+        **kwargs: object,
     ) -> None:
         """Set the `state` and the `info` that handles show while this run lasts, or after `Ignore`.
 
         Outside a job, this stores nothing. Raises TypeError if no task with `task_id` runs in this
         process, and EncodeError or PayloadTooLarge for `meta`.
         """
+        if args:
+            raise TypeError("update_state takes only task_id, state and meta")
+        _unsupported.reject_options(kwargs)
         request = self.request
         if task_id is not None and str(task_id) != request.id:
             if (running := _running.get(str(task_id))) is None:

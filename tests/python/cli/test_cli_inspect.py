@@ -145,6 +145,7 @@ def test_job(database, client):
     assert result.pop("started_at") == values.to_json(client.get_started_at(job)) is not None
     assert (result.pop("options"), result.pop("follow_up")) == ({}, None)
     assert result.pop("steps") == result.pop("waits") == result.pop("step_failures") == []
+    assert result.pop("retry_state") is None
     assert result == values.to_json(state)
     assert result["last_error"] == "no such host\nsecond line"
     assert result["ended_at"].endswith("Z")

@@ -13,7 +13,7 @@ from ..._text._task_names import shown_task
 from ...client import _follow_up_links, _follow_ups
 from ...client._views import AFTER_REDRIVE, SLEEP_OUTCOMES
 from ...errors import JobNotFound, WaitTimeout
-from ...models import FailedAttempt, Step, StepFailure, WaitReason, WaitState
+from ...models import FailedAttempt, RetryState, Step, StepFailure, WaitReason, WaitState
 from .._command import Invocation, Result, command
 from .._input.options import duration_option, id_argument
 from .._operations import compatibility
@@ -112,11 +112,20 @@ def job(ctx: Invocation, job_id: JobId) -> Result:
     waits = compatibility.waits(ctx.client, job_id)
     failures = compatibility.step_failures(ctx.client, job_id)
     failed = _failures(failures, is_done=found.state in ("done", "cancelled"))
-    sections = chain(_explanation(reasons), _steps(steps, waits), failed, _history(errors))
+    retry_state = compatibility.retry_state(ctx.client, job_id)
+    sections = chain(
+        _explanation(reasons), _steps(steps, waits), failed, _retries(retry_state), _history(errors)
+    )
     lines = (escape(line).rstrip() for line in sections)
     values |= {"external_ids": external_ids, "errors": errors, "wait_reasons": reasons}
     return Result(
-        {**values, "steps": steps, "waits": waits, "step_failures": failures},
+        {
+            **values,
+            "steps": steps,
+            "waits": waits,
+            "step_failures": failures,
+            "retry_state": retry_state,
+        },
         chain([Table(("field", "value"), _rows(shown), wrap=True)], lines),
     )
 
@@ -183,6 +192,19 @@ def _failures(failures: Sequence[StepFailure], *, is_done: bool) -> Iterator[str
             yield f"        error: {truncate(error, 200)}"
         if one.data is not None:
             yield f"        data: {truncate(format_payload(one.data))}"
+
+
+def _retries(saved: RetryState | None) -> Iterator[str]:
+    """Yield the retries that the job's consumer has counted, and the start of their state."""
+    if saved is None:
+        return
+    yield from ("", "retry state")
+    yield f"    retries: {saved.retries}"
+    yield f"    failures in a row: {saved.failures}"
+    if saved.state is not None:
+        yield f"    state: {truncate(format_payload(saved.state), 200)}"
+    if saved.retries:
+        yield "    These retries use no attempt, so errors can have the same attempt number."
 
 
 def _history(errors: Sequence[FailedAttempt]) -> Iterator[str]:

@@ -20,6 +20,7 @@ from ...models import (
     FailedAttempt,
     JobState,
     LetterCount,
+    RetryState,
     RetryWindow,
     SignalStatus,
     Step,
@@ -93,6 +94,11 @@ def steps(client: Client, job_id: int) -> list[Step]:
 def step_failures(client: Client, job_id: int) -> list[StepFailure]:
     """Return the steps of a job that have used some of their own attempts."""
     return _if_available(lambda: client.get_step_failures(job_id), [])
+
+
+def retry_state(client: Client, job_id: int) -> RetryState | None:
+    """Return the retries that a job's consumer has counted itself, and their state."""
+    return _if_available(lambda: client.get_retry_state(job_id), None)
 
 
 def waits_without_deadline(client: Client, jobs: Iterable[JobState]) -> set[int]:

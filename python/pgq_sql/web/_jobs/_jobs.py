@@ -18,7 +18,7 @@ from ..._sql_interface._catalog import FUNCTIONS
 from ..._text._task_names import MAX_SHOWN
 from ...client._figures import BOUND, LIVE, Count
 from ...client._views import waits_without_deadline
-from ...errors import InvalidArgument, QueueNotFound, UnknownOption, VersionMismatch
+from ...errors import InvalidArgument, NotAllowed, QueueNotFound, UnknownOption, VersionMismatch
 from ...words import State
 from .._common import _counts, _format, _options
 from .._common._database import describe
@@ -278,6 +278,18 @@ def find_job(request: Request) -> Row:
     )
 
 
+def _retry_state(request: Request, job_id: int) -> Row | None:
+    """Return the retries that a job's consumer has counted itself, and their state."""
+    if not has_release(request, "0007"):
+        return None
+    columns = ["retries", "failures", json_column(request, "state", _format.MAX_JSON)]
+    try:
+        rows = select(request, columns, "{schema}.get_retry_state(%(id)s::bigint)", id=job_id)
+    except NotAllowed:  # A role with its own grants for single functions may lack this one.
+        return None
+    return rows[0] if rows else None
+
+
 def job(request: Request) -> Response:
     """Show a job, its steps, its failed attempts, its related jobs and why it is waiting."""
     found = find_job(request)
@@ -308,6 +320,7 @@ def job(request: Request) -> Response:
         reasons=client_of(request).explain_job(job_id),
         steps=_steps.latest_steps(request, job_id),
         failures=_steps.latest_failures(request, job_id),
+        retry_state=_retry_state(request, job_id),
         is_done=found["state"] not in (*LIVE, "dead"),
         value_length=_steps.VALUE_LENGTH,
         can_signal="signal job" in request.state.allowed and found["state"] in (*LIVE, "dead"),
