@@ -5473,7 +5473,7 @@ begin
       concat_ws(' ', f.depth, f.attempts, f.is_followed, f.name), 1)), 0)
     from step_failure f
     where f.job_id = _steps_digest.job_id) # (
-    select coalesce(bit_xor(hashtextextended(r.retries::text, 2)), 0)
+    select coalesce(bit_xor(hashtextextended(concat_ws(' ', r.retries, r.state), 2)), 0)
     from retry_state r
     where r.job_id = _steps_digest.job_id);
 end
