@@ -18,6 +18,7 @@ VALID = {
     "dead_letter_queue": "'q'",
     "priority": "1",
     "max_attempts": "2",
+    "retries": "1",
     "number": "0",
     "storage": "'logged'",
     "queues": "'{q}'",

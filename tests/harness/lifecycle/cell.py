@@ -77,6 +77,8 @@ class Expected:
     rescheduled: bool = False
     waited: bool = False
     """The job has waited for a signal, which frees its slot in a group with several."""
+    released_after_failure: bool = False
+    """The job has failed without using an attempt, so it is retrying."""
     had_child: bool = False
     """An operation gave the job a child, which has finished."""
     parked_on_child: bool = False

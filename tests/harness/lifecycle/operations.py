@@ -137,6 +137,16 @@ def fail_step(cell):
     cell.expected.run_at = None
 
 
+@operation("own retry", "save_retry_state release", slow=True)
+def own_retry(cell):
+    job = cell.claim()
+    assert cell.client.save_retry_state(job.job_id, job.token, 1, error="failure") == "saved"
+    assert cell.client.release(job.job_id, job.token) == "released"
+    cell.expected.failed_at.append(cell.now)
+    cell.expected.attempt -= 1
+    cell.expected.run_at, cell.expected.released_after_failure = None, True
+
+
 @operation("early signal", "signal_by_external_id", job={"external_id": "e"}, slow=True)
 def early_signal(cell):
     before = cell.job()

@@ -301,6 +301,8 @@ FEATURES = {
     },
     "0007": {
         "announce_stop": lambda c: c.announce_stop(*([one] for one in lease(c))),
+        "save_retry_state": lambda c: c.save_retry_state(*lease(c), 1),
+        "get_retry_state": lambda c: c.get_retry_state(DEAD),
     },
 }
 
@@ -400,6 +402,15 @@ def test_an_import_names_the_release_that_its_data_needs(client_on, empty_databa
     _install.migrate(empty_database, to="0004")
     with Client(empty_database) as target:
         assert_refused(lambda c: c.import_jobs(lines), target, "0005")
+
+
+def test_an_import_of_a_retry_state_names_its_release(client_on, empty_database):
+    with client_on("0007") as source:
+        FEATURES["0007"]["save_retry_state"](source)
+        lines = list(source.export_jobs())
+    _install.migrate(empty_database, to="0006")
+    with Client(empty_database) as target:
+        assert_refused(lambda c: c.import_jobs(lines), target, "0007")
 
 
 def test_a_later_value_is_still_an_invalid_argument(client_on):

@@ -27,6 +27,7 @@ JOB_ROWS = {
     "job_retention": "1, '1 hour', now()",
     "job_step": "1, now(), now(), null, null, 0, 0, false, 'step'",
     "dead_purge": "1, 0, 1, now()",
+    "retry_state": "1, now(), 1, 1",
     "run_limit": "1, 0, '1 hour', null, now()",
     "step_failure": "1, 1, now(), now(), 0, 1, 1, true, false, 'step'",
     "suspect": "1, 1, 1, now()",
@@ -109,7 +110,8 @@ def test_a_claim_with_its_own_timeout_skips_a_locked_period(stage):
 
 
 @pytest.mark.parametrize(
-    "table", ["dead_purge", "failure_hook", "job_retention", "job_step", "step_failure"]
+    "table",
+    ["dead_purge", "failure_hook", "job_retention", "job_step", "retry_state", "step_failure"],
 )
 def test_sweep_skips_a_locked_side_row_of_a_live_job(stage, table):
     stage.select("enqueue('q')")

@@ -236,3 +236,16 @@ def test_a_move_names_the_on_failure_queue_first(cluster, clients, holder, moved
         assert not was_paused
     is_reported = "missing follow-up queue" in [one.finding for one in front.doctor()]
     assert is_reported == (bool(staying) and holder != "dead letter")
+
+
+def test_move_keeps_the_retries_that_a_consumer_counts(cluster, clients):
+    front, old, new = clients
+    front.enqueue("q")
+    (job,) = old.claim("q", "w")
+    old.save_retry_state(job.job_id, job.token, 2, state={"page": 3}, error="timeout")
+    old.release(job.job_id, job.token, delay=DAY)
+    router.move(cluster.dsn, ["q"], 2)
+    (moved,) = new.find_jobs({"queue": "q", "state": "retrying"})
+    stored = front.get_retry_state(moved.job_id)
+    assert (stored.retries, stored.failures, stored.state) == (2, 1, {"page": 3})
+    assert old.get_retry_state(job.job_id) is None

@@ -149,6 +149,8 @@ CALLS = {
     "get_steps": "get_steps({scheduled})",
     "wait_for_any": f"wait_for_any({LEASE}, 'wait', array['a', 'b'])",
     "announce_stop": f"announce_stop({LEASES})",
+    "save_retry_state": f"save_retry_state({LEASE}, 1, '1', 'error')",
+    "get_retry_state": "get_retry_state({scheduled})",
     "restart_attempts": f"restart_attempts({LEASE})",
     "fail_step": f"fail_step({LEASE}, 'failing', 3)",
     "begin_step": f"begin_step({LEASE})",

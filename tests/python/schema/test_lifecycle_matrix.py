@@ -112,6 +112,7 @@ def check_counts(cell, expected):
     found = [one.job_id for one in cell.client.find_jobs(retrying)]
     if job:
         has_failed = expected.attempt > 0 and not expected.waited
+        has_failed |= expected.released_after_failure
         is_retrying = job.state in ("ready", "scheduled") and has_failed
         assert (job.job_id in found) == is_retrying
     (substates,) = cell.client.count_substates(cell.q)

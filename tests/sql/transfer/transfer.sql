@@ -3,7 +3,7 @@ begin;
 set local search_path = pgq_sql, tap, public;
 \ir ../support/frozen_clock.sql
 \ir ../support/helpers.sql
-select plan(38);
+select plan(39);
 
 select create_queue('q', keep_done => '1 day', options => '{"max_backlog": 7}');
 select enqueue_many('q', array['"done"', '"dead"', '"retried"']::jsonb[], max_attempts => 9);
@@ -49,8 +49,8 @@ from (values
 savepoint repeated;
 select create_queue('all', options => '{"group_rate_limit": 9}'), set_group_limits('all', 'g', 2);
 select enqueue('all', group_key => 'g', options => '{"external_id": "e"}');
-select fail_step(job_id, token, 's', max_attempts => 3), retry(job_id, token, error => 'e'),
-  enqueue('all', depends_on => array[job_id])
+select fail_step(job_id, token, 's', max_attempts => 3), save_retry_state(job_id, token, 1),
+  retry(job_id, token, error => 'e'), enqueue('all', depends_on => array[job_id])
 from claim('all', 'w');
 select array(select export_jobs('{all}')) as every_type \gset
 rollback to repeated;
@@ -62,7 +62,8 @@ select matches(
       generate_series(1, case r ->> 'type' when type then 2 else 1 end)
     order by number)),
   '^22023 line \d+: the record repeats line', 'a repeated ' || type || ' is rejected')
-from unnest('{queue,link,error,step_failure,external_id,group_setting,group_starts}'::text[]) type;
+from unnest(
+  '{queue,link,error,step_failure,retry_state,external_id,group_setting,group_starts}'::text[]) type;
 select is(pg_temp.import(null), '22023 lines must not be null', 'null is rejected');
 select is(pg_temp.import(array['', '{"payload": secret']),
   '22023 line 2: invalid input syntax for type json: each line must be one complete JSON object',

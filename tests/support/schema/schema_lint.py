@@ -52,6 +52,7 @@ INLINED = [
     "_queue_lanes",
     "_first_jobs",
     "_first_due_at",
+    "_failed_runs",
     "_ready_jobs",
     "_running_jobs",
     "_long_running_jobs",
