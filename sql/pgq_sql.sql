@@ -30481,7 +30481,7 @@ begin
   from (
     select _queue_of(j.lane_id) as queue_id,
       _error_group(_retry_error(j.id, j.lease_until, j.last_error)) as pattern, count(*) as count,
-      max(j.id) as job_id, max(j.attempt) as max_attempt,
+      max(j.id) as job_id, max(_failed_runs(j.id, j.attempt, j.last_error)) as max_attempt,
       min(coalesce(_lease_end(j), j.run_at)) as next_run_at
     from job j
     where j.id = any (ids)
@@ -30496,7 +30496,8 @@ Counts retrying jobs by their last error, most frequent first.
 
 Returns one row for each `queue` and `pattern`, which is as in `count_dead_by_error`. `example` is
 the unchanged message of the job `job_id`. `max_attempt` is the highest number of attempts that a
-job has used, and `next_run_at` is the earliest time at which one is due.
+job has used, counted as in `queue_metrics`, and `next_run_at` is the earliest time at which one is
+due.
 
 A filter with this `queue`, the `state` `retrying` and this `error_pattern` selects the jobs of a
 row.

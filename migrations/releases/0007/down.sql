@@ -19,7 +19,11 @@ begin
   select count(*), min(s.job_id) into jobs, example
   from retry_state s
   join job j on j.id = s.job_id
-  where s.retries > 0 and j.progress #> '{celery,retries}' is distinct from to_jsonb(s.retries);
+  where s.retries > 0
+    -- The copy is ahead if a worker of package 0.6 has retried the job since.
+    and jsonb_path_exists(
+      j.progress, '$.celery.retries ? (@ >= $saved)', jsonb_build_object('saved', s.retries)
+    ) is not true;
   if jobs > 0 then
     raise exception 'cannot downgrade while live jobs would lose the count of their retries'
       using errcode = 'JQ004',

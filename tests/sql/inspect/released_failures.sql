@@ -44,7 +44,7 @@ select is_empty('select pg_temp.findings()', 'one failure is no finding');
 select pg_temp.own_retry('no user 2', '1 hour');
 select is(pg_temp.retrying(), '{1}', 'a scheduled job is retrying too');
 select results_eq('select pattern, example, max_attempt from count_retrying_by_error()',
-  $$values ('no user #', 'no user 2', 0)$$, 'it is counted under its last error');
+  $$values ('no user #', 'no user 2', 2)$$, 'it is counted under its last error');
 select is(retrying_attempts, 2, 'the metrics count its failures') from queue_metrics();
 select enqueue('q', delay => '1 day');
 select is(array(select job_id from change_jobs('promote', '{"queue": "q", "state": "retrying"}')),
