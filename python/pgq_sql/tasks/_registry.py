@@ -340,7 +340,14 @@ class Tasks(_Registry[S]):
     def worker(
         self, queues: Iterable[str] | None = None, **options: Unpack[WorkerOptions]
     ) -> pgq_sql.Worker:
-        """Return a `Worker` with these options for `queues`, by default those of all tasks."""
+        """Return a `Worker` with these options for `queues`, by default those of all tasks.
+
+        `queues` holds names and patterns. If it maps one to a `Consumer`, as in
+        `{"gpu": Consumer(render, limit=1), "default": None}`, the consumer's `limit` and `weight`
+        apply to all jobs of that queue. Each job still runs the task that it names, with the task's
+        `timeout` and `dead_letter_on`. The worker logs a warning if the consumer sets those, is a
+        `BatchConsumer`, or has a handler that is not one of the tasks. Other values are ignored.
+        """
         from ..worker._internal import Worker
 
         handlers = self._handlers(False, queues)
@@ -410,8 +417,9 @@ class Tasks(_Registry[S]):
         return self.async_worker(queues) if self._clients.has_async else self.worker(queues)
 
     def _declaring(self, worker: W, queues: Iterable[str] | None) -> W:
-        """Make the worker declare the schedules and the queues of the tasks."""
+        """Make the worker declare the schedules and the queues, and apply the queues' limits."""
         from ..worker._internal import FailureOptions, TaskDeclarations
+        from ._queue_options import apply_consumers
 
         def failure_options(given: Mapping[str, Any]) -> FailureOptions:
             retry = [key for key in given if key.startswith("retry_") and given[key] is not None]
@@ -431,6 +439,7 @@ class Tasks(_Registry[S]):
         )
         schedules = (*self._schedules.values(), *worker._options.schedules)
         worker._options = replace(worker._options, schedules=schedules, tasks=tasks)
+        apply_consumers(worker, queues, self._tasks.values())
         self._workers[worker] = None
         return worker
 

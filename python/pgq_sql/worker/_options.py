@@ -13,6 +13,8 @@ from ..errors import InvalidArgument
 from ..words import Backoff, Misfire, Overlap
 from ._runtime._timings import Timings
 
+MAX_ABANDONED = 32
+
 
 @dataclass(frozen=True, slots=True)
 class Schedule:

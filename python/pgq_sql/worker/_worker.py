@@ -18,6 +18,7 @@ from functools import partial
 from typing import Any, TypeAlias, TypeVar
 
 from .._db._conninfo import Connection
+from .._text._flags import warn_of_non_booleans
 from ..client import AsyncClient, Client
 from ..client._internal import blocking_client, database_of, for_handlers, for_worker, with_database
 from ..errors import Closed, InvalidArgument
@@ -32,7 +33,7 @@ from ._host._orphans import collect_orphans
 from ._host._signals import handle_signals
 from ._job._consumers import BatchConsumer, Consumer, consumers, is_coroutine_function
 from ._job._jobs import AsyncBatch, AsyncRunningJob, Batch, RunningJob
-from ._options import Options, Schedule
+from ._options import MAX_ABANDONED, Options, Schedule
 from ._runners._call import HostHooks, Runner, RunnerEvents
 from ._runners._coroutines import AsyncRunner, in_thread
 from ._runners._loops import containing_exits, report_exit
@@ -48,6 +49,7 @@ from ._services._shard import find_placement
 from ._services._startup import declare
 from ._services._sweeper import Sweeper
 from ._status import Health, Report
+from ._unused_options import log_unused, warn_of_types
 
 Handler: TypeAlias = Callable[[RunningJob], object]
 BatchHandler: TypeAlias = Callable[[Batch], object]
@@ -62,6 +64,8 @@ AsyncHandlers: TypeAlias = Mapping[
 
 C = TypeVar("C", Client, AsyncClient)
 
+CONCURRENCY = 8
+ASYNC_CONCURRENCY = 100
 POLL_INTERVAL = timedelta(seconds=5)
 DRAIN_TIMEOUT = timedelta(seconds=30)
 REPORT_INTERVAL = timedelta(seconds=10)
@@ -75,6 +79,7 @@ class _Worker(HasApplication):
     """The options and life cycle shared by `Worker` and `AsyncWorker`."""
 
     _timings = TIMINGS
+    _default_concurrency = CONCURRENCY
 
     def __init__(
         self, client: Client, handlers: Mapping[str, object], worker: str | None, options: Options
@@ -83,6 +88,7 @@ class _Worker(HasApplication):
             raise TypeError(f"client must be a Client, not {type(client).__name__}")
         if not handlers:
             raise InvalidArgument("handlers must not be empty")
+        warn_of_types(options)
         self.worker = worker or f"{socket.gethostname()}:{os.getpid()}:{secrets.token_hex(4)}"
         self._client = client
         self._consumers = consumers(handlers)
@@ -164,6 +170,8 @@ class _Worker(HasApplication):
             self._ended = False
             collect_orphans()
             protect_library_loggers()
+            # The options are final only now, because `pgq worker` can override them.
+            log_unused(options, self._consumers, self._default_concurrency)
             if options.processes:
                 from ._process._runner import ProcessRunner
 
@@ -275,6 +283,9 @@ class Worker(_Worker):
 
     A worker rejects a router. With `find_shard=True`, `run` asks the router for the shard of the
     worker's queues and connects to it, and skips the schedules of queues on other shards.
+
+    At start-up, the worker logs a warning for an option that another one overrides. A flag that is
+    not a boolean, here or in `run`, causes a `UserWarning`.
     """
 
     def __init__(
@@ -282,7 +293,7 @@ class Worker(_Worker):
         client: Client,
         handlers: Handlers,
         *,
-        concurrency: int = 8,
+        concurrency: int = CONCURRENCY,
         prefetch: int = 500,
         worker: str | None = None,
         poll_interval: timedelta = POLL_INTERVAL,
@@ -290,7 +301,7 @@ class Worker(_Worker):
         listen: bool = True,
         listener_dsn: str | None = None,
         schedules: Iterable[Schedule] = (),
-        max_abandoned: int = 32,
+        max_abandoned: int = MAX_ABANDONED,
         processes: int | None = None,
         max_jobs_per_process: int | None = None,
         find_shard: bool = False,
@@ -341,6 +352,7 @@ class Worker(_Worker):
         With `until_idle=True`, also return when no job is ready or running. The worker does not
         wait for jobs that are due later. If a sweep is due, it waits up to 15 seconds for that.
         """
+        warn_of_non_booleans(signals=signals, until_idle=until_idle)
         with (
             self._lifespan(),
             exit_as_error(signals),
@@ -370,12 +382,14 @@ class AsyncWorker(_Worker):
     See `Worker` for the options.
     """
 
+    _default_concurrency = ASYNC_CONCURRENCY
+
     def __init__(
         self,
         client: AsyncClient,
         handlers: AsyncHandlers,
         *,
-        concurrency: int = 100,
+        concurrency: int = ASYNC_CONCURRENCY,
         prefetch: int = 1000,
         worker: str | None = None,
         poll_interval: timedelta = POLL_INTERVAL,
@@ -383,7 +397,7 @@ class AsyncWorker(_Worker):
         listen: bool = True,
         listener_dsn: str | None = None,
         schedules: Iterable[Schedule] = (),
-        max_abandoned: int = 32,
+        max_abandoned: int = MAX_ABANDONED,
         processes: int | None = None,
         max_jobs_per_process: int | None = None,
         find_shard: bool = False,
@@ -428,6 +442,7 @@ class AsyncWorker(_Worker):
         Cancelling this coroutine has the effect of `stop(now=True)`. See `Worker.run` for `signals`
         and `until_idle`.
         """
+        warn_of_non_booleans(signals=signals, until_idle=until_idle)
         async with self._lifespan():
             await self._run_handlers(signals, until_idle)
         return self._result()

@@ -4,6 +4,7 @@ import sys
 from datetime import UTC, datetime, timedelta
 from importlib import import_module, reload
 from pathlib import Path
+from unittest import TestCase
 from unittest.mock import patch
 
 import django
@@ -15,7 +16,7 @@ from django.db import connection, transaction
 from django.test import override_settings
 from django.test.utils import CaptureQueriesContext
 
-from pgq_sql import InvalidJson, JobFailed, NotAllowed
+from pgq_sql import Consumer, InvalidJson, JobFailed, NotAllowed
 from pgq_sql.django import client, tasks
 from pgq_sql.django._backend._api import InvalidTask, TaskResultDoesNotExist, signals, task_backends
 from pgq_sql.django.backend import PgqBackend, prepare
@@ -303,3 +304,12 @@ def test_results_are_kept_for_the_configured_time():
 def test_a_wrong_option_is_named(options):
     with pytest.raises(ImproperlyConfigured, match=min(options)):
         PgqBackend("default", {"OPTIONS": options})
+
+
+def test_a_consumer_may_name_a_django_task():
+    result = shop.add.enqueue(20, 22)
+    with TestCase().assertNoLogs("pgq_sql.worker", "WARNING"):
+        worker = tasks.worker({"default": Consumer(shop.add, limit=1)})
+    worker.run(until_idle=True)
+    result.refresh()
+    assert result.return_value == 42

@@ -4,13 +4,14 @@ from __future__ import annotations
 
 import inspect
 import re
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterable, Mapping
 from contextlib import nullcontext
 from dataclasses import KW_ONLY, dataclass
 from datetime import timedelta
 from fnmatch import fnmatchcase
 from typing import Any, ClassVar, Generic, TypeAlias, TypeVar
 
+from ..._text._flags import warn_of_non_booleans
 from ...errors import InvalidArgument
 from ...models import Job
 
@@ -26,7 +27,7 @@ class ConsumerOptions:
     weight: float = 1
     """The queue's relative share of the worker while several queues have ready jobs."""
     limit: int | None = None
-    """The maximum number of concurrent calls of this handler, within the worker's concurrency."""
+    """The maximum number of concurrent calls for the queue, within the worker's concurrency."""
     timeout: timedelta | None = None
     """The time limit for one handler call, after which the job is retried.
 
@@ -93,7 +94,7 @@ class BatchConsumer(ConsumerOptions, Generic[H]):
     handler: H
     _: KW_ONLY
     size: int = 100
-    """The maximum batch size. A batch counts as one call against the worker's concurrency."""
+    """The maximum batch size, up to 1,000. A batch is one call against the worker's concurrency."""
     by_group: bool = False
     """If true, each batch holds consecutive jobs of one group, as returned by `claim_group`."""
 
@@ -101,6 +102,7 @@ class BatchConsumer(ConsumerOptions, Generic[H]):
         ConsumerOptions.__post_init__(self)
         if self.size < 1:
             raise InvalidArgument(f"size must be at least 1, not {self.size}")
+        warn_of_non_booleans(by_group=self.by_group)
 
 
 AnyConsumer: TypeAlias = Consumer[Any] | BatchConsumer[Any]
@@ -121,8 +123,22 @@ class Consumers(dict[str, AnyConsumer]):
         raise KeyError(queue)
 
     def lifespan(self, fail: Callable[[Exception], None] | None = None) -> Any:
-        """Return the lifespan of the tasks, whose queues all have the same consumer."""
+        """Return the lifespan of the tasks, which is the same for all of their queues."""
         return next(iter(self.values()))._lifespan(fail)
+
+
+class SelectedConsumers(Consumers):
+    """Other names and patterns for a worker. A queue keeps its consumer, or else gets `default`."""
+
+    def __init__(self, names: Iterable[str], original: Consumers, default: AnyConsumer) -> None:
+        self._original, self._default = original, default
+        super().__init__({name: self.__missing__(name) for name in names})
+
+    def __missing__(self, queue: str) -> AnyConsumer:
+        try:
+            return self._original[queue]
+        except KeyError:
+            return self._default
 
 
 def consumers(handlers: Mapping[str, object]) -> Consumers:
