@@ -14,6 +14,7 @@ from psycopg.rows import tuple_row
 from . import _drivers
 from ._drivers import AsyncFetch, Fetch
 from ._records import Texts
+from ._session_binds import sync_session
 
 # These are protocols because type checkers treat a class of a missing or untyped package as Any.
 
@@ -177,9 +178,7 @@ def sqlalchemy_object(conn: Any) -> Any:
         conn = conn.conn
     if not (_from_sqlalchemy(conn) or _from_async_sqlalchemy(conn)):
         return None
-    if hasattr(conn, "session_factory"):  # a scoped session
-        conn = conn()
-    return getattr(conn, "sync_session", None) or getattr(conn, "sync_connection", conn)
+    return conn.sync_connection if hasattr(conn, "sync_connection") else sync_session(conn)
 
 
 def _from_sqlalchemy(conn: object) -> Fetch | None:

@@ -13,6 +13,7 @@ from typing import Any, TypeAlias
 
 from ._records import ARGUMENT_OR_PERCENT, Texts
 from ._server_warnings import logging_warnings
+from ._session_binds import async_connection_of, connection_of
 
 Fetch: TypeAlias = Callable[[str, Texts], Sequence[Any]]
 """Runs a statement that has psycopg placeholders and returns its rows."""
@@ -42,7 +43,7 @@ def through_sqlalchemy(conn: Any) -> Fetch:
     """Return a fetch function for a SQLAlchemy Connection or Session."""
 
     def fetch(text: str, values: Texts) -> Sequence[Any]:
-        connection = conn.connection() if _is_session(conn) else conn
+        connection = connection_of(conn) if _is_session(conn) else conn
         call = _in_style(_style(connection.dialect), text, values)
         with logging_warnings(connection.connection.driver_connection):
             rows: Sequence[Any] = connection.exec_driver_sql(*call).all()
@@ -55,7 +56,7 @@ def through_async_sqlalchemy(conn: Any) -> AsyncFetch:
     """Return a fetch function for a SQLAlchemy AsyncConnection or AsyncSession."""
 
     async def fetch(text: str, values: Texts) -> Sequence[Any]:
-        connection = await conn.connection() if _is_session(conn) else conn
+        connection = await async_connection_of(conn) if _is_session(conn) else conn
         call = _in_style(_style(connection.dialect), text, values)
         with logging_warnings((await connection.get_raw_connection()).driver_connection):
             rows: Sequence[Any] = (await connection.exec_driver_sql(*call)).all()

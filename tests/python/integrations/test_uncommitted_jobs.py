@@ -1,8 +1,11 @@
-"""Closing a SQLAlchemy session or connection with an uncommitted job logs a warning."""
+"""A SQLAlchemy session or connection that discards an uncommitted job logs a warning."""
 
 import asyncio
 import gc
 import re
+import subprocess
+import sys
+import weakref
 from contextlib import suppress
 
 import pytest
@@ -12,12 +15,12 @@ from sqlalchemy import QueuePool, create_engine, text
 from sqlalchemy.ext.asyncio import async_scoped_session, async_sessionmaker, create_async_engine
 from sqlalchemy.orm import Session, scoped_session, sessionmaker
 
+from pgq_sql import AsyncClient, Client
+from pgq_sql._db._launcher import Cluster
+from pgq_sql._schema._install import migrate
 from pgq_sql.tasks import Tasks
 from pgq_sql.testing import eager
-
-
-def url(database, driver="psycopg"):
-    return database.replace("postgresql:", f"postgresql+{driver}:", 1)
+from support.client.drivers import url
 
 
 def welcome_task(client, conn):
@@ -26,7 +29,7 @@ def welcome_task(client, conn):
 
 @pytest.fixture
 def engine(database):
-    engine = create_engine(url(database))
+    engine = create_engine(url(database, "psycopg"))
     yield engine
     engine.dispose()
 
@@ -36,7 +39,7 @@ def lost(caplog):
     return lambda: re.findall(r"discarded the jobs of (.*)\. Commit", caplog.text)
 
 
-@pytest.mark.parametrize("kind", ["session", "scoped", "connection"])
+@pytest.mark.parametrize("kind", ["session", "scoped", "connection", "of session", "on idle"])
 def test_only_a_close_that_discards_a_job_warns(client, engine, lost, caplog, kind):
     for steps, warns in {
         "select commit enqueue": True,
@@ -54,16 +57,25 @@ def test_only_a_close_that_discards_a_job_warns(client, engine, lost, caplog, ki
         "enqueue savepoint enqueue undo": True,
         "enqueue savepoint enqueue rollback": False,
         "enqueue savepoint enqueue commit": False,
+        "savepoint enqueue savepoint select": True,
+        "savepoint savepoint enqueue release": True,
+        "savepoint enqueue savepoint select undo undo": False,
+        "enqueue rollback enqueue": True,
     }.items():
         caplog.clear()
-        conn = engine.connect() if kind == "connection" else scoped_session(sessionmaker(engine))
-        conn, savepoints = conn() if kind == "session" else conn, []
+        connection, savepoints = engine.connect(), []
+        conn = {
+            "connection": connection,
+            "scoped": scoped_session(sessionmaker(engine)),
+            "on idle": Session(connection),
+        }.get(kind, Session(engine))
         for step in steps.split():
             match step:
                 case "select":
                     conn.execute(text("select"))
                 case "enqueue":
-                    welcome_task(client, conn).enqueue()
+                    given = conn.connection() if kind == "of session" else conn
+                    welcome_task(client, given).enqueue()
                 case "savepoint":
                     savepoints.append(conn.begin_nested())
                 case "release":
@@ -73,6 +85,8 @@ def test_only_a_close_that_discards_a_job_warns(client, engine, lost, caplog, ki
                 case _:
                     getattr(conn, step)()
         conn.close()
+        assert lost() == ["task welcome"] * warns, steps
+        connection.close()
         assert lost() == ["task welcome"] * warns, steps
 
 
@@ -130,7 +144,9 @@ def test_engines_warn_after_others_were_disposed(client, database, lost):
 
     engines = []
     for _ in range(3):
-        for engine in [create_engine(url(database), poolclass=LargePool) for _ in range(10)]:
+        for engine in [
+            create_engine(url(database, "psycopg"), poolclass=LargePool) for _ in range(10)
+        ]:
             with engine.connect() as connection:
                 welcome_task(client, connection).enqueue()
             engine.dispose()
@@ -167,3 +183,165 @@ def test_the_rollback_of_a_fixture_or_of_an_exception_is_silent(client, engine, 
             welcome_task(client, conn).enqueue()
             raise KeyError
     assert lost() == []
+
+
+@pytest.mark.parametrize("driver", ["psycopg", "psycopg2", "pg8000"])
+@pytest.mark.parametrize("kind", ["session", "of session", "scoped", "connection"])
+def test_garbage_collection_warns_and_frees_the_connection(client, database, lost, driver, kind):
+    engine = create_engine(url(database, driver))
+    for end in ("commit", "rollback", None):
+        assert lost() == []
+        with sessionmaker(engine).begin() as conn:
+            conn.execute(text("select"))
+        if kind != "session":
+            conn = {
+                "of session": conn.connection,
+                "scoped": lambda: scoped_session(sessionmaker(engine)),
+                "connection": engine.connect,
+            }[kind]()
+        client.enqueue("q", conn=conn)
+        if end:
+            getattr(conn, end)()
+        reference = weakref.ref(conn)
+        del conn
+        gc.collect()
+        assert (reference(), engine.pool.checkedout()) == (None, 0)
+    engine.dispose()
+    assert lost() == ["queue q"]
+
+
+@pytest.mark.filterwarnings("ignore:The garbage collector is trying", "ignore::ResourceWarning")
+@pytest.mark.parametrize("driver", ["psycopg", "asyncpg"])
+def test_an_enqueue_after_an_async_block_warns(client, database, lost, driver):
+    async def main():
+        engine = create_async_engine(url(database, driver))
+        make = async_sessionmaker(engine)
+        async with make() as session:
+            await AsyncClient(database).enqueue("q", conn=await session.connection())
+        assert lost() == ["queue q"]
+        async with make() as session:
+            await AsyncClient(database).enqueue("q", conn=session)
+            await session.execute(text("commit"))
+        async with make.begin() as session:
+            pass
+        await AsyncClient(database).enqueue_outbox("q", "remote", {}, conn=session)
+        del session
+        gc.collect()
+        await engine.dispose()
+
+    asyncio.run(main())
+    assert lost() == ["queue q", "queue remote"]
+
+
+@pytest.mark.parametrize("driver", ["psycopg", "psycopg2"])
+@pytest.mark.parametrize("level", ["connection", "driver", "sql"])
+def test_a_commit_below_the_session_is_silent(client, database, lost, driver, level):
+    engine = create_engine(url(database, driver))
+    for steps in ("close", "select close", "", "select"):
+        session = Session(engine)
+        job = client.enqueue("q", conn=session)
+        match level:
+            case "connection":
+                session.connection().commit()
+            case "driver":
+                session.connection().connection.driver_connection.commit()
+            case "sql":
+                session.execute(text("commit"))
+        if "select" in steps:
+            session.execute(text("select"))
+        if "close" in steps:
+            session.close()
+        del session
+        gc.collect()
+        assert client.get_job(job.job_id) is not None
+    engine.dispose()
+    assert lost() == []
+
+
+def test_a_rollback_of_the_sessions_connection_is_silent(client, engine, lost):
+    with Session(engine) as session:
+        client.enqueue("q", conn=session)
+        session.connection().rollback()
+    with Session(engine) as session, session.connection().begin_nested() as savepoint:
+        client.enqueue("q", conn=session)
+        savepoint.rollback()
+    assert lost() == []
+
+
+def test_a_session_that_outlives_its_idle_connection_warns(client, engine, lost):
+    for commits in (True, False):
+        with engine.connect() as connection:
+            with Session(connection) as session, session.begin():
+                pass
+            client.enqueue("q", conn=session)
+            if commits:
+                connection.commit()
+        assert lost() == ([] if commits else ["queue q"])
+
+
+@pytest.mark.parametrize("mode", ["conditional_savepoint", "create_savepoint", "control_fully"])
+@pytest.mark.parametrize("overridden", [False, True])
+def test_fixtures_are_silent_in_any_order(client, engine, lost, mode, overridden):
+    class Routing(Session):
+        def get_bind(self, *_, **__):
+            return connection
+
+    for steps in ("session rollback close", "rollback session close", "session close", "close"):
+        connection = engine.connect()
+        connection.begin()
+        make = Routing if overridden else sessionmaker(connection)
+        session = make(join_transaction_mode=mode)
+        client.enqueue("q", conn=session)
+        if "rollback" in steps:
+            client.enqueue("q", conn=session.connection())
+        for step in steps.split():
+            session.close() if step == "session" else getattr(connection, step)()
+    assert lost() == []
+
+
+def test_an_enqueue_adds_no_listener(client, engine):
+    def listeners():
+        targets = (session, session.connection(), engine, engine.pool)
+        dispatchers = [target.dispatch for target in targets]
+        names = ("after_begin", "rollback", "reset")
+        return [len(getattr(one, name, ())) for one in dispatchers for name in names]
+
+    counts = []
+    for _ in range(2):
+        with sessionmaker(engine).begin() as session:
+            for _ in range(2):
+                client.enqueue("q", conn=session)
+                counts.append(listeners())
+    assert counts == counts[:1] * 4
+
+
+@pytest.mark.parametrize("commits", [False, True])
+def test_an_exit_with_an_open_session_prints_no_error(client, database, commits):
+    address = url(database, "psycopg")
+    program = f"""
+from sqlalchemy import create_engine
+from sqlalchemy.orm import Session
+from pgq_sql import Client
+session = Session(create_engine({address!r}))
+Client({database!r}).enqueue("q", conn=session)
+if {commits}:
+    session.connection().commit()
+"""
+    done = subprocess.run([sys.executable, "-c", program], capture_output=True, text=True)
+    assert done.returncode == 0
+    assert all("discarded the jobs" in line and not commits for line in done.stderr.splitlines())
+
+
+def test_two_phase_transactions(lost):
+    with Cluster(settings={"max_prepared_transactions": "1", "fsync": "off"}) as cluster:
+        migrate(cluster.uri)
+        with Client(cluster.uri) as client:
+            client.create_queue("q")
+            for driver in ("psycopg", "psycopg2"):
+                engine = create_engine(url(cluster.uri, driver))
+                for end in ("commit", "rollback", "close"):
+                    with Session(engine, twophase=True) as session:
+                        client.enqueue_outbox("q", end, {}, conn=session)
+                        getattr(session, end)()
+                engine.dispose()
+    assert lost() == ["queue close"] * 2

@@ -21,6 +21,7 @@ from ..._db._diagnostics import escaped, may_need_escaping
 from ..._db._loaders import loaders
 from ..._db._records import Reader, as_records, is_utf8, server_encoding
 from ..._db._server_warnings import logging_warnings
+from ..._db._session_owners import observe_sessions
 from ..._db._sessions import REFUSALS, Sessions, may_repeat
 from ..._db._statements import Statements, Values
 from ..._db._uncommitted import note_jobs
@@ -79,6 +80,7 @@ class Database:
         """Returns the connection of a call that has no `conn`."""
         self._closed = False
         self._on_close: list[Callable[[], object]] = []
+        observe_sessions()  # a session may begin its transaction before the first call
 
     @property
     def conninfo(self) -> str | Pool:

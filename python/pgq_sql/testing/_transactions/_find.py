@@ -11,6 +11,7 @@ import psycopg
 from psycopg.pq import TransactionStatus
 
 from ..._db._caller_transaction import async_joined, joined
+from ..._db._session_binds import connection_of
 from ._base import AsyncTransaction, Transaction
 
 Default = Callable[[], object] | None
@@ -98,7 +99,7 @@ def _belongs_to_test(conn: Any) -> bool:
         return bool(conn.in_transaction())
     if outer_connection(conn) is not None:
         return True
-    return conn.in_transaction() and bool(conn.connection().exec_driver_sql(HAS_WRITTEN).scalar())
+    return conn.in_transaction() and bool(connection_of(conn).exec_driver_sql(HAS_WRITTEN).scalar())
 
 
 def _is_open(conn: Any) -> bool:

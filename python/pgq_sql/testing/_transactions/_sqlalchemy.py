@@ -15,6 +15,7 @@ from sqlalchemy.exc import UnboundExecutionError
 from sqlalchemy.orm import Session
 
 from ..._db._records import Texts
+from ..._db._session_binds import bind_of, connection_of
 from ._base import AsyncTransaction, EndHandler, T, Transaction
 from ._callers_session import is_explicit, watch_attributes, watch_transaction
 
@@ -22,7 +23,7 @@ from ._callers_session import is_explicit, watch_attributes, watch_transaction
 def outer_connection(session: Session) -> Connection | None:
     """Return the connection whose transaction the session joins, as in a rollback after a test."""
     with suppress(UnboundExecutionError):
-        if isinstance(bind := session.get_bind(), Connection) and bind.in_transaction():
+        if isinstance(bind := bind_of(session), Connection) and bind.in_transaction():
             return bind
     return None
 
@@ -51,7 +52,7 @@ class ConnectionTransaction(Transaction):
         return end
 
     def _connection(self) -> Connection:
-        return self.conn.connection() if isinstance(self.conn, Session) else self.conn
+        return connection_of(self.conn) if isinstance(self.conn, Session) else self.conn
 
 
 class SessionTransaction(ConnectionTransaction):
@@ -80,11 +81,11 @@ class SessionTransaction(ConnectionTransaction):
             session.commit()
             outside = self._connection().get_nested_transaction()
         else:
-            outside = session.connection().get_nested_transaction()
+            outside = connection_of(session).get_nested_transaction()
             nested = session.begin_nested()
             if is_savepoint:
                 cleanup.enter_context(self._as_if_committed(outside))
-        session.connection()  # sends SAVEPOINT
+        connection_of(session)  # sends SAVEPOINT
         enclosing, self._outside = self._outside, outside
 
         def end(raised: bool) -> None:
@@ -161,7 +162,7 @@ class AsyncSqlAlchemyTransaction(AsyncTransaction):
             try:
                 self._run_sync(reload)
             finally:
-                report()
+                self._run_sync(report)
 
         return give_back
 
