@@ -45,7 +45,7 @@ CHECKS = (
     # Separate, because the example has its own module named env.
     Check(
         "mypy examples",
-        python("-m", "mypy", "examples/fastapi", "examples/python"),
+        python("-m", "mypy", "--exclude=conftest|test_", "examples/fastapi", "examples/python"),
         "correct the types",
     ),
     Check(

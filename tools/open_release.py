@@ -22,6 +22,7 @@ DIFFERENCES = "tests/lab/previous/differences.toml"
 WITH_SCHEMA_NUMBERS = (
     "sql/functions/interface/schema_version.sql",
     "docs/howto/alembic.md",
+    "docs/howto/fastapi.md",
     "examples/fastapi/migrations/versions/install_queue.py",
 )
 WITH_PACKAGE_VERSION = {

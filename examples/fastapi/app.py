@@ -1,35 +1,53 @@
-"""An API that commits an order and its job in one transaction."""
+"""The API, with a worker in its lifespan."""
 
+import asyncio
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
-from typing import Annotated
+from datetime import timedelta
 
-from database import Order, engine
-from fastapi import Body, FastAPI
-from sqlalchemy.orm import Session
+import psycopg
+from fastapi import FastAPI, HTTPException, Request
+from jobs import client, send_receipt, tasks
+from models import CONCURRENCY, Order, Session, engine
 
-from pgq_sql import Client
-
-client = Client()  # connects to PGQ_DSN
+from pgq_sql import PgqError
 
 
 @asynccontextmanager
-async def lifespan(_: FastAPI) -> AsyncIterator[None]:
-    """Close the connections at shutdown."""
-    with client:
-        yield
-    engine.dispose()
+async def lifespan(_: FastAPI) -> AsyncIterator[dict[str, object]]:
+    """Run a worker until the server stops."""
+    worker = tasks.async_worker(concurrency=CONCURRENCY, drain_timeout=timedelta(seconds=10))
+    running = asyncio.create_task(worker.run())
+    try:
+        yield {"running": running}
+    finally:
+        worker.stop()
+        await running  # finishes running jobs, releases the rest
+        await engine.dispose()
 
 
 app = FastAPI(lifespan=lifespan)
 
 
 @app.post("/orders", status_code=201)
-def create_order(cents: Annotated[int, Body(embed=True, gt=0, lt=2**31)]) -> dict[str, int]:
-    """Store an order and enqueue its receipt. The commit precedes the response."""
-    with Session(engine) as session, session.begin():
-        order = Order(cents=cents)
+async def create_order(email: str) -> dict[str, int]:
+    """Commit an order together with its job."""
+    async with Session.begin() as session:
+        order = Order(email=email)
         session.add(order)
-        session.flush()  # assigns order.id
-        client.enqueue("receipts", {"order_id": order.id}, conn=session)
-        return {"order_id": order.id}
+        await session.flush()  # assigns order.id
+        await send_receipt.using(conn=session).async_enqueue(order.id)
+    return {"order": order.id}
+
+
+@app.get("/healthz")
+async def healthz(request: Request) -> dict[str, str]:
+    """Fail if the worker has ended or the queue is unavailable."""
+    running = getattr(request.state, "running", None)
+    if running and running.done():
+        raise HTTPException(503, f"the worker has ended: {type(running.exception()).__name__}")
+    try:
+        async with asyncio.timeout(3):
+            return {"schema": await client.check()}
+    except (PgqError, psycopg.Error, TimeoutError) as error:
+        raise HTTPException(503, type(error).__name__) from error

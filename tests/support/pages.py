@@ -28,6 +28,31 @@ def code(page, language):
     return "".join(blocks)
 
 
+def files_of(page):
+    """Return the source of each Python block by the file that its first line names."""
+    text = text_of(page)
+    files = dict(re.findall(r"(?ms)^```python\n# (\S+\.py)\n(.*?)^```", text))
+    assert len(files) == text.count("```python\n")
+    return files
+
+
+def write_files(page, folder):
+    for name, source in files_of(page).items():
+        path = folder / name
+        path.parent.mkdir(parents=True, exist_ok=True)
+        path.write_text(source)
+
+
+def session(page):
+    """Return each command of the console blocks with the output that follows it."""
+    return re.findall(r"(?m)^\$ (.*)\n((?:[^$].*\n)*)", code(page, "console"))
+
+
+def shows(expected, output):
+    """Return whether the output has this text, in which … stands for any other."""
+    return re.search(".*".join(map(re.escape, expected.split("…"))), output, re.DOTALL)
+
+
 def set_clock(conn, base, seconds):
     conn.execute(
         "create or replace function pgq_sql._now() returns timestamptz language sql"

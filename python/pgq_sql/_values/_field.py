@@ -19,7 +19,7 @@ try:
     from pydantic_core import to_json
 except ModuleNotFoundError as error:
     raise ModuleNotFoundError(
-        "pgq_sql.tasks needs pydantic: pip install 'pgq_sql[tasks]'", name=error.name
+        "pgq_sql.tasks needs pydantic: pip install 'pgq_sql[standard]'", name=error.name
     ) from error
 
 from . import _unset

@@ -8,6 +8,6 @@ import sys
 try:
     from ._app import app, main
 except ModuleNotFoundError as error:
-    sys.exit(f"pgq needs {error.name}: pip install 'pgq_sql[cli]'")
+    sys.exit(f"pgq needs {error.name}: pip install 'pgq_sql[standard]'")
 
 __all__ = ["app", "main"]

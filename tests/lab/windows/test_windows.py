@@ -10,12 +10,12 @@ import pytest
 from httpx2 import Client
 
 from lab.windows.wine import python, until_ctrl_c
-from support.pages import code, run_sql
+from support.pages import code, write_files
 from support.postgres.servers import wait_until
 
 PROGRAMS = Path(__file__).parent / "programs"
 PGQ = ("-P", "-m", "pgq_sql")
-TUTORIAL, FASTAPI = "docs/start/python.md", "docs/howto/fastapi-flask.md#FastAPI and Starlette"
+TUTORIAL, FASTAPI = "docs/start/python.md", "docs/howto/fastapi.md"
 PAYLOAD = {"price": "$$5", "text": "10%% off", "path": "%PATH% $PATH ~ *", "name": "Zoë 日本 🐘"}
 
 
@@ -88,15 +88,16 @@ def test_child_processes_are_rejected(workers, option):
 
 
 def test_fastapi(conn):
-    run_sql(conn, "docs/howto/fastapi-flask.md", pause=0)
-    Path("app.py").write_text(code(FASTAPI, "python"))
+    conn.execute("create table orders (id serial primary key, email text, receipt text)")
+    conn.execute("select pgq_sql.create_queue('mails'), pgq_sql.create_queue('reports')")
+    write_files(FASTAPI, Path.cwd())
     with (
         until_ctrl_c("-m", "uvicorn", "app:app", "--port", "0") as wait_for,
         browser(wait_for("Uvicorn running on")) as http,
     ):
         assert http.get("/healthz").status_code == 200
-        assert http.post("/orders?total=5").json() == {"order": 1}
-        wait_until(lambda: conn.execute("select mailed from orders").fetchone()[0], 60)
+        assert http.post("/orders?email=ada@example.com").json() == {"order": 1}
+        wait_until(lambda: conn.execute("select receipt = 'sent' from orders").fetchone()[0], 60)
 
 
 @pytest.mark.parametrize("program", [PGQ, (PROGRAMS / "manage.py", "pgq")], ids=["pgq", "django"])

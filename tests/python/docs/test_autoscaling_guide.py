@@ -8,7 +8,7 @@ from support.pages import code, set_clock, text_of
 from support.postgres.sql import scalar
 from support.schema.cost import buffers
 
-SECTION = "docs/howto/workers.md#Scale to zero"
+SECTION = "docs/reference/worker.md#Autoscaling"
 QUERY = code(SECTION, "sql")
 
 JOB = "select enqueue('mails');"

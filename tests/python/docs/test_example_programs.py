@@ -23,16 +23,22 @@ from support.install.releases import MAIN, tree, versions
 from support.postgres.servers import ROOT, wait_until
 from support.schema.injection import inject, redefine, wrap
 
-CONSUMERS = {"fastapi": "examples/fastapi/worker.py", "node": "examples/node", "go": "examples/go"}
+CONSUMERS = {"node": "examples/node", "go": "examples/go"}
 NODE_MODULES = ROOT / "examples/node/node_modules"
 GO_DRIVER = Path("/usr/share/gocode/src/github.com/lib/pq")
 FOREVER = 600  # seconds; longer than any test
+
+
+def earlier_fastapi(path):
+    """Return the releases with a plain consumer. test_fastapi_guide.py runs the current example."""
+    return [one for one in versions(f"examples/fastapi/{path}", since="0.2") if one != MAIN]
 
 
 @pytest.fixture(
     scope="module",
     params=[
         *((name, one) for name, path in CONSUMERS.items() for one in versions(path, since="0.2")),
+        *(("fastapi", one) for one in earlier_fastapi("worker.py")),
         ("python", MAIN),
     ],
     ids="-".join,
@@ -230,7 +236,7 @@ def test_shutdown(receipts):
     assert receipts.states() == [("ready", 0), ("done", 1)]
 
 
-@pytest.mark.parametrize("written_for", versions("examples/fastapi", since="0.2"))
+@pytest.mark.parametrize("written_for", earlier_fastapi(""))
 def test_fastapi_commits_an_order_with_its_job(empty_database, monkeypatch, request, written_for):
     source = tree(written_for) / "examples/fastapi"
     monkeypatch.setenv("PGQ_DSN", empty_database)

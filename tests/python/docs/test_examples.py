@@ -67,7 +67,7 @@ def move_from_pgmq(conn):
     """Install pgmq with the queue `orders`, and return the statement of the migration guide."""
     conn.execute(distribution("pgmq").locate_file("pgmq/sql/pgmq.sql").read_text())
     conn.execute("select pgmq.create('orders')")
-    (create, _), (move, _) = STATEMENT.findall(code("docs/howto/from-other-queues.md", "sql"))
+    (create, _), (move, _) = STATEMENT.findall(code("docs/reference/other-queues.md", "sql"))
     conn.execute(create)
     return move
 

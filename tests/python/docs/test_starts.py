@@ -3,47 +3,22 @@
 import os
 import re
 import shlex
-import signal
 import subprocess
 import sysconfig
-from contextlib import contextmanager
-from importlib.metadata import metadata
+import tomllib
 
 import psycopg
 import pytest
 from httpx2 import get
 
+from support.commands.console import until_ctrl_c
 from support.install.install_methods import run
 from support.install.releases import tree, versions
-from support.pages import code, queue_is_empty, run_sql, text_of
+from support.pages import code, queue_is_empty, run_sql, session, shows, text_of
 from support.postgres import servers
 from support.postgres.servers import wait_until
 
 PYTHON, SQL = "docs/start/python.md", "docs/start/sql.md"
-
-
-def session(page):
-    """Return each command of the console blocks with the output that follows it."""
-    return re.findall(r"(?m)^\$ (.*)\n((?:[^$].*\n)*)", code(page, "console"))
-
-
-def shows(expected, output):
-    """Return whether the output has this text, in which … stands for any other."""
-    return re.search(".*".join(map(re.escape, expected.split("…"))), output, re.DOTALL)
-
-
-@contextmanager
-def until_ctrl_c(command, log):
-    with (
-        log.open("w") as file,
-        subprocess.Popen(shlex.split(command), stdout=file, stderr=file) as process,
-    ):
-        try:
-            yield log.read_text
-            process.send_signal(signal.SIGINT)
-            assert process.wait(60) == 0, log.read_text()
-        finally:
-            process.kill()
 
 
 @pytest.mark.parametrize("written_for", versions(PYTHON, since="0.3"))
@@ -81,11 +56,16 @@ def test_python(empty_database, tmp_path, monkeypatch, written_for):
     assert "sent to ada@example.com" in page.text
 
 
-@pytest.mark.parametrize("page", [PYTHON, "README.md"])
+@pytest.mark.parametrize(
+    "page",
+    [PYTHON, "README.md", "docs/howto/fastapi.md", "docs/howto/install.md", "examples/README.md"],
+)
 def test_the_extras_exist(page):
-    named = ",".join(re.findall(r"pip install '\.\[(.*)\]'", text_of(page))).split(",")
+    named = ",".join(re.findall(r"pip install '\.\[(.*?)\]'", text_of(page))).split(",")
 
-    assert set(named) <= set(metadata("pgq_sql").get_all("Provides-Extra"))
+    extras = tomllib.loads(text_of("pyproject.toml"))["project"]["optional-dependencies"]
+    assert named[0] == "standard"
+    assert set(named) <= set(extras)
 
 
 @pytest.mark.skipif(not servers.psql(), reason="psql is not installed")

@@ -172,4 +172,4 @@ def test_a_closed_pipe_prints_no_error() -> None:
 def test_without_the_extra(tmp_path: Path) -> None:
     (tmp_path / "typer.py").write_text("raise ModuleNotFoundError(name='typer')")
     result = run(sys.executable, "-m", "pgq_sql.cli", "version", cwd=tmp_path, fails=True)
-    assert result.err == "pgq needs typer: pip install 'pgq_sql[cli]'\n"
+    assert result.err == "pgq needs typer: pip install 'pgq_sql[standard]'\n"

@@ -221,6 +221,6 @@ def test_core_needs_psycopg_alone(packages: Packages, tmp_path: Path, empty_data
     )
     assert [name for name in unimportable if not of_extras.fullmatch(name)] == []
     rejected = alone.run("pgq", "version", fails=True)
-    assert rejected.err == "pgq needs typer: pip install 'pgq_sql[cli]'\n"
+    assert rejected.err == "pgq needs typer: pip install 'pgq_sql[standard]'\n"
     rejected = alone.run("python", "-c", "import pgq_sql.web", fails=True)
     assert rejected.err.endswith("needs starlette: pip install 'pgq_sql[web]'\n")

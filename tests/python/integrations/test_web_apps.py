@@ -1,10 +1,8 @@
-"""Extracts the applications from docs/howto/fastapi-flask.md and runs them."""
+"""Extracts the applications from the guides to FastAPI and Flask, and runs them."""
 
 import asyncio
 import importlib
 import logging
-import re
-import subprocess
 import sys
 import threading
 from contextlib import asynccontextmanager
@@ -16,45 +14,15 @@ from starlette.testclient import TestClient
 from pgq_sql import AsyncWorker, VersionMismatch
 from pgq_sql.testing import eager
 from support.install.install_methods import NEWEST
-from support.postgres.servers import ROOT, wait_until
+from support.pages import code, write_files
+from support.postgres.servers import wait_until
 from support.worker.resources import WAIT_TIMEOUT, files, threads
 from support.worker.workers import kill
 
-GUIDE = ROOT / "docs" / "howto" / "fastapi-flask.md"
-BLOCK = re.compile(r"^```python\n# (\S+\.py)\n(.*?)^```", re.MULTILINE | re.DOTALL)
-TABLE = """
-create table orders (
-  id bigint generated always as identity, total integer not null, mailed boolean default false
-)"""
-
-
-def write(folder, prefix):
-    """Write the guide's files whose names start with `prefix`."""
-    for name, source in BLOCK.findall(GUIDE.read_text()):
-        if name.startswith(prefix):
-            path = folder / name
-            path.parent.mkdir(parents=True, exist_ok=True)
-            path.write_text(source)
-
-
-@pytest.fixture
-def shop(conn):
-    """A connection to a database with the application's table and queue."""
-    conn.execute(TABLE)
-    conn.execute("select pgq_sql.create_queue('emails')")
-    return conn
-
-
-@pytest.fixture
-def app(database, tmp_path, monkeypatch):
-    """The module of the FastAPI application."""
-    write(tmp_path, "app.py")
-    monkeypatch.syspath_prepend(tmp_path)
-    monkeypatch.setenv("PGQ_DSN", database)
-    module = importlib.import_module("app")
-    yield module
-    asyncio.run(module.client.close())
-    del sys.modules["app"]
+FASTAPI, FLASK = "docs/howto/fastapi.md", "docs/howto/flask.md"
+ORDER = "/orders?email=ada@example.com"
+TABLE = "create table orders (id serial primary key, email text not null, receipt text not null)"
+QUEUES = "select pgq_sql.create_queue('mails'), pgq_sql.create_queue('reports')"
 
 
 class Tasks:
@@ -79,6 +47,11 @@ def mailed(conn):
     return [number for (number,) in rows]
 
 
+def sent(conn):
+    rows = conn.execute("select id from orders where receipt = 'sent' order by id").fetchall()
+    return [number for (number,) in rows]
+
+
 def count(conn, table):
     row = conn.execute(f"select count(*) from {table}".encode()).fetchone()
     assert row is not None
@@ -86,20 +59,35 @@ def count(conn, table):
 
 
 class TestFastApi:
-    def test_every_block_names_its_file(self):
-        text = GUIDE.read_text()
-        assert len(BLOCK.findall(text)) == text.count("```python\n")
+    @pytest.fixture
+    def shop(self, conn):
+        """A connection to a database with the application's table and queues."""
+        conn.execute(TABLE)
+        conn.execute(QUEUES)
+        return conn
+
+    @pytest.fixture
+    def app(self, database, tmp_path, monkeypatch):
+        """The module of the application."""
+        write_files(FASTAPI, tmp_path)
+        monkeypatch.syspath_prepend(tmp_path)
+        monkeypatch.setenv("PGQ_DSN", database)
+        module = importlib.import_module("app")
+        yield module
+        asyncio.run(module.client.close())
+        for name in ("app", "jobs", "models"):
+            del sys.modules[name]
 
     def test_a_request_and_its_job(self, app, shop, caplog):
         before = files()
         tasks = app.app.router.lifespan_context = Tasks(app.app.router.lifespan_context)
         with TestClient(app.app) as browser:
             assert browser.get("/healthz").json() == {"schema": NEWEST}
-            responses = [browser.post("/orders", params={"total": n}) for n in range(5)]
+            responses = [browser.post(ORDER) for _ in range(5)]
             assert [response.json() for response in responses] == [
                 {"order": n + 1} for n in range(5)
             ]
-            wait_until(lambda: mailed(shop) == [1, 2, 3, 4, 5], WAIT_TIMEOUT)
+            wait_until(lambda: sent(shop) == [1, 2, 3, 4, 5], WAIT_TIMEOUT)
         asyncio.run(app.client.close())
         assert tasks.left == set()
         assert threads() == []
@@ -108,10 +96,11 @@ class TestFastApi:
         assert count(shop, "pgq_sql.jobs") == 0
 
     def test_a_request_that_fails_enqueues_nothing(self, app, shop):
-        shop.execute("alter table orders add unique (total) deferrable initially deferred")
-        shop.execute("insert into orders (total) values (1)")  # the request fails at its commit
+        shop.execute("alter table orders add unique (email) deferrable initially deferred")
+        # The request fails at its commit.
+        shop.execute("insert into orders values (0, 'ada@example.com', 'sent')")
         with TestClient(app.app, raise_server_exceptions=False) as browser:
-            assert browser.post("/orders", params={"total": 1}).status_code == 500
+            assert browser.post(ORDER).status_code == 500
         assert count(shop, "orders") == 1
         assert shop.execute("select from pgq_sql.all_jobs").fetchall() == []
 
@@ -119,7 +108,7 @@ class TestFastApi:
         started, stopping = threading.Event(), threading.Event()
         stop = AsyncWorker.stop
 
-        @app.tasks.task(queue="emails")
+        @app.tasks.task(queue="mails")
         async def slow(order_id: int) -> None:
             started.set()
             await asyncio.to_thread(stopping.wait, WAIT_TIMEOUT)
@@ -129,23 +118,14 @@ class TestFastApi:
             stop(worker, **options)
             stopping.set()
 
-        send = app.send
-        monkeypatch.setattr(app, "send", slow)
+        send = app.send_receipt
+        monkeypatch.setattr(app, "send_receipt", slow)
         monkeypatch.setattr(AsyncWorker, "stop", stop_and_signal)
         with TestClient(app.app) as browser:
-            browser.post("/orders", params={"total": 1})
+            browser.post(ORDER)
             assert started.wait(WAIT_TIMEOUT)
-            assert mailed(shop) == []
-        assert mailed(shop) == [1]
-
-    @pytest.mark.slow
-    @pytest.mark.usefixtures("app")
-    def test_separate_worker(self, shop, client, tmp_path):
-        shop.execute("insert into orders (total) values (1)")
-        client.enqueue("emails", {"order_id": 1}, headers={"task": "send"})
-        command = [sys.executable, "-m", "pgq_sql", "worker", "app:tasks", "--until-idle"]
-        subprocess.run(command, cwd=tmp_path, timeout=4 * WAIT_TIMEOUT, check=True)
-        assert mailed(shop) == [1]
+            assert sent(shop) == []
+        assert sent(shop) == [1]
 
     def test_database_outage(self, app, shop, server):
         name = sql.Identifier(shop.info.dbname)
@@ -159,9 +139,8 @@ class TestFastApi:
             assert browser.get("/healthz").json() == {"detail": "OperationalError"}
             admin.execute(allow.format(name, True))
             wait_until(lambda: browser.get("/healthz").status_code == 200, WAIT_TIMEOUT)
-            # SQLAlchemy has not connected yet, so its pool holds no broken connection.
-            browser.post("/orders", params={"total": 1})
-            wait_until(lambda: mailed(shop) == [1], WAIT_TIMEOUT)
+            browser.post(ORDER)
+            wait_until(lambda: sent(shop) == [1], WAIT_TIMEOUT)
 
     def test_missing_schema_is_reported(self, app, conn):
         conn.execute("drop schema pgq_sql cascade")
@@ -171,19 +150,26 @@ class TestFastApi:
 
     def test_queue_created_after_startup(self, app, conn):
         conn.execute(TABLE)
+        conn.execute("select pgq_sql.create_queue('reports')")  # a schedule's queue must exist
         with TestClient(app.app, raise_server_exceptions=False) as browser:
-            assert browser.post("/orders", params={"total": 1}).status_code == 500
+            assert browser.post(ORDER).status_code == 500
             assert count(conn, "orders") == 0
-            conn.execute("select pgq_sql.create_queue('emails')")
-            assert browser.post("/orders", params={"total": 1}).status_code == 201
-            wait_until(lambda: mailed(conn) == [2], WAIT_TIMEOUT)
+            conn.execute(QUEUES)
+            assert browser.post(ORDER).status_code == 201
+            wait_until(lambda: sent(conn) == [2], WAIT_TIMEOUT)
 
 
 class TestFlask:
     @pytest.fixture
+    def shop(self, conn):
+        """A connection to a database with the application's table and queue."""
+        conn.execute(code(FLASK, "sql"))
+        return conn
+
+    @pytest.fixture
     def module(self, database, tmp_path, monkeypatch):
         pytest.importorskip("flask_sqlalchemy")
-        write(tmp_path, "shop.py")
+        write_files(FLASK, tmp_path)
         monkeypatch.syspath_prepend(tmp_path)
         monkeypatch.setenv("PGQ_DSN", database)
         module = importlib.import_module("shop")

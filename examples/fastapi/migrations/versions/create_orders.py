@@ -1,4 +1,4 @@
-"""Create the table of orders and the queue of receipts."""
+"""Create the table of orders."""
 
 import sqlalchemy as sa
 from alembic import op
@@ -11,11 +11,10 @@ def upgrade() -> None:
     op.create_table(
         "orders",
         sa.Column("id", sa.Integer, primary_key=True),
-        sa.Column("cents", sa.Integer, nullable=False),
+        sa.Column("email", sa.String, nullable=False),
+        sa.Column("receipt", sa.String, nullable=False),
     )
-    op.execute("select pgq_sql.create_queue('receipts', keep_done => '1 day')")
 
 
 def downgrade() -> None:
-    op.execute("select pgq_sql.drop_queue('receipts')")
     op.drop_table("orders")

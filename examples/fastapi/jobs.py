@@ -1,0 +1,46 @@
+"""The tasks and their schedule."""
+
+from datetime import timedelta
+
+from models import Order, Session
+from sqlalchemy import func, select
+
+from pgq_sql import AsyncClient
+from pgq_sql.tasks import Failure, Tasks, async_current_job
+
+client = AsyncClient()  # connects to PGQ_DSN
+tasks = Tasks(client)
+
+
+async def send_mail(to: str, text: str) -> None:
+    """Replace this with a call to your mail service."""
+    print(f"mail to {to}: {text}", flush=True)
+
+
+@tasks.task(queue="mails")
+async def give_up(failure: Failure) -> None:
+    """Record that the last attempt has failed."""
+    async with Session.begin() as session:
+        order = await session.get_one(Order, failure.arguments["order_id"])
+        order.receipt = "failed"
+
+
+@tasks.task(queue="mails", retry_for=timedelta(hours=6), on_failure=give_up)
+async def send_receipt(order_id: int) -> None:
+    """Mail an order's receipt."""
+    async with Session.begin() as session:
+        order = await session.get_one(Order, order_id)
+        await send_mail(order.email, f"receipt for order {order.id}")
+        order.receipt = "sent"
+        await async_current_job().ack(conn=session)  # the job completes with this commit
+
+
+@tasks.task(queue="reports")
+async def report() -> None:
+    """Mail the number of orders."""
+    async with Session() as session:
+        count = await session.scalar(select(func.count(Order.id)))
+    await send_mail("owner@example.com", f"orders: {count}")
+
+
+tasks.schedule(report.prepare(), cron="0 3 * * *", timezone="Europe/Berlin")

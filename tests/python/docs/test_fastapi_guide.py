@@ -1,0 +1,96 @@
+"""Follows docs/howto/fastapi.md from an empty directory to a separate worker."""
+
+import os
+import re
+import shlex
+import shutil
+import subprocess
+import sysconfig
+from contextlib import contextmanager
+
+import psycopg
+import pytest
+from httpx2 import post
+
+from support.commands.console import until_ctrl_c
+from support.pages import files_of, session, shows, write_files
+from support.postgres.servers import ROOT, wait_until
+
+PAGE = "docs/howto/fastapi.md"
+EXAMPLE = ROOT / "examples/fastapi"
+TIMEOUT = 60
+
+
+@pytest.fixture
+def project(empty_database, server, tmp_path, monkeypatch):
+    """The current directory, with the environment that the section Install sets up."""
+    monkeypatch.setenv("PGQ_DSN", empty_database)
+    monkeypatch.setenv("PGQ_TEST_DSN", server.dsn())
+    monkeypatch.setenv("PATH", sysconfig.get_path("scripts"), prepend=os.pathsep)
+    # Only the plugins that the page installs.
+    monkeypatch.setenv("PYTEST_DISABLE_PLUGIN_AUTOLOAD", "1")
+    monkeypatch.setenv("PYTEST_ADDOPTS", "-p pgq_sql -p anyio -W error")
+    monkeypatch.chdir(tmp_path)
+    return tmp_path
+
+
+def run(command, expected=""):
+    done = subprocess.run(shlex.split(command), capture_output=True, text=True, timeout=TIMEOUT)
+    assert done.returncode == 0, done.stdout + done.stderr
+    assert shows(expected.strip(), done.stdout), done.stdout
+
+
+@contextmanager
+def serving(command, log):
+    """Run uvicorn on a free port, and yield its address and the function that reads its log."""
+    with until_ctrl_c(f"{command} --port 0", log) as output:
+        wait_until(lambda: "Uvicorn running" in output(), TIMEOUT)
+        yield re.search(r"http://[\d.:]+", output())[0], output
+
+
+def order(address, curl):
+    path = shlex.split(curl)[-1].removeprefix("localhost:8000")
+    return post(address + path, timeout=TIMEOUT, trust_env=False).raise_for_status().text
+
+
+def test_the_page_shows_the_example():
+    """The page omits the module docstrings, and the revision that Alembic generates."""
+    example = {
+        path.relative_to(EXAMPLE).as_posix(): path.read_text().split("\n\n", 1)[1]
+        for path in EXAMPLE.rglob("*.py")
+        if path.name != "create_orders.py"
+    }
+    assert files_of(PAGE) == example
+
+
+def test_the_revisions_of_the_example_match_its_models(project):
+    shutil.copytree(EXAMPLE, project, dirs_exist_ok=True)
+    for command in ("upgrade head", "check", "downgrade base"):
+        run(f"alembic {command}")
+
+
+def test_the_whole_page(project, empty_database):
+    (init, _), *migrate = session(f"{PAGE}#Create the schema and the queues")
+    run(init)
+    write_files(PAGE, project)
+    for command, expected in [*migrate, *session(f"{PAGE}#Test")]:
+        run(command, expected)
+
+    (uvicorn, first_mail), (curl, response) = session(f"{PAGE}#Run the worker in the lifespan")
+    with serving(uvicorn, project / "with_worker.log") as (address, output):
+        assert order(address, curl) == response.strip()
+        wait_until(lambda: shows(first_mail, output()), TIMEOUT)
+
+    app = project / "app.py"
+    app.write_text(app.read_text().replace("lifespan=lifespan", ""))
+    ((worker, second_mail),) = session(f"{PAGE}#Run the worker as a service")
+    with (
+        serving(uvicorn, project / "without_worker.log") as (address, _),
+        until_ctrl_c(worker, project / "worker.log") as output,
+    ):
+        order(address, curl)
+        wait_until(lambda: shows(second_mail, output()), TIMEOUT)
+
+    with psycopg.connect(empty_database) as conn:
+        assert conn.execute("select receipt from orders").fetchall() == [("sent",)] * 2
+        assert conn.execute("select name from pgq_sql.schedules").fetchall() == [("report",)]
