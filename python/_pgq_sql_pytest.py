@@ -6,9 +6,10 @@ import psycopg, which is slow, and would run the package's code before coverage 
 
 from __future__ import annotations
 
+import logging
 import os
 from collections.abc import Callable, Iterator
-from contextlib import suppress
+from contextlib import contextmanager, suppress
 from typing import TYPE_CHECKING, Any
 
 import pytest
@@ -75,7 +76,8 @@ def pgq_template(pgq_server: str, pgq_migrate: Callable[[str], object]) -> Itera
 
     name = _servers.new_name("template")
     with _servers.database(pgq_server, name) as uri:
-        pgq_migrate(uri)
+        with _keeping_logs():
+            pgq_migrate(uri)
         yield name
 
 
@@ -107,6 +109,31 @@ def pgq_async_client(pgq_database: str) -> Iterator[AsyncClient]:
     # The test's loop has ended. Closing idle connections never suspends, so it needs no loop.
     with suppress(StopIteration):
         client.close().send(None)
+
+
+@contextmanager
+def _keeping_logs() -> Iterator[None]:
+    """Enable the package's loggers and add the root handlers that the block has turned off.
+
+    The env.py that Alembic generates calls `fileConfig`, which disables every existing logger and
+    removes the root logger's handlers, including those of pytest.
+    """
+    root = logging.getLogger()
+    handlers = list(root.handlers)
+    disabled = {logger for logger in _package_loggers() if logger.disabled}
+    try:
+        yield
+    finally:
+        # The block can create loggers before it disables them, so they are listed again.
+        for logger in _package_loggers() - disabled:
+            logger.disabled = False
+        for handler in handlers:
+            root.addHandler(handler)
+
+
+def _package_loggers() -> set[logging.Logger]:
+    names = list(logging.root.manager.loggerDict)
+    return {logging.getLogger(name) for name in names if name.partition(".")[0] == "pgq_sql"}
 
 
 def _configured_dsn(config: pytest.Config) -> str:

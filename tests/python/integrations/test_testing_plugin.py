@@ -92,6 +92,38 @@ class TestFixtures:
         run(f"--pgq-dsn={server.dsn()}").assert_outcomes(passed=1)
         assert databases(server) == []
 
+    @pytest.mark.usefixtures("run")
+    def test_alembic_does_not_silence_warnings(self, pytester, server):
+        pytester.makepyfile("""
+            import logging, logging.config, pytest
+            from alembic import command
+            from alembic.config import Config
+            from pgq_sql.testing import drain
+
+            handler = logging.NullHandler()
+            logging.getLogger().addHandler(handler)
+            logging.getLogger("pgq_sql.client").disabled = True
+
+            @pytest.fixture(scope="session")
+            def pgq_migrate(pgq_migrate):
+                def migrate(dsn):
+                    command.init(Config("alembic.ini"), "migrations")
+                    logging.config.fileConfig("alembic.ini")
+                    pgq_migrate(dsn)
+                return migrate
+
+            def test(pgq_client, caplog):
+                pgq_client.create_queue("mails")
+                pgq_client.enqueue("mails")
+                drain(pgq_client, {"mails": lambda job: 1 / 0})
+                assert "ZeroDivisionError" in caplog.text
+                assert handler in logging.getLogger().handlers
+                assert logging.getLogger("pgq_sql.client").disabled
+        """)
+        # In this process, fileConfig would change the logging of later tests.
+        result = pytester.runpytest_subprocess(*OPTIONS, f"--pgq-dsn={server.dsn()}")
+        result.assert_outcomes(passed=1)
+
     def test_async_client_fixture(self, pytester, run, server):
         pytester.makepyfile("""
             import asyncio, gc
@@ -301,7 +333,8 @@ def test_the_guides_examples(pytester, run, server, monkeypatch):
     """Each example names its file in its first line. The plugin loads by its entry point."""
     monkeypatch.delenv("PYTEST_DISABLE_PLUGIN_AUTOLOAD")
     monkeypatch.setenv("PGQ_DSN", f"host={pytester.path}")  # no server, so the tasks need bind
-    text = GUIDE.read_text() + text_of("docs/reference/worker.md#Drains in tests")
+    references = ("docs/reference/testing.md", "docs/reference/worker.md#Drains in tests")
+    text = GUIDE.read_text() + "".join(map(text_of, references))
     files = {}
     for name, example in EXAMPLE.findall(text):
         files[name] = files.get(name, "") + example
