@@ -48,14 +48,22 @@ def enqueue(
     task: Task[..., Any, Any], args: Sequence[object], kwargs: Mapping[str, object]
 ) -> TaskJob[Any]:
     """Enqueue on Django's connection, except in a coroutine, where Django forbids its use."""
+    from django.conf import settings
     from django.db import connections
+    from django.utils import timezone, translation
 
     if not _in_coroutine():
         return task.enqueue(*args, **kwargs)
 
+    # A copied context does not provide these in another thread. asgiref's bridges would, but a
+    # plain function in a running event loop can use neither of them.
+    language = translation.get_language()
+    zone = timezone.get_current_timezone() if settings.TIME_ZONE else None
+
     def enqueue_alone() -> TaskJob[Any]:
         try:
-            return task.using(autocommit=True).enqueue(*args, **kwargs)
+            with translation.override(language), timezone.override(zone):
+                return task.using(autocommit=True).enqueue(*args, **kwargs)
         finally:
             connections.close_all()  # those of this thread
 

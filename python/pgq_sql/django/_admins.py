@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import logging
 from collections.abc import Callable, Iterator
+from functools import partial
 from inspect import iscoroutinefunction
 from typing import Any
 
@@ -12,6 +13,7 @@ import django
 from django.conf import settings
 from django.core import mail
 
+from .._addon_support._django_locale import with_locale
 from .._text._loggers import chain, reporting_errors
 from .._text._task_names import shown_task
 from ._connections import this_thread
@@ -39,7 +41,7 @@ def reporting_failures(handler: Callable[[Any], Any]) -> Callable[[Any], Any]:
             return await handler(job)
         except Exception as error:
             if _needs_mail(job, error):
-                await asyncio.to_thread(_send, job, error)
+                await asyncio.to_thread(with_locale(partial(_send, job, error)))
             raise
 
     return async_handle if iscoroutinefunction(handler) else handle

@@ -12,6 +12,7 @@ from contextvars import Context, copy_context
 from datetime import timedelta
 from functools import partial
 
+from .._addon_support._django_locale import capture_locale
 from .._db import _fork
 from ..client._internal import running_loop
 from ..errors import InvalidState
@@ -39,7 +40,9 @@ class _Outcome:
         """Return the result, or raise the exception and forget it. The task ran in `context`."""
         if self.error is None:
             return self.result
+        restore_locale = capture_locale()
         adopt(context)  # for the log record of the failure
+        restore_locale()  # the adopted language and time zone are valid only in the other thread
         try:
             raise self.error
         finally:
@@ -73,9 +76,11 @@ def run_in_loop(
         return _run_in_django_test(awaitable, shared_loop() if needs_shared_loop() else None)
     outcome, ended = _Outcome(), threading.Event()
     started: Future[asyncio.Task[None]] = Future()
+    activate_locale = capture_locale()
 
     async def run() -> None:
         try:
+            activate_locale()
             outcome.result = await _django.call_async(lambda: awaitable)
         except BaseException as error:  # SystemExit would stop the loop
             ours = lost and isinstance(error, asyncio.CancelledError)
@@ -134,10 +139,11 @@ async def run_in_thread(function: Callable[[], object]) -> object:
         from asgiref.sync import sync_to_async
 
         return await sync_to_async(function)()
-    outcome = _Outcome()
+    outcome, activate_locale = _Outcome(), capture_locale()
 
     def run() -> None:
         try:
+            activate_locale()
             outcome.result = function()
         except BaseException as error:  # an asyncio future rejects StopIteration
             outcome.error = error

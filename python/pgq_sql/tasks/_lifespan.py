@@ -15,6 +15,7 @@ from contextlib import AbstractAsyncContextManager, AbstractContextManager, Exit
 from contextvars import ContextVar, copy_context
 from typing import Any, TypeAlias
 
+from .._addon_support._django_locale import capture_locale
 from ..errors import InvalidState
 from ..worker._internal import _django, log_failure, new_thread
 from ..worker._job._error_text import with_causes
@@ -137,6 +138,7 @@ class _Run:
         self.failure: InvalidState | None = None
         self.started, self._stopped, self.ended = _event(), _event(), _event()
         self._context, self._stack = copy_context(), ExitStack()
+        self._activate_locale = capture_locale()
         self._holder: Future[None] | None = None
 
     def serves(self, loop: Loop) -> bool:
@@ -173,6 +175,7 @@ class _Run:
 
     def _enter(self) -> None:
         try:
+            self._context.run(self._activate_locale)
             self.value = self._context.run(self._stack.enter_context, self._manager)
         except BaseException as error:
             self._end(error)
@@ -204,6 +207,7 @@ class _Run:
                 await asyncio.wrap_future(self._stopped)
 
         try:
+            self._activate_locale()
             await _django.call_async(hold)
         except GeneratorExit:
             raise  # the loop was closed, and Python is deleting this task

@@ -10,13 +10,15 @@ import time
 from collections import defaultdict
 from collections.abc import Callable, Iterator
 from concurrent.futures import Future, ThreadPoolExecutor
-from contextlib import contextmanager
+from contextlib import closing, contextmanager
 from contextvars import Context, copy_context
 from functools import partial
 
+from .._addon_support._django_locale import capture_locale
 from ..client._internal import running_loop, wait_hook
 from ..worker._inline import HeldJob, StartContext, async_execute, current_call, execute
 from ..worker._internal import _django
+from ._failure_note import FailureNote
 from ._inline import InlineWorker, Stalled
 from ._transactions import Transaction, run_in
 
@@ -40,8 +42,11 @@ class Calls:
         self.polled_at: dict[int, float] = {}
         """The monotonic time at which each job's handler last polled for a result."""
         self._context = StartContext()
+        self._activate_locale = capture_locale()
         self._turns: defaultdict[Outer, threading.Lock] = defaultdict(threading.Lock)
         self.in_django_test = bool(worker.transaction and worker.transaction.is_django)
+        self.is_eager = False
+        """Whether an eager enqueue runs these jobs, so that a failure may need a note."""
 
     def run_next(self, outer: Outer = ()) -> bool:
         """Run one job in this thread, and return whether one was ready."""
@@ -69,7 +74,7 @@ class Calls:
     def _run_next(self, outer: Outer) -> bool:
         if (job := self.worker.claim()) is None:
             return False
-        call, consumer = _Call(self.worker.transaction), self.worker.consumers[job.queue]
+        call, consumer = self._new_call(), self.worker.consumers[job.queue]
         (settlement,) = self._context_for(job, outer).run(
             execute, consumer, [job], lambda: None, call.run
         )
@@ -79,7 +84,7 @@ class Calls:
     async def _async_run_next(self, outer: Outer) -> bool:
         if (job := await run_in(self.worker.transaction, self.worker.claim)) is None:
             return False
-        call, consumer = _Call(self.worker.transaction), self.worker.consumers[job.queue]
+        call, consumer = self._new_call(), self.worker.consumers[job.queue]
         calling = async_execute(consumer, [job], lambda: None, lambda: False, call.run_async)
         (settlement,) = await asyncio.create_task(calling, context=self._context_for(job, outer))
         await run_in(self.worker.transaction, partial(self.worker.finish, settlement, call.raised))
@@ -95,6 +100,10 @@ class Calls:
         executor.shutdown(wait=False)
         return future
 
+    def _new_call(self) -> _Call:
+        # In Django, the ORM calls of every task share the caller's connection.
+        return _Call(self.worker.transaction, adds_note=self.is_eager and not self.in_django_test)
+
     def _context_for(self, job: HeldJob, outer: Outer) -> Context:
         context = self._context.copy()
         context.run(current_call.set, job.key)
@@ -104,6 +113,9 @@ class Calls:
             for variable, value in copy_context().items():
                 if variable.name == "asgiref.local":
                     context.run(variable.set, value)
+        if outer or not self.in_django_test:
+            # This may be another thread than the drain's, or have the language of a waiting job.
+            context.run(self._activate_locale)
         context.run(wait_hook.set, RunOnWait(self, (*outer, job.job_id)))
         return context
 
@@ -188,15 +200,17 @@ class RunOnWait:
 class _Call:
     """Calls a handler and keeps its exception. It leaves the test's Django connections open."""
 
-    def __init__(self, transaction: Transaction | None) -> None:
+    def __init__(self, transaction: Transaction | None, adds_note: bool) -> None:
         self._transaction = transaction
+        self._adds_note = adds_note
+        self._note: FailureNote | None = None
         self.raised: BaseException | None = None
 
     def run(self, handler: Callable[[object], object], work: object) -> object:
         with self._recording():
             end = self._begin()
             try:
-                with self._recording():
+                with self._recording(), self._noting():
                     return handler(work)
             finally:
                 end()
@@ -207,7 +221,7 @@ class _Call:
         with self._recording():
             end = await run_in(self._transaction, self._begin)
             try:
-                with self._recording():
+                with self._recording(), self._noting():
                     result = handler(work)
                     return await result if inspect.isawaitable(result) else result
             finally:
@@ -219,7 +233,22 @@ class _Call:
         if self._transaction is None:
             return lambda: None
         end = self._transaction.begin_handler()
+        if self._adds_note:
+            self._note = FailureNote(self._transaction)
         return lambda: end(self.raised is not None)
+
+    @contextmanager
+    def _noting(self) -> Iterator[None]:
+        """Add the note before the failure is logged and stored."""
+        if self._note is None:
+            yield
+            return
+        with closing(self._note):
+            try:
+                yield
+            except Exception as error:
+                self._note.add_to(error)
+                raise
 
     @contextmanager
     def _recording(self) -> Iterator[None]:

@@ -59,6 +59,9 @@ def eager(
 
     With `reraise=True`, the enqueue raises the first exception of a task after all jobs have run.
     It ignores the retries of earlier jobs.
+
+    If a task fails while the caller's transaction is open, its exception gets a note, because the
+    task's own connections cannot see the caller's rows.
     """
     if not isinstance(enabled, bool):
         raise TypeError(f"enabled must be bool, not {type(enabled).__name__}; write eager()")
@@ -130,6 +133,7 @@ class _Eager:
         for tasks, names in drains:
             options = self.skipping, False, conn, names
             with _calls(tasks._clients.sync, tasks, None, *options) as calls:
+                calls.is_eager = True
                 worker, give_back = calls.worker, _borrow(calls.worker)
                 try:
                     while True:
@@ -149,6 +153,7 @@ class _Eager:
         for tasks, names in drains:
             options = self.skipping, False, conn, names
             async with _async_calls(tasks._clients.async_, tasks, None, *options) as calls:
+                calls.is_eager = True
                 worker, give_back = calls.worker, _borrow(calls.worker)
                 try:
                     while True:

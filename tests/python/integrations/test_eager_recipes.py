@@ -180,7 +180,8 @@ def test_sessions(client, engine, caplog, recipe, caller):
             why = reason(recipe, caller, task, mode)
             if found != expected and not (why and why in caplog.text):
                 unexplained.append((task, mode, expected, found, why))
-            assert why or "eager(False)" not in caplog.text, (task, mode)
+            # The traceback of a failed task may name the same remedy in a note.
+            assert why or "eager(False)" not in "\n".join(caplog.messages), (task, mode)
             assert caller != "commit" or why or "without a commit" not in caplog.text, (task, mode)
     assert not unexplained
 

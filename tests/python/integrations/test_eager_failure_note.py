@@ -1,0 +1,208 @@
+"""Eager mode adds a note to the exception of a task that fails before its caller's commit."""
+
+import asyncio
+from contextlib import contextmanager
+from datetime import timedelta
+from functools import partial
+
+import psycopg
+import pytest
+import sqlalchemy as sa
+from sqlalchemy.exc import NoResultFound
+from sqlalchemy.ext.asyncio import AsyncSession, create_async_engine
+from sqlalchemy.orm import Session, sessionmaker
+
+from pgq_sql import AsyncClient, Snooze
+from pgq_sql.tasks import Tasks, current_job
+from pgq_sql.testing import async_drain, drain, eager
+
+INSERT, SELECT = "insert into orders values (1)", sa.text("select id from orders")
+NOTE = "Eager mode ran this task while its caller's transaction was open"
+
+
+@pytest.fixture(autouse=True)
+def reraising():
+    with eager(reraise=True):
+        yield
+
+
+@pytest.fixture
+def engine(database):
+    engine = sa.create_engine("postgresql+psycopg://", creator=partial(psycopg.connect, database))
+    with engine.begin() as conn:
+        conn.exec_driver_sql("create table orders (id int)")
+    yield engine
+    engine.dispose()
+
+
+@pytest.fixture
+def sessions(engine):
+    return sessionmaker(engine)
+
+
+@pytest.fixture
+def tasks(client):
+    return Tasks(client)
+
+
+@pytest.fixture(params=["sync task", "async task"])
+def load(request, tasks, sessions):
+    """A task that reads the order in a session of its own."""
+
+    def load() -> None:
+        with sessions() as session:
+            session.execute(SELECT).one()
+
+    async def async_load() -> None:
+        load()
+
+    return tasks.task("load", queue="q")(load if request.param == "sync task" else async_load)
+
+
+@pytest.fixture(params=["psycopg", "connection", "session"])
+def ordering(request, database, engine):
+    """A transaction that adds an order."""
+
+    @contextmanager
+    def ordering():
+        if request.param == "psycopg":
+            with psycopg.connect(database) as conn:
+                conn.execute(INSERT)
+                yield conn
+        else:
+            with (
+                engine if request.param == "connection" else sessionmaker(engine)
+            ).begin() as conn:
+                conn.execute(sa.text(INSERT))
+                yield conn
+
+    return ordering
+
+
+def notes(error):
+    return getattr(error, "__notes__", [])
+
+
+def test_the_note_and_its_remedy(load, ordering, client, tasks):
+    with pytest.raises(NoResultFound) as caught, ordering() as conn:
+        load.using(conn=conn).enqueue()
+    (note,) = notes(caught.value)
+    assert NOTE in note
+    assert "eager(False)" in note
+    assert caught.value.args == ("No row was found when one was required",)
+
+    with eager(False), ordering() as conn:
+        load.using(conn=conn).enqueue()
+    assert [run.outcome for run in drain(client, tasks).runs] == ["acked"]
+
+
+def test_without_reraise_the_log_has_the_note(load, ordering, caplog, client):
+    with eager(), ordering() as conn:
+        job = load.using(conn=conn).enqueue()
+    assert caplog.text.count(NOTE) == 1
+    assert NOTE in client.get_job(job.job_id).last_error
+
+
+@pytest.mark.parametrize("kind", ["psycopg", "session"])
+def test_an_async_caller(load, database, tasks, kind, caplog):
+    connect = partial(psycopg.AsyncConnection.connect, database)
+    engine = create_async_engine(
+        "postgresql+psycopg://", async_creator=connect, poolclass=sa.NullPool
+    )
+
+    async def order(commit):
+        async with await connect() if kind == "psycopg" else AsyncSession(engine) as conn:
+            await conn.execute(INSERT if kind == "psycopg" else sa.text(INSERT))
+            await load.using(conn=conn).async_enqueue()
+            await (conn.commit() if commit else conn.rollback())
+
+    async def main():
+        with pytest.raises(NoResultFound, match=NOTE):
+            await order(commit=False)
+        caplog.clear()
+        with eager():
+            await order(commit=False)
+        assert NOTE in caplog.text
+        with eager(False):
+            await order(commit=True)
+        async with AsyncClient(database) as client:
+            assert [run.outcome for run in (await async_drain(client, tasks)).runs] == ["acked"]
+
+    asyncio.run(main())
+
+
+def test_a_rollback_fixture_has_another_remedy(load, engine, sessions):
+    with engine.connect() as conn, conn.begin(), Session(conn) as session:
+        session.execute(sa.text(INSERT))
+        with pytest.raises(NoResultFound, match="Bind the task's sessions"):
+            load.using(conn=session).enqueue()
+        sessions.configure(bind=conn)
+        load.using(conn=session).enqueue()
+
+
+def test_one_note_for_all_attempts_despite_calls_of_the_queue(tasks, ordering):
+    error = ValueError("no order")
+    other = tasks.task("other", queue="q")(lambda: None)
+
+    @tasks.task(queue="q", max_attempts=3)
+    def fail() -> None:
+        other.enqueue()
+        current_job().step("one", lambda: 1)
+        raise error
+
+    with eager(with_scheduled=True), ordering() as conn:
+        fail.using(conn=conn).enqueue()
+    assert len(notes(error)) == 1
+
+
+@pytest.mark.parametrize("through", ["the session", "job.transaction"])
+def test_no_note_if_the_task_shares_the_connection(tasks, sessions, through):
+    @tasks.task(queue="q")
+    def fail() -> None:
+        if through == "the session":
+            session.execute(SELECT).one()
+        else:
+            with current_job().transaction() as conn:
+                conn.execute(SELECT.text)
+        raise KeyError
+
+    with sessions.begin() as session:
+        session.execute(sa.text(INSERT))
+        with pytest.raises(KeyError) as caught:
+            fail.using(conn=session).enqueue()
+    assert not notes(caught.value)
+
+
+def test_no_note_without_a_transaction_or_in_a_drain(load, ordering, client, tasks):
+    with pytest.raises(NoResultFound) as caught:
+        load.enqueue()
+    assert not notes(caught.value)
+    with eager(False), ordering() as conn:
+        load.using(conn=conn).enqueue()
+        with pytest.raises(NoResultFound) as caught:
+            drain(client, tasks, conn=conn, reraise=True)
+    assert not notes(caught.value)
+
+
+def test_no_note_for_a_snooze(tasks, ordering):
+    snooze = Snooze(timedelta(hours=1))
+
+    @tasks.task(queue="q")
+    def later() -> None:
+        raise snooze
+
+    with ordering() as conn:
+        later.using(conn=conn).enqueue()
+    assert not notes(snooze)
+
+
+def test_an_exception_that_rejects_notes(tasks, ordering):
+    class Odd(Exception):
+        __notes__ = ("a tuple",)
+
+    @tasks.task(queue="q")
+    def fail() -> None:
+        raise Odd
+
+    with ordering() as conn, pytest.raises(Odd):
+        fail.using(conn=conn).enqueue()
