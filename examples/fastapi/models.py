@@ -2,6 +2,7 @@
 
 import os
 
+from sqlalchemy import make_url
 from sqlalchemy.ext.asyncio import AsyncEngine, async_sessionmaker, create_async_engine
 from sqlalchemy.orm import DeclarativeBase, Mapped, mapped_column
 
@@ -10,12 +11,8 @@ CONCURRENCY = 10  # jobs that a worker runs at a time
 
 def make_engine(dsn: str | None) -> AsyncEngine:
     """Return an engine with a connection for each running job, and ten for requests."""
-    return create_async_engine(
-        "postgresql+asyncpg://",
-        connect_args={"dsn": dsn},
-        pool_size=CONCURRENCY + 10,
-        pool_pre_ping=True,
-    )
+    url = make_url(dsn or "postgresql://").set(drivername="postgresql+psycopg")
+    return create_async_engine(url, pool_size=CONCURRENCY + 10, pool_pre_ping=True)
 
 
 engine = make_engine(os.getenv("PGQ_DSN"))

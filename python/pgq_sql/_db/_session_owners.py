@@ -7,10 +7,11 @@ Two listeners on the class Session record both facts, in weak references.
 from __future__ import annotations
 
 import sys
+import threading
 from contextlib import suppress
 from functools import cache
 from typing import Any
-from weakref import WeakKeyDictionary, ref
+from weakref import WeakKeyDictionary, WeakSet, ref
 
 from ._session_binds import listed_binds
 
@@ -18,11 +19,19 @@ _first_session: WeakKeyDictionary[Any, ref[Any]] = WeakKeyDictionary()
 """The first session that has used each transaction of a Connection."""
 _found_idle_by: WeakKeyDictionary[Any, ref[Any]] = WeakKeyDictionary()
 """The latest transaction of a session that has started while each Connection was in none."""
+_has_joined: WeakSet[Any] = WeakSet()
+"""The sessions that have started while a Connection of theirs was in a transaction."""
 
 
 def observe_sessions() -> None:
     """Observe the transactions that sessions begin from now on, if the application has the ORM."""
-    if "sqlalchemy.orm" in sys.modules:
+    # A program may use SQLAlchemy 1.4, which lacks this name, without passing its sessions.
+    is_supported = "sqlalchemy.orm" in sys.modules and hasattr(
+        sys.modules["sqlalchemy"], "Connection"
+    )
+    # A new listener makes a thread fail that is running the application's listener of that event.
+    # The main thread usually gets here before others serve requests.
+    if is_supported and threading.current_thread() is threading.main_thread():
         _listen()
 
 
@@ -44,6 +53,12 @@ def owns_transaction(session: Any, connection: Any) -> bool:
         binds.add(session.get_bind())
     if connection not in binds:  # the session has taken the connection from an engine
         return True
+    # A rollback fixture chooses such a mode, or has been left by the session's own rollback.
+    if (
+        session.join_transaction_mode in ("create_savepoint", "rollback_only")
+        or session in _has_joined
+    ):
+        return False
     found_by = _found_idle_by.get(connection)
     return found_by is not None and found_by() is session.get_transaction()
 
@@ -57,7 +72,11 @@ def _listen() -> None:
     def created(session: Any, transaction: Any) -> None:
         if transaction.parent is None:
             for bind in _configured_binds(session):
-                if isinstance(bind, Connection) and not bind.in_transaction():
+                if not isinstance(bind, Connection):
+                    continue
+                if bind.in_transaction():
+                    _has_joined.add(session)
+                else:
                     _found_idle_by[bind] = ref(transaction)
 
     def connected(session: Any, _transaction: Any, connection: Any) -> None:

@@ -2,6 +2,7 @@
 
 A Connection sends the same event for a deliberate rollback and for a close. The state of its
 session, or the pool's next event, tells them apart. Garbage collection sends only the pool's event.
+SQLAlchemy does not document the order of these changes. The tests check it for 2.0 and 2.1.
 """
 
 from __future__ import annotations
@@ -27,6 +28,7 @@ class Uncommitted:
 
     def __init__(self) -> None:
         self._pid = os.getpid()
+        self._two_phases = False
         self._levels: list[set[str]]
         """The first level also stands for the savepoints that are older than the first job."""
         self._rolled_back: set[str]
@@ -53,10 +55,19 @@ class Uncommitted:
         listen(connection, "savepoint", self._begin_savepoint)
         listen(connection, "release_savepoint", self._release_savepoint)
         listen(connection, "rollback_savepoint", self._roll_back_savepoint)
-        for name in ("commit", "prepare_twophase", "commit_twophase"):
-            listen(connection, name, self._forget)
-        for name in ("rollback", "rollback_twophase"):
-            listen(connection, name, self._roll_back)
+        listen(connection, "commit", self._forget)
+        listen(connection, "rollback", self._roll_back)
+
+    def listen_to_two_phases(self, connection: Any) -> None:
+        """Each listener takes time, so only the rare connection that needs these gets them."""
+        from sqlalchemy import TwoPhaseTransaction
+        from sqlalchemy.event import listen
+
+        if isinstance(connection.get_transaction(), TwoPhaseTransaction) and not self._two_phases:
+            self._two_phases = True
+            listen(connection, "prepare_twophase", self._forget)
+            listen(connection, "commit_twophase", self._forget)
+            listen(connection, "rollback_twophase", self._roll_back)
 
     def returned_to_pool(self, driver_connection: Any, was_closed: bool) -> None:
         if was_closed:
@@ -141,6 +152,7 @@ def watch(connection: Any) -> Uncommitted:
         jobs = _watched[connection] = Uncommitted()
         jobs.listen_to(connection)
         _listen_to_pools()
+    jobs.listen_to_two_phases(connection)
     connection.info[_INFO_KEY] = jobs  # a reconnection replaces `info`
     return jobs
 

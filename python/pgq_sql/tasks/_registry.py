@@ -344,9 +344,10 @@ class Tasks(_Registry[S]):
 
         `queues` holds names and patterns. If it maps one to a `Consumer`, as in
         `{"gpu": Consumer(render, limit=1), "default": None}`, the consumer's `limit` and `weight`
-        apply to all jobs of that queue. Each job still runs the task that it names, with the task's
-        `timeout` and `dead_letter_on`. The worker logs a warning if the consumer sets those, is a
-        `BatchConsumer`, or has a handler that is not one of the tasks. Other values are ignored.
+        apply to all jobs of that queue, or of each matching queue separately. Each job still runs
+        the task that it names, with the task's `timeout` and `dead_letter_on`. The worker logs a
+        warning if the consumer sets those, is a `BatchConsumer`, or has a handler that is not one
+        of the tasks. Other values are ignored.
         """
         from ..worker._internal import Worker
 

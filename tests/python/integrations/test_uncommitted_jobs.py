@@ -299,6 +299,25 @@ def test_fixtures_are_silent_in_any_order(client, engine, lost, mode, overridden
     assert lost() == []
 
 
+def test_fixtures_without_an_open_transaction_are_silent(client, engine, lost):
+    with engine.connect() as connection:
+        with Session(connection, join_transaction_mode="create_savepoint") as session:
+            client.enqueue("q", conn=session)
+        connection.begin()
+        with Session(connection) as session:
+            session.execute(text("select"))
+            session.rollback()  # this also ends the fixture's transaction
+            client.enqueue("q", conn=session)
+    assert lost() == []
+
+
+def test_a_client_ignores_sqlalchemy_1(database, monkeypatch):
+    monkeypatch.delattr("sqlalchemy.Connection")
+    monkeypatch.setattr("pgq_sql._db._session_owners._listen", pytest.fail)
+    with Client(database) as client:
+        assert client.schema_version()
+
+
 def test_an_enqueue_adds_no_listener(client, engine):
     def listeners():
         targets = (session, session.connection(), engine, engine.pool)
