@@ -42,7 +42,7 @@ async def create_order(email: str) -> dict[str, int]:
 
 @app.get("/healthz")
 async def healthz(request: Request) -> dict[str, str]:
-    """Fail if the worker has ended or the queue is unavailable."""
+    """Fail if the worker has ended or the database is unavailable."""
     running = getattr(request.state, "running", None)
     if running and running.done():
         raise HTTPException(503, f"the worker has ended: {type(running.exception()).__name__}")

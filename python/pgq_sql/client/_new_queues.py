@@ -16,8 +16,8 @@ QueueSettings: TypeAlias = Mapping[str, Mapping[str, Any]]
 """The keyword arguments of `Client.create_queue`, by queue."""
 
 CREATE_HINT = (
-    "Create the queues with Tasks.create_queues() or `pgq create`, or start the worker with"
-    " --create-queues (create_queues=True in Python)."
+    "Create the queues with Tasks.create_queues() or `pgq create`, or in a migration. Or start the"
+    " worker with --create-queues (create_queues=True in Python)."
 )
 SERVE_HINT = (
     "If no task has the queue as its own, also name it in a worker's --queue, together with that"

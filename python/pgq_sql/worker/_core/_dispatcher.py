@@ -387,6 +387,8 @@ class Dispatcher:
         while self._has_claims and not self._aborting and time.monotonic() < deadline:
             self._sleep(deadline)
             self._turn(until_idle=False)
+        if not self._aborting and (running := len(self._calls.in_state(UNSETTLED))):
+            log.warning("drain_timeout has passed; unfinished jobs will run again: %d", running)
 
     @property
     def _has_claims(self) -> bool:

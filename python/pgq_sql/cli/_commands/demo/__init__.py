@@ -245,6 +245,8 @@ def _print_next_steps(console: Console, server: DemoServer, queue: str, cluster:
     dsn = f' --dsn "{server.dsn}"' if server.started else ""
     more = ROUTER_STEPS if cluster else WORKER_STEPS.format(queue=queue)
     text = NEXT_STEPS.format(more=more, queue=queue, psql=psql, pgq=f"{pgq} jobs{dsn}")
+    if server.started:
+        text += f'For your own programs: export PGQ_DSN="{server.dsn}"\n'
     if server.stop:
         text += f"To stop the server: {server.stop}\n"
     # The user copies these lines, so they must not be wrapped or parsed as markup.
