@@ -13958,11 +13958,8 @@ comment on function _sweep_external_ids is 'Private: checks up to n external ids
 --
 -- Locks:  the rows, skipping those that a producer is reusing.
 -- Raises: nothing.
--- Notes:  Resumes at a watermark, stored in mark under the negated queue id, so that it does not
---         rescan dead index entries while an old snapshot is held.
---         No key is left behind the watermark: if a job commits after its window has ended,
---         _release_keys deletes the key with the job. `whole` ignores the watermark, in case the
---         clock was set back.
+-- Notes:  No key is left behind the watermark: if a job commits after its window has ended,
+--         _release_keys deletes the key with the job.
 create or replace function _sweep_keys(queue_id bigint, n integer, whole boolean)
 returns bigint
 language plpgsql
@@ -13977,9 +13974,11 @@ declare
   clock constant timestamptz := _now();
   watermark_id constant bigint := _key_cursor_id(queue_id);
   start timestamptz;
-  rest timestamptz;
+  first_remaining timestamptz;
   due tid[];
 begin
+  -- 1. Lock the due keys. Starting at a watermark avoids the dead index entries that an old
+  -- snapshot retains. `whole` ignores the watermark, in case the clock was set back.
   select k.head into start from _watermark(watermark_id) k;
   if whole or start is null or start > clock then
     start := '-infinity';
@@ -13992,19 +13991,26 @@ begin
     for update skip locked
   );
   if cardinality(due) > 0 then
+    -- 2. Delete them, except those without a window whose job is live. The update gives such a row
+    -- a new ctid, so the delete does not find it. `offset 0` keeps the lookup of each job by id.
     update dedup d
     set sweep_at = null
     where d.ctid = any (due)
       and d.until is null
       and exists (select from job j where j.id = d.job_id offset 0);
     delete from dedup d where d.ctid = any (due);
-    select x.sweep_at into rest
+
+    -- 3. Advance the watermark, but not past a due key that was locked or beyond the limit.
+    select x.sweep_at into first_remaining
     from dedup x
     where x.queue_id = _sweep_keys.queue_id and x.sweep_at between start and clock
     order by x.sweep_at
     limit 1;
     insert into mark (lane_id, head, head_id, tail, tail_id, made_at, sweep_at, busy)
-    values (watermark_id, coalesce(rest, clock), 0, coalesce(rest, clock), 0, clock, clock, false);
+    values (
+      watermark_id, coalesce(first_remaining, clock), 0, coalesce(first_remaining, clock), 0,
+      clock, clock, false);
+    -- Watermarks are appended instead of updated, so the old ones must be deleted.
     delete from mark k
     where k.ctid = any (array(
       select m.ctid
@@ -16589,7 +16595,6 @@ comment on function _record_follow_up is 'Private: records the follow-up job of 
 -- Locks:  as _producer_clock and _add_lane, for the follow-up job's queue.
 -- Raises: nothing, because a sweep dead-letters the jobs of all queues together. It warns if the
 --         queue is missing, or if the failed job's payload does not fit into another JSON value.
--- Notes:  As for a dead letter, max_payload does not apply, and a queue's policy sets no dedup key.
 create or replace function _start_follow_up(failed job, reason text, error text, letter_id bigint)
 returns void
 language plpgsql
@@ -16612,6 +16617,7 @@ declare
   due timestamptz;
   new_id bigint;
 begin
+  -- 1. Find the queue. If it is missing, record that for doctor.
   select * into target from queue q where q.name = (hook ->> 'queue') collate "C" and q.current;
   if not found then
     raise warning 'job % is dead, but queue "%" of its on_failure does not exist',
@@ -16620,6 +16626,9 @@ begin
     return;
   end if;
   target := _apply_job_options(target, r.options);
+
+  -- 2. Build the payload. As for a dead letter, max_payload does not apply. The failed job's
+  -- payload is added separately, because it alone can exceed the limits of jsonb.
   payload := jsonb_build_object('failure', jsonb_build_object(
     'job_id', failed.id,
     'queue', (select q.name from queue q where q.version = failed.settings),
@@ -16634,9 +16643,13 @@ begin
     raise warning 'the payload of job % is too large for its follow-up job', failed.id;
   end;
 
+  -- 3. Insert the job. As for a dead letter, the queue's policy sets no dedup key. A policy that
+  -- runs one job per key puts it in the group ''.
   grouped := _policy_serializes(target.policy);
   lane := _lane_id(target.id, r.priority);
+  -- Register as a producer before looking for the lane, so that no sweep removes the lane.
   clock := _producer_clock(lane);
+  -- create_queue has added the lane of priority 0, but a grouped job must mark it as ordered.
   if r.priority <> 0 or grouped then
     perform _add_lane(lane, ordered => grouped);
   end if;
@@ -22641,10 +22654,7 @@ comment on function _find_schedule is 'Private: locks and returns the schedule w
 -- Locks:  rows of schedule, skipping those that another transaction is firing.
 -- Raises: nothing, because claims call this. An error is stored in the schedule's row, and the tick
 --         is retried a minute later.
--- Notes:  Includes the ticks of the next 50 ms, because claims may not run maintenance again
---         for that long. Requires READ COMMITTED, to see a row that another transaction advanced.
---         An enqueue may block on the dedup key of an uncommitted producer. Claims must not block,
---         so lock_timeout leaves that tick to the next call.
+-- Notes:  Requires READ COMMITTED, to see a row that another transaction advanced.
 create or replace function _fire_due_schedules(
   n integer,
   queue_id bigint default null,
@@ -22661,6 +22671,8 @@ set jit = off
 set lock_timeout = '20 ms'
 as $$
 declare
+  -- Include the ticks of the next 50 ms, because claims may not run maintenance again for that
+  -- long.
   until constant timestamptz := _now() + interval '50 ms';
   due schedule;
   tried integer := 0;
@@ -22673,6 +22685,8 @@ declare
 begin
   n := least(n, allowed.n);
   enqueued := 0::bigint;
+  -- Only one branch returns rows. They are separate so that the generic plan of the first can look
+  -- up the queue in the index.
   for due in
     select * from (
       select s.*
@@ -22699,12 +22713,16 @@ begin
     tried := tried + 1;
     size := _json_bytes(due.payload)::bigint + coalesce(_json_bytes(due.headers), 0);
     begin
+      -- A schedule can have several due ticks. Allow those that fit into the remaining bytes and
+      -- one more, so that a payload larger than the budget is still enqueued.
       fired := _fire_schedule(
         due, until, least(n - enqueued, (allowed.bytes - spent) / size + 1)::integer);
       enqueued := enqueued + fired;
       spent := spent + fired * size;
     exception
     when lock_not_available then
+      -- An enqueue can wait for the dedup key of an uncommitted producer. Claims must not block, so
+      -- lock_timeout ends the wait and leaves the tick to the next call.
       blocked := blocked + 1;
     when others then
       get stacked diagnostics detail = pg_exception_detail;
@@ -22714,7 +22732,9 @@ begin
       where s.name = due.name;
     end;
   end loop;
+  -- A schedule that enqueued nothing has still cost work.
   perform _spend_budget('schedules', greatest(tried, enqueued), spent);
+  -- If n is 0, no schedule was examined. If all were blocked, a call at once would be blocked too.
   unfinished := n = 0
     or (greatest(tried, enqueued) >= n or spent >= allowed.bytes) and blocked < tried;
 end
@@ -23135,6 +23155,7 @@ begin
     format('Start a worker with --prune-schedules, or run: '
       'select %I.unschedule(%L);', current_schema(), s.name)
   from schedule s
+  -- Equal times mean that no direct call of schedule has changed it since its declaration.
   join schedule_owner o on o.schedule = s.name and o.changed_at = s.changed_at
   where o.state = 'undeclared';
 
@@ -23148,6 +23169,8 @@ begin
       'select %I.unschedule(%L);', current_schema(), s.name)
   from schedule s
   join schedule_owner o on o.schedule = s.name and o.changed_at <> s.changed_at
+  -- A pruned schedule that returns during a rollout may come from an old worker. One that is
+  -- created later is not reported.
   where o.state <> 'pruned' or s.changed_at < o.changed_at + _rollout_period();
 
   return query
@@ -24720,8 +24743,6 @@ comment on function _step_failure_value is 'Private: returns what a handler lear
 -- Locks:  the job's row FOR UPDATE; as _begin_wait, _end_wait, _end_of_waits and _release_to_wait.
 -- Raises: 22023 for a null job_id or token, an invalid name or an unknown wait in `beside`; JQ004
 --         if the name is that of a step; 25001 above READ COMMITTED; as _begin_wait.
--- Notes:  The job's lock excludes `signal`. Either this function sees the signal, or `signal` sees
---         the released job. An older snapshot would miss a signal that did not change the job.
 create or replace function _wait(
   caller text,
   job_id bigint,
@@ -24756,7 +24777,12 @@ begin
     raise exception 'job_id and token must not be null' using errcode = '22023';
   end if;
   perform _check_step_name('name', name);
+  -- An older snapshot would miss a signal that did not change the job.
   perform _require_read_committed(caller);
+
+  -- 1. Lock the job, which excludes `signal`: either this function sees the signal, or `signal`
+  -- sees the released job. Read the clock afterwards, because the lease can expire during the lock
+  -- wait.
   select j.lease_until into lease_until
   -- test point: wait lock
   from job j where j.id = job_id and j.token = token for update;
@@ -24766,6 +24792,7 @@ begin
     return;
   end if;
 
+  -- 2. Read the wait. Only the first call stores it, so later calls keep its signals and deadline.
   loop
     select * into wait from job_step s
     where s.job_id = job_id and s.depth = 0 and not s.is_signal and s.name = name collate "C";
@@ -24779,17 +24806,22 @@ begin
   outcome := wait.outcome;
   deadline := wait.deadline;
 
+  -- 3. End an open wait if one of its signals has arrived, or else if its deadline has passed.
   if outcome is null then
     select w.signals into signals from job_wait w
     where w.job_id = job_id and w.depth = 0 and w.name = name collate "C";
+    -- A wait for one signal has no list in job_wait. The result is null if no signal can end the
+    -- wait.
     wait.signal := _first_signal(job_id, coalesce(signals, array[wait.signal]));
     outcome := case
       when wait.signal is not null then 'signalled' when deadline <= clock then 'timed out' end;
+    -- If a sweep has locked the wait or its signal, the wait stays open until a later call.
     if outcome is not null and not _end_wait(job_id, name, wait.signal, outcome) then
       outcome := null;
     end if;
   end if;
 
+  -- 4. Return the signal, or release the job if the wait is still open and the caller allows it.
   if outcome = 'signalled' then
     select s.name, s.value into signal, value from job_step s
     where s.job_id = job_id and s.depth = 0 and s.is_signal and s.name = wait.signal;
@@ -24808,6 +24840,7 @@ begin
         using errcode = '22023', detail = format('job %s, name "%s"', job_id, left(unknown, 200));
     end if;
     beside := beside || name;
+    -- An earlier ack may have abandoned these waits. The job has now returned to them.
     update job_wait w
     set abandoned = false
     where w.job_id = job_id and w.depth = 0 and w.abandoned and w.name = any (beside collate "C");
@@ -24938,6 +24971,7 @@ begin
   into subject
   from job j where j.id = job_id;
   if not found then
+    -- A job that is not live is in dead_job, has become a dead letter with another id, or is gone.
     too_late := case when exists (select from dead_job d where d.id = job_id)
       or _letter_of(job_id) is not null then 'dead' end;
   elsif subject.expired then
@@ -24949,10 +24983,12 @@ begin
       where not w.abandoned and not w.sleep
       order by 1);
     too_late := case
+      -- An open wait can take the signal, even in a dead letter or after an earlier wait timed out.
       when name = any (waiting_for) then null
       when subject.is_letter then 'dead'
       when exists (
         select from job_step s
+        -- Only a wait for several signals lists them in job_wait.
         left join lateral (
           select x.signals from job_wait x
           where x.job_id = s.job_id and x.depth = 0 and x.name = s.name offset 0) w on true
@@ -24960,6 +24996,7 @@ begin
           and name collate "C" = any (coalesce(w.signals, array[s.signal]))) then 'timed out'
     end;
   end if;
+  -- A signal that a wait has taken was in time, whatever has happened to the job since.
   if exists (
     select from job_step s
     where s.job_id = job_id and s.depth = 0 and s.is_signal and s.name = name collate "C"
@@ -25002,8 +25039,6 @@ $comment$;
 -- Locks:  the job's row FOR NO KEY UPDATE; the step's row of step_failure, for which it can wait
 --         for a sweep; as _record_errors.
 -- Raises: 22023; JQ004 if the name is that of a wait; JQ007 for too much data; JQ008.
--- Notes:  The job's lock orders the failures of concurrent steps. It does not conflict with the
---         lock of a step that an open transaction has saved.
 create or replace function fail_step(
   job_id bigint,
   token bigint,
@@ -25042,6 +25077,9 @@ begin
     raise exception 'the data of the failure is too large'
       using errcode = 'JQ007', hint = 'The limit is 65536 bytes of JSON text.';
   end if;
+
+  -- 1. Lock the job, to order the failures of concurrent steps. This mode does not conflict with
+  -- the lock of an open transaction that has saved a step.
   select * into held from job j
   where j.id = job_id and j.token = token and j.lease_until > _now()
   for no key update;
@@ -25049,6 +25087,7 @@ begin
     outcome := _lost_or_gone(job_id);
     return;
   end if;
+  -- Steps and waits share their names. A step that already has a result cannot fail.
   select s.signal is not null into is_wait from job_step s
   where s.job_id = job_id and s.depth = 0 and not s.is_signal and s.name = name collate "C";
   if is_wait then
@@ -25059,6 +25098,7 @@ begin
     return;
   end if;
 
+  -- 2. Count the failure.
   select * into stored from step_failure f
   where f.job_id = job_id and f.depth = 0 and f.name = name collate "C"
   for update;
@@ -25066,6 +25106,8 @@ begin
     raise exception 'the job has too many steps that have failed'
       using errcode = 'JQ008', detail = format('job %s', job_id), hint = 'The limit is 1000.';
   end if;
+  -- A final failure does not change, and each claim counts once, so the call is safe to repeat. The
+  -- condition in parentheses is null at the step's first failure.
   if (stored.is_final or stored.token = token) is not true then
     attempts := coalesce(stored.attempts, 0) + 1;
     insert into step_failure as f (
@@ -25085,6 +25127,7 @@ begin
     update job j set last_error = error where j.id = job_id;
   end if;
 
+  -- 3. Return the final failure, or the job's backoff for the number of the step's attempts.
   attempts := stored.attempts;
   if stored.is_final then
     outcome := 'failed';
@@ -25807,9 +25850,6 @@ $comment$;
 --
 -- Locks:  the job's row FOR UPDATE; as _reinsert_parents and save_step.
 -- Raises: 22023; 25001 above READ COMMITTED; as save_step.
--- Notes:  The job's lock waits for the transactions that add children. The number is saved as a
---         step, so that a replay does not wait for the children of a later stage. Setting
---         job.children marks the job as evaluated, so that its ack is final.
 create or replace function wait_for_children(
   job_id bigint,
   token bigint,
@@ -25836,11 +25876,15 @@ begin
     raise exception 'job_id and token must not be null' using errcode = '22023';
   end if;
   perform _check_step_name('name', name), _require_read_committed('wait_for_children');
+  -- The lock waits for the transactions that are adding children.
   select * into held from job j where j.id = job_id and j.token = token for update;
   if (held.lease_until > _now()) is not true then
     outcome := _lost_or_gone(job_id);
     return;
   end if;
+
+  -- An earlier run may have saved the number as a step. The job then does not wait for the children
+  -- that it added after that call.
   select s.value into saved from job_step s
   where s.job_id = job_id and s.depth = 0 and not s.is_signal and s.name = name collate "C";
   if found and not coalesce(_is_number_between(saved, 0, 1e18, whole => true), false) then
@@ -25850,6 +25894,8 @@ begin
   children := saved::bigint;
 
   if not _has_unmet_deps(job_id, held.on_dead) then
+    -- No prerequisite is left to wait for. Setting job.children marks the job as evaluated, so that
+    -- its ack is final. As in _evaluate_deps, a job without a group then needs no turn.
     total := (select count(*) from link l where l.job_id = job_id and l.child);
     update job j
     set children = total, turn = case when j.group_key is not null then j.turn end
@@ -25864,8 +25910,10 @@ begin
       limit children) c
     where c.outcome is null)
   then
+    -- The children that the saved number covers have ended, so the others do not delay this call.
     outcome := 'ended';
   else
+    -- Park the job by reinserting its row, and refund the attempt.
     delete from job j where j.id = job_id;
     held.attempt := held.attempt - 1;
     perform _reinsert_parents(array[held]);
@@ -26670,9 +26718,6 @@ comment on function _read_dead_letter is 'Private: returns the dead job that a d
 --
 -- Locks:  the rows of dead_scan (SKIP LOCKED); as _purge_dead_range.
 -- Raises: nothing.
--- Notes:  A range stays until no such job is left in it. It also stays while it ends after
---         `cutoff`, which happens when keep_dead is raised. The queue's position is deleted with
---         the last job before it, or if the clock was set back before it.
 create or replace function _recheck_dead_jobs(queue_id bigint, cutoff timestamptz, n integer)
 returns bigint
 language plpgsql
@@ -26685,7 +26730,7 @@ set jit = off
 as $$
 #variable_conflict use_variable
 declare
-  start timestamptz;
+  queue_position timestamptz;
   scan record;
   examined bigint;
   last_at timestamptz;
@@ -26694,25 +26739,34 @@ declare
 begin
   for scan in
     select s.ctid, s.dead_after, s.dead_until,
-      s.waits and age(s.xmin) <= age(pg_snapshot_xmin(pg_current_snapshot())::xid) as waiting
+      -- A transaction that was open when the row was written can still commit a job in the range.
+      -- Its id is lower than the row's xmin; see _add_dead_scan.
+      s.waits and age(s.xmin) <= age(pg_snapshot_xmin(pg_current_snapshot())::xid)
+        as has_older_transaction
     from dead_scan s
     where s.queue_id = queue_id
     order by s.dead_until
     limit least(n, 100)
   loop
     exit when n <= 0;
+
+    -- 1. Skip a row that must stay as it is, or that another sweep has locked.
     if scan.dead_until = 'infinity' then
+      -- This row is the queue's position. It is deleted once no job is left before it, or if the
+      -- clock was set back before it.
       continue when scan.dead_after < _now() and exists (
         select from dead_job d where d.queue_id = queue_id and d.dead_at <= scan.dead_after);
     else
-      continue when scan.waiting;
+      continue when scan.has_older_transaction;
     end if;
     perform from dead_scan s where s.ctid = scan.ctid for update skip locked;
     continue when not found;
 
-    start := (select s.dead_after from _dead_scan_start(queue_id, _now()) s);
-    if scan.dead_until < 'infinity' and scan.dead_after < start then
-      scan.dead_until := least(scan.dead_until, start);
+    -- 2. Purge the part of the range that lies before the queue's position.
+    -- _purge_by_queue_retention reads everything after the position.
+    queue_position := (select s.dead_after from _dead_scan_start(queue_id, _now()) s);
+    if scan.dead_until < 'infinity' and scan.dead_after < queue_position then
+      scan.dead_until := least(scan.dead_until, queue_position);
       select count(*), max(d.dead_at) into examined, last_at
       from (
         select x.dead_at
@@ -26724,23 +26778,29 @@ begin
         limit n
       ) d;
       if examined > 0 then
+        -- These jobs are not all due, because keep_dead was raised. The range stays until they are.
         exit when last_at >= cutoff;
         deleted := (_purge_dead_range(queue_id, scan.dead_after, last_at, n)).purged;
         purged := purged + deleted;
         n := n - examined::integer;
+        -- The jobs that were examined but not deleted also count against the budget.
         perform _spend_budget('dead', greatest(examined - deleted, 0));
+        -- The range stays while it has a job to delete, such as one that was locked.
         continue when exists (
           select from dead_job d
           where d.queue_id = queue_id
             and d.dead_at > scan.dead_after and d.dead_at <= last_at
             and not d.blocks
             and _own_keep_dead(d.id, d.redrives) is null);
+        -- The limit ended the scan inside the range, so the next call continues from there.
         if n = 0 and last_at < scan.dead_until then
           update dead_scan s set dead_after = last_at, waits = false where s.ctid = scan.ctid;
           exit;
         end if;
       end if;
     end if;
+
+    -- 3. Delete the row, which no sweep needs any more.
     delete from dead_scan s where s.ctid = scan.ctid;
   end loop;
   return purged;
@@ -28984,12 +29044,7 @@ $comment$;
 --
 -- Locks:  none.
 -- Raises: JQ001 no such queue; 22023 for nulls and bound < 1.
--- Notes:  The function is stable, so all figures come from one snapshot. Running jobs lie between a
---         lane's tail watermark and its ready jobs, so the first `bound` rows include them all
---         unless more than that are running. Like the view dead_jobs, `dead` includes the jobs of
---         dropped queues that had the same name.
---         Due and postponed jobs of paused or exhausted groups count as waiting. Only a queue with
---         group limits pays for finding them.
+-- Notes:  The function is stable, so all figures come from one snapshot.
 create or replace function queue_stats(queue text, bound integer default 10000)
 returns queue_state
 language plpgsql
@@ -29004,7 +29059,7 @@ as $$
 declare
   target constant queue := _find_queue(queue_stats.queue);
   clock constant timestamptz := _now();
-  limited constant boolean := (select * from _has_group_limits(target.id));
+  has_group_limits constant boolean := (select * from _has_group_limits(target.id));
   lane bigint;
   tail timestamptz;
   counts record;
@@ -29022,7 +29077,11 @@ begin
   stats.suspended := 0;
   stats.running := 0;
   stats.exact := true;
+
+  -- Count the live jobs in three ranges of run_at in each lane.
   for lane, tail in select l.id, l.tail from _queue_lanes(target.id, clock) l loop
+    -- 1. Due jobs are running or ready. Running jobs lie between the tail watermark and the ready
+    -- jobs, so the first `bound` rows include them all unless more than that are running.
     select count(*) as total, count(x.since) filter (where x.free) as ready,
       min(x.since) filter (where x.free) as oldest
     into counts
@@ -29032,7 +29091,8 @@ begin
       from _first_jobs(lane, tail, clock, bound) j
     ) x;
     stats.running := stats.running + counts.total - counts.ready;
-    if limited then
+    -- The due jobs of a held group count as waiting. Finding them takes a second scan.
+    if has_group_limits then
       due := _ready_in_lane(target, lane, counts.ready, clock);
       stats.ready := stats.ready + due.ready;
       stats.waiting := stats.waiting + due.held;
@@ -29043,14 +29103,16 @@ begin
     end if;
     stats.exact := stats.exact and counts.total < bound;
 
+    -- 2. Future jobs are scheduled, except that those which _hold_group postponed are waiting.
     select count(*) as total into counts
     from (
       select from job j
       where j.lane_id = lane and j.lane_id > 0 and j.run_at > clock and j.run_at < 'infinity'
       limit bound
     ) x;
-    if limited then
+    if has_group_limits then
       select count(*) into postponed
+      -- The bounds are inclusive, so a date in the last valid year excludes infinity.
       from _first_jobs(lane, clock + interval '1 microsecond', '294276-01-01Z', bound) x
       where x.group_key is not null
         and (select * from _is_postponed(target.id, x.group_key, x.run_at, x.id));
@@ -29059,6 +29121,7 @@ begin
     stats.waiting := stats.waiting + postponed;
     stats.exact := stats.exact and counts.total < bound;
 
+    -- 3. Jobs at infinity are waiting if they are parked, and otherwise suspended.
     select count(*) as total, count(*) filter (where _is_parked(x.turn)) as waiting into counts
     from _first_jobs(lane, 'infinity', 'infinity', bound) x;
     stats.waiting := stats.waiting + counts.waiting;
@@ -29066,6 +29129,8 @@ begin
     stats.exact := stats.exact and counts.total < bound;
   end loop;
 
+  -- Count the dead jobs, latest first, so that the bound omits old ones. As in the view dead_jobs,
+  -- they include the jobs of dropped queues that had the same name.
   select count(*), count(*) filter (where x.dead_at > clock - interval '1 minute')
   into stats.dead, stats.dead_last_minute
   from (
@@ -29076,6 +29141,7 @@ begin
     ) d
     limit bound
   ) x;
+  -- A queue without keep_done has no complete history, so done_last_minute stays null.
   if target.keep_done is not null then
     select count(*) into stats.done_last_minute
     from (
@@ -29916,8 +29982,6 @@ comment on function _search_payload_index is 'Private: returns the ids of up to 
 --
 -- Locks:  none.
 -- Raises: nothing.
--- Notes:  Running jobs share the range of ready jobs, because no index may contain the lease. The
---         lanes are read from job_claim, since a dropped queue can have jobs but no row in lane.
 create or replace function _search_state_index(filter jsonb, n integer)
 returns bigint[]
 language plpgsql
@@ -29934,18 +29998,23 @@ declare
   first_lane bigint;
   last_lane bigint;
   ids bigint[] := '{}'::bigint[];
+  -- One range of run_at covers all the states, so the caller must still test each job. Running jobs
+  -- share the range of ready jobs, because no index may contain the lease.
   earliest constant timestamptz := case when states ?| '{ready,running,retrying}' then '-infinity'
     when states ?| '{scheduled,sleeping,awaiting_signal}' then _now() else 'infinity' end;
   latest constant timestamptz := case when states ?| '{waiting,suspended}' then 'infinity'
     when states ? 'scheduled' or states ?| _substate_names() then '294276-01-01 UTC'
     else _now() end;
 begin
+  -- Each queue that has had the name is one range of lanes. Without a name, one range has them all.
   for first_lane, last_lane in
     select _first_lane(q.id), _last_lane(q.id) from unnest(queue_ids) q (id)
     union all
     select 1, 9223372036854775807 where filter ->> 'queue' is null
   loop
     ids := ids || array(
+      -- Find the lanes with one probe of job_claim each, since a dropped queue can have jobs but no
+      -- row in lane.
       with recursive lanes (id) as (
         (
           select j.lane_id from job j
@@ -29961,6 +30030,7 @@ begin
       )
       select x.id
       from lanes l
+      -- `offset 0` keeps one index range for each lane.
       cross join lateral (
         select j.id from job j
         where j.lane_id = l.id and j.lane_id > 0 and j.run_at between earliest and latest
@@ -29978,9 +30048,8 @@ comment on function _search_state_index is 'Private: returns the ids of up to n 
 --
 -- Locks:  none.
 -- Raises: nothing.
--- Notes:  It reads the same ranges of each lane as queue_stats, and finds the same retrying jobs as
---         count_substates. A task can have several rows. exact is false in the rows of a range that
---         has reached the bound.
+-- Notes:  A task can have several rows. exact is false in the rows of a range that has reached the
+--         bound.
 create or replace function _stored_by_task(queue_id bigint, queue text, bound integer)
 returns table (
   task text, queued bigint, running bigint, retrying bigint, dead bigint, exact boolean
@@ -29999,6 +30068,8 @@ declare
   has_letters constant boolean := exists (
     select from queue q where q.dead_letter_queue_id = queue_id);
 begin
+  -- 1. Queued and running jobs, from the same ranges of each lane as in queue_stats: due, future,
+  -- and parked or suspended. Each range has its own bound.
   return query
   select x.task, count(*) filter (where not x.running), count(*) filter (where x.running),
     0::bigint, 0::bigint, sum(count(*)) over (partition by l.id, r.n) < bound
@@ -30016,6 +30087,8 @@ begin
   ) x
   group by l.id, r.n, x.task;
 
+  -- 2. Retrying jobs, as count_substates finds them. They also count as queued. This scan reaches
+  -- its bound only if stage 1 did, so its rows need not report that.
   return query
   select x.task, 0::bigint, 0::bigint, count(*), 0::bigint, true
   from _scan_substates(array[_stored_by_task.queue_id], bound, waits => false) s
@@ -30026,6 +30099,7 @@ begin
   where s.substate = 'retrying'
   group by x.task;
 
+  -- 3. The latest dead jobs, including those of dropped queues that had the same name.
   return query
   select x.task, 0::bigint, 0::bigint, 0::bigint, count(*), sum(count(*)) over () < bound
   from (
@@ -30362,6 +30436,9 @@ declare
 begin
   perform _check_job_filter(filter);
   perform _check_bound(bound);
+
+  -- 1. Choose the queues whose dead jobs are read, including dropped ones, and the dead-letter
+  -- queues whose live jobs are read.
   if not filter ? 'queue' then
     select array_agg(distinct v.id),
       array_agg(distinct v.dead_letter_queue_id) filter (where v.current)
@@ -30370,10 +30447,13 @@ begin
   else
     target := _find_queue(filter ->> 'queue');
     origin_ids := _queue_ids(target.name);
+    -- The queue's dead-letter queue, and the queue itself if it receives dead letters.
     letter_queue_ids := array[target.dead_letter_queue_id, (
       select target.id from queue o
       where o.dead_letter_queue_id = target.id and o.current limit 1)];
   end if;
+
+  -- 2. Read up to `bound` of the latest jobs of each of these queues.
   return query
   with dead as (
     select q.name, null as letters_in, d.*, count(*) over (partition by q.id) < bound as exact
@@ -30386,8 +30466,11 @@ begin
     select l.origin, q.name, l.id, l.reason, l.error, l.dead_at, l.exact
     from (select v.id, v.name from queue v where v.id = any (letter_queue_ids) and v.current) q
     cross join _scan_dead_letters(q.id, bound) l
+    -- A job without an origin is no dead letter. Queues can share a dead-letter queue, so if the
+    -- filter names a queue, the letter must come from that queue or be in it.
     where l.origin is not null and coalesce(target.name, q.name) in (l.origin, q.name)
   )
+  -- 3. Count by error pattern. The filter's other keys are tested only on the jobs that were read.
   select d.name, d.letters_in, d.reason,
     _unambiguous_pattern(
       g.pattern, max(length(g.pattern)) over (partition by _without_causes(g.pattern))),
@@ -30450,7 +30533,7 @@ as $$
 declare
   queue_ids bigint[];
   ids bigint[];
-  inexact bigint[];
+  inexact_queue_ids bigint[];
 begin
   perform _check_job_filter(filter);
   perform _check_bound(bound);
@@ -30459,10 +30542,15 @@ begin
   else
     queue_ids := array(select q.id from queue q where q.current);
   end if;
+
+  -- 1. Find the retrying jobs. A row without a job means that its queue has reached the bound.
   select coalesce(array_agg(s.job_id) filter (where s.substate = 'retrying'), '{}'),
     coalesce(array_agg(s.queue_id) filter (where s.job_id is null), '{}')
-  into ids, inexact
+  into ids, inexact_queue_ids
   from _scan_substates(queue_ids, bound, waits => false) s;
+
+  -- 2. Apply the filter's other keys. Its own `state` becomes also_state, so that a job must both
+  -- match that and be retrying.
   if filter - 'queue' <> '{}' then
     ids := array(
       select s.job_id
@@ -30470,6 +30558,8 @@ begin
         filter || jsonb_build_object('state', 'retrying', 'also_state', filter -> 'state'), ids) s
       where s.matches);
   end if;
+
+  -- 3. Count by queue and error pattern. The job with the highest id provides the example.
   return query
   select (select q.name from queue q where q.id = g.queue_id and q.current),
     _unambiguous_pattern(
@@ -30477,7 +30567,7 @@ begin
     g.count,
     (select _error_message(_retry_error(j.id, j.lease_until, j.last_error))
       from job j where j.id = g.job_id) collate "default",
-    g.job_id, g.max_attempt, g.next_run_at, g.queue_id <> all (inexact)
+    g.job_id, g.max_attempt, g.next_run_at, g.queue_id <> all (inexact_queue_ids)
   from (
     select _queue_of(j.lane_id) as queue_id,
       _error_group(_retry_error(j.id, j.lease_until, j.last_error)) as pattern, count(*) as count,
@@ -30581,8 +30671,8 @@ $comment$;
 --
 -- Locks:  none.
 -- Raises: nothing.
--- Notes:  It reads one page of every `step`. Unlike TABLESAMPLE, this cannot miss a long run of
---         similar jobs. A hash chooses the page, so that all callers read the same ones.
+-- Notes:  It divides each table into runs of `stride` pages and reads one page of each run. Unlike
+--         TABLESAMPLE, this cannot miss a long series of similar jobs.
 create or replace function estimate_jobs(history boolean default false)
 returns table (
   queue text, task text, group_key text, state text, substate text, jobs bigint, large boolean
@@ -30601,48 +30691,69 @@ declare
   letter_queues constant bigint[] := array(select distinct q.dead_letter_queue_id from queue q);
 begin
   return query
-  with sizes as (
-    select t.name, max(s.pages) as pages, div(sum(s.pages), 100)::bigint + 1 as step,
-      sum(sum(s.pages)) over () as total
+  -- 1. Choose a stride for each table that yields about 100 pages. A page number selects a page in
+  -- every partition, so the stride depends on their sum, and the page numbers on the largest.
+  with tables as (
+    select t.name, max(s.pages) as largest_pages, div(sum(s.pages), 100)::bigint + 1 as stride,
+      sum(sum(s.pages)) over () as pages_of_all_tables
     from unnest('{job,dead_job,done_job}'::text[]) t (name)
+    -- pg_partition_tree returns no row for a table that is not partitioned.
     left join pg_partition_tree(t.name) p on true,
       lateral (select pg_relation_size(coalesce(p.relid, t.name::regclass))
         / current_setting('block_size')::integer) s (pages)
     where t.name <> 'done_job' or estimate_jobs.history
     group by t.name
-  ), sampled as (
+  ),
+  -- 2. Read one page of each run. Each job on that page stands for `stride` jobs.
+  sampled as (
     select x.queue_id, _tracked_task(x.task) as task, x.group_key, x.state, x.substate,
-      sum(s.step)::bigint as jobs, s.name = 'done_job' as history
-    from sizes s, generate_series(0, case when s.total > 1000 then s.pages end, s.step) g,
-      -- The mask clears the sign of the hash.
-      lateral (select g + (hashint8(g) & _max_integer()) % s.step) p (page),
+      sum(t.stride)::bigint as jobs, t.name = 'done_job' as is_history
+    from tables t,
+      -- Small tables need no estimate. The end of the series is then null, so it has no rows.
+      generate_series(
+        0, case when t.pages_of_all_tables > 1000 then t.largest_pages end, t.stride) run_start,
+      -- A hash chooses the page, so that all callers read the same ones. The mask clears its sign.
+      lateral (select run_start + (hashint8(run_start) & _max_integer()) % t.stride) p (page),
+      -- The rows of a page are numbered from 1, so they lie strictly between these two values.
+      -- `offset 0` computes the values once for each page.
       lateral (
-        select format('(%s,0)', page)::tid, format('(%s,0)', page + 1)::tid offset 0) r (low, high),
+        select format('(%s,0)', page)::tid, format('(%s,0)', page + 1)::tid offset 0
+      ) bounds (page_start, page_end),
+      -- Only the branch for t.name runs. `offset 0` keeps the union out of the join, so that the
+      -- branch is a TID range scan of one page.
       lateral (
         select _queue_of(j.lane_id), _task_of(j, _queue_of(j.lane_id) = any (letter_queues)),
           j.group_key, _live_state(j, clock),
           case when _may_have_substate(j, clock) then _substate(j.id, clock) end
-        from job j where s.name = 'job' and j.ctid > low and j.ctid < high
+        from job j where t.name = 'job' and j.ctid > page_start and j.ctid < page_end
         union all
         select d.queue_id, d.headers -> 'task', d.group_key, 'dead', null
-        from dead_job d where s.name = 'dead_job' and d.ctid > low and d.ctid < high
+        from dead_job d where t.name = 'dead_job' and d.ctid > page_start and d.ctid < page_end
         union all
         select d.queue_id, d.headers -> 'task', d.group_key, replace(outcome, 'acked', 'done'), null
         from done_job d
-        where s.name = 'done_job' and d.ctid > low and d.ctid < high and d.keep_until > clock
+        where t.name = 'done_job' and d.ctid > page_start and d.ctid < page_end
+          and d.keep_until > clock
         offset 0
       ) x (queue_id, task, group_key, state, substate)
     group by 1, 2, 3, 4, 5, 7
-  ), parts as (
-    select s.*, sum(s.jobs) over (partition by s.queue_id, s.history) as size from sampled s
+  ),
+  -- 3. Add the size of each queue. Its history has a separate size.
+  sized as (
+    select s.*, sum(s.jobs) over (partition by s.queue_id, s.is_history) as queue_size
+    from sampled s
   )
-  select q.name::text, nullif(p.task, ''), p.group_key collate "default",
-    case when p.state = 'ready' and p.group_key is not null and (
-      select l.held_until is not null from _group_limits(q, p.group_key, clock) l)
-    then 'waiting' else p.state end,
-    p.substate, p.jobs, sum(p.jobs) over (order by p.history, p.size, p.queue_id) > 150000
-  from parts p
-  join queue q on q.id = p.queue_id and q.current;
+  select q.name::text, nullif(s.task, ''), s.group_key collate "default",
+    -- As in queue_stats, a ready job counts as waiting while its group is paused or at its rate.
+    case when s.state = 'ready' and s.group_key is not null and (
+      select l.held_until is not null from _group_limits(q, s.group_key, clock) l)
+    then 'waiting' else s.state end,
+    s.substate, s.jobs,
+    -- `large` compares a running total, from the smallest queue up and with history last. Rows that
+    -- sort equally share one total, so the limit never divides a queue or its history.
+    sum(s.jobs) over (order by s.is_history, s.queue_size, s.queue_id) > 150000
+  from sized s
+  join queue q on q.id = s.queue_id and q.current;
 end
 $$;
 
@@ -31016,9 +31127,7 @@ comment on function _add_to_series is 'Private: adds figures to a queue''s time 
 --
 -- Locks:  one row of the minute for each task, and expired rows (both SKIP LOCKED).
 -- Raises: nothing under READ COMMITTED.
--- Notes:  `tasks` maps names to figures. Once the minute has _max_tasks names, others count as ''.
---         Concurrent reports do not see each other's names, so each can add that many.
---         A call that adds a row deletes up to 1,000 expired ones, which bounds the table.
+-- Notes:  `tasks` maps names to figures.
 create or replace function _add_to_tasks(queue_id bigint, clock timestamptz, tasks jsonb)
 returns void
 language plpgsql
@@ -31041,14 +31150,18 @@ begin
   for figures in
     with reported as (
       select n.task, t.value, n.task = any (known) as is_known,
-        count(*) filter (where n.task <> '' and n.task <> all (known)) over (order by n.task) as nth
+        count(*) filter (where n.task <> '' and n.task <> all (known)) over (order by n.task)
+          as nth_new_name
       from jsonb_each(tasks) t
       cross join lateral (select _tracked_task(to_jsonb(t.key)) collate "C") n (task)
+      -- A task without a positive figure needs no row.
       where t.value @? '$.* ? (@ > 0)'
     )
     select
-      case when r.is_known or cardinality(known) + r.nth <= _max_tasks() then r.task else '' end
-        as task,
+      -- Once the minute has _max_tasks names, further ones count as ''. Concurrent reports do not
+      -- see each other's names, so each can add that many.
+      case when r.is_known or cardinality(known) + r.nth_new_name <= _max_tasks()
+        then r.task else '' end as task,
       coalesce(sum(f.completed), 0) as completed,
       coalesce(sum(f.retried), 0) + coalesce(sum(f.dead), 0) as failed,
       coalesce(sum(f.runs), 0) as runs,
@@ -31060,6 +31173,8 @@ begin
       max_run_seconds numeric)
     group by 1
   loop
+    -- Reports never wait for each other. If the task's rows are locked, add another row; readers
+    -- combine them.
     select m.ctid into target
     from task_minute m
     where m.minute = this_minute and m.queue_id = _add_to_tasks.queue_id and m.task = figures.task
@@ -31079,6 +31194,7 @@ begin
       max_run_seconds = greatest(m.max_run_seconds, figures.max_run_seconds)
     where m.ctid = target;
   end loop;
+  -- A call that adds a row also deletes expired ones, which bounds the table.
   if has_grown then
     delete from task_minute m
     where m.ctid = any (array(
@@ -31338,7 +31454,6 @@ $comment$;
 --
 -- Locks:  none.
 -- Raises: JQ001 no such queue; 22023 for an invalid period or step.
--- Notes:  The row of queue 0 makes the backlog of a sampled minute 0 instead of null.
 create or replace function queue_series(
   queue text default null,
   period interval default '1 hour',
@@ -31384,6 +31499,8 @@ begin
   end if;
   first_minute := this_minute - _fixed_interval(period) + interval '1 minute';
   return query
+  -- 1. Combine the rows that concurrent writers added for one queue and minute. Counts add up, but
+  -- a backlog is a sample, so the total is the sum of each queue's largest.
   with per_queue as (
     select g.minute, sum(m.completed) as completed, sum(m.retried) as retried, sum(m.dead) as dead,
       sum(max(m.backlog)) over (partition by g.minute) as total_backlog,
@@ -31391,7 +31508,10 @@ begin
       sum(m.waits) as waits, sum(m.wait_seconds) as waited, max(m.max_wait_seconds) as max_wait,
       sum(m.runs) as runs, sum(m.run_seconds) as ran, max(m.max_run_seconds) as max_run
     from generate_series(first_minute, this_minute, '1 minute') g (minute)
+    -- The outer join keeps the minutes without rows. `offset 0` keeps index lookups for each
+    -- minute.
     left join lateral (
+      -- The row of queue 0 makes the backlog of a sampled minute 0 instead of null.
       select * from queue_minute r where r.minute = g.minute and r.queue_id = 0
       union all
       select * from queue_minute r
@@ -31401,6 +31521,7 @@ begin
     ) m on true
     group by g.minute, m.queue_id
   )
+  -- 2. Combine the queues and minutes of each step.
   select date_bin(_fixed_interval(step), p.minute, first_minute),
     coalesce(sum(p.completed), 0)::bigint,
     coalesce(sum(p.retried), 0)::bigint,
@@ -39801,9 +39922,6 @@ comment on function _group_backlog is 'Private: returns when the waiting jobs of
 --
 -- Locks:  none.
 -- Raises: nothing.
--- Notes:  It counts up to 10,000 jobs in each of the 10 groups of a queue that have a rate and have
---         waited longest. At a high rate that count proves nothing, so the age of the first job
---         decides. A rate_interval above an hour takes the place of the hour.
 create or replace function _group_findings()
 returns table (severity text, finding text, subject text, detail text, hint text)
 language plpgsql
@@ -39816,7 +39934,7 @@ set jit = off
 as $$
 declare
   clock constant timestamptz := _now();
-  most constant integer := 10000;
+  max_counted constant integer := 10000;
   target queue;
   tail timestamptz;
 begin
@@ -39827,6 +39945,8 @@ begin
   loop
     tail := _queue_tail(target.id, clock);
     return query
+    -- Find how long the first job has waited in each group that is paused without end, or has a
+    -- rate and is not paused. A pause with an end needs no finding.
     with waiting as materialized (
       select g.key, l.paused_until, l.rate_limit, l.rate_interval, clock - b.since as waited
       from _waiting_groups(target.id, clock) g (key)
@@ -39838,6 +39958,7 @@ begin
       ) b
       where b.since is not null
     )
+    -- One finding for the queue names the paused group that has waited longest.
     (select 'info', 'paused group', format('queue "%s"', target.name),
       format('group "%s" is paused without end, and a job has waited for %s%s',
         left(w.key, 200), date_trunc('second', w.waited),
@@ -39850,9 +39971,10 @@ begin
     order by w.waited desc, w.key
     limit 1)
     union all
+    -- Counting a backlog is expensive, so only the 10 groups that have waited longest are examined.
     (select 'warning', 'group backlog', format('queue "%s"', target.name),
       format('group "%s" has %s%s jobs waiting at a rate of %s per %s, the first for %s',
-        left(w.key, 200), b.jobs, case when b.jobs = most then ' or more' end, w.rate_limit,
+        left(w.key, 200), b.jobs, case when b.jobs = max_counted then ' or more' end, w.rate_limit,
         w.rate_interval, date_trunc('second', w.waited)),
       'Raise the group''s rate with set_group_limits, or enqueue fewer jobs for it.'
     from (
@@ -39864,10 +39986,15 @@ begin
     ) w
     cross join lateral (
       select count(*) as jobs
-      from (select from _group_backlog(target.id, w.key, most, tail, clock) limit most) j
+      from (
+        select from _group_backlog(target.id, w.key, max_counted, tail, clock) limit max_counted
+      ) j
     ) b
+    -- The backlog exceeds what the rate allows in an hour, or in a longer rate_interval. At a high
+    -- rate, a count that stopped at its bound cannot show that, so the age of the first job
+    -- decides.
     where b.jobs * extract(epoch from w.rate_interval) > w.rate_limit * extract(epoch from w.period)
-      or b.jobs = most and w.waited > w.period
+      or b.jobs = max_counted and w.waited > w.period
     order by w.waited desc, w.key);
   end loop;
 end
@@ -40009,10 +40136,6 @@ comment on function _history_findings is 'Private: returns doctor''s finding abo
 --
 -- Locks:  none.
 -- Raises: nothing.
--- Notes:  Bloat is estimated from the statistics of the last vacuum or analyze, so no index is
---         read. The estimate gives each row of the table, live or dead, an entry of 64 bytes plus
---         the row's text keys. A busy queue refills a small index between vacuums, so that is not
---         a warning.
 create or replace function _index_findings()
 returns table (severity text, finding text, subject text, detail text, hint text)
 language plpgsql
@@ -40025,6 +40148,7 @@ set jit = off
 as $$
 #variable_conflict use_column
 begin
+  -- 1. Missing and invalid indexes. Only a unique index affects correctness.
   return query
   select case when b.kind in ('primary', 'unique') then 'error' else 'warning' end,
     case when b.present then 'index invalid' else 'index missing' end,
@@ -40035,6 +40159,7 @@ begin
         else 'calls can fail or store duplicates in table %s'
       end, b.table_name),
     'Use pgq migrate, or as the owner of the schema, one statement at a time, run: ' || (
+      -- Calls queue behind a statement that waits for a table lock, so it gets a timeout.
       select string_agg(format(case when s.blocks
           then 'begin; set local statement_timeout = 800; %s; commit;' else '%s;' end,
         s.statement), ' ' order by s.ordinality)
@@ -40042,6 +40167,8 @@ begin
   from _broken_indexes() b
   order by b.index_name;
 
+  -- 2. Bloated indexes. The sizes come from statistics, so no index is read. A busy queue refills a
+  -- small index between vacuums, so only one of at least 100 MB is a warning.
   return query
   select case when c.bytes >= 100 * 2 ^ 20 then 'warning' else 'info' end,
     'index bloated', format('index "%s"', c.relname),
@@ -40062,7 +40189,10 @@ begin
     offset 0
   ) t
   where c.bytes >= 10 * 2 ^ 20
+    -- An application can have its own tables in the schema.
     and t.oid in (select r.id from _schema_relations() r where r.is_own)
+    -- An index is bloated at five times its expected size. Each row of the table, live or dead, is
+    -- expected to take 64 bytes plus its text keys. A key without statistics counts as 1,000 bytes.
     and c.bytes > 5 * t.tuples * (64 + (
       select coalesce(sum(coalesce((
         select max(s.avg_width) from pg_stats s
@@ -40399,8 +40529,6 @@ comment on function _privilege_findings is 'Private: returns a finding of doctor
 --
 -- Locks:  none.
 -- Raises: nothing.
--- Notes:  One scan of the first 1,000 due jobs of each lane finds both the expired leases and the
---         backlog. Only a queue with group limits needs queue_stats, which omits the held jobs.
 create or replace function _queue_findings()
 returns table (severity text, finding text, subject text, detail text, hint text)
 language plpgsql
@@ -40414,8 +40542,10 @@ as $$
 #variable_conflict use_column
 declare
   clock constant timestamptz := _now();
-  most constant integer := 1000;
+  max_counted constant integer := 1000;
 begin
+  -- 1. Open producers. A lane's tail watermark stops at its oldest job or at an open producer. If
+  -- the tail is a minute old and no job is there, report the sessions that hold the lane's lock.
   return query
   select 'warning', 'open producer', format('queue "%s"', q.name),
     format('priority %s, since %s, pids %s', _priority_of(l.id), m.tail, p.pids),
@@ -40434,6 +40564,7 @@ begin
     where k.locktype = 'advisory'
       and k.objsubid = 1
       and k.mode = 'ShareLock'
+      -- pg_locks splits a bigint key into two columns. Lane 0 stands for all lanes.
       and (k.classid::bigint << 32) | k.objid::bigint in (_lane_lock_key(l.id), _lane_lock_key(0))
       and k.database = (select d.oid from pg_database d where d.datname = current_database())
   ) p
@@ -40441,20 +40572,22 @@ begin
     and j.id is null
     and p.pids is not null;
 
+  -- 2. Expired leases and backlogs. One scan of the first due jobs of each lane finds both.
   return query
   with late as materialized (
     select q.id, q.name, _is_paused(q.id, q.paused) as paused, due.*
     from queue q
     cross join lateral (
       select min(x.lease_until) as lease_until, sum(x.ready)::bigint as ready,
-        max(x.total) < most as exact, clock - min(x.since) as oldest_ready
+        max(x.total) < max_counted as exact, clock - min(x.since) as oldest_ready
       from _queue_lanes(q.id, clock) l
       cross join lateral (
         select count(*) as total, min(j.lease_until) as lease_until,
           count(*) filter (where j.since <= clock) as ready, min(j.since) as since
         from (
+          -- A job with a lease counts as ready from the end of that lease.
           select r.lease_until, coalesce(r.lease_until, r.run_at) as since
-          from _first_jobs(l.id, l.tail, clock, most) r
+          from _first_jobs(l.id, l.tail, clock, max_counted) r
         ) j
       ) x
     ) due
@@ -40480,10 +40613,13 @@ begin
         'Check that workers are running, add workers, or claim larger batches.')) end
   from late q
   cross join lateral (select * from _has_group_limits(q.id) offset 0) g (limited)
+  -- The scan counts the jobs of held groups as ready. queue_stats omits them but scans again, so
+  -- only a queue with group limits calls it.
   cross join lateral (
     select q.ready, q.exact, q.oldest_ready where not g.limited
     union all
-    select x.ready, x.exact, x.oldest_ready from queue_stats(q.name, most) x where g.limited
+    select x.ready, x.exact, x.oldest_ready
+    from queue_stats(q.name, max_counted) x where g.limited
     offset 0
   ) s
   where s.oldest_ready > interval '5 minutes'
@@ -42980,18 +43116,21 @@ The result is between 1 and `max_ms`, and is never null. It is the time until th
 tick, or until a job is due and `rate_limit` and `max_running` allow it to start. There are four
 special cases:
 
-* 50 if that time has passed.
-* At most 500 while another transaction that has enqueued to the queue is open, because its commit
-  may send no notification, and for up to a second afterwards. The queue's pause and limits still
-  apply. A transaction that has enqueued to more than 16 queues or priorities counts for all queues.
-* `max_ms` if the queue is empty or paused without an end, or all its jobs are blocked.
-* 1 if this session's claim stopped at a limit on its work, so that the next claim reaches further.
+* The result is 50 if that time has already passed, for example because another transaction has
+  locked the job that is due.
+* It is at most 500 while another transaction that has enqueued to the queue is open, and for up to
+  a second afterwards, because the commit may send no notification. A pause or a limit of the queue
+  can still make the result longer. A transaction that has enqueued to more than 16 queues or
+  priorities has this effect on all queues.
+* It is `max_ms` if the queue is empty or paused without an end, or all its jobs are blocked.
+* It is 1 if this session's last claim stopped early, because one claim does a limited amount of
+  work. The next claim continues that work.
 
 Arguments:
   queue: A queue name, or a pattern in which `*` stands for any characters. For a pattern, the
     result is the shortest delay of the matching queues.
-  max_ms: The longest sleep, at least 1. It bounds how late the consumer notices an expired lease, a
-    missed notification, or a new job with a delay of more than a minute.
+  max_ms: The longest sleep, at least 1. The consumer can take this long to notice an expired lease,
+    a job whose notification it missed, or a new job with a delay of more than a minute.
 
 Errors: JQ001, 22023.
 
@@ -43137,11 +43276,15 @@ $$;
 comment on function poll_queues is $comment$
 Returns the queues that match names or patterns, and when each next needs a claim.
 
-This is much cheaper than a claim from each queue. `ordinal` is the position in `queues`, and an
-element without a match has no row. Unless a job is added, a claim from the queue is unnecessary for
-the interval `due_in`, or indefinitely if that is null. Zero means that the queue has ready or
-running jobs, or needs maintenance. It is at most 0.5 seconds while another transaction that has
-enqueued to the queue is open, unless the queue is paused.
+This is much cheaper than a claim from each queue. `ordinal` is the position in `queues` of the name
+or pattern that the queue matches. An element that matches no queue has no row.
+
+`due_in` is how long a consumer can wait before it claims from the queue, unless a job is added:
+
+* Zero means that the queue has ready or running jobs, or needs maintenance.
+* Null means that the consumer can wait indefinitely.
+* While another transaction that has enqueued to the queue is open, `due_in` is at most 0.5 seconds,
+  unless the queue is paused.
 
 Arguments:
   queues: Queue names, and patterns in which `*` stands for any characters.
@@ -44697,31 +44840,38 @@ comment on function settle_and_claim is $comment$
 Settles jobs and then claims up to `n` jobs from a list of queues, in one call.
 
 The result begins with one row per settled job, which has `outcome`, `job_id` and the job's
-`ordinal` in `job_ids`. The outcome is that of the action, or `acked without result` if the result
-was too large to store. The claimed jobs follow. They have the outcome `claimed`, the `ordinal` of
-their element of `queues`, and the columns of `claim`.
+`ordinal` in `job_ids`. The outcome is what the action's function, such as `ack`, would return. It
+is `acked without result` if the job's result was too large to store. The claimed jobs follow. They
+have the outcome `claimed`, the `ordinal` of their element of `queues`, and the columns of `claim`.
 
-The arrays from `tokens` to `resent`, `error_details` and `keep_dones` have one element per job.
-`limits` and `by_group` have one per element of `queues`. All queues share one limit on locks and
-maintenance, so after an empty result, sleep only for the time that `claim_delay_ms` returns.
+`tokens`, `actions`, `results`, `errors`, `delays`, `resent`, `error_details` and `keep_dones` have
+one element for each job in `job_ids`. `limits` and `by_group` have one for each element of
+`queues`.
 
-With the option `next_claim`, the result instead ends with a row for each queue that `queues` names.
-It has the queue's first `ordinal`, `queue`, `observed_at`, and one of these outcomes:
+One call takes a limited number of locks and does a limited amount of maintenance, for all its
+queues together. It can therefore claim nothing although a job is ready. After such a call, sleep
+only for the time that `claim_delay_ms` returns.
 
-* `idle`: no job is due before `run_at`, which is null if none is pending. A new job notifies an
+The option `next_claim` replaces the call of `claim_delay_ms`. The result then ends with a row for
+each queue that `queues` lists by name. That row has `queue`, `observed_at`, the queue's first
+position in `queues` as `ordinal`, and one of these outcomes:
+
+* `idle`: no job is due before `run_at`, which is null if no job is pending. A new job notifies an
   idle consumer; see `wait_begin`. Keep polling for delayed jobs and expired leases. While another
   transaction that has enqueued to the queue is open, `run_at` is at most 0.5 seconds away, unless
   the queue is paused.
-* `poll`: the same, but the next job may not notify, for example because `notify` is off.
+* `poll`: like `idle`, but the next job may send no notification, for example because `notify` is
+  off.
 * `blocked`: a job is due. If a limit of the queue delays it, `run_at` is when it may start.
-  Otherwise `run_at` is null: claim again at once if you got all the jobs that you asked for, or
-  else in 50 ms.
-* `again`: the claim stopped at a limit on its work. Claim again at once.
+  Otherwise `run_at` is null. In that case, claim again at once if you got all the jobs that you
+  asked for, and after 50 ms if you did not.
+* `again`: the claim stopped early, because one call does a limited amount of work. Claim again at
+  once.
 
 Arguments:
   queues: Queue names, which are tried in order. A name with `*`, which stands for any characters,
     is a pattern, whose queues are tried in random order. A missing queue raises JQ001, which also
-    rolls back the settlements. A pattern never does.
+    rolls back the settlements. A pattern that matches no queue is not an error.
   worker: A label of 1 to 200 bytes, as in `claim`.
   n: The maximum number of jobs to claim in all. Null or a value below 1 claims none.
   job_ids: The jobs to settle. Null settles none.
@@ -44732,11 +44882,12 @@ Arguments:
     `doctor` reports the job until its next claim.
   delays: The delay of each `retry` or `release`.
   resent: True for a job whose settlement is repeated because the response was lost. If the first
-    call appears to have settled the job, the outcome is the action's normal one.
+    call appears to have settled the job, the outcome is the same as if this call had settled it.
   limits: The maximum number of jobs from each element of `queues`. Null means no limit.
   by_group: True for an element of `queues` whose jobs are taken as in `claim_group`.
-  max_bytes: The call ends with the job at which the payloads and headers exceed about this size.
-    With `limits`, it applies to each element of `queues`. Null means no limit.
+  max_bytes: An approximate limit on the total size of the claimed payloads and headers. The job
+    that exceeds it is the last one claimed. With `limits`, it applies separately to each element of
+    `queues`. Null means no limit.
   visibility_timeout: The length of the new leases, as in `claim`.
   error_details: A JSON value of up to 8 kB for each failure, which appears in `job_errors`.
     A larger value becomes `{"omitted_bytes": N}`.
@@ -44746,9 +44897,9 @@ Arguments:
 Options:
   next_claim: If true, also returns when to claim again.
   defer_maintenance: If true, only the session's first claim from a queue in each second runs
-    maintenance. That claim recovers leases and fires schedules. Use it after a notification, to
-    start the job sooner. Omit it during a backlog, because each claim would scan the jobs that
-    have finished in that second.
+    maintenance. That claim recovers leases and fires schedules. Use the option after a
+    notification, to start the job sooner. Omit it while the queue has a backlog: until maintenance
+    runs again, each claim would have to scan past the jobs that have finished in that second.
 
 Errors: JQ001, JQ005, 22023; 25001 as in `claim`.
 

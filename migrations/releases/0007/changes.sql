@@ -87,6 +87,85 @@ begin
 end
 $$;
 
+create or replace function _add_to_tasks(queue_id bigint, clock timestamptz, tasks jsonb)
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  this_minute constant timestamptz := date_bin('1 minute', clock, 'epoch');
+  known constant text[] := array(
+    select distinct m.task from task_minute m
+    where m.minute = this_minute and m.queue_id = _add_to_tasks.queue_id and m.task > '');
+  figures record;
+  target tid;
+  has_grown boolean := false;
+begin
+  for figures in
+    with reported as (
+      select n.task, t.value, n.task = any (known) as is_known,
+        count(*) filter (where n.task <> '' and n.task <> all (known)) over (order by n.task)
+          as nth_new_name
+      from jsonb_each(tasks) t
+      cross join lateral (select _tracked_task(to_jsonb(t.key)) collate "C") n (task)
+      -- A task without a positive figure needs no row.
+      where t.value @? '$.* ? (@ > 0)'
+    )
+    select
+      -- Once the minute has _max_tasks names, further ones count as ''. Concurrent reports do not
+      -- see each other's names, so each can add that many.
+      case when r.is_known or cardinality(known) + r.nth_new_name <= _max_tasks()
+        then r.task else '' end as task,
+      coalesce(sum(f.completed), 0) as completed,
+      coalesce(sum(f.retried), 0) + coalesce(sum(f.dead), 0) as failed,
+      coalesce(sum(f.runs), 0) as runs,
+      coalesce(round(sum(f.run_seconds), 9), 0) as run_seconds,
+      round(max(f.max_run_seconds), 6) as max_run_seconds
+    from reported r
+    cross join jsonb_to_record(r.value) f (
+      completed numeric, retried numeric, dead numeric, runs numeric, run_seconds numeric,
+      max_run_seconds numeric)
+    group by 1
+  loop
+    -- Reports never wait for each other. If the task's rows are locked, add another row; readers
+    -- combine them.
+    select m.ctid into target
+    from task_minute m
+    where m.minute = this_minute and m.queue_id = _add_to_tasks.queue_id and m.task = figures.task
+    limit 1
+    for update skip locked;
+    if not found then
+      insert into task_minute (minute, queue_id, task)
+      values (this_minute, _add_to_tasks.queue_id, figures.task)
+      returning ctid into target;
+      has_grown := true;
+    end if;
+    update task_minute m
+    set completed = m.completed + figures.completed,
+      failed = m.failed + figures.failed,
+      runs = m.runs + figures.runs,
+      run_seconds = m.run_seconds + figures.run_seconds,
+      max_run_seconds = greatest(m.max_run_seconds, figures.max_run_seconds)
+    where m.ctid = target;
+  end loop;
+  -- A call that adds a row also deletes expired ones, which bounds the table.
+  if has_grown then
+    delete from task_minute m
+    where m.ctid = any (array(
+      select o.ctid from task_minute o
+      where o.minute < this_minute - interval '1 hour'
+      order by o.minute desc
+      limit 1000
+      for update skip locked));
+  end if;
+end
+$$;
+
 create or replace function _advance_heads(queue_id bigint)
 returns boolean
 language plpgsql
@@ -1618,6 +1697,91 @@ return attempt + case when last_error is null then 0 else _released_failures(job
 
 comment on function _failed_runs is 'Private: returns how many runs of a job have failed, with or without using an attempt. A running attempt counts too.';
 
+create or replace function _fire_due_schedules(
+  n integer,
+  queue_id bigint default null,
+  out enqueued bigint,
+  out unfinished boolean
+)
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+set lock_timeout = '20 ms'
+as $$
+declare
+  -- Include the ticks of the next 50 ms, because claims may not run maintenance again for that
+  -- long.
+  until constant timestamptz := _now() + interval '50 ms';
+  due schedule;
+  tried integer := 0;
+  blocked integer := 0;
+  allowed constant record := _budget_left('schedules');
+  spent bigint := 0::bigint;
+  size bigint;
+  fired bigint;
+  detail text;
+begin
+  n := least(n, allowed.n);
+  enqueued := 0::bigint;
+  -- Only one branch returns rows. They are separate so that the generic plan of the first can look
+  -- up the queue in the index.
+  for due in
+    select * from (
+      select s.*
+      from schedule s
+      where s.due_at <= until
+        and s.queue = (
+          select q.name from queue q where q.id = _fire_due_schedules.queue_id and q.current)
+      order by s.due_at
+      limit n
+      for update of s skip locked
+    ) one_queue
+    union all
+    select * from (
+      select s.*
+      from schedule s
+      where s.due_at <= until
+        and _fire_due_schedules.queue_id is null
+      order by s.due_at
+      limit n
+      for update of s skip locked
+    ) all_queues
+  loop
+    exit when enqueued >= n or spent >= allowed.bytes;
+    tried := tried + 1;
+    size := _json_bytes(due.payload)::bigint + coalesce(_json_bytes(due.headers), 0);
+    begin
+      -- A schedule can have several due ticks. Allow those that fit into the remaining bytes and
+      -- one more, so that a payload larger than the budget is still enqueued.
+      fired := _fire_schedule(
+        due, until, least(n - enqueued, (allowed.bytes - spent) / size + 1)::integer);
+      enqueued := enqueued + fired;
+      spent := spent + fired * size;
+    exception
+    when lock_not_available then
+      -- An enqueue can wait for the dedup key of an uncommitted producer. Claims must not block, so
+      -- lock_timeout ends the wait and leaves the tick to the next call.
+      blocked := blocked + 1;
+    when others then
+      get stacked diagnostics detail = pg_exception_detail;
+      update schedule s
+      set due_at = until + interval '1 minute',
+        last_error = left(concat_ws(': ', sqlerrm, nullif(detail, '')), 8192)
+      where s.name = due.name;
+    end;
+  end loop;
+  -- A schedule that enqueued nothing has still cost work.
+  perform _spend_budget('schedules', greatest(tried, enqueued), spent);
+  -- If n is 0, no schedule was examined. If all were blocked, a call at once would be blocked too.
+  unfinished := n = 0
+    or (greatest(tried, enqueued) >= n or spent >= allowed.bytes) and blocked < tried;
+end
+$$;
+
 create or replace function _first_due_at(target queue, clock timestamptz)
 returns setof timestamptz
 language sql
@@ -1733,6 +1897,84 @@ as $$
 $$;
 
 comment on function _granted_privileges is 'Private: returns the privileges that roles other than the owner hold on the schema and on the queue''s objects.';
+
+create or replace function _group_findings()
+returns table (severity text, finding text, subject text, detail text, hint text)
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+  max_counted constant integer := 10000;
+  target queue;
+  tail timestamptz;
+begin
+  for target in
+    select q.* from queue q, _has_group_limits(q.id) g (limited)
+    where q.current and g.limited
+    order by q.name
+  loop
+    tail := _queue_tail(target.id, clock);
+    return query
+    -- Find how long the first job has waited in each group that is paused without end, or has a
+    -- rate and is not paused. A pause with an end needs no finding.
+    with waiting as materialized (
+      select g.key, l.paused_until, l.rate_limit, l.rate_interval, clock - b.since as waited
+      from _waiting_groups(target.id, clock) g (key)
+      cross join lateral _group_limits(target, g.key, clock) l
+      cross join lateral (
+        select min(j.since) as since
+        from _group_backlog(target.id, g.key, 1, tail, clock) j
+        where l.paused_until = 'infinity' or l.paused_until is null and l.rate_limit is not null
+      ) b
+      where b.since is not null
+    )
+    -- One finding for the queue names the paused group that has waited longest.
+    (select 'info', 'paused group', format('queue "%s"', target.name),
+      format('group "%s" is paused without end, and a job has waited for %s%s',
+        left(w.key, 200), date_trunc('second', w.waited),
+        case when count(*) over () > 1
+          then format('; jobs wait in %s or more such groups', count(*) over ()) end),
+      format('The view group_settings lists the paused groups. Cancel the jobs, or run: '
+        'select %I.resume_group(%L, %L);', current_schema(), target.name, w.key)
+    from waiting w
+    where w.paused_until = 'infinity' and w.waited > interval '5 minutes'
+    order by w.waited desc, w.key
+    limit 1)
+    union all
+    -- Counting a backlog is expensive, so only the 10 groups that have waited longest are examined.
+    (select 'warning', 'group backlog', format('queue "%s"', target.name),
+      format('group "%s" has %s%s jobs waiting at a rate of %s per %s, the first for %s',
+        left(w.key, 200), b.jobs, case when b.jobs = max_counted then ' or more' end, w.rate_limit,
+        w.rate_interval, date_trunc('second', w.waited)),
+      'Raise the group''s rate with set_group_limits, or enqueue fewer jobs for it.'
+    from (
+      select x.*, greatest(x.rate_interval, interval '1 hour') as period
+      from waiting x
+      where x.paused_until is null
+      order by x.waited desc, x.key
+      limit 10
+    ) w
+    cross join lateral (
+      select count(*) as jobs
+      from (
+        select from _group_backlog(target.id, w.key, max_counted, tail, clock) limit max_counted
+      ) j
+    ) b
+    -- The backlog exceeds what the rate allows in an hour, or in a longer rate_interval. At a high
+    -- rate, a count that stopped at its bound cannot show that, so the age of the first job
+    -- decides.
+    where b.jobs * extract(epoch from w.rate_interval) > w.rate_limit * extract(epoch from w.period)
+      or b.jobs = max_counted and w.waited > w.period
+    order by w.waited desc, w.key);
+  end loop;
+end
+$$;
 
 create or replace function _group_is_blocked(queue_id bigint, key text)
 returns boolean
@@ -2041,6 +2283,7 @@ set jit = off
 as $$
 #variable_conflict use_column
 begin
+  -- 1. Missing and invalid indexes. Only a unique index affects correctness.
   return query
   select case when b.kind in ('primary', 'unique') then 'error' else 'warning' end,
     case when b.present then 'index invalid' else 'index missing' end,
@@ -2051,6 +2294,7 @@ begin
         else 'calls can fail or store duplicates in table %s'
       end, b.table_name),
     'Use pgq migrate, or as the owner of the schema, one statement at a time, run: ' || (
+      -- Calls queue behind a statement that waits for a table lock, so it gets a timeout.
       select string_agg(format(case when s.blocks
           then 'begin; set local statement_timeout = 800; %s; commit;' else '%s;' end,
         s.statement), ' ' order by s.ordinality)
@@ -2058,6 +2302,8 @@ begin
   from _broken_indexes() b
   order by b.index_name;
 
+  -- 2. Bloated indexes. The sizes come from statistics, so no index is read. A busy queue refills a
+  -- small index between vacuums, so only one of at least 100 MB is a warning.
   return query
   select case when c.bytes >= 100 * 2 ^ 20 then 'warning' else 'info' end,
     'index bloated', format('index "%s"', c.relname),
@@ -2078,7 +2324,10 @@ begin
     offset 0
   ) t
   where c.bytes >= 10 * 2 ^ 20
+    -- An application can have its own tables in the schema.
     and t.oid in (select r.id from _schema_relations() r where r.is_own)
+    -- An index is bloated at five times its expected size. Each row of the table, live or dead, is
+    -- expected to take 64 bytes plus its text keys. A key without statistics counts as 1,000 bytes.
     and c.bytes > 5 * t.tuples * (64 + (
       select coalesce(sum(coalesce((
         select max(s.avg_width) from pg_stats s
@@ -4600,6 +4849,104 @@ begin
 end
 $$;
 
+create or replace function _queue_findings()
+returns table (severity text, finding text, subject text, detail text, hint text)
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_column
+declare
+  clock constant timestamptz := _now();
+  max_counted constant integer := 1000;
+begin
+  -- 1. Open producers. A lane's tail watermark stops at its oldest job or at an open producer. If
+  -- the tail is a minute old and no job is there, report the sessions that hold the lane's lock.
+  return query
+  select 'warning', 'open producer', format('queue "%s"', q.name),
+    format('priority %s, since %s, pids %s', _priority_of(l.id), m.tail, p.pids),
+    'A transaction that enqueued jobs is still open. It delays those jobs and slows down sweeps.'
+  from (select distinct i.id from lane i) l
+  join queue q on q.id = _queue_of(l.id) and q.current
+  cross join _watermark(l.id) m
+  left join lateral (
+    select j.id from job j
+    where j.lane_id = l.id and j.lane_id > 0 and j.run_at <= m.tail
+    limit 1
+  ) j on true
+  cross join lateral (
+    select array_to_string(array_agg(distinct k.pid), ', ') as pids
+    from pg_locks k
+    where k.locktype = 'advisory'
+      and k.objsubid = 1
+      and k.mode = 'ShareLock'
+      -- pg_locks splits a bigint key into two columns. Lane 0 stands for all lanes.
+      and (k.classid::bigint << 32) | k.objid::bigint in (_lane_lock_key(l.id), _lane_lock_key(0))
+      and k.database = (select d.oid from pg_database d where d.datname = current_database())
+  ) p
+  where m.tail < least(m.head, clock - interval '1 minute')
+    and j.id is null
+    and p.pids is not null;
+
+  -- 2. Expired leases and backlogs. One scan of the first due jobs of each lane finds both.
+  return query
+  with late as materialized (
+    select q.id, q.name, _is_paused(q.id, q.paused) as paused, due.*
+    from queue q
+    cross join lateral (
+      select min(x.lease_until) as lease_until, sum(x.ready)::bigint as ready,
+        max(x.total) < max_counted as exact, clock - min(x.since) as oldest_ready
+      from _queue_lanes(q.id, clock) l
+      cross join lateral (
+        select count(*) as total, min(j.lease_until) as lease_until,
+          count(*) filter (where j.since <= clock) as ready, min(j.since) as since
+        from (
+          -- A job with a lease counts as ready from the end of that lease.
+          select r.lease_until, coalesce(r.lease_until, r.run_at) as since
+          from _first_jobs(l.id, l.tail, clock, max_counted) r
+        ) j
+      ) x
+    ) due
+    where q.current and due.oldest_ready > interval '1 minute'
+  )
+  (select 'error', 'nobody sweeps', format('queue "%s"', q.name),
+    format('a lease expired at %s', q.lease_until),
+    format('Start a worker with sweeps on, claim from the queue under READ COMMITTED, or every '
+      'minute run: select %I.sweep();', current_schema())
+  from late q
+  where q.lease_until < clock - interval '1 minute'
+  order by q.name)
+  union all
+  (select case when q.paused then 'info' else 'warning' end,
+    case when q.paused then 'paused with jobs waiting' else 'backlog' end,
+    format('queue "%s"', q.name),
+    format('%s ready%s, the first for %s', s.ready, case when not s.exact then ' or more' end,
+      date_trunc('second', s.oldest_ready)),
+    case when q.paused
+      then format('To continue processing, run: select %I.resume_queue(%L);',
+        current_schema(), q.name)
+      else (select * from _backlog_hint(q.id,
+        'Check that workers are running, add workers, or claim larger batches.')) end
+  from late q
+  cross join lateral (select * from _has_group_limits(q.id) offset 0) g (limited)
+  -- The scan counts the jobs of held groups as ready. queue_stats omits them but scans again, so
+  -- only a queue with group limits calls it.
+  cross join lateral (
+    select q.ready, q.exact, q.oldest_ready where not g.limited
+    union all
+    select x.ready, x.exact, x.oldest_ready
+    from queue_stats(q.name, max_counted) x where g.limited
+    offset 0
+  ) s
+  where s.oldest_ready > interval '5 minutes'
+  order by q.name);
+end
+$$;
+
 create or replace function _reader_findings()
 returns table (severity text, finding text, subject text, detail text, hint text)
 language plpgsql
@@ -4661,6 +5008,95 @@ end
 $$;
 
 comment on function _reader_findings is 'Private: returns a finding of doctor for each role that can read payloads without the capability observer or admin.';
+
+create or replace function _recheck_dead_jobs(queue_id bigint, cutoff timestamptz, n integer)
+returns bigint
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_variable
+declare
+  queue_position timestamptz;
+  scan record;
+  examined bigint;
+  last_at timestamptz;
+  deleted bigint;
+  purged bigint := 0::bigint;
+begin
+  for scan in
+    select s.ctid, s.dead_after, s.dead_until,
+      -- A transaction that was open when the row was written can still commit a job in the range.
+      -- Its id is lower than the row's xmin; see _add_dead_scan.
+      s.waits and age(s.xmin) <= age(pg_snapshot_xmin(pg_current_snapshot())::xid)
+        as has_older_transaction
+    from dead_scan s
+    where s.queue_id = queue_id
+    order by s.dead_until
+    limit least(n, 100)
+  loop
+    exit when n <= 0;
+
+    -- 1. Skip a row that must stay as it is, or that another sweep has locked.
+    if scan.dead_until = 'infinity' then
+      -- This row is the queue's position. It is deleted once no job is left before it, or if the
+      -- clock was set back before it.
+      continue when scan.dead_after < _now() and exists (
+        select from dead_job d where d.queue_id = queue_id and d.dead_at <= scan.dead_after);
+    else
+      continue when scan.has_older_transaction;
+    end if;
+    perform from dead_scan s where s.ctid = scan.ctid for update skip locked;
+    continue when not found;
+
+    -- 2. Purge the part of the range that lies before the queue's position.
+    -- _purge_by_queue_retention reads everything after the position.
+    queue_position := (select s.dead_after from _dead_scan_start(queue_id, _now()) s);
+    if scan.dead_until < 'infinity' and scan.dead_after < queue_position then
+      scan.dead_until := least(scan.dead_until, queue_position);
+      select count(*), max(d.dead_at) into examined, last_at
+      from (
+        select x.dead_at
+        from dead_job x
+        where x.queue_id = queue_id
+          and x.dead_at > scan.dead_after and x.dead_at <= scan.dead_until
+          and not x.blocks
+        order by x.dead_at
+        limit n
+      ) d;
+      if examined > 0 then
+        -- These jobs are not all due, because keep_dead was raised. The range stays until they are.
+        exit when last_at >= cutoff;
+        deleted := (_purge_dead_range(queue_id, scan.dead_after, last_at, n)).purged;
+        purged := purged + deleted;
+        n := n - examined::integer;
+        -- The jobs that were examined but not deleted also count against the budget.
+        perform _spend_budget('dead', greatest(examined - deleted, 0));
+        -- The range stays while it has a job to delete, such as one that was locked.
+        continue when exists (
+          select from dead_job d
+          where d.queue_id = queue_id
+            and d.dead_at > scan.dead_after and d.dead_at <= last_at
+            and not d.blocks
+            and _own_keep_dead(d.id, d.redrives) is null);
+        -- The limit ended the scan inside the range, so the next call continues from there.
+        if n = 0 and last_at < scan.dead_until then
+          update dead_scan s set dead_after = last_at, waits = false where s.ctid = scan.ctid;
+          exit;
+        end if;
+      end if;
+    end if;
+
+    -- 3. Delete the row, which no sweep needs any more.
+    delete from dead_scan s where s.ctid = scan.ctid;
+  end loop;
+  return purged;
+end
+$$;
 
 create or replace function _record_fields(type text, out known text[], out required text[])
 language plpgsql
@@ -5245,6 +5681,68 @@ as $$
     end
 $$;
 
+create or replace function _schedule_findings()
+returns table (severity text, finding text, subject text, detail text, hint text)
+language plpgsql
+volatile
+set search_path from current
+as $$
+declare
+  clock constant timestamptz := _now();
+begin
+  return query
+  select 'error', 'schedule fails', format('schedule "%s"', s.name),
+    coalesce(s.last_error, format('no such queue: queue "%s"', s.queue)),
+    format('The tick is retried every minute. Fix the cause, or to delete the schedule, run: '
+      'select %I.unschedule(%L);', current_schema(), s.name)
+  from schedule s
+  where s.last_error is not null
+    or not exists (select from queue q where q.name = s.queue and q.current);
+
+  return query
+  select 'error', 'nobody makes the jobs of schedules', format('queue "%s"', s.queue),
+    format('due at %s: %s', min(s.due_at), string_agg(s.name, ', ' order by s.name)),
+    format('Start a worker with sweeps on, claim from the queue under READ COMMITTED, or every '
+      'minute run: select %I.sweep();', current_schema())
+  from schedule s
+  where s.due_at < clock - interval '2 minutes'
+  group by s.queue;
+
+  return query
+  select 'warning', 'undeclared schedule', format('schedule "%s"', s.name),
+    format('application "%s" no longer declares it, but it still exists', o.application),
+    format('Start a worker with --prune-schedules, or run: '
+      'select %I.unschedule(%L);', current_schema(), s.name)
+  from schedule s
+  -- Equal times mean that no direct call of schedule has changed it since its declaration.
+  join schedule_owner o on o.schedule = s.name and o.changed_at = s.changed_at
+  where o.state = 'undeclared';
+
+  return query
+  select 'warning', 'overwritten schedule', format('schedule "%s"', s.name),
+    format('application "%s" %s it, and a direct call of schedule %s it at %s', o.application,
+      case o.state when 'pruned' then 'pruned' else 'declared' end,
+      case o.state when 'pruned' then 'created' else 'changed' end, s.changed_at),
+    format('A worker of package 0.2 or earlier does this when it starts. Restart a current worker '
+      'or call declare_schedules. If the application no longer declares the schedule, run: '
+      'select %I.unschedule(%L);', current_schema(), s.name)
+  from schedule s
+  join schedule_owner o on o.schedule = s.name and o.changed_at <> s.changed_at
+  -- A pruned schedule that returns during a rollout may come from an old worker. One that is
+  -- created later is not reported.
+  where o.state <> 'pruned' or s.changed_at < o.changed_at + _rollout_period();
+
+  return query
+  select 'warning', 'refused schedules', format('application "%s"', d.application),
+    format('a worker declared an earlier list of schedules at %s', max(d.refused_at)),
+    'This is expected during a rollout. After a rollback, start a worker with --force-schedules, '
+      'or call declare_schedules with force.'
+  from schedule_declaration d
+  where d.refused_at > clock - interval '1 day'
+  group by d.application;
+end
+$$;
+
 create or replace function _schema_functions()
 returns table (id oid, name name, object text, owner oid, acl aclitem[], is_own boolean)
 language plpgsql
@@ -5305,6 +5803,66 @@ end
 $$;
 
 comment on function _schema_relations is 'Private: returns the tables, views and sequences in this schema, and whether each belongs to the queue. The others belong to an application that shares the schema.';
+
+create or replace function _search_state_index(filter jsonb, n integer)
+returns bigint[]
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  states constant jsonb := filter -> 'state';
+  queue_ids constant bigint[] := _queue_ids(filter ->> 'queue');
+  first_lane bigint;
+  last_lane bigint;
+  ids bigint[] := '{}'::bigint[];
+  -- One range of run_at covers all the states, so the caller must still test each job. Running jobs
+  -- share the range of ready jobs, because no index may contain the lease.
+  earliest constant timestamptz := case when states ?| '{ready,running,retrying}' then '-infinity'
+    when states ?| '{scheduled,sleeping,awaiting_signal}' then _now() else 'infinity' end;
+  latest constant timestamptz := case when states ?| '{waiting,suspended}' then 'infinity'
+    when states ? 'scheduled' or states ?| _substate_names() then '294276-01-01 UTC'
+    else _now() end;
+begin
+  -- Each queue that has had the name is one range of lanes. Without a name, one range has them all.
+  for first_lane, last_lane in
+    select _first_lane(q.id), _last_lane(q.id) from unnest(queue_ids) q (id)
+    union all
+    select 1, 9223372036854775807 where filter ->> 'queue' is null
+  loop
+    ids := ids || array(
+      -- Find the lanes with one probe of job_claim each, since a dropped queue can have jobs but no
+      -- row in lane.
+      with recursive lanes (id) as (
+        (
+          select j.lane_id from job j
+          where j.lane_id between first_lane and last_lane and j.lane_id > 0
+          order by j.lane_id desc limit 1
+        )
+        union all
+        select (
+          select j.lane_id from job j
+          where j.lane_id >= first_lane and j.lane_id < l.id and j.lane_id > 0
+          order by j.lane_id desc limit 1)
+        from lanes l where l.id is not null
+      )
+      select x.id
+      from lanes l
+      -- `offset 0` keeps one index range for each lane.
+      cross join lateral (
+        select j.id from job j
+        where j.lane_id = l.id and j.lane_id > 0 and j.run_at between earliest and latest
+        offset 0
+      ) x
+      limit n - cardinality(ids));
+  end loop;
+  return ids;
+end
+$$;
 
 create or replace function _set_deferred_maintenance(defers boolean)
 returns text
@@ -5403,6 +5961,7 @@ declare
   due timestamptz;
   new_id bigint;
 begin
+  -- 1. Find the queue. If it is missing, record that for doctor.
   select * into target from queue q where q.name = (hook ->> 'queue') collate "C" and q.current;
   if not found then
     raise warning 'job % is dead, but queue "%" of its on_failure does not exist',
@@ -5411,6 +5970,9 @@ begin
     return;
   end if;
   target := _apply_job_options(target, r.options);
+
+  -- 2. Build the payload. As for a dead letter, max_payload does not apply. The failed job's
+  -- payload is added separately, because it alone can exceed the limits of jsonb.
   payload := jsonb_build_object('failure', jsonb_build_object(
     'job_id', failed.id,
     'queue', (select q.name from queue q where q.version = failed.settings),
@@ -5425,9 +5987,13 @@ begin
     raise warning 'the payload of job % is too large for its follow-up job', failed.id;
   end;
 
+  -- 3. Insert the job. As for a dead letter, the queue's policy sets no dedup key. A policy that
+  -- runs one job per key puts it in the group ''.
   grouped := _policy_serializes(target.policy);
   lane := _lane_id(target.id, r.priority);
+  -- Register as a producer before looking for the lane, so that no sweep removes the lane.
   clock := _producer_clock(lane);
+  -- create_queue has added the lane of priority 0, but a grouped job must mark it as ordered.
   if r.priority <> 0 or grouped then
     perform _add_lane(lane, ordered => grouped);
   end if;
@@ -5519,6 +6085,71 @@ as $$
   where (select r.relkind from pg_class r where r.oid = c.relation) <> 'p'
 $$;
 
+create or replace function _stored_by_task(queue_id bigint, queue text, bound integer)
+returns table (
+  task text, queued bigint, running bigint, retrying bigint, dead bigint, exact boolean
+)
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+  queue_ids constant bigint[] := _queue_ids(queue);
+  has_letters constant boolean := exists (
+    select from queue q where q.dead_letter_queue_id = queue_id);
+begin
+  -- 1. Queued and running jobs, from the same ranges of each lane as in queue_stats: due, future,
+  -- and parked or suspended. Each range has its own bound.
+  return query
+  select x.task, count(*) filter (where not x.running), count(*) filter (where x.running),
+    0::bigint, 0::bigint, sum(count(*)) over (partition by l.id, r.n) < bound
+  from _queue_lanes(queue_id, clock) l
+  cross join lateral (
+    values
+      (1, l.tail, clock),
+      (2, clock + interval '1 microsecond', '294276-01-01Z'),
+      (3, 'infinity', 'infinity')
+  ) r (n, earliest, latest)
+  cross join lateral (
+    select _tracked_task(_task_of(j, has_letters)) collate "C" as task,
+      coalesce(j.lease_until > clock, false) as running
+    from _first_jobs(l.id, r.earliest, r.latest, bound) j
+  ) x
+  group by l.id, r.n, x.task;
+
+  -- 2. Retrying jobs, as count_substates finds them. They also count as queued. This scan reaches
+  -- its bound only if stage 1 did, so its rows need not report that.
+  return query
+  select x.task, 0::bigint, 0::bigint, count(*), 0::bigint, true
+  from _scan_substates(array[_stored_by_task.queue_id], bound, waits => false) s
+  cross join lateral (
+    select _tracked_task(_task_of(j, has_letters)) collate "C" as task
+    from job j where j.id = s.job_id offset 0
+  ) x
+  where s.substate = 'retrying'
+  group by x.task;
+
+  -- 3. The latest dead jobs, including those of dropped queues that had the same name.
+  return query
+  select x.task, 0::bigint, 0::bigint, 0::bigint, count(*), sum(count(*)) over () < bound
+  from (
+    select d.task
+    from unnest(queue_ids) q (id)
+    cross join lateral (
+      select _tracked_task(r.headers -> 'task') collate "C" as task
+      from dead_job r where r.queue_id = q.id order by r.dead_at desc limit bound
+    ) d
+    limit bound
+  ) x
+  group by x.task;
+end
+$$;
+
 create or replace function _substate(job_id bigint, clock timestamptz)
 returns text
 language plpgsql
@@ -5574,6 +6205,71 @@ stable
 return floor(_next_maintenance_at(queue_id)) = _sweep_second(unix_time);
 
 comment on function _sweep_is_done is 'Private: returns whether this session has finished the maintenance of a queue in the current second.';
+
+create or replace function _sweep_keys(queue_id bigint, n integer, whole boolean)
+returns bigint
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+  watermark_id constant bigint := _key_cursor_id(queue_id);
+  start timestamptz;
+  first_remaining timestamptz;
+  due tid[];
+begin
+  -- 1. Lock the due keys. Starting at a watermark avoids the dead index entries that an old
+  -- snapshot retains. `whole` ignores the watermark, in case the clock was set back.
+  select k.head into start from _watermark(watermark_id) k;
+  if whole or start is null or start > clock then
+    start := '-infinity';
+  end if;
+  due := array(
+    select x.ctid from dedup x
+    where x.queue_id = _sweep_keys.queue_id and x.sweep_at between start and clock
+    order by x.sweep_at
+    limit n
+    for update skip locked
+  );
+  if cardinality(due) > 0 then
+    -- 2. Delete them, except those without a window whose job is live. The update gives such a row
+    -- a new ctid, so the delete does not find it. `offset 0` keeps the lookup of each job by id.
+    update dedup d
+    set sweep_at = null
+    where d.ctid = any (due)
+      and d.until is null
+      and exists (select from job j where j.id = d.job_id offset 0);
+    delete from dedup d where d.ctid = any (due);
+
+    -- 3. Advance the watermark, but not past a due key that was locked or beyond the limit.
+    select x.sweep_at into first_remaining
+    from dedup x
+    where x.queue_id = _sweep_keys.queue_id and x.sweep_at between start and clock
+    order by x.sweep_at
+    limit 1;
+    insert into mark (lane_id, head, head_id, tail, tail_id, made_at, sweep_at, busy)
+    values (
+      watermark_id, coalesce(first_remaining, clock), 0, coalesce(first_remaining, clock), 0,
+      clock, clock, false);
+    -- Watermarks are appended instead of updated, so the old ones must be deleted.
+    delete from mark k
+    where k.ctid = any (array(
+      select m.ctid
+      from mark m
+      where m.lane_id = watermark_id and m.made_at < clock - interval '10 seconds'
+      order by m.seq
+      limit 1000
+      for update skip locked
+    ));
+  end if;
+  return cardinality(due)::bigint;
+end
+$$;
 
 create or replace function _sweep_lanes(
   queue_id bigint,
@@ -5710,6 +6406,112 @@ end
 $$;
 
 comment on function _sweep_stopping_leases is 'Private: checks the first n rows of stopping_lease and deletes those that no longer apply. It returns whether more may be left.';
+
+create or replace function _wait(
+  caller text,
+  job_id bigint,
+  token bigint,
+  name text,
+  signals text[],
+  timeout interval,
+  until timestamptz,
+  sleep boolean,
+  beside text[],
+  out outcome text,
+  out signal text,
+  out value jsonb,
+  out deadline timestamptz
+)
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_variable
+declare
+  lease_until timestamptz;
+  clock timestamptz;
+  wait job_step;
+  unknown text;
+begin
+  if job_id is null or token is null then
+    raise exception 'job_id and token must not be null' using errcode = '22023';
+  end if;
+  perform _check_step_name('name', name);
+  -- An older snapshot would miss a signal that did not change the job.
+  perform _require_read_committed(caller);
+
+  -- 1. Lock the job, which excludes `signal`: either this function sees the signal, or `signal`
+  -- sees the released job. Read the clock afterwards, because the lease can expire during the lock
+  -- wait.
+  select j.lease_until into lease_until
+  -- test point: wait lock
+  from job j where j.id = job_id and j.token = token for update;
+  clock := _now();
+  if (lease_until > clock) is not true then
+    outcome := _lost_or_gone(job_id);
+    return;
+  end if;
+
+  -- 2. Read the wait. Only the first call stores it, so later calls keep its signals and deadline.
+  loop
+    select * into wait from job_step s
+    where s.job_id = job_id and s.depth = 0 and not s.is_signal and s.name = name collate "C";
+    exit when found;
+    perform _begin_wait(job_id, name, signals, timeout, until, sleep, clock);
+  end loop;
+  if wait.signal is null then
+    raise exception 'the name of the wait belongs to a step'
+      using errcode = 'JQ004', detail = format('job %s, name "%s"', job_id, name);
+  end if;
+  outcome := wait.outcome;
+  deadline := wait.deadline;
+
+  -- 3. End an open wait if one of its signals has arrived, or else if its deadline has passed.
+  if outcome is null then
+    select w.signals into signals from job_wait w
+    where w.job_id = job_id and w.depth = 0 and w.name = name collate "C";
+    -- A wait for one signal has no list in job_wait. The result is null if no signal can end the
+    -- wait.
+    wait.signal := _first_signal(job_id, coalesce(signals, array[wait.signal]));
+    outcome := case
+      when wait.signal is not null then 'signalled' when deadline <= clock then 'timed out' end;
+    -- If a sweep has locked the wait or its signal, the wait stays open until a later call.
+    if outcome is not null and not _end_wait(job_id, name, wait.signal, outcome) then
+      outcome := null;
+    end if;
+  end if;
+
+  -- 4. Return the signal, or release the job if the wait is still open and the caller allows it.
+  if outcome = 'signalled' then
+    select s.name, s.value into signal, value from job_step s
+    where s.job_id = job_id and s.depth = 0 and s.is_signal and s.name = wait.signal;
+  elsif outcome is null and beside is null then
+    outcome := 'pending';
+  elsif outcome is null then
+    select u.name into unknown
+    from unnest(beside) u (name)
+    where not exists (
+      select from job_step s
+      where s.job_id = job_id and s.depth = 0 and not s.is_signal and s.name = u.name collate "C"
+        and s.signal is not null
+      offset 0);
+    if found then
+      raise exception 'option "beside" names a wait that has not begun'
+        using errcode = '22023', detail = format('job %s, name "%s"', job_id, left(unknown, 200));
+    end if;
+    beside := beside || name;
+    -- An earlier ack may have abandoned these waits. The job has now returned to them.
+    update job_wait w
+    set abandoned = false
+    where w.job_id = job_id and w.depth = 0 and w.abandoned and w.name = any (beside collate "C");
+    outcome := _release_to_wait(job_id, token, _end_of_waits(job_id, beside));
+  end if;
+end
+$$;
 
 create or replace function _warn_of_follow_up_queue(queue text, named_by text)
 returns void
@@ -5893,18 +6695,21 @@ The result is between 1 and `max_ms`, and is never null. It is the time until th
 tick, or until a job is due and `rate_limit` and `max_running` allow it to start. There are four
 special cases:
 
-* 50 if that time has passed.
-* At most 500 while another transaction that has enqueued to the queue is open, because its commit
-  may send no notification, and for up to a second afterwards. The queue's pause and limits still
-  apply. A transaction that has enqueued to more than 16 queues or priorities counts for all queues.
-* `max_ms` if the queue is empty or paused without an end, or all its jobs are blocked.
-* 1 if this session's claim stopped at a limit on its work, so that the next claim reaches further.
+* The result is 50 if that time has already passed, for example because another transaction has
+  locked the job that is due.
+* It is at most 500 while another transaction that has enqueued to the queue is open, and for up to
+  a second afterwards, because the commit may send no notification. A pause or a limit of the queue
+  can still make the result longer. A transaction that has enqueued to more than 16 queues or
+  priorities has this effect on all queues.
+* It is `max_ms` if the queue is empty or paused without an end, or all its jobs are blocked.
+* It is 1 if this session's last claim stopped early, because one claim does a limited amount of
+  work. The next claim continues that work.
 
 Arguments:
   queue: A queue name, or a pattern in which `*` stands for any characters. For a pattern, the
     result is the shortest delay of the matching queues.
-  max_ms: The longest sleep, at least 1. It bounds how late the consumer notices an expired lease, a
-    missed notification, or a new job with a delay of more than a minute.
+  max_ms: The longest sleep, at least 1. The consumer can take this long to notice an expired lease,
+    a job whose notification it missed, or a new job with a delay of more than a minute.
 
 Errors: JQ001, 22023.
 
@@ -5913,6 +6718,83 @@ Example:
   select pgq_sql.claim_delay_ms(queue => 'reports', max_ms => 5000);
   -- 5000
 $comment$;
+
+create or replace function count_matching_by_error(filter jsonb, bound integer default 1000)
+returns table (
+  origin text,
+  dead_letter_queue text,
+  reason text,
+  pattern text,
+  count bigint,
+  first_dead_at timestamptz,
+  last_dead_at timestamptz,
+  job_id bigint,
+  exact boolean
+)
+language plpgsql
+stable
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  target queue;
+  origin_ids bigint[];
+  letter_queue_ids bigint[];
+begin
+  perform _check_job_filter(filter);
+  perform _check_bound(bound);
+
+  -- 1. Choose the queues whose dead jobs are read, including dropped ones, and the dead-letter
+  -- queues whose live jobs are read.
+  if not filter ? 'queue' then
+    select array_agg(distinct v.id),
+      array_agg(distinct v.dead_letter_queue_id) filter (where v.current)
+    into origin_ids, letter_queue_ids
+    from queue v;
+  else
+    target := _find_queue(filter ->> 'queue');
+    origin_ids := _queue_ids(target.name);
+    -- The queue's dead-letter queue, and the queue itself if it receives dead letters.
+    letter_queue_ids := array[target.dead_letter_queue_id, (
+      select target.id from queue o
+      where o.dead_letter_queue_id = target.id and o.current limit 1)];
+  end if;
+
+  -- 2. Read up to `bound` of the latest jobs of each of these queues.
+  return query
+  with dead as (
+    select q.name, null as letters_in, d.*, count(*) over (partition by q.id) < bound as exact
+    from (select distinct v.id, v.name from queue v where v.id = any (origin_ids)) q
+    cross join lateral (
+      select x.id, x.reason, x.error, x.dead_at
+      from dead_job x where x.queue_id = q.id order by x.dead_at desc limit bound
+    ) d
+    union all
+    select l.origin, q.name, l.id, l.reason, l.error, l.dead_at, l.exact
+    from (select v.id, v.name from queue v where v.id = any (letter_queue_ids) and v.current) q
+    cross join _scan_dead_letters(q.id, bound) l
+    -- A job without an origin is no dead letter. Queues can share a dead-letter queue, so if the
+    -- filter names a queue, the letter must come from that queue or be in it.
+    where l.origin is not null and coalesce(target.name, q.name) in (l.origin, q.name)
+  )
+  -- 3. Count by error pattern. The filter's other keys are tested only on the jobs that were read.
+  select d.name, d.letters_in, d.reason,
+    _unambiguous_pattern(
+      g.pattern, max(length(g.pattern)) over (partition by _without_causes(g.pattern))),
+    count(*), min(d.dead_at), max(d.dead_at), max(d.id), bool_and(d.exact)
+  from dead d
+  cross join lateral (select _error_group(d.error)) g (pattern)
+  where filter - 'queue' = '{}' or d.id in (
+    select s.job_id from _scan_jobs(filter - 'queue', array(select x.id from dead x)) s
+    where s.matches)
+  group by 1, 2, 3, g.pattern
+  order by 5 desc, 8 desc;
+end
+$$;
 
 create or replace function count_retrying_by_error(
   filter jsonb default '{}',
@@ -5940,7 +6822,7 @@ as $$
 declare
   queue_ids bigint[];
   ids bigint[];
-  inexact bigint[];
+  inexact_queue_ids bigint[];
 begin
   perform _check_job_filter(filter);
   perform _check_bound(bound);
@@ -5949,10 +6831,15 @@ begin
   else
     queue_ids := array(select q.id from queue q where q.current);
   end if;
+
+  -- 1. Find the retrying jobs. A row without a job means that its queue has reached the bound.
   select coalesce(array_agg(s.job_id) filter (where s.substate = 'retrying'), '{}'),
     coalesce(array_agg(s.queue_id) filter (where s.job_id is null), '{}')
-  into ids, inexact
+  into ids, inexact_queue_ids
   from _scan_substates(queue_ids, bound, waits => false) s;
+
+  -- 2. Apply the filter's other keys. Its own `state` becomes also_state, so that a job must both
+  -- match that and be retrying.
   if filter - 'queue' <> '{}' then
     ids := array(
       select s.job_id
@@ -5960,6 +6847,8 @@ begin
         filter || jsonb_build_object('state', 'retrying', 'also_state', filter -> 'state'), ids) s
       where s.matches);
   end if;
+
+  -- 3. Count by queue and error pattern. The job with the highest id provides the example.
   return query
   select (select q.name from queue q where q.id = g.queue_id and q.current),
     _unambiguous_pattern(
@@ -5967,7 +6856,7 @@ begin
     g.count,
     (select _error_message(_retry_error(j.id, j.lease_until, j.last_error))
       from job j where j.id = g.job_id) collate "default",
-    g.job_id, g.max_attempt, g.next_run_at, g.queue_id <> all (inexact)
+    g.job_id, g.max_attempt, g.next_run_at, g.queue_id <> all (inexact_queue_ids)
   from (
     select _queue_of(j.lane_id) as queue_id,
       _error_group(_retry_error(j.id, j.lease_until, j.last_error)) as pattern, count(*) as count,
@@ -6305,6 +7194,262 @@ Example:
   -- existing
 $comment$;
 
+create or replace function estimate_jobs(history boolean default false)
+returns table (
+  queue text, task text, group_key text, state text, substate text, jobs bigint, large boolean
+)
+language plpgsql
+stable
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set jit = off
+as $$
+#variable_conflict use_column
+declare
+  clock constant timestamptz := _now();
+  letter_queues constant bigint[] := array(select distinct q.dead_letter_queue_id from queue q);
+begin
+  return query
+  -- 1. Choose a stride for each table that yields about 100 pages. A page number selects a page in
+  -- every partition, so the stride depends on their sum, and the page numbers on the largest.
+  with tables as (
+    select t.name, max(s.pages) as largest_pages, div(sum(s.pages), 100)::bigint + 1 as stride,
+      sum(sum(s.pages)) over () as pages_of_all_tables
+    from unnest('{job,dead_job,done_job}'::text[]) t (name)
+    -- pg_partition_tree returns no row for a table that is not partitioned.
+    left join pg_partition_tree(t.name) p on true,
+      lateral (select pg_relation_size(coalesce(p.relid, t.name::regclass))
+        / current_setting('block_size')::integer) s (pages)
+    where t.name <> 'done_job' or estimate_jobs.history
+    group by t.name
+  ),
+  -- 2. Read one page of each run. Each job on that page stands for `stride` jobs.
+  sampled as (
+    select x.queue_id, _tracked_task(x.task) as task, x.group_key, x.state, x.substate,
+      sum(t.stride)::bigint as jobs, t.name = 'done_job' as is_history
+    from tables t,
+      -- Small tables need no estimate. The end of the series is then null, so it has no rows.
+      generate_series(
+        0, case when t.pages_of_all_tables > 1000 then t.largest_pages end, t.stride) run_start,
+      -- A hash chooses the page, so that all callers read the same ones. The mask clears its sign.
+      lateral (select run_start + (hashint8(run_start) & _max_integer()) % t.stride) p (page),
+      -- The rows of a page are numbered from 1, so they lie strictly between these two values.
+      -- `offset 0` computes the values once for each page.
+      lateral (
+        select format('(%s,0)', page)::tid, format('(%s,0)', page + 1)::tid offset 0
+      ) bounds (page_start, page_end),
+      -- Only the branch for t.name runs. `offset 0` keeps the union out of the join, so that the
+      -- branch is a TID range scan of one page.
+      lateral (
+        select _queue_of(j.lane_id), _task_of(j, _queue_of(j.lane_id) = any (letter_queues)),
+          j.group_key, _live_state(j, clock),
+          case when _may_have_substate(j, clock) then _substate(j.id, clock) end
+        from job j where t.name = 'job' and j.ctid > page_start and j.ctid < page_end
+        union all
+        select d.queue_id, d.headers -> 'task', d.group_key, 'dead', null
+        from dead_job d where t.name = 'dead_job' and d.ctid > page_start and d.ctid < page_end
+        union all
+        select d.queue_id, d.headers -> 'task', d.group_key, replace(outcome, 'acked', 'done'), null
+        from done_job d
+        where t.name = 'done_job' and d.ctid > page_start and d.ctid < page_end
+          and d.keep_until > clock
+        offset 0
+      ) x (queue_id, task, group_key, state, substate)
+    group by 1, 2, 3, 4, 5, 7
+  ),
+  -- 3. Add the size of each queue. Its history has a separate size.
+  sized as (
+    select s.*, sum(s.jobs) over (partition by s.queue_id, s.is_history) as queue_size
+    from sampled s
+  )
+  select q.name::text, nullif(s.task, ''), s.group_key collate "default",
+    -- As in queue_stats, a ready job counts as waiting while its group is paused or at its rate.
+    case when s.state = 'ready' and s.group_key is not null and (
+      select l.held_until is not null from _group_limits(q, s.group_key, clock) l)
+    then 'waiting' else s.state end,
+    s.substate, s.jobs,
+    -- `large` compares a running total, from the smallest queue up and with history last. Rows that
+    -- sort equally share one total, so the limit never divides a queue or its history.
+    sum(s.jobs) over (order by s.is_history, s.queue_size, s.queue_id) > 150000
+  from sized s
+  join queue q on q.id = s.queue_id and q.current;
+end
+$$;
+
+create or replace function explain_signal(
+  job_id bigint,
+  name text,
+  out too_late text,
+  out waiting_for text[]
+)
+language plpgsql
+stable
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_variable
+declare
+  subject record;
+begin
+  perform _check_not_null('job_id', job_id);
+  perform _check_step_name('name', name);
+  waiting_for := '{}';
+  select j.expires_at <= _now() as expired,
+    j.payload ->> 'schema' = 'pgq_sql.dead-letter.v1' as is_letter
+  into subject
+  from job j where j.id = job_id;
+  if not found then
+    -- A job that is not live is in dead_job, has become a dead letter with another id, or is gone.
+    too_late := case when exists (select from dead_job d where d.id = job_id)
+      or _letter_of(job_id) is not null then 'dead' end;
+  elsif subject.expired then
+    too_late := 'expired';
+  else
+    waiting_for := array(
+      select distinct u.signal collate "C"
+      from _open_waits(job_id) w, unnest(w.signals) u (signal)
+      where not w.abandoned and not w.sleep
+      order by 1);
+    too_late := case
+      -- An open wait can take the signal, even in a dead letter or after an earlier wait timed out.
+      when name = any (waiting_for) then null
+      when subject.is_letter then 'dead'
+      when exists (
+        select from job_step s
+        -- Only a wait for several signals lists them in job_wait.
+        left join lateral (
+          select x.signals from job_wait x
+          where x.job_id = s.job_id and x.depth = 0 and x.name = s.name offset 0) w on true
+        where s.job_id = job_id and s.depth = 0 and not s.is_signal and s.outcome = 'timed out'
+          and name collate "C" = any (coalesce(w.signals, array[s.signal]))) then 'timed out'
+    end;
+  end if;
+  -- A signal that a wait has taken was in time, whatever has happened to the job since.
+  if exists (
+    select from job_step s
+    where s.job_id = job_id and s.depth = 0 and s.is_signal and s.name = name collate "C"
+      and s.outcome = 'delivered')
+  then
+    too_late := null;
+  end if;
+end
+$$;
+
+create or replace function fail_step(
+  job_id bigint,
+  token bigint,
+  name text,
+  max_attempts integer,
+  exception_name text default null,
+  message text default null,
+  data jsonb default null,
+  error text default null,
+  out outcome text,
+  out attempts integer,
+  out delay interval,
+  out failure jsonb
+)
+language plpgsql
+volatile
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_variable
+declare
+  held job;
+  stored step_failure;
+  is_wait boolean;
+begin
+  if num_nulls(job_id, token, max_attempts) > 0 or max_attempts < 1 then
+    raise exception 'job_id and token must not be null, and max_attempts must be at least 1'
+      using errcode = '22023';
+  end if;
+  perform _check_step_name('name', name);
+  if not _fits(data, 65536) then
+    raise exception 'the data of the failure is too large'
+      using errcode = 'JQ007', hint = 'The limit is 65536 bytes of JSON text.';
+  end if;
+
+  -- 1. Lock the job, to order the failures of concurrent steps. This mode does not conflict with
+  -- the lock of an open transaction that has saved a step.
+  select * into held from job j
+  where j.id = job_id and j.token = token and j.lease_until > _now()
+  for no key update;
+  if not found then
+    outcome := _lost_or_gone(job_id);
+    return;
+  end if;
+  -- Steps and waits share their names. A step that already has a result cannot fail.
+  select s.signal is not null into is_wait from job_step s
+  where s.job_id = job_id and s.depth = 0 and not s.is_signal and s.name = name collate "C";
+  if is_wait then
+    raise exception 'the name of the step belongs to a wait'
+      using errcode = 'JQ004', detail = format('job %s, name "%s"', job_id, name);
+  elsif found then
+    outcome := 'saved';
+    return;
+  end if;
+
+  -- 2. Count the failure.
+  select * into stored from step_failure f
+  where f.job_id = job_id and f.depth = 0 and f.name = name collate "C"
+  for update;
+  if not found and (select count(*) from step_failure f where f.job_id = job_id) >= 1000 then
+    raise exception 'the job has too many steps that have failed'
+      using errcode = 'JQ008', detail = format('job %s', job_id), hint = 'The limit is 1000.';
+  end if;
+  -- A final failure does not change, and each claim counts once, so the call is safe to repeat. The
+  -- condition in parentheses is null at the step's first failure.
+  if (stored.is_final or stored.token = token) is not true then
+    attempts := coalesce(stored.attempts, 0) + 1;
+    insert into step_failure as f (
+      job_id, token, failed_at, sweep_at, attempts, max_attempts, is_final, name, exception,
+      message, data)
+    values (
+      job_id, token, _now(), _now() + interval '10 minutes', attempts, max_attempts,
+      attempts >= max_attempts, name, left(exception_name, 200), left(message, 4000), data)
+    on conflict on constraint step_failure_pkey do update
+    set token = excluded.token, failed_at = excluded.failed_at, attempts = excluded.attempts,
+      max_attempts = excluded.max_attempts, is_final = excluded.is_final,
+      exception = excluded.exception, message = excluded.message, data = excluded.data
+    returning f.* into stored;
+    error := left(coalesce(
+      error, concat_ws(': ', format('step "%s"', name), exception_name, message)), 8192);
+    perform _record_errors(array[job_id], array[error]);
+    update job j set last_error = error where j.id = job_id;
+  end if;
+
+  -- 3. Return the final failure, or the job's backoff for the number of the step's attempts.
+  attempts := stored.attempts;
+  if stored.is_final then
+    outcome := 'failed';
+    failure := _step_failure_value(stored);
+    return;
+  end if;
+  outcome := 'retry';
+  select _backoff(
+    attempts,
+    coalesce(held.retry_backoff, q.retry_backoff),
+    coalesce(held.retry_factor, q.retry_factor),
+    coalesce(held.retry_delay, q.retry_delay),
+    _max_retry_delay(held.retry_delay, held.retry_max_delay, q),
+    coalesce(held.retry_jitter, q.retry_jitter))
+  into delay
+  from queue q
+  where q.version = held.settings;
+end
+$$;
+
 create or replace function get_retry_state(job_id bigint)
 returns table (retries integer, failures integer, state jsonb)
 language plpgsql
@@ -6470,11 +7615,15 @@ $$;
 comment on function poll_queues is $comment$
 Returns the queues that match names or patterns, and when each next needs a claim.
 
-This is much cheaper than a claim from each queue. `ordinal` is the position in `queues`, and an
-element without a match has no row. Unless a job is added, a claim from the queue is unnecessary for
-the interval `due_in`, or indefinitely if that is null. Zero means that the queue has ready or
-running jobs, or needs maintenance. It is at most 0.5 seconds while another transaction that has
-enqueued to the queue is open, unless the queue is paused.
+This is much cheaper than a claim from each queue. `ordinal` is the position in `queues` of the name
+or pattern that the queue matches. An element that matches no queue has no row.
+
+`due_in` is how long a consumer can wait before it claims from the queue, unless a job is added:
+
+* Zero means that the queue has ready or running jobs, or needs maintenance.
+* Null means that the consumer can wait indefinitely.
+* While another transaction that has enqueued to the queue is open, `due_in` is at most 0.5 seconds,
+  unless the queue is paused.
 
 Arguments:
   queues: Queue names, and patterns in which `*` stands for any characters.
@@ -6682,6 +7831,201 @@ Example:
   select ready, retrying, deaths from pgq_sql.queue_metrics() where queue = 'emails';
   -- 1 | 0 | 1
 $comment$;
+
+create or replace function queue_series(
+  queue text default null,
+  period interval default '1 hour',
+  step interval default '1 minute'
+)
+returns table (
+  start_at timestamptz,
+  completed bigint,
+  retried bigint,
+  dead bigint,
+  backlog bigint,
+  oldest_ready interval,
+  avg_wait interval,
+  max_wait interval,
+  avg_run interval,
+  max_run interval
+)
+language plpgsql
+stable
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_column
+declare
+  this_minute constant timestamptz := date_bin('1 minute', _now(), 'epoch');
+  minutes constant numeric := extract(epoch from period) / 60;
+  step_minutes constant numeric := extract(epoch from step) / 60;
+  target_id bigint;
+  first_minute timestamptz;
+begin
+  if (minutes between 1 and 1440 and step_minutes between 1 and 1440
+    and minutes % 1 = 0 and step_minutes % 1 = 0) is not true
+  then
+    raise exception 'period and step must be whole minutes from 1 minute to 24 hours'
+      using errcode = '22023', detail = format('period = %s, step = %s', period, step);
+  end if;
+  if queue is not null then
+    target_id := (_find_queue(queue)).id;
+  end if;
+  first_minute := this_minute - _fixed_interval(period) + interval '1 minute';
+  return query
+  -- 1. Combine the rows that concurrent writers added for one queue and minute. Counts add up, but
+  -- a backlog is a sample, so the total is the sum of each queue's largest.
+  with per_queue as (
+    select g.minute, sum(m.completed) as completed, sum(m.retried) as retried, sum(m.dead) as dead,
+      sum(max(m.backlog)) over (partition by g.minute) as total_backlog,
+      max(m.oldest_ready) as oldest_ready,
+      sum(m.waits) as waits, sum(m.wait_seconds) as waited, max(m.max_wait_seconds) as max_wait,
+      sum(m.runs) as runs, sum(m.run_seconds) as ran, max(m.max_run_seconds) as max_run
+    from generate_series(first_minute, this_minute, '1 minute') g (minute)
+    -- The outer join keeps the minutes without rows. `offset 0` keeps index lookups for each
+    -- minute.
+    left join lateral (
+      -- The row of queue 0 makes the backlog of a sampled minute 0 instead of null.
+      select * from queue_minute r where r.minute = g.minute and r.queue_id = 0
+      union all
+      select * from queue_minute r
+      where r.minute = g.minute
+        and r.queue_id between coalesce(target_id, 1) and coalesce(target_id, 9223372036854775807)
+      offset 0
+    ) m on true
+    group by g.minute, m.queue_id
+  )
+  -- 2. Combine the queues and minutes of each step.
+  select date_bin(_fixed_interval(step), p.minute, first_minute),
+    coalesce(sum(p.completed), 0)::bigint,
+    coalesce(sum(p.retried), 0)::bigint,
+    coalesce(sum(p.dead), 0)::bigint,
+    max(p.total_backlog)::bigint,
+    max(p.oldest_ready),
+    _seconds(sum(p.waited) / nullif(sum(p.waits), 0)),
+    _seconds(max(p.max_wait) filter (where p.waits > 0)),
+    _seconds(sum(p.ran) / nullif(sum(p.runs), 0)),
+    _seconds(max(p.max_run) filter (where p.runs > 0))
+  from per_queue p
+  group by 1
+  order by 1;
+end
+$$;
+
+create or replace function queue_stats(queue text, bound integer default 10000)
+returns queue_state
+language plpgsql
+stable
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  target constant queue := _find_queue(queue_stats.queue);
+  clock constant timestamptz := _now();
+  has_group_limits constant boolean := (select * from _has_group_limits(target.id));
+  lane bigint;
+  tail timestamptz;
+  counts record;
+  due record;
+  postponed bigint := 0::bigint;
+  oldest timestamptz;
+  stats queue_state;
+begin
+  perform _check_bound(bound);
+  stats.queue := target.name;
+  stats.paused := target.paused;
+  stats.ready := 0;
+  stats.scheduled := 0;
+  stats.waiting := 0;
+  stats.suspended := 0;
+  stats.running := 0;
+  stats.exact := true;
+
+  -- Count the live jobs in three ranges of run_at in each lane.
+  for lane, tail in select l.id, l.tail from _queue_lanes(target.id, clock) l loop
+    -- 1. Due jobs are running or ready. Running jobs lie between the tail watermark and the ready
+    -- jobs, so the first `bound` rows include them all unless more than that are running.
+    select count(*) as total, count(x.since) filter (where x.free) as ready,
+      min(x.since) filter (where x.free) as oldest
+    into counts
+    from (
+      select coalesce(j.lease_until, j.run_at) as since,
+        j.lease_until is null or j.lease_until <= clock as free
+      from _first_jobs(lane, tail, clock, bound) j
+    ) x;
+    stats.running := stats.running + counts.total - counts.ready;
+    -- The due jobs of a held group count as waiting. Finding them takes a second scan.
+    if has_group_limits then
+      due := _ready_in_lane(target, lane, counts.ready, clock);
+      stats.ready := stats.ready + due.ready;
+      stats.waiting := stats.waiting + due.held;
+      oldest := least(oldest, due.oldest);
+    else
+      stats.ready := stats.ready + counts.ready;
+      oldest := least(oldest, counts.oldest);
+    end if;
+    stats.exact := stats.exact and counts.total < bound;
+
+    -- 2. Future jobs are scheduled, except that those which _hold_group postponed are waiting.
+    select count(*) as total into counts
+    from (
+      select from job j
+      where j.lane_id = lane and j.lane_id > 0 and j.run_at > clock and j.run_at < 'infinity'
+      limit bound
+    ) x;
+    if has_group_limits then
+      select count(*) into postponed
+      -- The bounds are inclusive, so a date in the last valid year excludes infinity.
+      from _first_jobs(lane, clock + interval '1 microsecond', '294276-01-01Z', bound) x
+      where x.group_key is not null
+        and (select * from _is_postponed(target.id, x.group_key, x.run_at, x.id));
+    end if;
+    stats.scheduled := stats.scheduled + counts.total - postponed;
+    stats.waiting := stats.waiting + postponed;
+    stats.exact := stats.exact and counts.total < bound;
+
+    -- 3. Jobs at infinity are waiting if they are parked, and otherwise suspended.
+    select count(*) as total, count(*) filter (where _is_parked(x.turn)) as waiting into counts
+    from _first_jobs(lane, 'infinity', 'infinity', bound) x;
+    stats.waiting := stats.waiting + counts.waiting;
+    stats.suspended := stats.suspended + counts.total - counts.waiting;
+    stats.exact := stats.exact and counts.total < bound;
+  end loop;
+
+  -- Count the dead jobs, latest first, so that the bound omits old ones. As in the view dead_jobs,
+  -- they include the jobs of dropped queues that had the same name.
+  select count(*), count(*) filter (where x.dead_at > clock - interval '1 minute')
+  into stats.dead, stats.dead_last_minute
+  from (
+    select d.dead_at
+    from unnest(_queue_ids(target.name)) q (id)
+    cross join lateral (
+      select r.dead_at from dead_job r where r.queue_id = q.id order by r.dead_at desc limit bound
+    ) d
+    limit bound
+  ) x;
+  -- A queue without keep_done has no complete history, so done_last_minute stays null.
+  if target.keep_done is not null then
+    select count(*) into stats.done_last_minute
+    from (
+      select from (table done_job union all table done_job_legacy) d
+      where d.queue_id = target.id and d.done_at > clock - interval '1 minute'
+      limit bound
+    ) x;
+  end if;
+  stats.exact := stats.exact and stats.dead < bound and coalesce(stats.done_last_minute, 0) < bound;
+  stats.oldest_ready := clock - oldest;
+  return stats;
+end
+$$;
 
 create or replace function redrive(
   dead_ids bigint[] default null,
@@ -7284,31 +8628,38 @@ comment on function settle_and_claim is $comment$
 Settles jobs and then claims up to `n` jobs from a list of queues, in one call.
 
 The result begins with one row per settled job, which has `outcome`, `job_id` and the job's
-`ordinal` in `job_ids`. The outcome is that of the action, or `acked without result` if the result
-was too large to store. The claimed jobs follow. They have the outcome `claimed`, the `ordinal` of
-their element of `queues`, and the columns of `claim`.
+`ordinal` in `job_ids`. The outcome is what the action's function, such as `ack`, would return. It
+is `acked without result` if the job's result was too large to store. The claimed jobs follow. They
+have the outcome `claimed`, the `ordinal` of their element of `queues`, and the columns of `claim`.
 
-The arrays from `tokens` to `resent`, `error_details` and `keep_dones` have one element per job.
-`limits` and `by_group` have one per element of `queues`. All queues share one limit on locks and
-maintenance, so after an empty result, sleep only for the time that `claim_delay_ms` returns.
+`tokens`, `actions`, `results`, `errors`, `delays`, `resent`, `error_details` and `keep_dones` have
+one element for each job in `job_ids`. `limits` and `by_group` have one for each element of
+`queues`.
 
-With the option `next_claim`, the result instead ends with a row for each queue that `queues` names.
-It has the queue's first `ordinal`, `queue`, `observed_at`, and one of these outcomes:
+One call takes a limited number of locks and does a limited amount of maintenance, for all its
+queues together. It can therefore claim nothing although a job is ready. After such a call, sleep
+only for the time that `claim_delay_ms` returns.
 
-* `idle`: no job is due before `run_at`, which is null if none is pending. A new job notifies an
+The option `next_claim` replaces the call of `claim_delay_ms`. The result then ends with a row for
+each queue that `queues` lists by name. That row has `queue`, `observed_at`, the queue's first
+position in `queues` as `ordinal`, and one of these outcomes:
+
+* `idle`: no job is due before `run_at`, which is null if no job is pending. A new job notifies an
   idle consumer; see `wait_begin`. Keep polling for delayed jobs and expired leases. While another
   transaction that has enqueued to the queue is open, `run_at` is at most 0.5 seconds away, unless
   the queue is paused.
-* `poll`: the same, but the next job may not notify, for example because `notify` is off.
+* `poll`: like `idle`, but the next job may send no notification, for example because `notify` is
+  off.
 * `blocked`: a job is due. If a limit of the queue delays it, `run_at` is when it may start.
-  Otherwise `run_at` is null: claim again at once if you got all the jobs that you asked for, or
-  else in 50 ms.
-* `again`: the claim stopped at a limit on its work. Claim again at once.
+  Otherwise `run_at` is null. In that case, claim again at once if you got all the jobs that you
+  asked for, and after 50 ms if you did not.
+* `again`: the claim stopped early, because one call does a limited amount of work. Claim again at
+  once.
 
 Arguments:
   queues: Queue names, which are tried in order. A name with `*`, which stands for any characters,
     is a pattern, whose queues are tried in random order. A missing queue raises JQ001, which also
-    rolls back the settlements. A pattern never does.
+    rolls back the settlements. A pattern that matches no queue is not an error.
   worker: A label of 1 to 200 bytes, as in `claim`.
   n: The maximum number of jobs to claim in all. Null or a value below 1 claims none.
   job_ids: The jobs to settle. Null settles none.
@@ -7319,11 +8670,12 @@ Arguments:
     `doctor` reports the job until its next claim.
   delays: The delay of each `retry` or `release`.
   resent: True for a job whose settlement is repeated because the response was lost. If the first
-    call appears to have settled the job, the outcome is the action's normal one.
+    call appears to have settled the job, the outcome is the same as if this call had settled it.
   limits: The maximum number of jobs from each element of `queues`. Null means no limit.
   by_group: True for an element of `queues` whose jobs are taken as in `claim_group`.
-  max_bytes: The call ends with the job at which the payloads and headers exceed about this size.
-    With `limits`, it applies to each element of `queues`. Null means no limit.
+  max_bytes: An approximate limit on the total size of the claimed payloads and headers. The job
+    that exceeds it is the last one claimed. With `limits`, it applies separately to each element of
+    `queues`. Null means no limit.
   visibility_timeout: The length of the new leases, as in `claim`.
   error_details: A JSON value of up to 8 kB for each failure, which appears in `job_errors`.
     A larger value becomes `{"omitted_bytes": N}`.
@@ -7333,9 +8685,9 @@ Arguments:
 Options:
   next_claim: If true, also returns when to claim again.
   defer_maintenance: If true, only the session's first claim from a queue in each second runs
-    maintenance. That claim recovers leases and fires schedules. Use it after a notification, to
-    start the job sooner. Omit it during a backlog, because each claim would scan the jobs that
-    have finished in that second.
+    maintenance. That claim recovers leases and fires schedules. Use the option after a
+    notification, to start the job sooner. Omit it while the queue has a backlog: until maintenance
+    runs again, each claim would have to scan past the jobs that have finished in that second.
 
 Errors: JQ001, JQ005, 22023; 25001 as in `claim`.
 
@@ -7369,6 +8721,79 @@ Example:
   select format('listen %I', pgq_sql.wait_begin(queue => 'emails'));
   select pgq_sql.wait_end(queue => 'emails');
 $comment$;
+
+create or replace function wait_for_children(
+  job_id bigint,
+  token bigint,
+  name text default 'wait for children 1',
+  out outcome text,
+  out children bigint
+)
+language plpgsql
+volatile
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_variable
+declare
+  held job;
+  saved jsonb;
+  total bigint;
+begin
+  if job_id is null or token is null then
+    raise exception 'job_id and token must not be null' using errcode = '22023';
+  end if;
+  perform _check_step_name('name', name), _require_read_committed('wait_for_children');
+  -- The lock waits for the transactions that are adding children.
+  select * into held from job j where j.id = job_id and j.token = token for update;
+  if (held.lease_until > _now()) is not true then
+    outcome := _lost_or_gone(job_id);
+    return;
+  end if;
+
+  -- An earlier run may have saved the number as a step. The job then does not wait for the children
+  -- that it added after that call.
+  select s.value into saved from job_step s
+  where s.job_id = job_id and s.depth = 0 and not s.is_signal and s.name = name collate "C";
+  if found and not coalesce(_is_number_between(saved, 0, 1e18, whole => true), false) then
+    raise exception 'the name belongs to another step or wait'
+      using errcode = 'JQ004', detail = format('job %s, name "%s"', job_id, name);
+  end if;
+  children := saved::bigint;
+
+  if not _has_unmet_deps(job_id, held.on_dead) then
+    -- No prerequisite is left to wait for. Setting job.children marks the job as evaluated, so that
+    -- its ack is final. As in _evaluate_deps, a job without a group then needs no turn.
+    total := (select count(*) from link l where l.job_id = job_id and l.child);
+    update job j
+    set children = total, turn = case when j.group_key is not null then j.turn end
+    where j.id = job_id and total > 0 and j.children is distinct from total;
+    children := coalesce(children, total);
+    select case s.outcome when 'lost' then 'lost' else 'ended' end into outcome
+    from save_step(job_id, token, name, to_jsonb(children)) s;
+  elsif children is not null and not exists (
+    select
+    from (
+      select l.outcome from link l where l.job_id = job_id and l.child order by l.on_id
+      limit children) c
+    where c.outcome is null)
+  then
+    -- The children that the saved number covers have ended, so the others do not delay this call.
+    outcome := 'ended';
+  else
+    -- Park the job by reinserting its row, and refund the attempt.
+    delete from job j where j.id = job_id;
+    held.attempt := held.attempt - 1;
+    perform _reinsert_parents(array[held]);
+    children := null;
+    outcome := 'waiting';
+  end if;
+end
+$$;
 
 comment on table passed_producer is
   'Producers whose jobs commit below a head. Processed and deleted by _recover_late_jobs.';

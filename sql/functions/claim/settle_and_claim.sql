@@ -122,31 +122,38 @@ comment on function settle_and_claim is $comment$
 Settles jobs and then claims up to `n` jobs from a list of queues, in one call.
 
 The result begins with one row per settled job, which has `outcome`, `job_id` and the job's
-`ordinal` in `job_ids`. The outcome is that of the action, or `acked without result` if the result
-was too large to store. The claimed jobs follow. They have the outcome `claimed`, the `ordinal` of
-their element of `queues`, and the columns of `claim`.
+`ordinal` in `job_ids`. The outcome is what the action's function, such as `ack`, would return. It
+is `acked without result` if the job's result was too large to store. The claimed jobs follow. They
+have the outcome `claimed`, the `ordinal` of their element of `queues`, and the columns of `claim`.
 
-The arrays from `tokens` to `resent`, `error_details` and `keep_dones` have one element per job.
-`limits` and `by_group` have one per element of `queues`. All queues share one limit on locks and
-maintenance, so after an empty result, sleep only for the time that `claim_delay_ms` returns.
+`tokens`, `actions`, `results`, `errors`, `delays`, `resent`, `error_details` and `keep_dones` have
+one element for each job in `job_ids`. `limits` and `by_group` have one for each element of
+`queues`.
 
-With the option `next_claim`, the result instead ends with a row for each queue that `queues` names.
-It has the queue's first `ordinal`, `queue`, `observed_at`, and one of these outcomes:
+One call takes a limited number of locks and does a limited amount of maintenance, for all its
+queues together. It can therefore claim nothing although a job is ready. After such a call, sleep
+only for the time that `claim_delay_ms` returns.
 
-* `idle`: no job is due before `run_at`, which is null if none is pending. A new job notifies an
+The option `next_claim` replaces the call of `claim_delay_ms`. The result then ends with a row for
+each queue that `queues` lists by name. That row has `queue`, `observed_at`, the queue's first
+position in `queues` as `ordinal`, and one of these outcomes:
+
+* `idle`: no job is due before `run_at`, which is null if no job is pending. A new job notifies an
   idle consumer; see `wait_begin`. Keep polling for delayed jobs and expired leases. While another
   transaction that has enqueued to the queue is open, `run_at` is at most 0.5 seconds away, unless
   the queue is paused.
-* `poll`: the same, but the next job may not notify, for example because `notify` is off.
+* `poll`: like `idle`, but the next job may send no notification, for example because `notify` is
+  off.
 * `blocked`: a job is due. If a limit of the queue delays it, `run_at` is when it may start.
-  Otherwise `run_at` is null: claim again at once if you got all the jobs that you asked for, or
-  else in 50 ms.
-* `again`: the claim stopped at a limit on its work. Claim again at once.
+  Otherwise `run_at` is null. In that case, claim again at once if you got all the jobs that you
+  asked for, and after 50 ms if you did not.
+* `again`: the claim stopped early, because one call does a limited amount of work. Claim again at
+  once.
 
 Arguments:
   queues: Queue names, which are tried in order. A name with `*`, which stands for any characters,
     is a pattern, whose queues are tried in random order. A missing queue raises JQ001, which also
-    rolls back the settlements. A pattern never does.
+    rolls back the settlements. A pattern that matches no queue is not an error.
   worker: A label of 1 to 200 bytes, as in `claim`.
   n: The maximum number of jobs to claim in all. Null or a value below 1 claims none.
   job_ids: The jobs to settle. Null settles none.
@@ -157,11 +164,12 @@ Arguments:
     `doctor` reports the job until its next claim.
   delays: The delay of each `retry` or `release`.
   resent: True for a job whose settlement is repeated because the response was lost. If the first
-    call appears to have settled the job, the outcome is the action's normal one.
+    call appears to have settled the job, the outcome is the same as if this call had settled it.
   limits: The maximum number of jobs from each element of `queues`. Null means no limit.
   by_group: True for an element of `queues` whose jobs are taken as in `claim_group`.
-  max_bytes: The call ends with the job at which the payloads and headers exceed about this size.
-    With `limits`, it applies to each element of `queues`. Null means no limit.
+  max_bytes: An approximate limit on the total size of the claimed payloads and headers. The job
+    that exceeds it is the last one claimed. With `limits`, it applies separately to each element of
+    `queues`. Null means no limit.
   visibility_timeout: The length of the new leases, as in `claim`.
   error_details: A JSON value of up to 8 kB for each failure, which appears in `job_errors`.
     A larger value becomes `{"omitted_bytes": N}`.
@@ -171,9 +179,9 @@ Arguments:
 Options:
   next_claim: If true, also returns when to claim again.
   defer_maintenance: If true, only the session's first claim from a queue in each second runs
-    maintenance. That claim recovers leases and fires schedules. Use it after a notification, to
-    start the job sooner. Omit it during a backlog, because each claim would scan the jobs that
-    have finished in that second.
+    maintenance. That claim recovers leases and fires schedules. Use the option after a
+    notification, to start the job sooner. Omit it while the queue has a backlog: until maintenance
+    runs again, each claim would have to scan past the jobs that have finished in that second.
 
 Errors: JQ001, JQ005, 22023; 25001 as in `claim`.
 

@@ -3,11 +3,8 @@
 --
 -- Locks:  the rows, skipping those that a producer is reusing.
 -- Raises: nothing.
--- Notes:  Resumes at a watermark, stored in mark under the negated queue id, so that it does not
---         rescan dead index entries while an old snapshot is held.
---         No key is left behind the watermark: if a job commits after its window has ended,
---         _release_keys deletes the key with the job. `whole` ignores the watermark, in case the
---         clock was set back.
+-- Notes:  No key is left behind the watermark: if a job commits after its window has ended,
+--         _release_keys deletes the key with the job.
 create or replace function _sweep_keys(queue_id bigint, n integer, whole boolean)
 returns bigint
 language plpgsql
@@ -22,9 +19,11 @@ declare
   clock constant timestamptz := _now();
   watermark_id constant bigint := _key_cursor_id(queue_id);
   start timestamptz;
-  rest timestamptz;
+  first_remaining timestamptz;
   due tid[];
 begin
+  -- 1. Lock the due keys. Starting at a watermark avoids the dead index entries that an old
+  -- snapshot retains. `whole` ignores the watermark, in case the clock was set back.
   select k.head into start from _watermark(watermark_id) k;
   if whole or start is null or start > clock then
     start := '-infinity';
@@ -37,19 +36,26 @@ begin
     for update skip locked
   );
   if cardinality(due) > 0 then
+    -- 2. Delete them, except those without a window whose job is live. The update gives such a row
+    -- a new ctid, so the delete does not find it. `offset 0` keeps the lookup of each job by id.
     update dedup d
     set sweep_at = null
     where d.ctid = any (due)
       and d.until is null
       and exists (select from job j where j.id = d.job_id offset 0);
     delete from dedup d where d.ctid = any (due);
-    select x.sweep_at into rest
+
+    -- 3. Advance the watermark, but not past a due key that was locked or beyond the limit.
+    select x.sweep_at into first_remaining
     from dedup x
     where x.queue_id = _sweep_keys.queue_id and x.sweep_at between start and clock
     order by x.sweep_at
     limit 1;
     insert into mark (lane_id, head, head_id, tail, tail_id, made_at, sweep_at, busy)
-    values (watermark_id, coalesce(rest, clock), 0, coalesce(rest, clock), 0, clock, clock, false);
+    values (
+      watermark_id, coalesce(first_remaining, clock), 0, coalesce(first_remaining, clock), 0,
+      clock, clock, false);
+    -- Watermarks are appended instead of updated, so the old ones must be deleted.
     delete from mark k
     where k.ctid = any (array(
       select m.ctid

@@ -3,9 +3,6 @@
 --
 -- Locks:  none.
 -- Raises: nothing.
--- Notes:  It counts up to 10,000 jobs in each of the 10 groups of a queue that have a rate and have
---         waited longest. At a high rate that count proves nothing, so the age of the first job
---         decides. A rate_interval above an hour takes the place of the hour.
 create or replace function _group_findings()
 returns table (severity text, finding text, subject text, detail text, hint text)
 language plpgsql
@@ -18,7 +15,7 @@ set jit = off
 as $$
 declare
   clock constant timestamptz := _now();
-  most constant integer := 10000;
+  max_counted constant integer := 10000;
   target queue;
   tail timestamptz;
 begin
@@ -29,6 +26,8 @@ begin
   loop
     tail := _queue_tail(target.id, clock);
     return query
+    -- Find how long the first job has waited in each group that is paused without end, or has a
+    -- rate and is not paused. A pause with an end needs no finding.
     with waiting as materialized (
       select g.key, l.paused_until, l.rate_limit, l.rate_interval, clock - b.since as waited
       from _waiting_groups(target.id, clock) g (key)
@@ -40,6 +39,7 @@ begin
       ) b
       where b.since is not null
     )
+    -- One finding for the queue names the paused group that has waited longest.
     (select 'info', 'paused group', format('queue "%s"', target.name),
       format('group "%s" is paused without end, and a job has waited for %s%s',
         left(w.key, 200), date_trunc('second', w.waited),
@@ -52,9 +52,10 @@ begin
     order by w.waited desc, w.key
     limit 1)
     union all
+    -- Counting a backlog is expensive, so only the 10 groups that have waited longest are examined.
     (select 'warning', 'group backlog', format('queue "%s"', target.name),
       format('group "%s" has %s%s jobs waiting at a rate of %s per %s, the first for %s',
-        left(w.key, 200), b.jobs, case when b.jobs = most then ' or more' end, w.rate_limit,
+        left(w.key, 200), b.jobs, case when b.jobs = max_counted then ' or more' end, w.rate_limit,
         w.rate_interval, date_trunc('second', w.waited)),
       'Raise the group''s rate with set_group_limits, or enqueue fewer jobs for it.'
     from (
@@ -66,10 +67,15 @@ begin
     ) w
     cross join lateral (
       select count(*) as jobs
-      from (select from _group_backlog(target.id, w.key, most, tail, clock) limit most) j
+      from (
+        select from _group_backlog(target.id, w.key, max_counted, tail, clock) limit max_counted
+      ) j
     ) b
+    -- The backlog exceeds what the rate allows in an hour, or in a longer rate_interval. At a high
+    -- rate, a count that stopped at its bound cannot show that, so the age of the first job
+    -- decides.
     where b.jobs * extract(epoch from w.rate_interval) > w.rate_limit * extract(epoch from w.period)
-      or b.jobs = most and w.waited > w.period
+      or b.jobs = max_counted and w.waited > w.period
     order by w.waited desc, w.key);
   end loop;
 end

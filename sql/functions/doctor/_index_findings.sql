@@ -2,10 +2,6 @@
 --
 -- Locks:  none.
 -- Raises: nothing.
--- Notes:  Bloat is estimated from the statistics of the last vacuum or analyze, so no index is
---         read. The estimate gives each row of the table, live or dead, an entry of 64 bytes plus
---         the row's text keys. A busy queue refills a small index between vacuums, so that is not
---         a warning.
 create or replace function _index_findings()
 returns table (severity text, finding text, subject text, detail text, hint text)
 language plpgsql
@@ -18,6 +14,7 @@ set jit = off
 as $$
 #variable_conflict use_column
 begin
+  -- 1. Missing and invalid indexes. Only a unique index affects correctness.
   return query
   select case when b.kind in ('primary', 'unique') then 'error' else 'warning' end,
     case when b.present then 'index invalid' else 'index missing' end,
@@ -28,6 +25,7 @@ begin
         else 'calls can fail or store duplicates in table %s'
       end, b.table_name),
     'Use pgq migrate, or as the owner of the schema, one statement at a time, run: ' || (
+      -- Calls queue behind a statement that waits for a table lock, so it gets a timeout.
       select string_agg(format(case when s.blocks
           then 'begin; set local statement_timeout = 800; %s; commit;' else '%s;' end,
         s.statement), ' ' order by s.ordinality)
@@ -35,6 +33,8 @@ begin
   from _broken_indexes() b
   order by b.index_name;
 
+  -- 2. Bloated indexes. The sizes come from statistics, so no index is read. A busy queue refills a
+  -- small index between vacuums, so only one of at least 100 MB is a warning.
   return query
   select case when c.bytes >= 100 * 2 ^ 20 then 'warning' else 'info' end,
     'index bloated', format('index "%s"', c.relname),
@@ -55,7 +55,10 @@ begin
     offset 0
   ) t
   where c.bytes >= 10 * 2 ^ 20
+    -- An application can have its own tables in the schema.
     and t.oid in (select r.id from _schema_relations() r where r.is_own)
+    -- An index is bloated at five times its expected size. Each row of the table, live or dead, is
+    -- expected to take 64 bytes plus its text keys. A key without statistics counts as 1,000 bytes.
     and c.bytes > 5 * t.tuples * (64 + (
       select coalesce(sum(coalesce((
         select max(s.avg_width) from pg_stats s

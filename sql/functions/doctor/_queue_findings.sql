@@ -2,8 +2,6 @@
 --
 -- Locks:  none.
 -- Raises: nothing.
--- Notes:  One scan of the first 1,000 due jobs of each lane finds both the expired leases and the
---         backlog. Only a queue with group limits needs queue_stats, which omits the held jobs.
 create or replace function _queue_findings()
 returns table (severity text, finding text, subject text, detail text, hint text)
 language plpgsql
@@ -17,8 +15,10 @@ as $$
 #variable_conflict use_column
 declare
   clock constant timestamptz := _now();
-  most constant integer := 1000;
+  max_counted constant integer := 1000;
 begin
+  -- 1. Open producers. A lane's tail watermark stops at its oldest job or at an open producer. If
+  -- the tail is a minute old and no job is there, report the sessions that hold the lane's lock.
   return query
   select 'warning', 'open producer', format('queue "%s"', q.name),
     format('priority %s, since %s, pids %s', _priority_of(l.id), m.tail, p.pids),
@@ -37,6 +37,7 @@ begin
     where k.locktype = 'advisory'
       and k.objsubid = 1
       and k.mode = 'ShareLock'
+      -- pg_locks splits a bigint key into two columns. Lane 0 stands for all lanes.
       and (k.classid::bigint << 32) | k.objid::bigint in (_lane_lock_key(l.id), _lane_lock_key(0))
       and k.database = (select d.oid from pg_database d where d.datname = current_database())
   ) p
@@ -44,20 +45,22 @@ begin
     and j.id is null
     and p.pids is not null;
 
+  -- 2. Expired leases and backlogs. One scan of the first due jobs of each lane finds both.
   return query
   with late as materialized (
     select q.id, q.name, _is_paused(q.id, q.paused) as paused, due.*
     from queue q
     cross join lateral (
       select min(x.lease_until) as lease_until, sum(x.ready)::bigint as ready,
-        max(x.total) < most as exact, clock - min(x.since) as oldest_ready
+        max(x.total) < max_counted as exact, clock - min(x.since) as oldest_ready
       from _queue_lanes(q.id, clock) l
       cross join lateral (
         select count(*) as total, min(j.lease_until) as lease_until,
           count(*) filter (where j.since <= clock) as ready, min(j.since) as since
         from (
+          -- A job with a lease counts as ready from the end of that lease.
           select r.lease_until, coalesce(r.lease_until, r.run_at) as since
-          from _first_jobs(l.id, l.tail, clock, most) r
+          from _first_jobs(l.id, l.tail, clock, max_counted) r
         ) j
       ) x
     ) due
@@ -83,10 +86,13 @@ begin
         'Check that workers are running, add workers, or claim larger batches.')) end
   from late q
   cross join lateral (select * from _has_group_limits(q.id) offset 0) g (limited)
+  -- The scan counts the jobs of held groups as ready. queue_stats omits them but scans again, so
+  -- only a queue with group limits calls it.
   cross join lateral (
     select q.ready, q.exact, q.oldest_ready where not g.limited
     union all
-    select x.ready, x.exact, x.oldest_ready from queue_stats(q.name, most) x where g.limited
+    select x.ready, x.exact, x.oldest_ready
+    from queue_stats(q.name, max_counted) x where g.limited
     offset 0
   ) s
   where s.oldest_ready > interval '5 minutes'

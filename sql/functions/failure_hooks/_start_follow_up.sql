@@ -4,7 +4,6 @@
 -- Locks:  as _producer_clock and _add_lane, for the follow-up job's queue.
 -- Raises: nothing, because a sweep dead-letters the jobs of all queues together. It warns if the
 --         queue is missing, or if the failed job's payload does not fit into another JSON value.
--- Notes:  As for a dead letter, max_payload does not apply, and a queue's policy sets no dedup key.
 create or replace function _start_follow_up(failed job, reason text, error text, letter_id bigint)
 returns void
 language plpgsql
@@ -27,6 +26,7 @@ declare
   due timestamptz;
   new_id bigint;
 begin
+  -- 1. Find the queue. If it is missing, record that for doctor.
   select * into target from queue q where q.name = (hook ->> 'queue') collate "C" and q.current;
   if not found then
     raise warning 'job % is dead, but queue "%" of its on_failure does not exist',
@@ -35,6 +35,9 @@ begin
     return;
   end if;
   target := _apply_job_options(target, r.options);
+
+  -- 2. Build the payload. As for a dead letter, max_payload does not apply. The failed job's
+  -- payload is added separately, because it alone can exceed the limits of jsonb.
   payload := jsonb_build_object('failure', jsonb_build_object(
     'job_id', failed.id,
     'queue', (select q.name from queue q where q.version = failed.settings),
@@ -49,9 +52,13 @@ begin
     raise warning 'the payload of job % is too large for its follow-up job', failed.id;
   end;
 
+  -- 3. Insert the job. As for a dead letter, the queue's policy sets no dedup key. A policy that
+  -- runs one job per key puts it in the group ''.
   grouped := _policy_serializes(target.policy);
   lane := _lane_id(target.id, r.priority);
+  -- Register as a producer before looking for the lane, so that no sweep removes the lane.
   clock := _producer_clock(lane);
+  -- create_queue has added the lane of priority 0, but a grouped job must mark it as ordered.
   if r.priority <> 0 or grouped then
     perform _add_lane(lane, ordered => grouped);
   end if;

@@ -40,18 +40,21 @@ The result is between 1 and `max_ms`, and is never null. It is the time until th
 tick, or until a job is due and `rate_limit` and `max_running` allow it to start. There are four
 special cases:
 
-* 50 if that time has passed.
-* At most 500 while another transaction that has enqueued to the queue is open, because its commit
-  may send no notification, and for up to a second afterwards. The queue's pause and limits still
-  apply. A transaction that has enqueued to more than 16 queues or priorities counts for all queues.
-* `max_ms` if the queue is empty or paused without an end, or all its jobs are blocked.
-* 1 if this session's claim stopped at a limit on its work, so that the next claim reaches further.
+* The result is 50 if that time has already passed, for example because another transaction has
+  locked the job that is due.
+* It is at most 500 while another transaction that has enqueued to the queue is open, and for up to
+  a second afterwards, because the commit may send no notification. A pause or a limit of the queue
+  can still make the result longer. A transaction that has enqueued to more than 16 queues or
+  priorities has this effect on all queues.
+* It is `max_ms` if the queue is empty or paused without an end, or all its jobs are blocked.
+* It is 1 if this session's last claim stopped early, because one claim does a limited amount of
+  work. The next claim continues that work.
 
 Arguments:
   queue: A queue name, or a pattern in which `*` stands for any characters. For a pattern, the
     result is the shortest delay of the matching queues.
-  max_ms: The longest sleep, at least 1. It bounds how late the consumer notices an expired lease, a
-    missed notification, or a new job with a delay of more than a minute.
+  max_ms: The longest sleep, at least 1. The consumer can take this long to notice an expired lease,
+    a job whose notification it missed, or a new job with a delay of more than a minute.
 
 Errors: JQ001, 22023.
 

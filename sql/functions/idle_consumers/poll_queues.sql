@@ -89,11 +89,15 @@ $$;
 comment on function poll_queues is $comment$
 Returns the queues that match names or patterns, and when each next needs a claim.
 
-This is much cheaper than a claim from each queue. `ordinal` is the position in `queues`, and an
-element without a match has no row. Unless a job is added, a claim from the queue is unnecessary for
-the interval `due_in`, or indefinitely if that is null. Zero means that the queue has ready or
-running jobs, or needs maintenance. It is at most 0.5 seconds while another transaction that has
-enqueued to the queue is open, unless the queue is paused.
+This is much cheaper than a claim from each queue. `ordinal` is the position in `queues` of the name
+or pattern that the queue matches. An element that matches no queue has no row.
+
+`due_in` is how long a consumer can wait before it claims from the queue, unless a job is added:
+
+* Zero means that the queue has ready or running jobs, or needs maintenance.
+* Null means that the consumer can wait indefinitely.
+* While another transaction that has enqueued to the queue is open, `due_in` is at most 0.5 seconds,
+  unless the queue is paused.
 
 Arguments:
   queues: Queue names, and patterns in which `*` stands for any characters.

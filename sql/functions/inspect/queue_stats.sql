@@ -2,12 +2,7 @@
 --
 -- Locks:  none.
 -- Raises: JQ001 no such queue; 22023 for nulls and bound < 1.
--- Notes:  The function is stable, so all figures come from one snapshot. Running jobs lie between a
---         lane's tail watermark and its ready jobs, so the first `bound` rows include them all
---         unless more than that are running. Like the view dead_jobs, `dead` includes the jobs of
---         dropped queues that had the same name.
---         Due and postponed jobs of paused or exhausted groups count as waiting. Only a queue with
---         group limits pays for finding them.
+-- Notes:  The function is stable, so all figures come from one snapshot.
 create or replace function queue_stats(queue text, bound integer default 10000)
 returns queue_state
 language plpgsql
@@ -22,7 +17,7 @@ as $$
 declare
   target constant queue := _find_queue(queue_stats.queue);
   clock constant timestamptz := _now();
-  limited constant boolean := (select * from _has_group_limits(target.id));
+  has_group_limits constant boolean := (select * from _has_group_limits(target.id));
   lane bigint;
   tail timestamptz;
   counts record;
@@ -40,7 +35,11 @@ begin
   stats.suspended := 0;
   stats.running := 0;
   stats.exact := true;
+
+  -- Count the live jobs in three ranges of run_at in each lane.
   for lane, tail in select l.id, l.tail from _queue_lanes(target.id, clock) l loop
+    -- 1. Due jobs are running or ready. Running jobs lie between the tail watermark and the ready
+    -- jobs, so the first `bound` rows include them all unless more than that are running.
     select count(*) as total, count(x.since) filter (where x.free) as ready,
       min(x.since) filter (where x.free) as oldest
     into counts
@@ -50,7 +49,8 @@ begin
       from _first_jobs(lane, tail, clock, bound) j
     ) x;
     stats.running := stats.running + counts.total - counts.ready;
-    if limited then
+    -- The due jobs of a held group count as waiting. Finding them takes a second scan.
+    if has_group_limits then
       due := _ready_in_lane(target, lane, counts.ready, clock);
       stats.ready := stats.ready + due.ready;
       stats.waiting := stats.waiting + due.held;
@@ -61,14 +61,16 @@ begin
     end if;
     stats.exact := stats.exact and counts.total < bound;
 
+    -- 2. Future jobs are scheduled, except that those which _hold_group postponed are waiting.
     select count(*) as total into counts
     from (
       select from job j
       where j.lane_id = lane and j.lane_id > 0 and j.run_at > clock and j.run_at < 'infinity'
       limit bound
     ) x;
-    if limited then
+    if has_group_limits then
       select count(*) into postponed
+      -- The bounds are inclusive, so a date in the last valid year excludes infinity.
       from _first_jobs(lane, clock + interval '1 microsecond', '294276-01-01Z', bound) x
       where x.group_key is not null
         and (select * from _is_postponed(target.id, x.group_key, x.run_at, x.id));
@@ -77,6 +79,7 @@ begin
     stats.waiting := stats.waiting + postponed;
     stats.exact := stats.exact and counts.total < bound;
 
+    -- 3. Jobs at infinity are waiting if they are parked, and otherwise suspended.
     select count(*) as total, count(*) filter (where _is_parked(x.turn)) as waiting into counts
     from _first_jobs(lane, 'infinity', 'infinity', bound) x;
     stats.waiting := stats.waiting + counts.waiting;
@@ -84,6 +87,8 @@ begin
     stats.exact := stats.exact and counts.total < bound;
   end loop;
 
+  -- Count the dead jobs, latest first, so that the bound omits old ones. As in the view dead_jobs,
+  -- they include the jobs of dropped queues that had the same name.
   select count(*), count(*) filter (where x.dead_at > clock - interval '1 minute')
   into stats.dead, stats.dead_last_minute
   from (
@@ -94,6 +99,7 @@ begin
     ) d
     limit bound
   ) x;
+  -- A queue without keep_done has no complete history, so done_last_minute stays null.
   if target.keep_done is not null then
     select count(*) into stats.done_last_minute
     from (

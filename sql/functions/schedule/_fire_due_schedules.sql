@@ -4,10 +4,7 @@
 -- Locks:  rows of schedule, skipping those that another transaction is firing.
 -- Raises: nothing, because claims call this. An error is stored in the schedule's row, and the tick
 --         is retried a minute later.
--- Notes:  Includes the ticks of the next 50 ms, because claims may not run maintenance again
---         for that long. Requires READ COMMITTED, to see a row that another transaction advanced.
---         An enqueue may block on the dedup key of an uncommitted producer. Claims must not block,
---         so lock_timeout leaves that tick to the next call.
+-- Notes:  Requires READ COMMITTED, to see a row that another transaction advanced.
 create or replace function _fire_due_schedules(
   n integer,
   queue_id bigint default null,
@@ -24,6 +21,8 @@ set jit = off
 set lock_timeout = '20 ms'
 as $$
 declare
+  -- Include the ticks of the next 50 ms, because claims may not run maintenance again for that
+  -- long.
   until constant timestamptz := _now() + interval '50 ms';
   due schedule;
   tried integer := 0;
@@ -36,6 +35,8 @@ declare
 begin
   n := least(n, allowed.n);
   enqueued := 0::bigint;
+  -- Only one branch returns rows. They are separate so that the generic plan of the first can look
+  -- up the queue in the index.
   for due in
     select * from (
       select s.*
@@ -62,12 +63,16 @@ begin
     tried := tried + 1;
     size := _json_bytes(due.payload)::bigint + coalesce(_json_bytes(due.headers), 0);
     begin
+      -- A schedule can have several due ticks. Allow those that fit into the remaining bytes and
+      -- one more, so that a payload larger than the budget is still enqueued.
       fired := _fire_schedule(
         due, until, least(n - enqueued, (allowed.bytes - spent) / size + 1)::integer);
       enqueued := enqueued + fired;
       spent := spent + fired * size;
     exception
     when lock_not_available then
+      -- An enqueue can wait for the dedup key of an uncommitted producer. Claims must not block, so
+      -- lock_timeout ends the wait and leaves the tick to the next call.
       blocked := blocked + 1;
     when others then
       get stacked diagnostics detail = pg_exception_detail;
@@ -77,7 +82,9 @@ begin
       where s.name = due.name;
     end;
   end loop;
+  -- A schedule that enqueued nothing has still cost work.
   perform _spend_budget('schedules', greatest(tried, enqueued), spent);
+  -- If n is 0, no schedule was examined. If all were blocked, a call at once would be blocked too.
   unfinished := n = 0
     or (greatest(tried, enqueued) >= n or spent >= allowed.bytes) and blocked < tried;
 end

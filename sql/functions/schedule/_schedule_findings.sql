@@ -35,6 +35,7 @@ begin
     format('Start a worker with --prune-schedules, or run: '
       'select %I.unschedule(%L);', current_schema(), s.name)
   from schedule s
+  -- Equal times mean that no direct call of schedule has changed it since its declaration.
   join schedule_owner o on o.schedule = s.name and o.changed_at = s.changed_at
   where o.state = 'undeclared';
 
@@ -48,6 +49,8 @@ begin
       'select %I.unschedule(%L);', current_schema(), s.name)
   from schedule s
   join schedule_owner o on o.schedule = s.name and o.changed_at <> s.changed_at
+  -- A pruned schedule that returns during a rollout may come from an old worker. One that is
+  -- created later is not reported.
   where o.state <> 'pruned' or s.changed_at < o.changed_at + _rollout_period();
 
   return query

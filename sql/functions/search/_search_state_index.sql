@@ -2,8 +2,6 @@
 --
 -- Locks:  none.
 -- Raises: nothing.
--- Notes:  Running jobs share the range of ready jobs, because no index may contain the lease. The
---         lanes are read from job_claim, since a dropped queue can have jobs but no row in lane.
 create or replace function _search_state_index(filter jsonb, n integer)
 returns bigint[]
 language plpgsql
@@ -20,18 +18,23 @@ declare
   first_lane bigint;
   last_lane bigint;
   ids bigint[] := '{}'::bigint[];
+  -- One range of run_at covers all the states, so the caller must still test each job. Running jobs
+  -- share the range of ready jobs, because no index may contain the lease.
   earliest constant timestamptz := case when states ?| '{ready,running,retrying}' then '-infinity'
     when states ?| '{scheduled,sleeping,awaiting_signal}' then _now() else 'infinity' end;
   latest constant timestamptz := case when states ?| '{waiting,suspended}' then 'infinity'
     when states ? 'scheduled' or states ?| _substate_names() then '294276-01-01 UTC'
     else _now() end;
 begin
+  -- Each queue that has had the name is one range of lanes. Without a name, one range has them all.
   for first_lane, last_lane in
     select _first_lane(q.id), _last_lane(q.id) from unnest(queue_ids) q (id)
     union all
     select 1, 9223372036854775807 where filter ->> 'queue' is null
   loop
     ids := ids || array(
+      -- Find the lanes with one probe of job_claim each, since a dropped queue can have jobs but no
+      -- row in lane.
       with recursive lanes (id) as (
         (
           select j.lane_id from job j
@@ -47,6 +50,7 @@ begin
       )
       select x.id
       from lanes l
+      -- `offset 0` keeps one index range for each lane.
       cross join lateral (
         select j.id from job j
         where j.lane_id = l.id and j.lane_id > 0 and j.run_at between earliest and latest

@@ -2,9 +2,8 @@
 --
 -- Locks:  none.
 -- Raises: nothing.
--- Notes:  It reads the same ranges of each lane as queue_stats, and finds the same retrying jobs as
---         count_substates. A task can have several rows. exact is false in the rows of a range that
---         has reached the bound.
+-- Notes:  A task can have several rows. exact is false in the rows of a range that has reached the
+--         bound.
 create or replace function _stored_by_task(queue_id bigint, queue text, bound integer)
 returns table (
   task text, queued bigint, running bigint, retrying bigint, dead bigint, exact boolean
@@ -23,6 +22,8 @@ declare
   has_letters constant boolean := exists (
     select from queue q where q.dead_letter_queue_id = queue_id);
 begin
+  -- 1. Queued and running jobs, from the same ranges of each lane as in queue_stats: due, future,
+  -- and parked or suspended. Each range has its own bound.
   return query
   select x.task, count(*) filter (where not x.running), count(*) filter (where x.running),
     0::bigint, 0::bigint, sum(count(*)) over (partition by l.id, r.n) < bound
@@ -40,6 +41,8 @@ begin
   ) x
   group by l.id, r.n, x.task;
 
+  -- 2. Retrying jobs, as count_substates finds them. They also count as queued. This scan reaches
+  -- its bound only if stage 1 did, so its rows need not report that.
   return query
   select x.task, 0::bigint, 0::bigint, count(*), 0::bigint, true
   from _scan_substates(array[_stored_by_task.queue_id], bound, waits => false) s
@@ -50,6 +53,7 @@ begin
   where s.substate = 'retrying'
   group by x.task;
 
+  -- 3. The latest dead jobs, including those of dropped queues that had the same name.
   return query
   select x.task, 0::bigint, 0::bigint, 0::bigint, count(*), sum(count(*)) over () < bound
   from (

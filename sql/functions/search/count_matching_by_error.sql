@@ -31,6 +31,9 @@ declare
 begin
   perform _check_job_filter(filter);
   perform _check_bound(bound);
+
+  -- 1. Choose the queues whose dead jobs are read, including dropped ones, and the dead-letter
+  -- queues whose live jobs are read.
   if not filter ? 'queue' then
     select array_agg(distinct v.id),
       array_agg(distinct v.dead_letter_queue_id) filter (where v.current)
@@ -39,10 +42,13 @@ begin
   else
     target := _find_queue(filter ->> 'queue');
     origin_ids := _queue_ids(target.name);
+    -- The queue's dead-letter queue, and the queue itself if it receives dead letters.
     letter_queue_ids := array[target.dead_letter_queue_id, (
       select target.id from queue o
       where o.dead_letter_queue_id = target.id and o.current limit 1)];
   end if;
+
+  -- 2. Read up to `bound` of the latest jobs of each of these queues.
   return query
   with dead as (
     select q.name, null as letters_in, d.*, count(*) over (partition by q.id) < bound as exact
@@ -55,8 +61,11 @@ begin
     select l.origin, q.name, l.id, l.reason, l.error, l.dead_at, l.exact
     from (select v.id, v.name from queue v where v.id = any (letter_queue_ids) and v.current) q
     cross join _scan_dead_letters(q.id, bound) l
+    -- A job without an origin is no dead letter. Queues can share a dead-letter queue, so if the
+    -- filter names a queue, the letter must come from that queue or be in it.
     where l.origin is not null and coalesce(target.name, q.name) in (l.origin, q.name)
   )
+  -- 3. Count by error pattern. The filter's other keys are tested only on the jobs that were read.
   select d.name, d.letters_in, d.reason,
     _unambiguous_pattern(
       g.pattern, max(length(g.pattern)) over (partition by _without_causes(g.pattern))),

@@ -28,7 +28,7 @@ as $$
 declare
   queue_ids bigint[];
   ids bigint[];
-  inexact bigint[];
+  inexact_queue_ids bigint[];
 begin
   perform _check_job_filter(filter);
   perform _check_bound(bound);
@@ -37,10 +37,15 @@ begin
   else
     queue_ids := array(select q.id from queue q where q.current);
   end if;
+
+  -- 1. Find the retrying jobs. A row without a job means that its queue has reached the bound.
   select coalesce(array_agg(s.job_id) filter (where s.substate = 'retrying'), '{}'),
     coalesce(array_agg(s.queue_id) filter (where s.job_id is null), '{}')
-  into ids, inexact
+  into ids, inexact_queue_ids
   from _scan_substates(queue_ids, bound, waits => false) s;
+
+  -- 2. Apply the filter's other keys. Its own `state` becomes also_state, so that a job must both
+  -- match that and be retrying.
   if filter - 'queue' <> '{}' then
     ids := array(
       select s.job_id
@@ -48,6 +53,8 @@ begin
         filter || jsonb_build_object('state', 'retrying', 'also_state', filter -> 'state'), ids) s
       where s.matches);
   end if;
+
+  -- 3. Count by queue and error pattern. The job with the highest id provides the example.
   return query
   select (select q.name from queue q where q.id = g.queue_id and q.current),
     _unambiguous_pattern(
@@ -55,7 +62,7 @@ begin
     g.count,
     (select _error_message(_retry_error(j.id, j.lease_until, j.last_error))
       from job j where j.id = g.job_id) collate "default",
-    g.job_id, g.max_attempt, g.next_run_at, g.queue_id <> all (inexact)
+    g.job_id, g.max_attempt, g.next_run_at, g.queue_id <> all (inexact_queue_ids)
   from (
     select _queue_of(j.lane_id) as queue_id,
       _error_group(_retry_error(j.id, j.lease_until, j.last_error)) as pattern, count(*) as count,

@@ -2,8 +2,8 @@
 --
 -- Locks:  none.
 -- Raises: nothing.
--- Notes:  It reads one page of every `step`. Unlike TABLESAMPLE, this cannot miss a long run of
---         similar jobs. A hash chooses the page, so that all callers read the same ones.
+-- Notes:  It divides each table into runs of `stride` pages and reads one page of each run. Unlike
+--         TABLESAMPLE, this cannot miss a long series of similar jobs.
 create or replace function estimate_jobs(history boolean default false)
 returns table (
   queue text, task text, group_key text, state text, substate text, jobs bigint, large boolean
@@ -22,48 +22,69 @@ declare
   letter_queues constant bigint[] := array(select distinct q.dead_letter_queue_id from queue q);
 begin
   return query
-  with sizes as (
-    select t.name, max(s.pages) as pages, div(sum(s.pages), 100)::bigint + 1 as step,
-      sum(sum(s.pages)) over () as total
+  -- 1. Choose a stride for each table that yields about 100 pages. A page number selects a page in
+  -- every partition, so the stride depends on their sum, and the page numbers on the largest.
+  with tables as (
+    select t.name, max(s.pages) as largest_pages, div(sum(s.pages), 100)::bigint + 1 as stride,
+      sum(sum(s.pages)) over () as pages_of_all_tables
     from unnest('{job,dead_job,done_job}'::text[]) t (name)
+    -- pg_partition_tree returns no row for a table that is not partitioned.
     left join pg_partition_tree(t.name) p on true,
       lateral (select pg_relation_size(coalesce(p.relid, t.name::regclass))
         / current_setting('block_size')::integer) s (pages)
     where t.name <> 'done_job' or estimate_jobs.history
     group by t.name
-  ), sampled as (
+  ),
+  -- 2. Read one page of each run. Each job on that page stands for `stride` jobs.
+  sampled as (
     select x.queue_id, _tracked_task(x.task) as task, x.group_key, x.state, x.substate,
-      sum(s.step)::bigint as jobs, s.name = 'done_job' as history
-    from sizes s, generate_series(0, case when s.total > 1000 then s.pages end, s.step) g,
-      -- The mask clears the sign of the hash.
-      lateral (select g + (hashint8(g) & _max_integer()) % s.step) p (page),
+      sum(t.stride)::bigint as jobs, t.name = 'done_job' as is_history
+    from tables t,
+      -- Small tables need no estimate. The end of the series is then null, so it has no rows.
+      generate_series(
+        0, case when t.pages_of_all_tables > 1000 then t.largest_pages end, t.stride) run_start,
+      -- A hash chooses the page, so that all callers read the same ones. The mask clears its sign.
+      lateral (select run_start + (hashint8(run_start) & _max_integer()) % t.stride) p (page),
+      -- The rows of a page are numbered from 1, so they lie strictly between these two values.
+      -- `offset 0` computes the values once for each page.
       lateral (
-        select format('(%s,0)', page)::tid, format('(%s,0)', page + 1)::tid offset 0) r (low, high),
+        select format('(%s,0)', page)::tid, format('(%s,0)', page + 1)::tid offset 0
+      ) bounds (page_start, page_end),
+      -- Only the branch for t.name runs. `offset 0` keeps the union out of the join, so that the
+      -- branch is a TID range scan of one page.
       lateral (
         select _queue_of(j.lane_id), _task_of(j, _queue_of(j.lane_id) = any (letter_queues)),
           j.group_key, _live_state(j, clock),
           case when _may_have_substate(j, clock) then _substate(j.id, clock) end
-        from job j where s.name = 'job' and j.ctid > low and j.ctid < high
+        from job j where t.name = 'job' and j.ctid > page_start and j.ctid < page_end
         union all
         select d.queue_id, d.headers -> 'task', d.group_key, 'dead', null
-        from dead_job d where s.name = 'dead_job' and d.ctid > low and d.ctid < high
+        from dead_job d where t.name = 'dead_job' and d.ctid > page_start and d.ctid < page_end
         union all
         select d.queue_id, d.headers -> 'task', d.group_key, replace(outcome, 'acked', 'done'), null
         from done_job d
-        where s.name = 'done_job' and d.ctid > low and d.ctid < high and d.keep_until > clock
+        where t.name = 'done_job' and d.ctid > page_start and d.ctid < page_end
+          and d.keep_until > clock
         offset 0
       ) x (queue_id, task, group_key, state, substate)
     group by 1, 2, 3, 4, 5, 7
-  ), parts as (
-    select s.*, sum(s.jobs) over (partition by s.queue_id, s.history) as size from sampled s
+  ),
+  -- 3. Add the size of each queue. Its history has a separate size.
+  sized as (
+    select s.*, sum(s.jobs) over (partition by s.queue_id, s.is_history) as queue_size
+    from sampled s
   )
-  select q.name::text, nullif(p.task, ''), p.group_key collate "default",
-    case when p.state = 'ready' and p.group_key is not null and (
-      select l.held_until is not null from _group_limits(q, p.group_key, clock) l)
-    then 'waiting' else p.state end,
-    p.substate, p.jobs, sum(p.jobs) over (order by p.history, p.size, p.queue_id) > 150000
-  from parts p
-  join queue q on q.id = p.queue_id and q.current;
+  select q.name::text, nullif(s.task, ''), s.group_key collate "default",
+    -- As in queue_stats, a ready job counts as waiting while its group is paused or at its rate.
+    case when s.state = 'ready' and s.group_key is not null and (
+      select l.held_until is not null from _group_limits(q, s.group_key, clock) l)
+    then 'waiting' else s.state end,
+    s.substate, s.jobs,
+    -- `large` compares a running total, from the smallest queue up and with history last. Rows that
+    -- sort equally share one total, so the limit never divides a queue or its history.
+    sum(s.jobs) over (order by s.is_history, s.queue_size, s.queue_id) > 150000
+  from sized s
+  join queue q on q.id = s.queue_id and q.current;
 end
 $$;
 

@@ -29,6 +29,7 @@ begin
   into subject
   from job j where j.id = job_id;
   if not found then
+    -- A job that is not live is in dead_job, has become a dead letter with another id, or is gone.
     too_late := case when exists (select from dead_job d where d.id = job_id)
       or _letter_of(job_id) is not null then 'dead' end;
   elsif subject.expired then
@@ -40,10 +41,12 @@ begin
       where not w.abandoned and not w.sleep
       order by 1);
     too_late := case
+      -- An open wait can take the signal, even in a dead letter or after an earlier wait timed out.
       when name = any (waiting_for) then null
       when subject.is_letter then 'dead'
       when exists (
         select from job_step s
+        -- Only a wait for several signals lists them in job_wait.
         left join lateral (
           select x.signals from job_wait x
           where x.job_id = s.job_id and x.depth = 0 and x.name = s.name offset 0) w on true
@@ -51,6 +54,7 @@ begin
           and name collate "C" = any (coalesce(w.signals, array[s.signal]))) then 'timed out'
     end;
   end if;
+  -- A signal that a wait has taken was in time, whatever has happened to the job since.
   if exists (
     select from job_step s
     where s.job_id = job_id and s.depth = 0 and s.is_signal and s.name = name collate "C"

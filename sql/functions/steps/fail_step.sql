@@ -3,8 +3,6 @@
 -- Locks:  the job's row FOR NO KEY UPDATE; the step's row of step_failure, for which it can wait
 --         for a sweep; as _record_errors.
 -- Raises: 22023; JQ004 if the name is that of a wait; JQ007 for too much data; JQ008.
--- Notes:  The job's lock orders the failures of concurrent steps. It does not conflict with the
---         lock of a step that an open transaction has saved.
 create or replace function fail_step(
   job_id bigint,
   token bigint,
@@ -43,6 +41,9 @@ begin
     raise exception 'the data of the failure is too large'
       using errcode = 'JQ007', hint = 'The limit is 65536 bytes of JSON text.';
   end if;
+
+  -- 1. Lock the job, to order the failures of concurrent steps. This mode does not conflict with
+  -- the lock of an open transaction that has saved a step.
   select * into held from job j
   where j.id = job_id and j.token = token and j.lease_until > _now()
   for no key update;
@@ -50,6 +51,7 @@ begin
     outcome := _lost_or_gone(job_id);
     return;
   end if;
+  -- Steps and waits share their names. A step that already has a result cannot fail.
   select s.signal is not null into is_wait from job_step s
   where s.job_id = job_id and s.depth = 0 and not s.is_signal and s.name = name collate "C";
   if is_wait then
@@ -60,6 +62,7 @@ begin
     return;
   end if;
 
+  -- 2. Count the failure.
   select * into stored from step_failure f
   where f.job_id = job_id and f.depth = 0 and f.name = name collate "C"
   for update;
@@ -67,6 +70,8 @@ begin
     raise exception 'the job has too many steps that have failed'
       using errcode = 'JQ008', detail = format('job %s', job_id), hint = 'The limit is 1000.';
   end if;
+  -- A final failure does not change, and each claim counts once, so the call is safe to repeat. The
+  -- condition in parentheses is null at the step's first failure.
   if (stored.is_final or stored.token = token) is not true then
     attempts := coalesce(stored.attempts, 0) + 1;
     insert into step_failure as f (
@@ -86,6 +91,7 @@ begin
     update job j set last_error = error where j.id = job_id;
   end if;
 
+  -- 3. Return the final failure, or the job's backoff for the number of the step's attempts.
   attempts := stored.attempts;
   if stored.is_final then
     outcome := 'failed';

@@ -3,9 +3,6 @@
 --
 -- Locks:  the job's row FOR UPDATE; as _reinsert_parents and save_step.
 -- Raises: 22023; 25001 above READ COMMITTED; as save_step.
--- Notes:  The job's lock waits for the transactions that add children. The number is saved as a
---         step, so that a replay does not wait for the children of a later stage. Setting
---         job.children marks the job as evaluated, so that its ack is final.
 create or replace function wait_for_children(
   job_id bigint,
   token bigint,
@@ -32,11 +29,15 @@ begin
     raise exception 'job_id and token must not be null' using errcode = '22023';
   end if;
   perform _check_step_name('name', name), _require_read_committed('wait_for_children');
+  -- The lock waits for the transactions that are adding children.
   select * into held from job j where j.id = job_id and j.token = token for update;
   if (held.lease_until > _now()) is not true then
     outcome := _lost_or_gone(job_id);
     return;
   end if;
+
+  -- An earlier run may have saved the number as a step. The job then does not wait for the children
+  -- that it added after that call.
   select s.value into saved from job_step s
   where s.job_id = job_id and s.depth = 0 and not s.is_signal and s.name = name collate "C";
   if found and not coalesce(_is_number_between(saved, 0, 1e18, whole => true), false) then
@@ -46,6 +47,8 @@ begin
   children := saved::bigint;
 
   if not _has_unmet_deps(job_id, held.on_dead) then
+    -- No prerequisite is left to wait for. Setting job.children marks the job as evaluated, so that
+    -- its ack is final. As in _evaluate_deps, a job without a group then needs no turn.
     total := (select count(*) from link l where l.job_id = job_id and l.child);
     update job j
     set children = total, turn = case when j.group_key is not null then j.turn end
@@ -60,8 +63,10 @@ begin
       limit children) c
     where c.outcome is null)
   then
+    -- The children that the saved number covers have ended, so the others do not delay this call.
     outcome := 'ended';
   else
+    -- Park the job by reinserting its row, and refund the attempt.
     delete from job j where j.id = job_id;
     held.attempt := held.attempt - 1;
     perform _reinsert_parents(array[held]);

@@ -2,9 +2,7 @@
 --
 -- Locks:  one row of the minute for each task, and expired rows (both SKIP LOCKED).
 -- Raises: nothing under READ COMMITTED.
--- Notes:  `tasks` maps names to figures. Once the minute has _max_tasks names, others count as ''.
---         Concurrent reports do not see each other's names, so each can add that many.
---         A call that adds a row deletes up to 1,000 expired ones, which bounds the table.
+-- Notes:  `tasks` maps names to figures.
 create or replace function _add_to_tasks(queue_id bigint, clock timestamptz, tasks jsonb)
 returns void
 language plpgsql
@@ -27,14 +25,18 @@ begin
   for figures in
     with reported as (
       select n.task, t.value, n.task = any (known) as is_known,
-        count(*) filter (where n.task <> '' and n.task <> all (known)) over (order by n.task) as nth
+        count(*) filter (where n.task <> '' and n.task <> all (known)) over (order by n.task)
+          as nth_new_name
       from jsonb_each(tasks) t
       cross join lateral (select _tracked_task(to_jsonb(t.key)) collate "C") n (task)
+      -- A task without a positive figure needs no row.
       where t.value @? '$.* ? (@ > 0)'
     )
     select
-      case when r.is_known or cardinality(known) + r.nth <= _max_tasks() then r.task else '' end
-        as task,
+      -- Once the minute has _max_tasks names, further ones count as ''. Concurrent reports do not
+      -- see each other's names, so each can add that many.
+      case when r.is_known or cardinality(known) + r.nth_new_name <= _max_tasks()
+        then r.task else '' end as task,
       coalesce(sum(f.completed), 0) as completed,
       coalesce(sum(f.retried), 0) + coalesce(sum(f.dead), 0) as failed,
       coalesce(sum(f.runs), 0) as runs,
@@ -46,6 +48,8 @@ begin
       max_run_seconds numeric)
     group by 1
   loop
+    -- Reports never wait for each other. If the task's rows are locked, add another row; readers
+    -- combine them.
     select m.ctid into target
     from task_minute m
     where m.minute = this_minute and m.queue_id = _add_to_tasks.queue_id and m.task = figures.task
@@ -65,6 +69,7 @@ begin
       max_run_seconds = greatest(m.max_run_seconds, figures.max_run_seconds)
     where m.ctid = target;
   end loop;
+  -- A call that adds a row also deletes expired ones, which bounds the table.
   if has_grown then
     delete from task_minute m
     where m.ctid = any (array(

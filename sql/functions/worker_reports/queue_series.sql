@@ -2,7 +2,6 @@
 --
 -- Locks:  none.
 -- Raises: JQ001 no such queue; 22023 for an invalid period or step.
--- Notes:  The row of queue 0 makes the backlog of a sampled minute 0 instead of null.
 create or replace function queue_series(
   queue text default null,
   period interval default '1 hour',
@@ -48,6 +47,8 @@ begin
   end if;
   first_minute := this_minute - _fixed_interval(period) + interval '1 minute';
   return query
+  -- 1. Combine the rows that concurrent writers added for one queue and minute. Counts add up, but
+  -- a backlog is a sample, so the total is the sum of each queue's largest.
   with per_queue as (
     select g.minute, sum(m.completed) as completed, sum(m.retried) as retried, sum(m.dead) as dead,
       sum(max(m.backlog)) over (partition by g.minute) as total_backlog,
@@ -55,7 +56,10 @@ begin
       sum(m.waits) as waits, sum(m.wait_seconds) as waited, max(m.max_wait_seconds) as max_wait,
       sum(m.runs) as runs, sum(m.run_seconds) as ran, max(m.max_run_seconds) as max_run
     from generate_series(first_minute, this_minute, '1 minute') g (minute)
+    -- The outer join keeps the minutes without rows. `offset 0` keeps index lookups for each
+    -- minute.
     left join lateral (
+      -- The row of queue 0 makes the backlog of a sampled minute 0 instead of null.
       select * from queue_minute r where r.minute = g.minute and r.queue_id = 0
       union all
       select * from queue_minute r
@@ -65,6 +69,7 @@ begin
     ) m on true
     group by g.minute, m.queue_id
   )
+  -- 2. Combine the queues and minutes of each step.
   select date_bin(_fixed_interval(step), p.minute, first_minute),
     coalesce(sum(p.completed), 0)::bigint,
     coalesce(sum(p.retried), 0)::bigint,
