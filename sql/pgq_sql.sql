@@ -11725,9 +11725,8 @@ comment on function _sweep_job_retentions is 'Private: checks up to n rows of jo
 --
 -- Locks:  none.
 -- Raises: nothing.
--- Notes:  Reads the next n unclaimed jobs of each lane. A group qualifies if it has more of them
---         than slots, is `large`, or has a slot holder, a blocking dead job or parked jobs. `large`
---         means that at least 100 of the jobs belong to it.
+-- Notes:  Reads only the next n ready jobs of each lane. A group is `large` if at least 100 of them
+--         belong to it.
 create or replace function _backlogged_groups(
   target queue,
   n integer,
@@ -11747,6 +11746,7 @@ begin
   return query
   select g.key, g.ready >= 100
   from (
+    -- 1. Count those jobs by group. A holder between attempts is ready but has its slot already.
     select r.group_key collate "C" as key, count(*) as ready,
       bool_or(r.turn <> _turn_holds_slot()) as needs_slot
     from (select distinct l.id from lane l
@@ -11763,12 +11763,15 @@ begin
       order by j.run_at, j.id
       limit n
     ) r
+    -- This also omits the jobs whose turn is null, which have no group.
     where not _is_parked(r.turn)
     group by 1
     order by max(r.lane_id) desc, min(r.run_at)
   ) g
+  -- 2. Keep a group if it has more ready jobs than slots, or is large.
   where g.ready > target.group_limit
     or g.ready >= 100
+    -- Also keep it if a holder is running or not due, or has a slot that another job may need.
     or exists (
       select from job h
       where _queue_of(h.lane_id) = target.id
@@ -11777,10 +11780,12 @@ begin
         and h.run_at >= tail
         and (g.needs_slot or h.lease_until is not null or h.run_at > clock)
       offset 0)
+    -- A dead job can block a group that has no holder.
     or exists (
       select from dead_job d
       where d.queue_id = target.id and d.group_key = g.key and d.blocks
       offset 0)
+    -- A parked job stops the later jobs of its group, even if a slot is free.
     or g.needs_slot and exists (
       select from job w
       where _queue_of(w.lane_id) = target.id
@@ -12871,11 +12876,7 @@ comment on function _suspend_job is 'Private: suspends a job. Returns false if i
 --
 -- Locks:  the job rows (SKIP LOCKED); as _register_job_lanes.
 -- Raises: nothing.
--- Notes:  Unparks one job per item, or one per free slot if that is more, since the limit may have
---         been raised. Unparking too early is harmless because claims enforce the order.
---         Each unparked job is flagged as awaited, so that deleting it before it runs unparks the
---         next one. If locked rows leave a slot unused, the group is recorded in passed_over.
---         Expired jobs stay parked until a sweep dead-letters them.
+-- Notes:  Unparking too early is harmless, because claims enforce the order.
 create or replace function _unpark_group_jobs(items loose_end[])
 returns bigint
 language plpgsql
@@ -12894,8 +12895,11 @@ declare
   ids bigint[];
   stamp timestamptz;
 begin
+  -- 1. Decide how many jobs to unpark in each group: one per item, or one per free slot if that is
+  -- more, since the limit may have been raised.
   select array_agg(g.queue_id), array_agg(g.group_key),
     array_agg(case
+      -- With one slot, the count of free slots cannot exceed the number of items.
       when q.group_limit = 1 and not exists (
         select from group_setting s
         where s.queue_id = g.queue_id and s.group_key = g.group_key and s.group_limit > 1
@@ -12910,6 +12914,8 @@ begin
     group by e.queue_id, e.group_key
   ) g
   cross join lateral (select * from queue v where v.id = g.queue_id and v.current offset 0) q;
+
+  -- 2. Lock the first parked jobs. Unparking never waits, so it skips locked jobs.
   ids := array(
     select x.id
     from unnest(queue_ids, keys, slots) g (queue_id, group_key, slots)
@@ -12919,12 +12925,16 @@ begin
       where _queue_of(j.lane_id) = g.queue_id
         and j.group_key = g.group_key
         and j.turn = _turn_parked_group()
+        -- Expired jobs stay parked until a sweep dead-letters them.
         and (j.expires_at is null or j.expires_at > clock)
       order by coalesce(j.resume_at, j.run_at), j.id
       limit g.slots
       for no key update skip locked
     ) x
   );
+
+  -- 3. If a group got too few jobs although others remain parked, those may have been locked.
+  -- Record the group, so that _retry_unparks tries again.
   if cardinality(ids) < (select sum(p) from unnest(slots) p) then
     insert into passed_over (queue_id, group_key)
     select g.queue_id, g.group_key
@@ -12940,8 +12950,12 @@ begin
           and j.id <> all (ids)
         offset 0);
   end if;
+
+  -- 4. Return the jobs to their lanes. They get a new run_at, because a watermark may have passed
+  -- the old one; resume_at keeps their position in the group.
   if cardinality(ids) > 0 then
     stamp := _register_job_lanes(ids);
+    -- Each job becomes awaited, so that deleting it before it runs unparks the next one.
     update job j set run_at = stamp, turn = _turn_unparked(), awaited = true
     where j.id = any (ids);
     perform _notify_job_queues(ids);
@@ -12957,9 +12971,8 @@ comment on function _unpark_group_jobs is 'Private: unparks the next jobs of the
 --
 -- Locks:  none, so `runnable` is an estimate. _next_in_groups decides under the group lock.
 -- Raises: nothing.
--- Notes:  The recursive queries read one entry per group of job_line and of job_place, whatever its
---         backlog. They read backward because the entries of a group's finished jobs precede those
---         of its live jobs. Adding 0 to lane_id keeps the planner from using job_claim.
+-- Notes:  The recursive queries read one index entry per group, whatever its backlog. They read
+--         backward because the entries of a group's finished jobs precede those of its live jobs.
 --         The planner inlines this function, so the caller's settings apply.
 create or replace function _groups_below(
   queue_id bigint,
@@ -12974,11 +12987,13 @@ returns table (key text, runnable boolean)
 language sql
 stable
 as $$
-  with recursive line (key, due, idx) as (
+  -- 1. Find the next n keys in job_line, which has all jobs of a group except its slot holders.
+  -- `due` describes the one job that was read. If it is true, step 3 saves a lookup.
+  with recursive line_keys (key, due, idx) as (
     select bound collate "C", false, 0
     union all
     select x.group_key, x.due, l.idx + 1
-    from line l
+    from line_keys l
     cross join lateral (
       select j.group_key, j.run_at <= clock and j.lane_id = lane as due
       from job j
@@ -12989,17 +13004,19 @@ as $$
       limit 1
     ) x
     where l.idx < n
-  ), holding (key, idx) as (
+  ), holder_keys (key, idx) as (
+    -- 2. Do the same in job_place, because a group may have only slot holders.
     select bound collate "C", 0
     union all
     select x.group_key, l.idx + 1
-    from holding l
+    from holder_keys l
     cross join lateral (
       select h.group_key
       from job h
       where _queue_of(h.lane_id) = _groups_below.queue_id
         and h.group_key < l.key
-        and h.group_key >= coalesce((select e.key from line e where e.idx = n), '')
+        -- If step 1 found n keys, no lower key can be in the result.
+        and h.group_key >= coalesce((select e.key from line_keys e where e.idx = n), '')
         and h.turn = _turn_holds_slot()
         and h.run_at >= tail
       order by h.group_key desc
@@ -13007,8 +13024,11 @@ as $$
     ) x
     where l.idx < n
   )
+  -- 3. Test each of the n highest keys.
   select g.key,
-    (not g.holds or (
+    -- A slot is free unless the group has as many holders that are running or not due as it has
+    -- slots. The offset finds a row only in that case.
+    (not g.has_holder or (
       select own.slots = unlimited() or not exists (
         select from job h
         where _queue_of(h.lane_id) = _groups_below.queue_id
@@ -13020,27 +13040,31 @@ as $$
       from coalesce((
         select s.group_limit from group_setting s
         where s.queue_id = _groups_below.queue_id and s.group_key = g.key), slots) own (slots)))
+    -- A job is due in this lane: the one from step 1, a holder between attempts, or the first
+    -- queued or unparked job.
     and (g.due
-      or g.holds and exists (
+      or g.has_holder and exists (
         select from job h
         where _queue_of(h.lane_id) = _groups_below.queue_id
           and h.group_key = g.key
           and h.turn = _turn_holds_slot()
           and h.run_at between tail and clock
           and h.lease_until is null
+          -- Adding 0 keeps the planner from using job_claim.
           and h.lane_id + 0 = lane
         offset 0)
       or _group_is_due(_groups_below.queue_id, g.key, lane, tail, clock))
+    -- No dead job blocks the group.
     and not exists (
       select from dead_job d
       where d.queue_id = _groups_below.queue_id and d.group_key = g.key and d.blocks
       offset 0)
   from (
-    select u.key, bool_or(u.due) as due, bool_or(u.holds) as holds
+    select u.key, bool_or(u.due) as due, bool_or(u.has_holder) as has_holder
     from (
-      select l.key, l.due, false as holds from line l where l.idx > 0
+      select l.key, l.due, false as has_holder from line_keys l where l.idx > 0
       union all
-      select l.key, false, true from holding l where l.idx > 0
+      select l.key, false, true from holder_keys l where l.idx > 0
     ) u
     group by u.key
     order by u.key desc
@@ -14340,10 +14364,7 @@ comment on function _sweep_run_limits is 'Private: checks up to n rows of run_li
 -- Locks:  as _require_live_jobs.
 -- Raises: JQ003 if a dependency is not a live job; JQ004 if a cycle could arise; the warning 01JQ1
 --         for a dead letter, which a producer gets for the external id of a job that has died.
--- Notes:  A parent waits for its children and can gain more at any time. To rule out cycles even
---         between concurrent transactions, a job may depend only on jobs of older trees and on its
---         older siblings.
---         The dependencies do not stay locked and can end before the commit. They are linked
+-- Notes:  The dependencies do not stay locked and can end before the commit. They are linked
 --         regardless; at commit, _flag_linked flags them or finds that they have ended.
 create or replace function _add_dependencies(ids bigint[], depends_on bigint[])
 returns void
@@ -14358,14 +14379,17 @@ as $$
 #variable_conflict use_column
 declare
   clock constant timestamptz := _now();
-  others constant bigint[] := _require_live_jobs(depends_on);
+  dependencies constant bigint[] := _require_live_jobs(depends_on);
   lane bigint;
   wrong record;
   letter_id bigint;
 begin
+  -- 1. Check the dependencies. A parent waits for its children and can gain more at any time. To
+  -- rule out cycles even between concurrent transactions, a job may depend only on jobs of older
+  -- trees and on its older siblings.
   select j.id, o.id as on_id into wrong
   from job j
-  cross join lateral (select x.* from job x where x.id = any (others) offset 0) o
+  cross join lateral (select x.* from job x where x.id = any (dependencies) offset 0) o
   where j.id = any (ids)
     and coalesce(o.tree_id, o.id) >= coalesce(j.tree_id, j.id)
     and (o.parent_id = j.parent_id and o.id < j.id) is not true
@@ -14377,37 +14401,49 @@ begin
           format('job %s cannot depend on job %s', wrong.id, wrong.on_id)),
         hint = 'A child may depend only on older siblings and on jobs of older trees.';
   end if;
-  select j.id into letter_id from job j where j.id = any (others) and _is_dead_letter(j.payload);
+  select j.id into letter_id
+  from job j where j.id = any (dependencies) and _is_dead_letter(j.payload);
   if found then
     raise warning 'depends_on names a dead letter; the new job will not wait for its replayed job'
       using errcode = '01JQ1', detail = format('job %s', letter_id);
   end if;
+
+  -- 2. Flag the lanes, so that claims evaluate the links of their jobs.
   for lane in
     select distinct j.lane_id from job j where j.id = any (ids)
   loop
     perform _add_lane(lane, linked => true);
   end loop;
+
+  -- 3. Park the jobs on the dependency with the highest id, which is likely to end last. A job that
+  -- was enqueued as suspended has an infinite run_at, and stays suspended.
   update job j
   set linked = true,
     turn = case when j.run_at < 'infinity' then _turn_parked_dependency() else _turn_queued() end,
-    waits_for = case when j.run_at < 'infinity' then others[cardinality(others)] end,
+    waits_for = case when j.run_at < 'infinity' then dependencies[cardinality(dependencies)] end,
     resume_at = _time_to_resume(j, clock),
     run_at = 'infinity'
   where j.id = any (ids);
+
+  -- 4. Link each job to each dependency.
   insert into link (job_id, on_id, child, at_commit)
   select u.id, o.id, false,
+    -- Flagging a dependency now would block its heartbeats, so one link for each dependency makes
+    -- the trigger do that at commit.
     case when u.id = ids[1] and not o.own_row and _defer_link_flag(o.id) then true end
   from (
     select a.id, exists (
         select from job j where j.id = a.id and _written_by_this_xact(j.xmin) offset 0) as own_row
-    from unnest(others) a (id)
+    from unnest(dependencies) a (id)
     offset 0
   ) o
   cross join unnest(ids) u (id);
   perform _flag_links_on_replica();
+
+  -- 5. Flag the dependencies that this transaction has written, which blocks no further session.
   perform _flag_linked(array(
     select j.id from job j
-    where j.id = any (others) and j.linked is null and _written_by_this_xact(j.xmin)));
+    where j.id = any (dependencies) and j.linked is null and _written_by_this_xact(j.xmin)));
 end
 $$;
 
@@ -14662,11 +14698,7 @@ comment on function _failure_of is 'Private: describes how a child or dependency
 --
 -- Locks:  the job rows, in id order; as _park_dependents and _unpark_dependents.
 -- Raises: 40001 above READ COMMITTED, if a job changed after the snapshot.
--- Notes:  Normally runs at commit. If a job has ended in the meantime, its outcome is copied from
---         its tombstone (see table link) and its dependents are unparked. A job without children or
---         dependencies counts as evaluated and keeps its position in its group.
---         A running parent that a wait woke early keeps children = 0, which _requeue_parents needs.
---         Unlike a job that gains its first child, it has a child from an older transaction.
+-- Notes:  Normally runs at commit, so some of the jobs may have ended since they were linked.
 create or replace function _flag_linked(ids bigint[])
 returns void
 language plpgsql
@@ -14680,11 +14712,15 @@ as $$
 declare
   alive constant bigint[] := array(
     select j.id from job j where j.id = any (ids) order by j.id for no key update);
-  waiting constant bigint[] := array(
+  -- The jobs that have a child or dependency. They are sorted, so that width_bucket can find an id
+  -- by binary search.
+  to_evaluate constant bigint[] := array(
     select u.id
     from unnest(alive) u (id)
     where exists (
       select from link l where l.job_id = u.id and not _is_letter_link(l.child, l.outcome) offset 0)
+      -- A running parent that a wait woke early keeps children = 0, which _requeue_parents needs.
+      -- Unlike a job that gains its first child, it has a child from an older transaction.
       and not exists (
         select
         from (select j.id from job j
@@ -14699,16 +14735,24 @@ declare
     order by u.id);
   gone constant bigint[] := array(select unnest(ids) except select unnest(alive));
 begin
+  -- 1. Flag the live jobs. A job in to_evaluate gets a turn, which hides it from the plain claim,
+  -- and becomes unevaluated. A job without prerequisites counts as evaluated and keeps its position
+  -- in its group.
   update job j
   set linked = true,
-    turn = case when j.id = waiting[width_bucket(j.id, waiting)]
+    turn = case when j.id = to_evaluate[width_bucket(j.id, to_evaluate)]
       then coalesce(j.turn, _turn_queued()) else j.turn end,
-    children = case when j.id = waiting[width_bucket(j.id, waiting)] then null
+    children = case when j.id = to_evaluate[width_bucket(j.id, to_evaluate)] then null
       else coalesce(j.children, 0) end
   where j.id = any (alive)
+    -- Skip a row only if this transaction has written it and it is already flagged in that way.
+    -- Writing the others makes a deleter with an older snapshot fail instead of missing a link.
     and (j.linked and _written_by_this_xact(j.xmin)
-      and (j.id is distinct from waiting[width_bucket(j.id, waiting)]
+      and (j.id is distinct from to_evaluate[width_bucket(j.id, to_evaluate)]
         or j.turn is not null and j.children is null)) is not true;
+
+  -- 2. A job that has ended could not see the new links. If it failed, copy the outcome from its
+  -- tombstone (see table link). In either case, unpark its dependents.
   if cardinality(gone) > 0 then
     update link l
     set (outcome, error) = (
@@ -14720,6 +14764,8 @@ begin
       and exists (select from link t where t.job_id = _tombstone() and t.on_id = l.on_id offset 0);
     perform _unpark_dependents(gone);
   end if;
+
+  -- 3. Park the jobs that now have an unfinished prerequisite.
   perform _park_dependents(alive);
 end
 $$;
@@ -14987,13 +15033,8 @@ comment on function _linked_parent is 'Private: returns the id of the job that h
 --
 -- Locks:  the job rows and one prerequisite of each (SKIP LOCKED); as _unpark_group_jobs.
 -- Raises: nothing.
--- Notes:  The prerequisite (a child or dependency) is locked and flagged first, so that the
---         transaction that ends it sees the parked job. The one with the highest id is chosen
---         because it is likely to end last: a parent of 10,000 children is then evaluated only a
---         few times. If all prerequisites are locked, the job is left for the next claim.
---         A parked job releases its group slot, since its prerequisites may be in the same group.
---         A job in a wait is not parked on a child, which would hide its signal and deadline. Until
---         it is due, it is left to _evaluate_deps, so that a new child does not read the others.
+-- Notes:  A prerequisite is a child or a dependency. It is locked and flagged before the job is
+--         parked on it, so that the transaction that ends it sees the parked job.
 create or replace function _park_dependents(ids bigint[])
 returns void
 language plpgsql
@@ -15008,16 +15049,19 @@ set jit = off
 as $$
 declare
   clock constant timestamptz := _now();
-  waiting bigint[];
-  others bigint[];
+  dependents bigint[];
+  prerequisites bigint[];
   items loose_end[];
 begin
-  select array_agg(j.id), array_agg(o.id) into waiting, others
+  -- 1. Lock the jobs, and pair each with one live prerequisite. The two arrays are parallel.
+  select array_agg(j.id), array_agg(prerequisite.id) into dependents, prerequisites
   from (
     select x.id, x.run_at, x.children
     from job x
     where x.id = any (ids)
       and x.linked
+      -- Only ready and scheduled jobs are parked. A job whose turn is null has no pending
+      -- prerequisites, and a suspended or held job has an infinite run_at.
       and not _is_parked(x.turn)
       and x.lease_until is null
       and x.run_at < 'infinity'
@@ -15029,33 +15073,49 @@ begin
     select x.id
     from link l
     join job x on x.id = l.on_id
-    where l.job_id = j.id and l.outcome is null and not (in_wait and l.child)
+    where l.job_id = j.id
+      and l.outcome is null
+      -- Parking a job in a wait on a child would hide its signal and deadline.
+      and not (in_wait and l.child)
+      -- If such a job is unevaluated and not due, leave it to _evaluate_deps. Otherwise each new
+      -- child would read the links of all the others.
       and not (in_wait and j.run_at > clock and j.children is null)
+    -- The highest id is likely to end last, so a parent of 10,000 children is evaluated only a few
+    -- times. This is the order of the index link_of.
     order by l.job_id, -l.on_id
     limit 1
+    -- A locked prerequisite may be ending. If all are locked, the job is left for the next claim.
     for no key update of x skip locked
-  ) o;
-  if waiting is null then
+  ) prerequisite;
+  if dependents is null then
     return;
   end if;
-  -- Rewrite the flag, so that a deleter with an older snapshot fails instead of missing the job.
-  -- A job without prerequisites counts as evaluated and keeps its position in its group.
+
+  -- 2. Flag the prerequisites. A flag that another transaction has set is written again, so that a
+  -- deleter with an older snapshot fails instead of missing the parked job.
   update job j
   set linked = true,
+    -- A job that has no prerequisites of its own counts as evaluated, and so keeps its position in
+    -- its group.
     children = case when not exists (select from link l where l.job_id = j.id offset 0)
       then coalesce(j.children, 0) else j.children end
-  where j.id = any (others) and (j.linked is null or not _written_by_this_xact(j.xmin));
+  where j.id = any (prerequisites) and (j.linked is null or not _written_by_this_xact(j.xmin));
+
+  -- 3. Park the jobs. Each gives up its group slot, since its prerequisites may be in the same
+  -- group.
   -- test point: park dependents
-  with held as (
+  with parked as (
     update job j
     set turn = _turn_parked_dependency(),
-      waits_for = others[array_position(waiting, j.id)],
+      waits_for = prerequisites[array_position(dependents, j.id)],
       resume_at = _time_to_resume(j, clock),
       run_at = 'infinity'
-    where j.id = any (waiting)
+    where j.id = any (dependents)
     returning _cleanup_item(j.id, j.lane_id, null, j.group_key, j.awaited) as item
   )
-  select array_agg(h.item) filter (where (h.item).job_id > 0) into items from held h;
+  -- 4. Unpark the next job of each group in which an awaited job was parked. The item of any other
+  -- job is null.
+  select array_agg(p.item) filter (where (p.item).job_id > 0) into items from parked p;
   if items is not null then
     perform _unpark_group_jobs(items);
   end if;
@@ -16416,7 +16476,6 @@ $comment$;
 --
 -- Locks:  as _lock_limits; the group's row in group_setting; as _wake_groups.
 -- Raises: JQ001 no such queue; 22023 for invalid arguments; 25001 above READ COMMITTED.
--- Notes:  A row without limits gets a paused_until in the past, so that a sweep deletes it.
 create or replace function set_group_limits(
   queue text,
   group_key text,
@@ -16437,6 +16496,7 @@ declare
 begin
   perform _check_caller('set_group_limits');
   perform _require_read_committed('set_group_limits');
+  -- The old limits are not known yet, so any call counts as one that can lift a limit.
   target := _lock_limits(queue, lifting => true);
   perform _require_group_key(group_key);
   perform _check_group_limit('group_limit', group_limit, 10000);
@@ -16451,6 +16511,8 @@ begin
     null::timestamptz);
 
   if num_nonnulls(group_limit, rate_limit, rate_interval) = 0 then
+    -- The row may also record a pause, so it stays. Without a pause, paused_until gets a time that
+    -- has passed, so that a sweep deletes the row.
     update group_setting s
     set group_limit = null, rate_limit = null, rate_interval = null,
       paused_until = greatest(s.paused_until, _now())
@@ -16465,9 +16527,11 @@ begin
     where (s.group_limit, s.rate_limit, s.rate_interval)
       is distinct from (excluded.group_limit, excluded.rate_limit, excluded.rate_interval);
   end if;
+  -- Neither statement writes a row whose limits are already the given ones.
   if not found then
     return false;
   end if;
+  -- Jobs that were parked or postponed under the old limits may now be able to run.
   perform _wake_groups(target, group_key);
   return true;
 end
@@ -32895,8 +32959,8 @@ comment on function _reconfigure_batch is 'Private: gives those of the given job
 -- Locks:  the history rows, in id order; as _lock_dead_members; the live parents of all these jobs,
 --         as _lock_jobs; as _change_dead_batch and restore_job. None in a dry run.
 -- Raises: as _change_dead_batch.
--- Notes:  A dependent stays cancelled unless one of its prerequisites has returned. So the jobs
---         behind a duplicate are skipped. A dry run does not examine dedup keys.
+-- Notes:  The outcome is null for a dependent that stays cancelled because none of its
+--         prerequisites has returned, such as a job behind a duplicate.
 create or replace function _redrive_with_dependents(
   action text,
   filter jsonb,
@@ -32914,11 +32978,13 @@ set jit = off
 as $$
 declare
   members constant bigint[] := _dead_tree_ids(ids, orphans => true);
+  -- Parallel to members. The links of a dead letter's job remain under the id of that job.
   member_jobs constant bigint[] := array(
     select coalesce(_job_of_letter(u.id), u.id) from unnest(members) u (id));
   dependents bigint[];
   returned bigint[];
 begin
+  -- 1. Lock the rows for both of the following steps now, to keep the lock order.
   if not dry_run then
     dependents := _cancelled_dependents(member_jobs);
     perform from done_job d where d.id = any (dependents) order by d.id for update;
@@ -32927,6 +32993,8 @@ begin
       array(select _linked_parent(u.id) from unnest(member_jobs || dependents) u (id)),
       descendants => false);
   end if;
+
+  -- 2. Redrive or replay the batch, and collect the jobs that have returned.
   for job_id, outcome in select * from _change_dead_batch(action, filter, ids, dry_run) loop
     if outcome in ('redriven', 'replayed') then
       returned := array_append(returned, member_jobs[array_position(members, job_id)]);
@@ -32934,15 +33002,21 @@ begin
     return next;
   end loop;
 
+  -- 3. Restore their dependents. The nearest come first, so a restored job counts as a live
+  -- prerequisite of the later ones. A dry run reports at most 1,000.
   foreach job_id in array _cancelled_dependents(returned, case when dry_run then 1000 end) loop
     select case
+      -- restore_job would raise an error for a dropped queue or an ended parent.
       when not exists (select from queue q where q.id = d.queue_id and q.current offset 0)
         then 'queue dropped'
+      -- The parent's link is gone, or the parent is dead and does not return with this batch.
       when d.parent_id is not null and _linked_parent(d.id) is null
         or d.parent_id <> all (returned)
           and exists (select from dead_job p where p.id = d.parent_id offset 0)
         then 'parent ended'
+      -- A dry run does not examine dedup keys.
       when dry_run then case when _is_superseded(d.id) then 'duplicate' else 'restored' end
+      -- Restore the job only if one of its prerequisites is live.
       when exists (
         select from link l, lateral (select from job j where j.id = l.on_id offset 0) p
         where l.job_id = d.id)
@@ -33975,10 +34049,8 @@ comment on function _count_declined_lock is 'Private: adds one to _declined_lock
 --
 -- Locks:  none.
 -- Raises: nothing.
--- Notes:  No index orders groups by size. It visits 1,000 groups of job_line and of job_place, and
---         adds the 100 most frequent groups of two samples. About 500 pages of the table show a
---         large group wherever its key and its jobs sort. The ends of the lanes show a parked
---         backlog even if other queues fill the table. A table of about 100,000 jobs is read whole.
+-- Notes:  No index orders groups by size, so it combines the first keys of the queue with the 100
+--         most frequent groups of each of two samples.
 create or replace function _candidate_groups(queue_id bigint, tail timestamptz)
 returns table (keys text[], complete boolean)
 language plpgsql
@@ -33990,14 +34062,16 @@ set enable_bitmapscan = off
 set jit = off
 as $$
 declare
-  most constant integer := 1000;
+  scan_limit constant integer := 1000;
   pages constant bigint := pg_relation_size('job') / current_setting('block_size')::integer;
 begin
-  with recursive line (key, idx) as (
+  -- 1. List the first keys of job_line and of job_place, reading one entry per group. A key beyond
+  -- scan_limit shows that the list is incomplete.
+  with recursive line_keys (key, idx) as (
     select '' collate "C", 0
     union all
     select x.group_key, l.idx + 1
-    from line l
+    from line_keys l
     cross join lateral (
       select j.group_key from job j
       where _queue_of(j.lane_id) = queue_id and j.group_key > l.key
@@ -34005,12 +34079,12 @@ begin
       order by j.group_key
       limit 1
     ) x
-    where l.idx <= most
-  ), holding (key, idx) as (
+    where l.idx <= scan_limit
+  ), holder_keys (key, idx) as (
     select '' collate "C", 0
     union all
     select x.group_key, h.idx + 1
-    from holding h
+    from holder_keys h
     cross join lateral (
       select j.group_key from job j
       where _queue_of(j.lane_id) = queue_id and j.group_key > h.key
@@ -34018,16 +34092,17 @@ begin
       order by j.group_key
       limit 1
     ) x
-    where h.idx <= most
+    where h.idx <= scan_limit
   )
-  select array_agg(v.key), max(v.idx) <= most into keys, complete
-  from (select * from line union all select * from holding) v
+  select array_agg(v.key), max(v.idx) <= scan_limit into keys, complete
+  from (select * from line_keys union all select * from holder_keys) v
   where v.idx > 0;
   if keys is null then
     return query select '{}'::text[], true;
     return;
   end if;
 
+  -- 2. Add the samples, and rank all keys by their frequency in them.
   return query
   select array_agg(g.key collate "default" order by g.sampled desc, g.at_end desc, g.key), complete
   from (
@@ -34036,6 +34111,9 @@ begin
       select u.key collate "C", 0, 0 from unnest(keys) u (key)
       union all
       (
+        -- About 500 pages of the table show a large group wherever its key and its jobs sort. A
+        -- table of up to 8,000 pages, or about 100,000 jobs, is read whole. The fixed seed makes
+        -- repeated calls agree.
         select j.group_key, count(*), 0
         from job j
           tablesample system (case when pages <= 8000 then 100 else 100.0 * 500 / pages end)
@@ -34046,6 +34124,8 @@ begin
       )
       union all
       (
+        -- Parked jobs sort last in their lane. The ends of the lanes therefore show a parked
+        -- backlog even if other queues fill the table.
         select e.group_key, 0, count(*)
         from (
           select last.group_key
@@ -34057,9 +34137,9 @@ begin
             select j.group_key from job j
             where j.lane_id = l.id and j.lane_id > 0 and j.run_at >= tail
             order by j.run_at desc, j.id desc
-            limit most
+            limit scan_limit
           ) last
-          limit 10 * most
+          limit 10 * scan_limit
         ) e
         where e.group_key is not null
         group by 1 order by 3 desc, 1
@@ -34138,9 +34218,7 @@ comment on function _explain_backlog is 'Private: returns how many due jobs prec
 --
 -- Locks:  none.
 -- Raises: nothing.
--- Notes:  Follows the order of _next_in_groups. Jobs with unmet prerequisites do not count, because
---         a claim parks them first. Up to 1,000 such or suspended jobs are skipped in each state.
---         An exhausted rate is no reason if the group's pause outlasts it.
+-- Notes:  Follows the order of _next_in_groups.
 create or replace function _explain_group(target queue, subject job, clock timestamptz)
 returns table (reason text, detail text, blocking_job_id bigint, until timestamptz)
 language plpgsql
@@ -34156,6 +34234,7 @@ declare
   limits record;
   ahead bigint[];
 begin
+  -- 1. Report the reasons that stop the whole group.
   return query
   select 'blocked group',
     format('dead job %s blocks the group until it is redriven, discarded or unblocked', d.id),
@@ -34171,6 +34250,8 @@ begin
         else 'the group is paused' end,
       null::bigint, nullif(limits.paused_until, 'infinity');
   end if;
+  -- held_until is the later of the ends of the pause and of the exhausted rate. The rate is no
+  -- reason if the pause outlasts it.
   if limits.held_until is distinct from limits.paused_until then
     return query select 'group rate limit',
       format('the group has reached its rate limit of %s per %s',
@@ -34181,10 +34262,13 @@ begin
     return;
   end if;
 
+  -- 2. Find the jobs that have the group's slots or will get them next. Jobs with unmet
+  -- prerequisites do not count, because a claim parks them first.
   ahead := array(
-    select m.id
+    select candidate.id
     from (
-      select j.id, j.lease_until is not null as leased, _has_started(j.token) as begun,
+      -- The slot holders. One that is running or not due counts whatever its prerequisites.
+      select j.id, j.lease_until is not null as leased, _has_started(j.token) as started,
         coalesce(j.resume_at, j.run_at) as due
       from job j
       where _queue_of(j.lane_id) = target.id
@@ -34195,6 +34279,7 @@ begin
           or not _needs_evaluation(j.linked, j.children)
           or not exists (select from _explain_links(j.id, j.waits_for, j.on_dead)))
       union all
+      -- The first jobs in each other state. Only queued jobs are known to lie above the tail.
       select first.id, false,
         _has_started(first.token) and state.turn <> _turn_parked_group(), first.due
       from (
@@ -34212,17 +34297,22 @@ begin
             and j.turn <> _turn_holds_slot()
             and coalesce(j.resume_at, j.run_at) between state.since and clock
           order by due, j.id
+          -- The conditions below can skip up to 1,000 jobs, which bounds the cost of the call.
           limit limits.slots + 1000
         ) x
+        -- A queued job that is suspended or not due takes no slot. An expired job takes one only if
+        -- its death will block the group.
         where (x.turn <> _turn_queued() or x.run_at <= clock)
           and (x.expires_at is null or x.expires_at > clock or target.dead_group = 'block')
           and (not _needs_evaluation(x.linked, x.children)
             or not exists (select from _explain_links(x.id, x.waits_for, x.on_dead)))
         limit limits.slots
       ) first
-    ) m
-    order by m.leased desc, m.begun desc, m.due, m.id
+    ) candidate
+    order by candidate.leased desc, candidate.started desc, candidate.due, candidate.id
     limit limits.slots);
+
+  -- 3. The job waits for its group if other jobs take all slots.
   if cardinality(ahead) = limits.slots and subject.id <> all (ahead) then
     return query select 'group',
       format('job %s is ahead in the group, and group_limit is %s%s', ahead[1], limits.slots,
@@ -34292,8 +34382,7 @@ comment on function _explain_limits is 'Private: returns the limits that a queue
 --
 -- Locks:  none.
 -- Raises: nothing.
--- Notes:  Follows _has_unmet_deps, but reads only the link to waits_for and 1,000 others. A live
---         prerequisite comes first, because on_dead applies only after all of them have ended.
+-- Notes:  Follows _has_unmet_deps, but reads only the link to waits_for and about 1,000 others.
 create or replace function _explain_links(job_id bigint, waits_for bigint, on_dead text)
 returns table (reason text, detail text, blocking_job_id bigint, until timestamptz)
 language plpgsql
@@ -34310,6 +34399,8 @@ declare
   scanned integer := 0;
 begin
   for edge in
+    -- The link to waits_for comes first, because the limit below could omit it. Both queries negate
+    -- on_id to match the index link_of.
     select l.on_id, l.child, l.outcome
     from link l where l.job_id = _explain_links.job_id and -l.on_id = -waits_for
     union all
@@ -34319,11 +34410,14 @@ begin
     )
   loop
     scanned := scanned + 1;
+    -- A live prerequisite takes precedence, because on_dead applies only after all have ended. The
+    -- link of an acked dependency has no outcome either, so look for the job.
     if edge.outcome is null and exists (select from job j where j.id = edge.on_id) then
       return query select case when edge.child then 'children' else 'dependency' end,
         format('job %s must end first', edge.on_id), edge.on_id, null::timestamptz;
       return;
     elsif edge.outcome <> 'acked' and coalesce(on_dead <> 'run', not edge.child) then
+      -- The failure matters unless on_dead is run, which is the default for a child.
       failed_id := coalesce(failed_id, edge.on_id);
     end if;
   end loop;
@@ -34331,8 +34425,10 @@ begin
     return query select 'failed dependency',
       format('job %s did not succeed, so %s (%s)', failed_id,
         case
+          -- A job that is already held has the failed prerequisite in waits_for.
           when on_dead is distinct from 'hold' and waits_for is distinct from failed_id
             then 'a claim will cancel this job'
+          -- Mention a redrive only if the failed job is still stored or has a dead letter.
           when exists (select from _stored_job(failed_id, _now())) or exists (
             select from link l
             where l.on_id = failed_id and l.on_id > 0 and _is_letter_link(l.child, l.outcome))
@@ -34342,6 +34438,7 @@ begin
         split_part(_failure_of(job_id, failed_id), e'\n', 1)),
       failed_id, null::timestamptz;
   elsif scanned > 1000 then
+    -- The links that were not read may include an unmet prerequisite.
     return query select 'unchecked',
       'a claim must check the job''s children and dependencies, of which there are 1000 or more',
       null::bigint, null::timestamptz;
@@ -34355,9 +34452,6 @@ comment on function _explain_links is 'Private: returns the child or dependency 
 --
 -- Locks:  none.
 -- Raises: nothing.
--- Notes:  The next job is the first that is due, or else the one that will be due first. It is
---         chosen from 1,000 jobs in each state. If it waits for a job of the group that is not
---         running, the reason is that of this other job.
 create or replace function _explain_next_in_group(
   queue_id bigint,
   key text,
@@ -34376,6 +34470,7 @@ as $$
 declare
   subject bigint;
 begin
+  -- 1. Choose the next job among 1,000 in each state. Running jobs do not count.
   select x.id into subject
   from (
     (
@@ -34404,25 +34499,32 @@ begin
       limit 1000
     ) first
   ) x
+  -- Prefer the jobs that are due, which include those parked for a slot, and then the one that will
+  -- be due first. Among the due jobs, unevaluated ones come last: a claim may park them.
   order by case when x.turn = _turn_parked_group() then clock else greatest(x.run_at, clock) end,
     _needs_evaluation(x.linked, x.children) is true, coalesce(x.resume_at, x.run_at), x.id
   limit 1;
 
+  -- 2. Explain that job. If it waits for a job of the group that is not running, the second pass
+  -- explains that job instead.
   for step in 1..2 loop
     exit when subject is null;
     select e.reason, e.detail,
+      -- These reasons concern the queue or the group, and no single job.
       case when e.reason in ('paused', 'group paused', 'group rate limit', 'max running',
           'rate limit', 'no live worker') then null
         else coalesce(e.blocking_job_id, subject) end,
       e.until
     into reason, detail, blocking_job_id, until
     from explain_job(subject) with ordinality e
+    -- A pause or a blocking dead job takes precedence over the order of explain_job.
     order by e.reason in ('paused', 'blocked group', 'group paused') desc, e.ordinality
     limit 1;
     select j.id into subject
     from job j
     where j.id = blocking_job_id and reason = 'group' and (j.lease_until > clock) is not true;
   end loop;
+  -- A job that only waits for its turn in the queue gives no row, and neither does a null reason.
   if reason not in ('ready', 'backlog') then
     return next;
   end if;
@@ -34671,7 +34773,6 @@ $comment$;
 --
 -- Locks:  none.
 -- Raises: 22023 if job_id is null or n is not between 1 and 1000.
--- Notes:  Alternates between the two directions, so that many children cannot displace the parent.
 create or replace function job_links(job_id bigint, n integer default 100)
 returns setof job_link
 language plpgsql
@@ -34684,7 +34785,7 @@ set enable_bitmapscan = off
 set jit = off
 as $$
 declare
-  nodes bigint[] := array[job_id];
+  reached bigint[] := array[job_id];
   edges job_link[] := '{}'::job_link[];
   edge job_link;
 begin
@@ -34693,36 +34794,41 @@ begin
     raise exception 'n must be between 1 and 1000'
       using errcode = '22023', detail = format('n = %s', n);
   end if;
+  -- Each pass adds the links of one job, and appends the jobs at their other ends to `reached`.
   for i in 1..n loop
-    exit when i > cardinality(nodes) or cardinality(edges) = n;
+    exit when i > cardinality(reached) or cardinality(edges) = n;
     for edge in
       select e.job_id, e.on_id, case when e.child then 'child' else 'dependency' end
       from (
         (
+          -- The parent and the dependents. Tombstones and the links of dead letters are internal.
           select l.job_id, l.on_id, l.child, row_number() over (order by l.job_id) as rank
           from link l
-          where l.on_id = nodes[i] and l.on_id > 0 and l.job_id <> _tombstone()
+          where l.on_id = reached[i] and l.on_id > 0 and l.job_id <> _tombstone()
             and not _is_letter_link(l.child, l.outcome)
           order by l.job_id
           limit n
         )
         union all
         (
+          -- The children and the dependencies.
           select l.job_id, l.on_id, l.child, row_number() over (order by -l.on_id)
           from link l
-          where l.job_id = nodes[i] and l.job_id <> _tombstone()
+          where l.job_id = reached[i] and l.job_id <> _tombstone()
             and not _is_letter_link(l.child, l.outcome)
           order by -l.on_id
           limit n
         )
       ) e
-      where not array[e.job_id, e.on_id] && nodes[1:i - 1]
+      -- An earlier pass has added the links to the jobs before this one.
+      where not array[e.job_id, e.on_id] && reached[1:i - 1]
+      -- Alternate between the two directions, so that many children cannot displace the parent.
       order by e.rank, e.job_id
       limit n - cardinality(edges)
     loop
       edges := edges || edge;
-      nodes := nodes
-        || array(select u from unnest(array[edge.job_id, edge.waits_for]) u where u <> all (nodes));
+      reached := reached || array(
+        select u from unnest(array[edge.job_id, edge.waits_for]) u where u <> all (reached));
     end loop;
   end loop;
   return query select * from unnest(edges);
@@ -34751,9 +34857,6 @@ $comment$;
 --
 -- Locks:  none.
 -- Raises: JQ001 no such queue; 22023 for null or an argument out of range.
--- Notes:  Each round of the ranking reads about 50,000 jobs, divided among the groups that exceeded
---         the previous round's share. The order of _candidate_groups decides between those that
---         exceed the last one.
 create or replace function largest_groups(
   queue text,
   n integer default 10,
@@ -34788,32 +34891,40 @@ declare
   sizes bigint[];
   share integer := 0;
   next_share integer;
-  large integer;
+  large_groups integer;
 begin
   if (n between 1 and 100) is not true then
     raise exception 'n must be between 1 and 100'
       using errcode = '22023', detail = format('n = %s', n);
   end if;
   perform _check_bound(bound);
+
+  -- 1. Rank the candidates without counting all their jobs. Each round divides about 50,000 reads
+  -- among the large groups, which are those that exceeded the previous round's share.
   select * into keys, complete from _candidate_groups(target.id, tail);
-  large := cardinality(keys);
-  sizes := array_fill(1, array[large]);
+  large_groups := cardinality(keys);
+  sizes := array_fill(1, array[large_groups]);
   for round in 1..3 loop
-    exit when large <= n;
-    next_share := 50000 / large;
+    -- All large groups fit in the result, so step 2 can order them.
+    exit when large_groups <= n;
+    next_share := 50000 / large_groups;
+    -- Too many groups are still large for this round to count further than the previous one.
     exit when next_share <= share;
     sizes := array(
+      -- A size within the previous share is exact. One more job shows that a group exceeds a share.
       select case when g.size <= share then g.size
         else (select s.jobs from _group_size(target.id, g.key, next_share + 1, tail, clock) s) end
       from unnest(keys, sizes) with ordinality g (key, size, rank)
       order by g.rank);
     share := next_share;
-    large := (select count(*)::integer from unnest(sizes) size where size > share);
+    large_groups := (select count(*)::integer from unnest(sizes) size where size > share);
   end loop;
 
+  -- 2. Count the n largest groups up to `bound`, and explain each. The order of _candidate_groups
+  -- decides between the groups that exceeded the last share.
   return query
   select g.key, least(s.jobs, bound), least(s.running, bound), s.jobs <= bound,
-    not complete or large > n, e.reason, e.detail, e.blocking_job_id, e.until
+    not complete or large_groups > n, e.reason, e.detail, e.blocking_job_id, e.until
   from (
     select * from unnest(keys, sizes) with ordinality u (key, size, rank)
     order by u.size desc, u.rank
@@ -41938,8 +42049,7 @@ comment on function _evaluate_lane_heads is 'Private: evaluates the dependencies
 -- Locks:  none.
 -- Raises: nothing.
 -- Notes:  A faster form of _next_in_groups for the common case: a group that has only queued jobs
---         and is not blocked runs its first job. Other groups use _next_in_groups.
---         The first test reads backward, because the entries of finished jobs precede the others.
+--         and is not blocked runs its first job.
 create or replace function _first_in_groups(
   target queue,
   groups text[],
@@ -41956,16 +42066,21 @@ set enable_bitmapscan = off
 set jit = off
 as $$
 declare
+  -- One element for each group, which is null unless the common case applies.
   heads constant tid[] := array(
     select
+      -- The group has no unparked or parked job. The scan reads backward, because the entries of
+      -- finished jobs precede the others; `offset 0` keeps the planner from discarding that order.
       case when not exists (
           select from job j
           where _queue_of(j.lane_id) = target.id
             and j.group_key = g.key
             and j.turn > _turn_holds_slot()
+            -- Repeats the predicate of job_line, so that the planner can use that index.
             and j.turn <> _turn_holds_slot()
           order by j.turn desc, coalesce(j.resume_at, j.run_at) desc, j.id desc
           offset 0)
+        -- It has no slot holder.
         and not exists (
           select from job j
           where _queue_of(j.lane_id) = target.id
@@ -41973,6 +42088,8 @@ declare
             and j.turn = _turn_holds_slot()
             and j.run_at >= tail
           offset 0)
+        -- No dead job blocks it. The inner subquery runs once, and saves the lookup for each group
+        -- if no group of the queue is blocked.
         and not exists (
           select from dead_job d
           where exists (select from dead_job x where x.queue_id = target.id and x.blocks)
@@ -41981,6 +42098,7 @@ declare
             and d.blocks
           offset 0)
       then (
+        -- The first queued job that is due. If it is unevaluated, no later job may overtake it.
         select case when not _needs_evaluation(j.linked, j.children) then j.ctid end
         from job j
         where _queue_of(j.lane_id) = target.id
@@ -41989,6 +42107,7 @@ declare
           and coalesce(j.resume_at, j.run_at) >= tail
           and coalesce(j.resume_at, j.run_at) <= clock
           and j.run_at <= clock
+          -- An expired job keeps its position only if its death will block the group.
           and (j.expires_at is null or j.expires_at > clock or target.dead_group = 'block')
         order by coalesce(j.resume_at, j.run_at), j.id
         limit 1
@@ -41998,6 +42117,7 @@ begin
   if array_position(heads, null) is null then
     return heads;
   end if;
+  -- _next_in_groups decides for the other groups, with a share of one job each.
   return array_remove(heads, null) || _next_in_groups(
     target, array(select u.key from unnest(groups, heads) u (key, first) where u.first is null),
     array_fill(1, array[cardinality(array_positions(heads, null))]), tail, clock, null);
@@ -42169,18 +42289,12 @@ comment on function _lock_group_batch is 'Private: locks up to n consecutive run
 -- Raises: nothing.
 -- Notes:  Returns ctids instead of ids, because a replaced job keeps its id but can change its
 --         group.
---         Jobs that have run before come first, because other jobs may wait for them. The rest
---         follow in group order. The following jobs occupy a slot but are not returned:
---         * a slot holder that is not due;
---         * an expired job, if its death will block the group.
---         A job that is parked for a slot, was unparked for a time after `clock`, or has
---         unevaluated dependencies `stops` its group: neither it nor a later job is returned. A row
---         lock can leave a job in these states while later jobs are ready.
 --         If `shares` is not null, it limits the number of jobs from each group.
---         If `run` is not null, a group with a free slot returns a batch of that size, in which
---         null stands for a job that cannot run yet.
---         A group with unlimited slots can have many holders. Only those that have been due
---         longest are read: _holder_lookahead more than the group may return.
+--         If `run` is not null, a group with a free slot returns a batch of up to that many jobs
+--         for claim_group, in which null stands for a job that cannot run yet.
+--         Only candidates that are `ready` are returned, but the others take a slot too. If one
+--         also `stops` its group, no later job is returned. A row lock can leave a job in such a
+--         state while later jobs are ready.
 create or replace function _next_in_groups(
   target queue,
   groups text[],
@@ -42199,20 +42313,25 @@ set enable_bitmapscan = off
 set jit = off
 as $$
 declare
-  heads constant tid[] := array(
-    select case when heads.ready then heads.ctid end
+  next_jobs constant tid[] := array(
+    select case when chosen.ready then chosen.ctid end
     from unnest(groups, shares) g (key, share)
+    -- 1. Count the group's free slots. The slot of a holder without a lease counts as free, because
+    -- that holder is a candidate in step 2.
     cross join lateral (
-      select array_agg(holder.ctid) filter (where holder.waits) as waiting,
-        target.group_limit - coalesce(sum(holder.slots) filter (where not holder.waits), 0) as free
+      select array_agg(holder.ctid) filter (where holder.unleased) as unleased_holders,
+        target.group_limit - coalesce(sum(holder.slots) filter (where not holder.unleased), 0)
+          as free
       from (
         (
-          select j.ctid, j.lease_until is null as waits, 1 as slots
+          select j.ctid, j.lease_until is null as unleased, 1 as slots
           from job j
           where _queue_of(j.lane_id) = target.id
             and j.group_key = g.key
             and j.turn = _turn_holds_slot()
             and j.run_at >= tail
+            -- A group with unlimited slots needs no count, and can have many holders. Read only
+            -- those without a lease that have been due longest.
             and j.run_at <= case target.group_limit when unlimited() then clock else 'infinity' end
             and (j.lease_until is null or target.group_limit < unlimited())
           order by j.run_at
@@ -42220,32 +42339,41 @@ declare
             when unlimited() then coalesce(run, g.share) + _holder_lookahead()::bigint end
         )
         union all
-        select null, false, target.group_limit
+        -- A dead job that blocks the group takes all slots. The subquery runs once, and saves the
+        -- lookup for each group if no group of the queue is blocked.
+        select null, false as unleased, target.group_limit as slots
         from dead_job d
         where exists (select from dead_job x where x.queue_id = target.id and x.blocks)
           and d.queue_id = target.id and d.group_key = g.key and d.blocks
       ) holder
     ) slots
+    -- 2. Read the first candidates in each state. job_line is sorted by state before position, so
+    -- each state needs its own scan.
     cross join lateral (
-      select first.ctid, first.ready
+      select ranked.ctid, ranked.ready
       from (
-        select l.ctid, l.ready,
-          bool_or(l.stops) over (order by l.begun desc, l.due, l.id rows unbounded preceding)
-            as stopped
+        select candidate.ctid, candidate.ready,
+          bool_or(candidate.stops) over (
+            order by candidate.started desc, candidate.due, candidate.id rows unbounded preceding
+          ) as stopped
         from (
           (
-            select j.ctid, j.id, _has_started(j.token) as begun,
+            -- Holders between attempts. One that is not ready keeps only its own slot.
+            select j.ctid, j.id, _has_started(j.token) as started,
               coalesce(j.resume_at, j.run_at) as due,
               j.run_at <= clock and not _needs_evaluation(j.linked, j.children) as ready,
               false as stops
             from job j
-            where j.ctid = any (slots.waiting)
+            where j.ctid = any (slots.unleased_holders)
           )
           union all
           (
+            -- Queued jobs that are due. An unevaluated one may be able to run, so no later job may
+            -- overtake it.
             select j.ctid, j.id, _has_started(j.token), coalesce(j.resume_at, j.run_at) as due,
-              not _needs_evaluation(j.linked, j.children) and (j.expires_at <= clock) is not true,
-              _needs_evaluation(j.linked, j.children)
+              not _needs_evaluation(j.linked, j.children)
+                and (j.expires_at <= clock) is not true as ready,
+              _needs_evaluation(j.linked, j.children) as stops
             from job j
             where _queue_of(j.lane_id) = target.id
               and j.group_key = g.key
@@ -42253,17 +42381,22 @@ declare
               and coalesce(j.resume_at, j.run_at) >= tail
               and coalesce(j.resume_at, j.run_at) <= clock
               and j.run_at <= clock
+              -- In this scan and the next two, an expired job counts only if its death will block
+              -- the group.
               and (j.expires_at is null or j.expires_at > clock or target.dead_group = 'block')
             order by due, j.id
+            -- Reading 10 more than the share leaves room for such jobs, which are not returned.
             limit coalesce(run, least(target.group_limit, g.share + 10::bigint))
           )
           union all
           (
+            -- Unparked jobs. They keep their position, which can lie below the tail. One that was
+            -- unparked for a time after `clock` stops the group until then.
             select j.ctid, j.id, _has_started(j.token), coalesce(j.resume_at, j.run_at) as due,
               j.run_at <= clock
                 and not _needs_evaluation(j.linked, j.children)
-                and (j.expires_at <= clock) is not true,
-              j.run_at > clock or _needs_evaluation(j.linked, j.children)
+                and (j.expires_at <= clock) is not true as ready,
+              j.run_at > clock or _needs_evaluation(j.linked, j.children) as stops
             from job j
             where _queue_of(j.lane_id) = target.id
               and j.group_key = g.key
@@ -42275,7 +42408,9 @@ declare
           )
           union all
           (
-            select j.ctid, j.id, false, coalesce(j.resume_at, j.run_at) as due, false, true
+            -- Jobs that are parked for a slot. They must be unparked before a later job runs.
+            select j.ctid, j.id, false as started, coalesce(j.resume_at, j.run_at) as due,
+              false as ready, true as stops
             from job j
             where _queue_of(j.lane_id) = target.id
               and j.group_key = g.key
@@ -42284,15 +42419,19 @@ declare
             order by due, j.id
             limit coalesce(run, least(target.group_limit, g.share + 10::bigint))
           )
-        ) l
-        order by l.begun desc, l.due, l.id
+        ) candidate
+        -- 3. Give the free slots to the first candidates. Started jobs come first, because other
+        -- jobs may wait for them. A batch needs only one free slot.
+        order by candidate.started desc, candidate.due, candidate.id
         limit case when slots.free > 0 then coalesce(run, slots.free) else 0 end
-      ) first
-      where not first.stopped and (first.ready or run is not null)
+      ) ranked
+      -- 4. Omit the first job that stops the group, and all later ones. A batch keeps the other
+      -- jobs that are not ready, so that the caller can end it there.
+      where not ranked.stopped and (ranked.ready or run is not null)
       limit g.share
-    ) heads);
+    ) chosen);
 begin
-  return case when run is null then array_remove(heads, null) else heads end;
+  return case when run is null then array_remove(next_jobs, null) else next_jobs end;
 end
 $$;
 

@@ -3,8 +3,7 @@
 -- Locks:  none.
 -- Raises: nothing.
 -- Notes:  A faster form of _next_in_groups for the common case: a group that has only queued jobs
---         and is not blocked runs its first job. Other groups use _next_in_groups.
---         The first test reads backward, because the entries of finished jobs precede the others.
+--         and is not blocked runs its first job.
 create or replace function _first_in_groups(
   target queue,
   groups text[],
@@ -21,16 +20,21 @@ set enable_bitmapscan = off
 set jit = off
 as $$
 declare
+  -- One element for each group, which is null unless the common case applies.
   heads constant tid[] := array(
     select
+      -- The group has no unparked or parked job. The scan reads backward, because the entries of
+      -- finished jobs precede the others; `offset 0` keeps the planner from discarding that order.
       case when not exists (
           select from job j
           where _queue_of(j.lane_id) = target.id
             and j.group_key = g.key
             and j.turn > _turn_holds_slot()
+            -- Repeats the predicate of job_line, so that the planner can use that index.
             and j.turn <> _turn_holds_slot()
           order by j.turn desc, coalesce(j.resume_at, j.run_at) desc, j.id desc
           offset 0)
+        -- It has no slot holder.
         and not exists (
           select from job j
           where _queue_of(j.lane_id) = target.id
@@ -38,6 +42,8 @@ declare
             and j.turn = _turn_holds_slot()
             and j.run_at >= tail
           offset 0)
+        -- No dead job blocks it. The inner subquery runs once, and saves the lookup for each group
+        -- if no group of the queue is blocked.
         and not exists (
           select from dead_job d
           where exists (select from dead_job x where x.queue_id = target.id and x.blocks)
@@ -46,6 +52,7 @@ declare
             and d.blocks
           offset 0)
       then (
+        -- The first queued job that is due. If it is unevaluated, no later job may overtake it.
         select case when not _needs_evaluation(j.linked, j.children) then j.ctid end
         from job j
         where _queue_of(j.lane_id) = target.id
@@ -54,6 +61,7 @@ declare
           and coalesce(j.resume_at, j.run_at) >= tail
           and coalesce(j.resume_at, j.run_at) <= clock
           and j.run_at <= clock
+          -- An expired job keeps its position only if its death will block the group.
           and (j.expires_at is null or j.expires_at > clock or target.dead_group = 'block')
         order by coalesce(j.resume_at, j.run_at), j.id
         limit 1
@@ -63,6 +71,7 @@ begin
   if array_position(heads, null) is null then
     return heads;
   end if;
+  -- _next_in_groups decides for the other groups, with a share of one job each.
   return array_remove(heads, null) || _next_in_groups(
     target, array(select u.key from unnest(groups, heads) u (key, first) where u.first is null),
     array_fill(1, array[cardinality(array_positions(heads, null))]), tail, clock, null);

@@ -4,18 +4,12 @@
 -- Raises: nothing.
 -- Notes:  Returns ctids instead of ids, because a replaced job keeps its id but can change its
 --         group.
---         Jobs that have run before come first, because other jobs may wait for them. The rest
---         follow in group order. The following jobs occupy a slot but are not returned:
---         * a slot holder that is not due;
---         * an expired job, if its death will block the group.
---         A job that is parked for a slot, was unparked for a time after `clock`, or has
---         unevaluated dependencies `stops` its group: neither it nor a later job is returned. A row
---         lock can leave a job in these states while later jobs are ready.
 --         If `shares` is not null, it limits the number of jobs from each group.
---         If `run` is not null, a group with a free slot returns a batch of that size, in which
---         null stands for a job that cannot run yet.
---         A group with unlimited slots can have many holders. Only those that have been due
---         longest are read: _holder_lookahead more than the group may return.
+--         If `run` is not null, a group with a free slot returns a batch of up to that many jobs
+--         for claim_group, in which null stands for a job that cannot run yet.
+--         Only candidates that are `ready` are returned, but the others take a slot too. If one
+--         also `stops` its group, no later job is returned. A row lock can leave a job in such a
+--         state while later jobs are ready.
 create or replace function _next_in_groups(
   target queue,
   groups text[],
@@ -34,20 +28,25 @@ set enable_bitmapscan = off
 set jit = off
 as $$
 declare
-  heads constant tid[] := array(
-    select case when heads.ready then heads.ctid end
+  next_jobs constant tid[] := array(
+    select case when chosen.ready then chosen.ctid end
     from unnest(groups, shares) g (key, share)
+    -- 1. Count the group's free slots. The slot of a holder without a lease counts as free, because
+    -- that holder is a candidate in step 2.
     cross join lateral (
-      select array_agg(holder.ctid) filter (where holder.waits) as waiting,
-        target.group_limit - coalesce(sum(holder.slots) filter (where not holder.waits), 0) as free
+      select array_agg(holder.ctid) filter (where holder.unleased) as unleased_holders,
+        target.group_limit - coalesce(sum(holder.slots) filter (where not holder.unleased), 0)
+          as free
       from (
         (
-          select j.ctid, j.lease_until is null as waits, 1 as slots
+          select j.ctid, j.lease_until is null as unleased, 1 as slots
           from job j
           where _queue_of(j.lane_id) = target.id
             and j.group_key = g.key
             and j.turn = _turn_holds_slot()
             and j.run_at >= tail
+            -- A group with unlimited slots needs no count, and can have many holders. Read only
+            -- those without a lease that have been due longest.
             and j.run_at <= case target.group_limit when unlimited() then clock else 'infinity' end
             and (j.lease_until is null or target.group_limit < unlimited())
           order by j.run_at
@@ -55,32 +54,41 @@ declare
             when unlimited() then coalesce(run, g.share) + _holder_lookahead()::bigint end
         )
         union all
-        select null, false, target.group_limit
+        -- A dead job that blocks the group takes all slots. The subquery runs once, and saves the
+        -- lookup for each group if no group of the queue is blocked.
+        select null, false as unleased, target.group_limit as slots
         from dead_job d
         where exists (select from dead_job x where x.queue_id = target.id and x.blocks)
           and d.queue_id = target.id and d.group_key = g.key and d.blocks
       ) holder
     ) slots
+    -- 2. Read the first candidates in each state. job_line is sorted by state before position, so
+    -- each state needs its own scan.
     cross join lateral (
-      select first.ctid, first.ready
+      select ranked.ctid, ranked.ready
       from (
-        select l.ctid, l.ready,
-          bool_or(l.stops) over (order by l.begun desc, l.due, l.id rows unbounded preceding)
-            as stopped
+        select candidate.ctid, candidate.ready,
+          bool_or(candidate.stops) over (
+            order by candidate.started desc, candidate.due, candidate.id rows unbounded preceding
+          ) as stopped
         from (
           (
-            select j.ctid, j.id, _has_started(j.token) as begun,
+            -- Holders between attempts. One that is not ready keeps only its own slot.
+            select j.ctid, j.id, _has_started(j.token) as started,
               coalesce(j.resume_at, j.run_at) as due,
               j.run_at <= clock and not _needs_evaluation(j.linked, j.children) as ready,
               false as stops
             from job j
-            where j.ctid = any (slots.waiting)
+            where j.ctid = any (slots.unleased_holders)
           )
           union all
           (
+            -- Queued jobs that are due. An unevaluated one may be able to run, so no later job may
+            -- overtake it.
             select j.ctid, j.id, _has_started(j.token), coalesce(j.resume_at, j.run_at) as due,
-              not _needs_evaluation(j.linked, j.children) and (j.expires_at <= clock) is not true,
-              _needs_evaluation(j.linked, j.children)
+              not _needs_evaluation(j.linked, j.children)
+                and (j.expires_at <= clock) is not true as ready,
+              _needs_evaluation(j.linked, j.children) as stops
             from job j
             where _queue_of(j.lane_id) = target.id
               and j.group_key = g.key
@@ -88,17 +96,22 @@ declare
               and coalesce(j.resume_at, j.run_at) >= tail
               and coalesce(j.resume_at, j.run_at) <= clock
               and j.run_at <= clock
+              -- In this scan and the next two, an expired job counts only if its death will block
+              -- the group.
               and (j.expires_at is null or j.expires_at > clock or target.dead_group = 'block')
             order by due, j.id
+            -- Reading 10 more than the share leaves room for such jobs, which are not returned.
             limit coalesce(run, least(target.group_limit, g.share + 10::bigint))
           )
           union all
           (
+            -- Unparked jobs. They keep their position, which can lie below the tail. One that was
+            -- unparked for a time after `clock` stops the group until then.
             select j.ctid, j.id, _has_started(j.token), coalesce(j.resume_at, j.run_at) as due,
               j.run_at <= clock
                 and not _needs_evaluation(j.linked, j.children)
-                and (j.expires_at <= clock) is not true,
-              j.run_at > clock or _needs_evaluation(j.linked, j.children)
+                and (j.expires_at <= clock) is not true as ready,
+              j.run_at > clock or _needs_evaluation(j.linked, j.children) as stops
             from job j
             where _queue_of(j.lane_id) = target.id
               and j.group_key = g.key
@@ -110,7 +123,9 @@ declare
           )
           union all
           (
-            select j.ctid, j.id, false, coalesce(j.resume_at, j.run_at) as due, false, true
+            -- Jobs that are parked for a slot. They must be unparked before a later job runs.
+            select j.ctid, j.id, false as started, coalesce(j.resume_at, j.run_at) as due,
+              false as ready, true as stops
             from job j
             where _queue_of(j.lane_id) = target.id
               and j.group_key = g.key
@@ -119,14 +134,18 @@ declare
             order by due, j.id
             limit coalesce(run, least(target.group_limit, g.share + 10::bigint))
           )
-        ) l
-        order by l.begun desc, l.due, l.id
+        ) candidate
+        -- 3. Give the free slots to the first candidates. Started jobs come first, because other
+        -- jobs may wait for them. A batch needs only one free slot.
+        order by candidate.started desc, candidate.due, candidate.id
         limit case when slots.free > 0 then coalesce(run, slots.free) else 0 end
-      ) first
-      where not first.stopped and (first.ready or run is not null)
+      ) ranked
+      -- 4. Omit the first job that stops the group, and all later ones. A batch keeps the other
+      -- jobs that are not ready, so that the caller can end it there.
+      where not ranked.stopped and (ranked.ready or run is not null)
       limit g.share
-    ) heads);
+    ) chosen);
 begin
-  return case when run is null then array_remove(heads, null) else heads end;
+  return case when run is null then array_remove(next_jobs, null) else next_jobs end;
 end
 $$;

@@ -2,11 +2,7 @@
 --
 -- Locks:  the job rows, in id order; as _park_dependents and _unpark_dependents.
 -- Raises: 40001 above READ COMMITTED, if a job changed after the snapshot.
--- Notes:  Normally runs at commit. If a job has ended in the meantime, its outcome is copied from
---         its tombstone (see table link) and its dependents are unparked. A job without children or
---         dependencies counts as evaluated and keeps its position in its group.
---         A running parent that a wait woke early keeps children = 0, which _requeue_parents needs.
---         Unlike a job that gains its first child, it has a child from an older transaction.
+-- Notes:  Normally runs at commit, so some of the jobs may have ended since they were linked.
 create or replace function _flag_linked(ids bigint[])
 returns void
 language plpgsql
@@ -20,11 +16,15 @@ as $$
 declare
   alive constant bigint[] := array(
     select j.id from job j where j.id = any (ids) order by j.id for no key update);
-  waiting constant bigint[] := array(
+  -- The jobs that have a child or dependency. They are sorted, so that width_bucket can find an id
+  -- by binary search.
+  to_evaluate constant bigint[] := array(
     select u.id
     from unnest(alive) u (id)
     where exists (
       select from link l where l.job_id = u.id and not _is_letter_link(l.child, l.outcome) offset 0)
+      -- A running parent that a wait woke early keeps children = 0, which _requeue_parents needs.
+      -- Unlike a job that gains its first child, it has a child from an older transaction.
       and not exists (
         select
         from (select j.id from job j
@@ -39,16 +39,24 @@ declare
     order by u.id);
   gone constant bigint[] := array(select unnest(ids) except select unnest(alive));
 begin
+  -- 1. Flag the live jobs. A job in to_evaluate gets a turn, which hides it from the plain claim,
+  -- and becomes unevaluated. A job without prerequisites counts as evaluated and keeps its position
+  -- in its group.
   update job j
   set linked = true,
-    turn = case when j.id = waiting[width_bucket(j.id, waiting)]
+    turn = case when j.id = to_evaluate[width_bucket(j.id, to_evaluate)]
       then coalesce(j.turn, _turn_queued()) else j.turn end,
-    children = case when j.id = waiting[width_bucket(j.id, waiting)] then null
+    children = case when j.id = to_evaluate[width_bucket(j.id, to_evaluate)] then null
       else coalesce(j.children, 0) end
   where j.id = any (alive)
+    -- Skip a row only if this transaction has written it and it is already flagged in that way.
+    -- Writing the others makes a deleter with an older snapshot fail instead of missing a link.
     and (j.linked and _written_by_this_xact(j.xmin)
-      and (j.id is distinct from waiting[width_bucket(j.id, waiting)]
+      and (j.id is distinct from to_evaluate[width_bucket(j.id, to_evaluate)]
         or j.turn is not null and j.children is null)) is not true;
+
+  -- 2. A job that has ended could not see the new links. If it failed, copy the outcome from its
+  -- tombstone (see table link). In either case, unpark its dependents.
   if cardinality(gone) > 0 then
     update link l
     set (outcome, error) = (
@@ -60,6 +68,8 @@ begin
       and exists (select from link t where t.job_id = _tombstone() and t.on_id = l.on_id offset 0);
     perform _unpark_dependents(gone);
   end if;
+
+  -- 3. Park the jobs that now have an unfinished prerequisite.
   perform _park_dependents(alive);
 end
 $$;

@@ -3,10 +3,8 @@
 --
 -- Locks:  none.
 -- Raises: nothing.
--- Notes:  No index orders groups by size. It visits 1,000 groups of job_line and of job_place, and
---         adds the 100 most frequent groups of two samples. About 500 pages of the table show a
---         large group wherever its key and its jobs sort. The ends of the lanes show a parked
---         backlog even if other queues fill the table. A table of about 100,000 jobs is read whole.
+-- Notes:  No index orders groups by size, so it combines the first keys of the queue with the 100
+--         most frequent groups of each of two samples.
 create or replace function _candidate_groups(queue_id bigint, tail timestamptz)
 returns table (keys text[], complete boolean)
 language plpgsql
@@ -18,14 +16,16 @@ set enable_bitmapscan = off
 set jit = off
 as $$
 declare
-  most constant integer := 1000;
+  scan_limit constant integer := 1000;
   pages constant bigint := pg_relation_size('job') / current_setting('block_size')::integer;
 begin
-  with recursive line (key, idx) as (
+  -- 1. List the first keys of job_line and of job_place, reading one entry per group. A key beyond
+  -- scan_limit shows that the list is incomplete.
+  with recursive line_keys (key, idx) as (
     select '' collate "C", 0
     union all
     select x.group_key, l.idx + 1
-    from line l
+    from line_keys l
     cross join lateral (
       select j.group_key from job j
       where _queue_of(j.lane_id) = queue_id and j.group_key > l.key
@@ -33,12 +33,12 @@ begin
       order by j.group_key
       limit 1
     ) x
-    where l.idx <= most
-  ), holding (key, idx) as (
+    where l.idx <= scan_limit
+  ), holder_keys (key, idx) as (
     select '' collate "C", 0
     union all
     select x.group_key, h.idx + 1
-    from holding h
+    from holder_keys h
     cross join lateral (
       select j.group_key from job j
       where _queue_of(j.lane_id) = queue_id and j.group_key > h.key
@@ -46,16 +46,17 @@ begin
       order by j.group_key
       limit 1
     ) x
-    where h.idx <= most
+    where h.idx <= scan_limit
   )
-  select array_agg(v.key), max(v.idx) <= most into keys, complete
-  from (select * from line union all select * from holding) v
+  select array_agg(v.key), max(v.idx) <= scan_limit into keys, complete
+  from (select * from line_keys union all select * from holder_keys) v
   where v.idx > 0;
   if keys is null then
     return query select '{}'::text[], true;
     return;
   end if;
 
+  -- 2. Add the samples, and rank all keys by their frequency in them.
   return query
   select array_agg(g.key collate "default" order by g.sampled desc, g.at_end desc, g.key), complete
   from (
@@ -64,6 +65,9 @@ begin
       select u.key collate "C", 0, 0 from unnest(keys) u (key)
       union all
       (
+        -- About 500 pages of the table show a large group wherever its key and its jobs sort. A
+        -- table of up to 8,000 pages, or about 100,000 jobs, is read whole. The fixed seed makes
+        -- repeated calls agree.
         select j.group_key, count(*), 0
         from job j
           tablesample system (case when pages <= 8000 then 100 else 100.0 * 500 / pages end)
@@ -74,6 +78,8 @@ begin
       )
       union all
       (
+        -- Parked jobs sort last in their lane. The ends of the lanes therefore show a parked
+        -- backlog even if other queues fill the table.
         select e.group_key, 0, count(*)
         from (
           select last.group_key
@@ -85,9 +91,9 @@ begin
             select j.group_key from job j
             where j.lane_id = l.id and j.lane_id > 0 and j.run_at >= tail
             order by j.run_at desc, j.id desc
-            limit most
+            limit scan_limit
           ) last
-          limit 10 * most
+          limit 10 * scan_limit
         ) e
         where e.group_key is not null
         group by 1 order by 3 desc, 1

@@ -3,9 +3,7 @@
 --
 -- Locks:  none.
 -- Raises: nothing.
--- Notes:  Follows the order of _next_in_groups. Jobs with unmet prerequisites do not count, because
---         a claim parks them first. Up to 1,000 such or suspended jobs are skipped in each state.
---         An exhausted rate is no reason if the group's pause outlasts it.
+-- Notes:  Follows the order of _next_in_groups.
 create or replace function _explain_group(target queue, subject job, clock timestamptz)
 returns table (reason text, detail text, blocking_job_id bigint, until timestamptz)
 language plpgsql
@@ -21,6 +19,7 @@ declare
   limits record;
   ahead bigint[];
 begin
+  -- 1. Report the reasons that stop the whole group.
   return query
   select 'blocked group',
     format('dead job %s blocks the group until it is redriven, discarded or unblocked', d.id),
@@ -36,6 +35,8 @@ begin
         else 'the group is paused' end,
       null::bigint, nullif(limits.paused_until, 'infinity');
   end if;
+  -- held_until is the later of the ends of the pause and of the exhausted rate. The rate is no
+  -- reason if the pause outlasts it.
   if limits.held_until is distinct from limits.paused_until then
     return query select 'group rate limit',
       format('the group has reached its rate limit of %s per %s',
@@ -46,10 +47,13 @@ begin
     return;
   end if;
 
+  -- 2. Find the jobs that have the group's slots or will get them next. Jobs with unmet
+  -- prerequisites do not count, because a claim parks them first.
   ahead := array(
-    select m.id
+    select candidate.id
     from (
-      select j.id, j.lease_until is not null as leased, _has_started(j.token) as begun,
+      -- The slot holders. One that is running or not due counts whatever its prerequisites.
+      select j.id, j.lease_until is not null as leased, _has_started(j.token) as started,
         coalesce(j.resume_at, j.run_at) as due
       from job j
       where _queue_of(j.lane_id) = target.id
@@ -60,6 +64,7 @@ begin
           or not _needs_evaluation(j.linked, j.children)
           or not exists (select from _explain_links(j.id, j.waits_for, j.on_dead)))
       union all
+      -- The first jobs in each other state. Only queued jobs are known to lie above the tail.
       select first.id, false,
         _has_started(first.token) and state.turn <> _turn_parked_group(), first.due
       from (
@@ -77,17 +82,22 @@ begin
             and j.turn <> _turn_holds_slot()
             and coalesce(j.resume_at, j.run_at) between state.since and clock
           order by due, j.id
+          -- The conditions below can skip up to 1,000 jobs, which bounds the cost of the call.
           limit limits.slots + 1000
         ) x
+        -- A queued job that is suspended or not due takes no slot. An expired job takes one only if
+        -- its death will block the group.
         where (x.turn <> _turn_queued() or x.run_at <= clock)
           and (x.expires_at is null or x.expires_at > clock or target.dead_group = 'block')
           and (not _needs_evaluation(x.linked, x.children)
             or not exists (select from _explain_links(x.id, x.waits_for, x.on_dead)))
         limit limits.slots
       ) first
-    ) m
-    order by m.leased desc, m.begun desc, m.due, m.id
+    ) candidate
+    order by candidate.leased desc, candidate.started desc, candidate.due, candidate.id
     limit limits.slots);
+
+  -- 3. The job waits for its group if other jobs take all slots.
   if cardinality(ahead) = limits.slots and subject.id <> all (ahead) then
     return query select 'group',
       format('job %s is ahead in the group, and group_limit is %s%s', ahead[1], limits.slots,

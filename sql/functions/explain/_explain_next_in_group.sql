@@ -2,9 +2,6 @@
 --
 -- Locks:  none.
 -- Raises: nothing.
--- Notes:  The next job is the first that is due, or else the one that will be due first. It is
---         chosen from 1,000 jobs in each state. If it waits for a job of the group that is not
---         running, the reason is that of this other job.
 create or replace function _explain_next_in_group(
   queue_id bigint,
   key text,
@@ -23,6 +20,7 @@ as $$
 declare
   subject bigint;
 begin
+  -- 1. Choose the next job among 1,000 in each state. Running jobs do not count.
   select x.id into subject
   from (
     (
@@ -51,25 +49,32 @@ begin
       limit 1000
     ) first
   ) x
+  -- Prefer the jobs that are due, which include those parked for a slot, and then the one that will
+  -- be due first. Among the due jobs, unevaluated ones come last: a claim may park them.
   order by case when x.turn = _turn_parked_group() then clock else greatest(x.run_at, clock) end,
     _needs_evaluation(x.linked, x.children) is true, coalesce(x.resume_at, x.run_at), x.id
   limit 1;
 
+  -- 2. Explain that job. If it waits for a job of the group that is not running, the second pass
+  -- explains that job instead.
   for step in 1..2 loop
     exit when subject is null;
     select e.reason, e.detail,
+      -- These reasons concern the queue or the group, and no single job.
       case when e.reason in ('paused', 'group paused', 'group rate limit', 'max running',
           'rate limit', 'no live worker') then null
         else coalesce(e.blocking_job_id, subject) end,
       e.until
     into reason, detail, blocking_job_id, until
     from explain_job(subject) with ordinality e
+    -- A pause or a blocking dead job takes precedence over the order of explain_job.
     order by e.reason in ('paused', 'blocked group', 'group paused') desc, e.ordinality
     limit 1;
     select j.id into subject
     from job j
     where j.id = blocking_job_id and reason = 'group' and (j.lease_until > clock) is not true;
   end loop;
+  -- A job that only waits for its turn in the queue gives no row, and neither does a null reason.
   if reason not in ('ready', 'backlog') then
     return next;
   end if;

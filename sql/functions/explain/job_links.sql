@@ -2,7 +2,6 @@
 --
 -- Locks:  none.
 -- Raises: 22023 if job_id is null or n is not between 1 and 1000.
--- Notes:  Alternates between the two directions, so that many children cannot displace the parent.
 create or replace function job_links(job_id bigint, n integer default 100)
 returns setof job_link
 language plpgsql
@@ -15,7 +14,7 @@ set enable_bitmapscan = off
 set jit = off
 as $$
 declare
-  nodes bigint[] := array[job_id];
+  reached bigint[] := array[job_id];
   edges job_link[] := '{}'::job_link[];
   edge job_link;
 begin
@@ -24,36 +23,41 @@ begin
     raise exception 'n must be between 1 and 1000'
       using errcode = '22023', detail = format('n = %s', n);
   end if;
+  -- Each pass adds the links of one job, and appends the jobs at their other ends to `reached`.
   for i in 1..n loop
-    exit when i > cardinality(nodes) or cardinality(edges) = n;
+    exit when i > cardinality(reached) or cardinality(edges) = n;
     for edge in
       select e.job_id, e.on_id, case when e.child then 'child' else 'dependency' end
       from (
         (
+          -- The parent and the dependents. Tombstones and the links of dead letters are internal.
           select l.job_id, l.on_id, l.child, row_number() over (order by l.job_id) as rank
           from link l
-          where l.on_id = nodes[i] and l.on_id > 0 and l.job_id <> _tombstone()
+          where l.on_id = reached[i] and l.on_id > 0 and l.job_id <> _tombstone()
             and not _is_letter_link(l.child, l.outcome)
           order by l.job_id
           limit n
         )
         union all
         (
+          -- The children and the dependencies.
           select l.job_id, l.on_id, l.child, row_number() over (order by -l.on_id)
           from link l
-          where l.job_id = nodes[i] and l.job_id <> _tombstone()
+          where l.job_id = reached[i] and l.job_id <> _tombstone()
             and not _is_letter_link(l.child, l.outcome)
           order by -l.on_id
           limit n
         )
       ) e
-      where not array[e.job_id, e.on_id] && nodes[1:i - 1]
+      -- An earlier pass has added the links to the jobs before this one.
+      where not array[e.job_id, e.on_id] && reached[1:i - 1]
+      -- Alternate between the two directions, so that many children cannot displace the parent.
       order by e.rank, e.job_id
       limit n - cardinality(edges)
     loop
       edges := edges || edge;
-      nodes := nodes
-        || array(select u from unnest(array[edge.job_id, edge.waits_for]) u where u <> all (nodes));
+      reached := reached || array(
+        select u from unnest(array[edge.job_id, edge.waits_for]) u where u <> all (reached));
     end loop;
   end loop;
   return query select * from unnest(edges);

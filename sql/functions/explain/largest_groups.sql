@@ -2,9 +2,6 @@
 --
 -- Locks:  none.
 -- Raises: JQ001 no such queue; 22023 for null or an argument out of range.
--- Notes:  Each round of the ranking reads about 50,000 jobs, divided among the groups that exceeded
---         the previous round's share. The order of _candidate_groups decides between those that
---         exceed the last one.
 create or replace function largest_groups(
   queue text,
   n integer default 10,
@@ -39,32 +36,40 @@ declare
   sizes bigint[];
   share integer := 0;
   next_share integer;
-  large integer;
+  large_groups integer;
 begin
   if (n between 1 and 100) is not true then
     raise exception 'n must be between 1 and 100'
       using errcode = '22023', detail = format('n = %s', n);
   end if;
   perform _check_bound(bound);
+
+  -- 1. Rank the candidates without counting all their jobs. Each round divides about 50,000 reads
+  -- among the large groups, which are those that exceeded the previous round's share.
   select * into keys, complete from _candidate_groups(target.id, tail);
-  large := cardinality(keys);
-  sizes := array_fill(1, array[large]);
+  large_groups := cardinality(keys);
+  sizes := array_fill(1, array[large_groups]);
   for round in 1..3 loop
-    exit when large <= n;
-    next_share := 50000 / large;
+    -- All large groups fit in the result, so step 2 can order them.
+    exit when large_groups <= n;
+    next_share := 50000 / large_groups;
+    -- Too many groups are still large for this round to count further than the previous one.
     exit when next_share <= share;
     sizes := array(
+      -- A size within the previous share is exact. One more job shows that a group exceeds a share.
       select case when g.size <= share then g.size
         else (select s.jobs from _group_size(target.id, g.key, next_share + 1, tail, clock) s) end
       from unnest(keys, sizes) with ordinality g (key, size, rank)
       order by g.rank);
     share := next_share;
-    large := (select count(*)::integer from unnest(sizes) size where size > share);
+    large_groups := (select count(*)::integer from unnest(sizes) size where size > share);
   end loop;
 
+  -- 2. Count the n largest groups up to `bound`, and explain each. The order of _candidate_groups
+  -- decides between the groups that exceeded the last share.
   return query
   select g.key, least(s.jobs, bound), least(s.running, bound), s.jobs <= bound,
-    not complete or large > n, e.reason, e.detail, e.blocking_job_id, e.until
+    not complete or large_groups > n, e.reason, e.detail, e.blocking_job_id, e.until
   from (
     select * from unnest(keys, sizes) with ordinality u (key, size, rank)
     order by u.size desc, u.rank

@@ -2,7 +2,6 @@
 --
 -- Locks:  as _lock_limits; the group's row in group_setting; as _wake_groups.
 -- Raises: JQ001 no such queue; 22023 for invalid arguments; 25001 above READ COMMITTED.
--- Notes:  A row without limits gets a paused_until in the past, so that a sweep deletes it.
 create or replace function set_group_limits(
   queue text,
   group_key text,
@@ -23,6 +22,7 @@ declare
 begin
   perform _check_caller('set_group_limits');
   perform _require_read_committed('set_group_limits');
+  -- The old limits are not known yet, so any call counts as one that can lift a limit.
   target := _lock_limits(queue, lifting => true);
   perform _require_group_key(group_key);
   perform _check_group_limit('group_limit', group_limit, 10000);
@@ -37,6 +37,8 @@ begin
     null::timestamptz);
 
   if num_nonnulls(group_limit, rate_limit, rate_interval) = 0 then
+    -- The row may also record a pause, so it stays. Without a pause, paused_until gets a time that
+    -- has passed, so that a sweep deletes the row.
     update group_setting s
     set group_limit = null, rate_limit = null, rate_interval = null,
       paused_until = greatest(s.paused_until, _now())
@@ -51,9 +53,11 @@ begin
     where (s.group_limit, s.rate_limit, s.rate_interval)
       is distinct from (excluded.group_limit, excluded.rate_limit, excluded.rate_interval);
   end if;
+  -- Neither statement writes a row whose limits are already the given ones.
   if not found then
     return false;
   end if;
+  -- Jobs that were parked or postponed under the old limits may now be able to run.
   perform _wake_groups(target, group_key);
   return true;
 end

@@ -3,9 +3,8 @@
 --
 -- Locks:  none.
 -- Raises: nothing.
--- Notes:  Reads the next n unclaimed jobs of each lane. A group qualifies if it has more of them
---         than slots, is `large`, or has a slot holder, a blocking dead job or parked jobs. `large`
---         means that at least 100 of the jobs belong to it.
+-- Notes:  Reads only the next n ready jobs of each lane. A group is `large` if at least 100 of them
+--         belong to it.
 create or replace function _backlogged_groups(
   target queue,
   n integer,
@@ -25,6 +24,7 @@ begin
   return query
   select g.key, g.ready >= 100
   from (
+    -- 1. Count those jobs by group. A holder between attempts is ready but has its slot already.
     select r.group_key collate "C" as key, count(*) as ready,
       bool_or(r.turn <> _turn_holds_slot()) as needs_slot
     from (select distinct l.id from lane l
@@ -41,12 +41,15 @@ begin
       order by j.run_at, j.id
       limit n
     ) r
+    -- This also omits the jobs whose turn is null, which have no group.
     where not _is_parked(r.turn)
     group by 1
     order by max(r.lane_id) desc, min(r.run_at)
   ) g
+  -- 2. Keep a group if it has more ready jobs than slots, or is large.
   where g.ready > target.group_limit
     or g.ready >= 100
+    -- Also keep it if a holder is running or not due, or has a slot that another job may need.
     or exists (
       select from job h
       where _queue_of(h.lane_id) = target.id
@@ -55,10 +58,12 @@ begin
         and h.run_at >= tail
         and (g.needs_slot or h.lease_until is not null or h.run_at > clock)
       offset 0)
+    -- A dead job can block a group that has no holder.
     or exists (
       select from dead_job d
       where d.queue_id = target.id and d.group_key = g.key and d.blocks
       offset 0)
+    -- A parked job stops the later jobs of its group, even if a slot is free.
     or g.needs_slot and exists (
       select from job w
       where _queue_of(w.lane_id) = target.id

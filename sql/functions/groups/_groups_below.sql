@@ -3,9 +3,8 @@
 --
 -- Locks:  none, so `runnable` is an estimate. _next_in_groups decides under the group lock.
 -- Raises: nothing.
--- Notes:  The recursive queries read one entry per group of job_line and of job_place, whatever its
---         backlog. They read backward because the entries of a group's finished jobs precede those
---         of its live jobs. Adding 0 to lane_id keeps the planner from using job_claim.
+-- Notes:  The recursive queries read one index entry per group, whatever its backlog. They read
+--         backward because the entries of a group's finished jobs precede those of its live jobs.
 --         The planner inlines this function, so the caller's settings apply.
 create or replace function _groups_below(
   queue_id bigint,
@@ -20,11 +19,13 @@ returns table (key text, runnable boolean)
 language sql
 stable
 as $$
-  with recursive line (key, due, idx) as (
+  -- 1. Find the next n keys in job_line, which has all jobs of a group except its slot holders.
+  -- `due` describes the one job that was read. If it is true, step 3 saves a lookup.
+  with recursive line_keys (key, due, idx) as (
     select bound collate "C", false, 0
     union all
     select x.group_key, x.due, l.idx + 1
-    from line l
+    from line_keys l
     cross join lateral (
       select j.group_key, j.run_at <= clock and j.lane_id = lane as due
       from job j
@@ -35,17 +36,19 @@ as $$
       limit 1
     ) x
     where l.idx < n
-  ), holding (key, idx) as (
+  ), holder_keys (key, idx) as (
+    -- 2. Do the same in job_place, because a group may have only slot holders.
     select bound collate "C", 0
     union all
     select x.group_key, l.idx + 1
-    from holding l
+    from holder_keys l
     cross join lateral (
       select h.group_key
       from job h
       where _queue_of(h.lane_id) = _groups_below.queue_id
         and h.group_key < l.key
-        and h.group_key >= coalesce((select e.key from line e where e.idx = n), '')
+        -- If step 1 found n keys, no lower key can be in the result.
+        and h.group_key >= coalesce((select e.key from line_keys e where e.idx = n), '')
         and h.turn = _turn_holds_slot()
         and h.run_at >= tail
       order by h.group_key desc
@@ -53,8 +56,11 @@ as $$
     ) x
     where l.idx < n
   )
+  -- 3. Test each of the n highest keys.
   select g.key,
-    (not g.holds or (
+    -- A slot is free unless the group has as many holders that are running or not due as it has
+    -- slots. The offset finds a row only in that case.
+    (not g.has_holder or (
       select own.slots = unlimited() or not exists (
         select from job h
         where _queue_of(h.lane_id) = _groups_below.queue_id
@@ -66,27 +72,31 @@ as $$
       from coalesce((
         select s.group_limit from group_setting s
         where s.queue_id = _groups_below.queue_id and s.group_key = g.key), slots) own (slots)))
+    -- A job is due in this lane: the one from step 1, a holder between attempts, or the first
+    -- queued or unparked job.
     and (g.due
-      or g.holds and exists (
+      or g.has_holder and exists (
         select from job h
         where _queue_of(h.lane_id) = _groups_below.queue_id
           and h.group_key = g.key
           and h.turn = _turn_holds_slot()
           and h.run_at between tail and clock
           and h.lease_until is null
+          -- Adding 0 keeps the planner from using job_claim.
           and h.lane_id + 0 = lane
         offset 0)
       or _group_is_due(_groups_below.queue_id, g.key, lane, tail, clock))
+    -- No dead job blocks the group.
     and not exists (
       select from dead_job d
       where d.queue_id = _groups_below.queue_id and d.group_key = g.key and d.blocks
       offset 0)
   from (
-    select u.key, bool_or(u.due) as due, bool_or(u.holds) as holds
+    select u.key, bool_or(u.due) as due, bool_or(u.has_holder) as has_holder
     from (
-      select l.key, l.due, false as holds from line l where l.idx > 0
+      select l.key, l.due, false as has_holder from line_keys l where l.idx > 0
       union all
-      select l.key, false, true from holding l where l.idx > 0
+      select l.key, false, true from holder_keys l where l.idx > 0
     ) u
     group by u.key
     order by u.key desc

@@ -2,11 +2,7 @@
 --
 -- Locks:  the job rows (SKIP LOCKED); as _register_job_lanes.
 -- Raises: nothing.
--- Notes:  Unparks one job per item, or one per free slot if that is more, since the limit may have
---         been raised. Unparking too early is harmless because claims enforce the order.
---         Each unparked job is flagged as awaited, so that deleting it before it runs unparks the
---         next one. If locked rows leave a slot unused, the group is recorded in passed_over.
---         Expired jobs stay parked until a sweep dead-letters them.
+-- Notes:  Unparking too early is harmless, because claims enforce the order.
 create or replace function _unpark_group_jobs(items loose_end[])
 returns bigint
 language plpgsql
@@ -25,8 +21,11 @@ declare
   ids bigint[];
   stamp timestamptz;
 begin
+  -- 1. Decide how many jobs to unpark in each group: one per item, or one per free slot if that is
+  -- more, since the limit may have been raised.
   select array_agg(g.queue_id), array_agg(g.group_key),
     array_agg(case
+      -- With one slot, the count of free slots cannot exceed the number of items.
       when q.group_limit = 1 and not exists (
         select from group_setting s
         where s.queue_id = g.queue_id and s.group_key = g.group_key and s.group_limit > 1
@@ -41,6 +40,8 @@ begin
     group by e.queue_id, e.group_key
   ) g
   cross join lateral (select * from queue v where v.id = g.queue_id and v.current offset 0) q;
+
+  -- 2. Lock the first parked jobs. Unparking never waits, so it skips locked jobs.
   ids := array(
     select x.id
     from unnest(queue_ids, keys, slots) g (queue_id, group_key, slots)
@@ -50,12 +51,16 @@ begin
       where _queue_of(j.lane_id) = g.queue_id
         and j.group_key = g.group_key
         and j.turn = _turn_parked_group()
+        -- Expired jobs stay parked until a sweep dead-letters them.
         and (j.expires_at is null or j.expires_at > clock)
       order by coalesce(j.resume_at, j.run_at), j.id
       limit g.slots
       for no key update skip locked
     ) x
   );
+
+  -- 3. If a group got too few jobs although others remain parked, those may have been locked.
+  -- Record the group, so that _retry_unparks tries again.
   if cardinality(ids) < (select sum(p) from unnest(slots) p) then
     insert into passed_over (queue_id, group_key)
     select g.queue_id, g.group_key
@@ -71,8 +76,12 @@ begin
           and j.id <> all (ids)
         offset 0);
   end if;
+
+  -- 4. Return the jobs to their lanes. They get a new run_at, because a watermark may have passed
+  -- the old one; resume_at keeps their position in the group.
   if cardinality(ids) > 0 then
     stamp := _register_job_lanes(ids);
+    -- Each job becomes awaited, so that deleting it before it runs unparks the next one.
     update job j set run_at = stamp, turn = _turn_unparked(), awaited = true
     where j.id = any (ids);
     perform _notify_job_queues(ids);
