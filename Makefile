@@ -137,10 +137,11 @@ sql: $(VENV)/.installed-test ## build the installation files and the Python desc
 sync: $(VENV)/.installed-dev ## generate the synchronous client from the asynchronous one
 	$(BIN)/python tools/build_sync.py
 
-reference: $(VENV)/.installed-dev ## generate the SQL, Python and command-line reference pages
+reference: $(VENV)/.installed-dev ## generate the SQL, Python and command-line reference pages, and the map of the tables
 	$(BIN)/python tools/build_reference.py
 	$(BIN)/python tools/build_python_reference.py
 	$(BIN)/python tools/build_cli_reference.py
+	$(BIN)/python tools/build_table_map.py
 
 docs: $(VENV)/.installed-docs $(if $(shell command -v npm),$(MERMAID)) ## build the manual as a site in build/site, and check its links
 	@$(BIN)/python tools/build_docs.py

@@ -70,6 +70,7 @@ CHECKS = (
         python("tools/build_cli_reference.py", "--check"),
         "make reference",
     ),
+    Check("table map is fresh", python("tools/build_table_map.py", "--check"), "make reference"),
     Check("build is fresh", python("tools/build_sql.py", "--check"), "make sql"),
     Check("plain SQL is fresh", python("tools/build_plain_sql.py", "--check"), "make freeze"),
     Check("pgspot", python("tools/spot.py"), "qualify the names that it reports"),

@@ -63,6 +63,7 @@ QUICK = (
     "tooling/test_findings_listed.py",
     "tooling/test_reference.py",
     "tooling/test_style.py",
+    "tooling/test_table_map.py",
     "tooling/test_targets.py",
     "worker/test_async_worker.py",
     "worker/test_claim.py",
