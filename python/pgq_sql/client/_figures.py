@@ -15,13 +15,11 @@ from functools import partial
 from itertools import product
 from typing import TypeVar, get_args
 
-from psycopg.errors import UndefinedFunction
-
 from .._sql_interface._catalog import FUNCTIONS
-from ..errors import NotAllowed, VersionMismatch
 from ..models import CrashingJob, ErrorCount, LetterCount, QueueState, RetryingCount, TaskStats
 from ..words import Substate
 from . import Client
+from ._earlier_schemas import MISSING_FUNCTION
 
 EXACT = 200_000
 """The bound of an exact count. It exceeds the size at which `estimate_jobs` calls a queue large."""
@@ -46,9 +44,6 @@ _ALL_QUEUES = "(select queue from {schema}.queues order by queue)"
 _STATS = ", ".join(f"s.{name}" for name in FUNCTIONS["queue_stats"].columns)
 _SUBSTATE_COUNTS = ", ".join(f"u.{name}" for name in SUBSTATES)
 _QUEUE_BOUND = "case when q.queue = any (%(large)s::text[]) then %(bound)s else %(other)s end::int"
-
-_UNAVAILABLE = (VersionMismatch, UndefinedFunction, NotAllowed)
-"""The schema, or the role's privileges, are those of an earlier release."""
 
 Row = TypeVar("Row", TaskStats, ErrorCount, RetryingCount)
 Group = TypeVar("Group", ErrorCount, RetryingCount)
@@ -89,7 +84,7 @@ class Figures:
         self._sample = Counter[tuple[str | None, ...]]()
         try:
             rows, self.has_sample = client.estimate_jobs(history=history), True
-        except _UNAVAILABLE:
+        except MISSING_FUNCTION:
             rows, self.has_sample, self._stop_at = [], False, stop_at or UNSAMPLED_BOUND
         for row in rows:
             if row.large:
@@ -131,7 +126,7 @@ class Figures:
         substates = f"{{schema}}.count_substates(q.queue, {_QUEUE_BOUND}) u"
         try:
             rows = query(f"select u.exact, array[{_SUBSTATE_COUNTS}], {of_queues}, {substates}")
-        except _UNAVAILABLE:
+        except MISSING_FUNCTION:
             rows = query(f"select true, array[]::bigint[], {of_queues}")
         found = []
         for exact, numbers, *columns in rows:
@@ -177,7 +172,7 @@ class Figures:
         """Return the job with the most crashes for each queue and task that has a crashing job."""
         try:
             jobs = self._client.crashing_jobs()
-        except _UNAVAILABLE:
+        except MISSING_FUNCTION:
             return {}
         # The job with the most crashes comes first.
         return {(job.queue, job.task): job for job in reversed(jobs)}

@@ -27,6 +27,7 @@ from ._core._access import DatabaseAccess
 from ._core._dispatcher import Dispatcher
 from ._core._handler_calls import HandlerCalls
 from ._core._service_interface import Services
+from ._earlier_schemas._fallbacks import FALLBACKS
 from ._host import _django
 from ._host._exit import detach_executor
 from ._host._orphans import collect_orphans
@@ -44,6 +45,7 @@ from ._runtime._failures import exit_as_error, log_error
 from ._runtime._log import log, protect_library_loggers
 from ._runtime._timings import TIMINGS
 from ._runtime._watchdog import SIGNAL_CHECK_INTERVAL, Watchdog
+from ._services._missing_options import MissingOptions
 from ._services._reporter import Reporter
 from ._services._shard import find_placement
 from ._services._startup import declare
@@ -197,6 +199,7 @@ class _Worker(HasApplication):
                 self._counts,
                 worker=self.worker,
                 options=options,
+                fallbacks=FALLBACKS,
                 connect_listener=self._connect_listener if options.listen else None,
             )
             if self._stopping:
@@ -217,6 +220,7 @@ class _Worker(HasApplication):
             partial(declare, access, options),
             Reporter(access, calls, self.worker, self._consumers, options),
             Sweeper(access, options.sweep_interval, wake),
+            MissingOptions(access, options.tasks.failure_options if options.tasks else {}),
         )
 
     def _lifespan(self) -> Any:

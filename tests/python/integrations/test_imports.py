@@ -24,7 +24,16 @@ DEFINITIONS = {
     "_status",
 }
 """The modules that define consumers, outcomes and schedules."""
-LOOP = ("_worker", "_core", "_runners", "_services", "_host", "_steps", "_process")
+LOOP = (
+    "_worker",
+    "_core",
+    "_earlier_schemas",
+    "_runners",
+    "_services",
+    "_host",
+    "_steps",
+    "_process",
+)
 
 TASKS = """
 from datetime import timedelta

@@ -7,7 +7,6 @@ import pytest
 
 from pgq_sql import Consumer
 from pgq_sql.worker._core import _poll_policy
-from pgq_sql.worker._core._next_claim import next_claim
 from pgq_sql.worker._core._poll_policy import (
     NOTIFIED,
     NOTIFIED_OF_LATER,
@@ -17,6 +16,7 @@ from pgq_sql.worker._core._poll_policy import (
     PollPolicy,
 )
 from pgq_sql.worker._core._polling import QueuePoller
+from pgq_sql.worker._earlier_schemas._next_claim import next_claim
 from pgq_sql.worker._runtime._timings import Timings
 from support.postgres.servers import ROOT
 

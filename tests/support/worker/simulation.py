@@ -10,9 +10,9 @@ from types import SimpleNamespace
 
 from pgq_sql import Consumer
 from pgq_sql.worker._core._messages import Poll
-from pgq_sql.worker._core._next_claim import DUE_SOON, limit_deferral
 from pgq_sql.worker._core._poll_policy import NOTIFIED, NOTIFIED_OF_LATER
 from pgq_sql.worker._core._polling import Queues
+from pgq_sql.worker._earlier_schemas._next_claim import DUE_SOON, limit_deferral
 from pgq_sql.worker._runtime._timings import Timings
 
 ACK = SimpleNamespace(verb="ack", job=SimpleNamespace(queue="q", group_key=None, parent_id=None))

@@ -12,6 +12,7 @@ from ...errors import InvalidArgument
 from ...models import DeclaredSchedule, ScheduleRun, ScheduleState
 from ...words import Backoff, Misfire, Overlap
 from .._calls import Call
+from .._earlier_schemas import CAN_READ_SCHEDULE_OPTIONS
 from .base import BaseClient
 from .database import Row
 
@@ -19,9 +20,6 @@ _EMPTY: Mapping[str, object] = {}
 _COLUMNS = [field.name for field in fields(ScheduleState) if field.name != "options"]
 _SCHEDULES = f"select {', '.join(_COLUMNS)} from {{schema}}.schedules"  # noqa: S608
 _OPTIONS = "select schedule, name, value from {schema}.schedule_options"
-# An earlier schema lacks the view, and an error would end the caller's transaction.
-_CAN_READ_OPTIONS = """select allowed from pg_catalog.has_table_privilege(pg_catalog.to_regclass(
-  pg_catalog.quote_ident(%(schema)s::text) || '.schedule_options'), 'select') allowed"""
 
 
 def _schedule_state(row: Row, options: Mapping[str, dict[str, object]] | None) -> ScheduleState:
@@ -123,7 +121,8 @@ class Scheduling(BaseClient):
 
     def _schedule_options(self, conn: Joinable | None) -> dict[str, dict[str, object]] | None:
         database = self._database
-        ((allowed,),) = database.select(conn, _CAN_READ_OPTIONS, {"schema": database.schema})
+        names: dict[str, object] = {"schema": database.schema}
+        ((allowed,),) = database.select(conn, CAN_READ_SCHEDULE_OPTIONS, names)
         if not allowed:
             return None
         options: dict[str, dict[str, object]] = {}

@@ -2,10 +2,7 @@
 
 from __future__ import annotations
 
-import json
-import re
 from collections.abc import Iterable, Iterator, Mapping, Sequence
-from contextlib import suppress
 
 from psycopg.rows import scalar_row
 
@@ -13,6 +10,7 @@ from ..._db._arrays import with_literals
 from ..._db._caller_transaction import Joinable
 from ..._db._timeouts import LIFT_TIMEOUTS
 from ...errors import InvalidArgument, translated
+from .._earlier_schemas import has_flags_of_0004, lines_for_release
 from .base import BaseClient
 
 BATCH_CHARACTERS = 1 << 19
@@ -69,8 +67,8 @@ class Transferring(BaseClient):
                 return self.import_jobs(lines, options=options, conn=own)
         numbered = enumerate(lines, 1)
         while batch := _next_batch(numbered):
-            if any(map(_FLAG_OF_0004.search, batch)) and self._is_before_0004(conn):
-                batch = [_without_flags(line) for line in batch]
+            if has_flags_of_0004(batch):
+                batch = lines_for_release(batch, self._value(conn, "schema_version"))
             if counts := self._rows(conn, "import_jobs", lines=batch, options=options):
                 break
         else:
@@ -79,29 +77,6 @@ class Transferring(BaseClient):
             if line.strip():
                 raise InvalidArgument(f"line {number}: the input must contain exactly one export")
         return dict(counts)
-
-    def _is_before_0004(self, conn: Joinable) -> bool:
-        release: str = self._value(conn, "schema_version")
-        return release < "0004"
-
-
-_FLAG_OF_0004 = re.compile(r'"(?:sleep|abandoned|retry_limit_given)": true')
-
-
-def _without_flags(line: str) -> str:
-    """Remove the fields of a wait or a queue that release 0003 rejects and does not need."""
-    if _FLAG_OF_0004.search(line):
-        with suppress(ValueError, RecursionError):  # The server reports an invalid line.
-            record = json.loads(line)
-            match record:
-                case {"type": "step"} if "value" not in record:
-                    record.pop("sleep", None)
-                    record.pop("abandoned", None)
-                    return json.dumps(record)
-                case {"type": "queue"}:
-                    record.pop("retry_limit_given", None)
-                    return json.dumps(record)
-    return line
 
 
 def _next_batch(numbered: Iterator[tuple[int, str]]) -> list[str]:

@@ -1,8 +1,7 @@
-"""The two ways to settle and then claim. Each adds what the database commits to a `Reply`."""
+"""Settles and then claims in one call, and adds what the database commits to a `Reply`."""
 
 from __future__ import annotations
 
-import logging
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from datetime import timedelta
@@ -13,8 +12,7 @@ from ..._db._statements import JsonText
 from ..._sql_interface._catalog import FUNCTIONS
 from ...client._internal import Row
 from .._job._held_job import HeldJob, ids_and_tokens
-from .._job._settlements import ACKED_WITHOUT_RESULT, Settlement
-from .._runtime._log import log_job
+from .._job._settlements import Settlement
 from ._features import Feature, Features
 from ._messages import PREFETCH_BYTES, SMALL_CLAIM, ClaimRequest, Poll, Reply
 from ._session import Session
@@ -25,16 +23,6 @@ BLOCKED_PAUSE = 0.5
 """The most seconds between claims while another transaction keeps a due job from starting, as an
 open ack in the job's group does. Its commit may send no notification."""
 _RUN_AT, _OBSERVED_AT = map(FUNCTIONS["settle_and_claim"].columns.index, ("run_at", "observed_at"))
-
-# The outcome of a resent call whose first attempt was committed, by verb and response.
-RESENT = {
-    ("ack", "gone"): "acked",
-    ("dead_letter", "gone"): "dead",
-    ("release", "gone"): "released",
-    ("release", "lost"): "released",
-    ("retry", "gone"): "retried",
-    ("retry", "lost"): "retried",
-}
 
 
 @dataclass(frozen=True, slots=True)
@@ -62,7 +50,7 @@ def combined_call(
     entries = [poll for poll in polls for _ in range(poll.request.batches)]
     limits = [poll.request.limit for poll in entries]
     by_group = [poll.request.consumer.by_group for poll in entries]
-    arguments = _settled_jobs(settlements)
+    arguments = settled_jobs(settlements)
     if any(one.verb != "ack" or one.in_doubt for one in settlements):
         arguments["actions"] = [one.verb for one in settlements]
         arguments["errors"] = [one.error for one in settlements]
@@ -113,61 +101,8 @@ def _options(requests: Sequence[ClaimRequest], features: Features) -> JsonText |
     return NEXT_CLAIM
 
 
-def separate_calls(
-    session: Session,
-    claimer: Claimer,
-    settlements: Sequence[Settlement],
-    polls: Sequence[Poll],
-    lock_timeout: float,
-    reply: Reply,
-) -> None:
-    """Make one call per verb and per claim. Two settle calls in a transaction could deadlock.
-
-    This serves schema release 0001, and roles whose hand-made grants lack the newer functions.
-    """
-
-    def settle(verb: str, group: Sequence[Settlement], acked: str = "acked") -> None:
-        rows = session.call(
-            f"{verb}_many",
-            lock_timeout,
-            errors=[one.error for one in group] if verb in ("retry", "dead_letter") else None,
-            delays=[one.delay for one in group] if verb in ("retry", "release") else None,
-            **_settled_jobs(group),
-        )
-        oversized = []
-        for one, (_, _, response) in zip(group, rows, strict=True):
-            if response == "result too large":
-                one.result = None
-                oversized.append(one)
-            elif one.resent and (verb, response) in RESENT:
-                reply.responses[one] = RESENT[verb, response]
-            else:
-                reply.responses[one] = acked if response == "acked" else response
-        if oversized:
-            settle(verb, oversized, ACKED_WITHOUT_RESULT)
-
-    for one in settlements:
-        if one.keep_done is not None:
-            log_job(logging.ERROR, one.job, "keep_for() ignored: it requires schema release 0002")
-    for verb in ("retry", "dead_letter", "release", "ack"):
-        if group := [one for one in settlements if one.verb == verb]:
-            settle(verb, group)
-    for poll in polls:
-        request = poll.request
-        for _ in range(request.batches):
-            rows = session.call(
-                "claim_group" if request.consumer.by_group else "claim",
-                lock_timeout,
-                queue=request.queue,
-                worker=claimer.worker,
-                n=request.limit,
-                visibility_timeout=claimer.lease,
-            )
-            poll.batches.append(list(starmap(claimer.make_job, rows)))
-            poll.size += session.payload_bytes()
-
-
-def _settled_jobs(settlements: Sequence[Settlement]) -> dict[str, Any]:
+def settled_jobs(settlements: Sequence[Settlement]) -> dict[str, Any]:
+    """Return the arguments that identify the jobs and carry their results."""
     if not settlements:
         return {}
     results = _unless_all_none([one.result for one in settlements])

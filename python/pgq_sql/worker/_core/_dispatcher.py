@@ -27,13 +27,12 @@ from ._access import DatabaseAccess
 from ._activity import note_tasks
 from ._claims import Claimer
 from ._exchange import UNAVAILABLE, Exchange
+from ._fallback_interface import Fallbacks
 from ._features import Feature
 from ._handler_calls import HandlerCalls
 from ._leases import Leases
 from ._listener import Listener
 from ._messages import Cause, ClaimRequest, ExchangeFailure, Poll, Reply
-from ._missing_options import MissingOptions
-from ._next_claim import limit_deferral
 from ._poll_policy import NOTIFIED, OUTDATED, Answer, Reason
 from ._polling import Queues
 from ._progress_writer import ProgressWriter
@@ -44,8 +43,6 @@ from ._stop_announcer import StopAnnouncer
 
 CLOSE_TIMEOUT = 5.0
 """Seconds to wait for each component's threads during a graceful shutdown."""
-UNSIZED_PREFETCH = 100
-"""The number of calls to claim ahead if the server cannot limit the bytes of a claim."""
 WARN_AFTER_LOCKED = 10
 """The number of consecutive claims that find a lock before the worker logs it."""
 
@@ -64,9 +61,11 @@ class Dispatcher:
         *,
         worker: str,
         options: Options,
+        fallbacks: Fallbacks,
         connect_listener: Callable[[], Connection] | None,
     ) -> None:
         self._access, self._counts, self._options = access, counts, options
+        self._fallbacks = fallbacks
         self._bell = Bell()
         self._prepared = self._stopping = self._aborting = self._draining = False
         self._awaits_sweep = False
@@ -88,13 +87,12 @@ class Dispatcher:
             shares_process=options.slots > 1,
         )
         make_job = job_factory(context)
-        self._exchange = Exchange(access, Claimer(worker, make_job), progress.flush)
+        self._exchange = Exchange(access, Claimer(worker, make_job), progress.flush, fallbacks)
         self._resender = Resender(access, self._exchange, self._bell)
         self._leases = Leases(access, self._calls, options.renew_interval)
         self._announcer = StopAnnouncer(access, self._leases.held)
-        task_options = options.tasks.failure_options if options.tasks else {}
-        self._missing_options = MissingOptions(access, task_options)
-        self._declare, self._reporter, self._sweeper = make_services(self._calls, self._bell.ring)
+        services = make_services(self._calls, self._bell.ring)
+        self._declare, self._reporter, self._sweeper, self._advice = services
         self._listener = connect_listener and Listener(access, connect_listener, self)
 
     def run(self, until_idle: bool) -> None:
@@ -181,7 +179,7 @@ class Dispatcher:
             return []
         is_combined = Feature.COMBINED_CALL in self._access.features
         if not is_combined:
-            free = min(free, self._options.slots + UNSIZED_PREFETCH)
+            free = self._fallbacks.limit_prefetch(free, self._options.slots)
         with self._lock:
             return self._pollers.plan(
                 time.monotonic(), free, settlements, may_finish=may_finish, can_poll=is_combined
@@ -211,7 +209,7 @@ class Dispatcher:
         with self._lock:
             self._pollers.record(time.monotonic(), poll, sent_at)
             if Feature.LATER_PAYLOAD not in self._access.features:
-                limit_deferral(poller.policy)
+                self._fallbacks.limit_deferral(poller.policy)
             if not jobs:
                 return
             self._counts["claimed"] += len(jobs)
@@ -253,7 +251,7 @@ class Dispatcher:
                 self._counts[outcome] += count
                 self._calls.activity[queue].tasks[task].add_outcome(outcome, count)
         if failures:
-            self._missing_options.check(failures)
+            self._advice.check(failures)
 
     def _recover(self, failure: ExchangeFailure) -> None:
         """Back off during an outage. Otherwise, find the part that has caused the failure."""

@@ -13,17 +13,16 @@ from ..._db._charsets import UNMAPPED, can_store
 from ..._db._sessions import REFUSALS
 from ...errors import UnknownOption
 from .._job._held_job import HeldJob
-from .._job._outcomes import pause_as_delay
 from .._job._results import log_dropped_result
 from .._job._settlements import Settlement
 from .._runtime._call_timeout import NoResponse
 from .._runtime._log import log_job
 from .._runtime._outage import UNREACHABLE
 from ._access import DatabaseAccess
-from ._claims import Claimer, combined_call, separate_calls
+from ._claims import Claimer, combined_call
+from ._fallback_interface import Fallbacks
 from ._features import Feature
 from ._messages import Cause, ClaimRequest, ExchangeFailure, Poll, Reply
-from ._next_claim import ask_next_claim
 from ._session import OpenSession, Session
 
 # A new session may accept a refused call, and a standby may be promoted.
@@ -41,9 +40,11 @@ class Exchange:
         access: DatabaseAccess,
         claimer: Claimer,
         flush_progress: Callable[[Sequence[HeldJob], OpenSession, float], None],
+        fallbacks: Fallbacks,
     ) -> None:
         self._access, self._features = access, access.features
         self._claimer, self._flush_progress = claimer, flush_progress
+        self._fallbacks = fallbacks
 
     def send(
         self,
@@ -54,7 +55,7 @@ class Exchange:
     ) -> Reply:
         """Settle and then claim. Wait up to `lock_timeout` for each lock, unless it is 0."""
         reply = Reply(time.monotonic(), [Poll(request) for request in requests])
-        had_options = self._claim_options()
+        before = self._features.available
         try:
             self._send(settlements, lock_timeout, reply, open_session or self._access.session)
         except Exception as error:
@@ -64,15 +65,11 @@ class Exchange:
             reply.failure = ExchangeFailure(
                 error, self._cause(error, unsettled), unsettled, unanswered
             )
-            if isinstance(error, UnknownOption) and self._claim_options() < had_options:
+            after = self._features.available
+            if isinstance(error, UnknownOption) and self._fallbacks.has_lost_option(before, after):
                 # The schema was downgraded, and has rolled the call back.
                 return self.send(settlements, requests, lock_timeout, open_session)
         return reply
-
-    def _claim_options(self) -> set[Feature]:
-        """Return the options of `settle_and_claim` that the schema had at the last check."""
-        options = Feature.NEXT_CLAIM, Feature.DEFERRED_MAINTENANCE
-        return {one for one in options if one in self._features}
 
     def _send(
         self,
@@ -101,13 +98,13 @@ class Exchange:
                 if Feature.COMBINED_CALL in self._features:
                     combined_call(*call, self._features)
                 else:
-                    separate_calls(*call)
+                    self._fallbacks.separate_calls(*call)
             # Only the session that claimed knows whether the claim stopped early.
             unanswered = [
                 one for one in claims if one.outcome == "unknown" and not any(one.batches)
             ]
             if asking := [one for one in unanswered if one.request.with_due_time]:
-                ask_next_claim(session, asking, has_delay=Feature.CLAIM_DELAY in self._features)
+                self._fallbacks.ask_next_claim(session, asking, self._features)
             if checks := [poll for poll in reply.polls if not poll.request.n]:
                 _poll_queues(session, checks)
 
@@ -143,9 +140,7 @@ class Exchange:
             job, pause = one.job, one.pause
             assert pause is not None
             if not can_pause:
-                one.delay = pause_as_delay(pause) if one.verb == "release" else None
-                reason = "PauseGroup requires schema release 0003 and the worker capability"
-                log_job(logging.ERROR, job, f"group not paused: {reason}")
+                self._fallbacks.replace_pause(one)
             elif (job.queue, job.group_key, pause) not in sent:
                 is_duration = isinstance(pause, timedelta)
                 end = {"duration" if is_duration else "until": pause}

@@ -46,15 +46,15 @@ class Features:
 
     def __init__(self, schema: str) -> None:
         self._schema = schema
-        self._available: frozenset[Feature] = frozenset()
+        self.available: frozenset[Feature] = frozenset()
 
     def __contains__(self, feature: Feature) -> bool:
-        return feature in self._available
+        return feature in self.available
 
     def refresh(self, session: Session) -> Features:
         """Read the features from the catalog, and return this object."""
         names = " ".join(name for feature in Feature for name in feature.value)
         rows = session.select(_CALLABLE, schema=self._schema, functions=names)
         found = {name for (name,) in rows}
-        self._available = frozenset(one for one in Feature if found.issuperset(one.value))
+        self.available = frozenset(one for one in Feature if found.issuperset(one.value))
         return self

@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection
+from collections.abc import Callable, Collection, Sequence
 from typing import NamedTuple, Protocol
+
+from .._job._held_job import HeldJob
 
 
 class Reports(Protocol):
@@ -24,6 +26,12 @@ class Sweeps(Protocol):
     def close(self) -> None: ...
 
 
+class Advice(Protocol):
+    """Logs advice to the operator about failed jobs, each with the outcome retried or dead."""
+
+    def check(self, failures: Sequence[tuple[HeldJob, str]]) -> None: ...
+
+
 class Services(NamedTuple):
     """The services of one run of a worker."""
 
@@ -31,3 +39,4 @@ class Services(NamedTuple):
     """Runs before the first claim. It receives the queues, and whether they must exist."""
     reports: Reports
     sweeps: Sweeps
+    advice: Advice

@@ -14,6 +14,7 @@ from .._core._leases import Leases
 from .._core._messages import ClaimRequest, Reply
 from .._core._progress_writer import ProgressWriter
 from .._core._schema_check import check_schema
+from .._earlier_schemas._fallbacks import FALLBACKS
 from .._job._claim import SETTLE
 from .._job._held_job import HeldJob, Savepoints, WorkerContext
 from .._job._jobs import job_factory
@@ -51,7 +52,7 @@ class InlineClaims:
         progress = JoinedProgress() if self._joined else ProgressWriter(access)
         context = WorkerContext(handler_client, call_timeout, progress, log, savepoints=savepoints)
         claimer = Claimer(worker.worker, job_factory(context), LEASE if self._joined else None)
-        self._exchange = Exchange(access, claimer, progress.flush)
+        self._exchange = Exchange(access, claimer, progress.flush, FALLBACKS)
         try:
             check_schema(access, self._consumers)
         except BaseException:

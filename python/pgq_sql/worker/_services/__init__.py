@@ -1,1 +1,1 @@
-"""The work of a worker besides jobs: start-up, reports and sweeps."""
+"""The work of a worker besides jobs: start-up, reports, sweeps and advice to the operator."""

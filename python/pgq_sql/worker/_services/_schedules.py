@@ -9,9 +9,9 @@ from dataclasses import fields
 from typing import Any
 
 from ..._db._conninfo import Connection
-from ...models import DeclaredSchedule
 from .._core._access import DatabaseAccess
 from .._core._features import Feature
+from .._earlier_schemas._schedules import schedule_each
 from .._options import Options, Schedule
 from .._runtime._log import log
 
@@ -67,15 +67,8 @@ def declare_schedules(
                     conn=conn,
                 )
         else:
-            if options.prune_schedules:
-                log.warning(
-                    "prune_schedules has no effect: it requires schema release 0003 and the"
-                    " producer capability"
-                )
-            # A fixed order prevents deadlocks between workers that start together.
-            for one in sorted(options.schedules, key=lambda one: one.name):
-                if client.schedule(**_arguments(one), conn=conn):
-                    outcomes.append(DeclaredSchedule(one.name, "updated"))
+            definitions = [_arguments(one) for one in options.schedules]
+            outcomes = schedule_each(client, conn, definitions, prune=options.prune_schedules)
     for row in outcomes:
         if row.outcome in _MESSAGES:
             level, text = _MESSAGES[row.outcome]

@@ -7,23 +7,12 @@ from typing import Any, NamedTuple
 
 from ..._db import _json
 from ...client._internal import database_of
+from .._earlier_schemas._retry_state import has_retry_state
 from .._job._held_job import context_of
 from .._job._jobs import RunningJob
 from .._job._sync_and_async import run_blocking
 from ._state import StepState
 from ._step_calls import StepCalls
-
-_FUNCTIONS = ("get_progress", "get_retry_state", "save_retry_state")
-
-# A call that fails would abort a test's transaction, and write an error to the server's log.
-_COUNT_CALLABLE = """\
-select callable.n from (
-  select pg_catalog.count(distinct p.proname) as n
-  from pg_catalog.pg_proc p join pg_catalog.pg_namespace n on n.oid = p.pronamespace
-  where n.nspname = %(schema)s::text
-    and p.proname = any (pg_catalog.string_to_array(%(functions)s::text, ' ')::name[])
-    and pg_catalog.has_function_privilege(p.oid, 'execute')
-) callable"""
 
 _READ = """\
 select p.progress::text, r.retries, r.state::text
@@ -50,10 +39,9 @@ class OwnRetries:
     def read(self) -> EarlierRuns | None:
         """Return the stored values, or None if the schema or the role lacks the functions."""
         client = self._context.client
-        database = database_of(client)
-        names = {"schema": client.schema, "functions": " ".join(_FUNCTIONS)}
-        if database.select(None, _COUNT_CALLABLE, names) != [(len(_FUNCTIONS),)]:
+        if not has_retry_state(client):
             return None
+        database = database_of(client)
         ((progress, retries, state),) = database.select(None, _READ, {"id": self._job.job_id})
         return EarlierRuns(json.loads(progress or "null"), retries, json.loads(state or "null"))
 

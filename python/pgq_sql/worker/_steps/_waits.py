@@ -3,13 +3,14 @@
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
-from datetime import UTC, datetime, timedelta
+from datetime import datetime, timedelta
 from typing import Any, NamedTuple
 
 from ..._db._json import dumps
 from ..._db._statements import JsonText, aware
 from ...client._internal import database_of
 from ...errors import InvalidArgument, InvalidState, LimitExceeded, PgqError, SignalTimeout
+from .._earlier_schemas._waits import wait_for_arguments
 from .._job._children import acked_for_rerun
 from .._job._claim import HELD, Event
 from .._job._held_job import BegunWait, context_of, ids_and_tokens, is_suspended, lease_lost
@@ -240,9 +241,7 @@ class Waits(Steps):
             return BegunWait(wait.name, False, "wait_for_children", arguments)
         when = wait.when
         if not self._state.has_wait_for_any and len(wait.signals) == 1:
-            if isinstance(when, datetime):
-                when = max(when - datetime.now(UTC), timedelta(0))
-            arguments |= {"signal": wait.signals[0], "timeout": when}
+            arguments |= wait_for_arguments(wait.signals[0], when)
             return BegunWait(wait.name, wait.is_sleep, "wait_for", arguments)
         options = {
             "sleep": wait.is_sleep,

@@ -7,12 +7,12 @@ from collections.abc import Mapping, Sequence
 from datetime import UTC, datetime
 
 from ...client._internal import Row
+from .._core._access import DatabaseAccess
+from .._core._features import Feature
 from .._job._held_job import HeldJob
 from .._options import FailureOptions
 from .._runtime._log import log, log_job
 from .._runtime._outage import one_line
-from ._access import DatabaseAccess
-from ._features import Feature
 
 _STORED = """\
 select id, options is not null, coalesce(options ?| array['on_failure', 'follow_up'], false)

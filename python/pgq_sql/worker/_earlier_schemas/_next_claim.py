@@ -5,9 +5,10 @@ from __future__ import annotations
 import math
 from collections.abc import Sequence
 
-from ._messages import Poll
-from ._poll_policy import Outcome, PollPolicy
-from ._session import Session
+from .._core._features import Feature, Features
+from .._core._messages import Poll
+from .._core._poll_policy import Outcome, PollPolicy
+from .._core._session import Session
 
 _QUERY = """\
 select extract(epoch from {schema}.next_run_at(queue) - clock_timestamp())::float8, {delay}
@@ -22,11 +23,13 @@ DUE_SOON = 60.0
 """A producer also notifies for a delayed job that is due within this time; see `_is_due_soon`."""
 
 
-def ask_next_claim(session: Session, polls: Sequence[Poll], *, has_delay: bool) -> None:
+def ask_next_claim(session: Session, polls: Sequence[Poll], features: Features) -> None:
     """Complete the polls that this session has just made without the option `next_claim`.
 
-    Schema 0001 has no `claim_delay_ms`.
+    Schemas before 0005 lack the option. On any schema, a claim that expects a backlog omits it, so
+    a worker with `until_idle` also asks here if such a claim is empty.
     """
+    has_delay = Feature.CLAIM_DELAY in features  # schema 0001 has no claim_delay_ms
     query = _QUERY.replace("{delay}", _DELAY if has_delay else "null::float8")
     rows = session.select(query, queues=" ".join(poll.request.queue for poll in polls))
     for poll, row in zip(polls, rows, strict=True):
