@@ -14,7 +14,8 @@ from typing import Any
 import psycopg
 
 from .. import LeaseLost, PayloadTooLarge, RunningJob, VersionMismatch
-from ..worker._internal import OwnRetries, log_job
+from ..worker._internal import log_job
+from ..worker._steps._own_retries import OwnRetries
 from . import _stored
 
 

@@ -40,7 +40,6 @@ from ._runtime._encoded import Encoded, decoded, passing_json_through
 from ._runtime._failures import log_failure, new_thread
 from ._runtime._log import log, log_job
 from ._runtime._timings import TIMINGS
-from ._steps._own_retries import OwnRetries
 from ._worker import DRAIN_TIMEOUT, SWEEP_INTERVAL, AsyncWorker, Worker
 
 

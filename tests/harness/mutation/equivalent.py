@@ -84,8 +84,6 @@ EQUIVALENT = {
     "_head_is_stalled/fence/j.lease_until is null": "_park_group_backlog repeats the check",
     "_import_queues/clock/_now()": "only a lower bound for run_at",
     "_interface/grant/_now": "_now only returns the time",
-    "_job_findings/comparison/j.attempt > 0": "_substate repeats the check",
-    "_job_findings/comparison/s.attempt > 0": "_substate repeats the check",
     "_lock_batch/clock/j.lease_until > _now()": "the settling statement repeats the check",
     "_lock_group_batch/comparison/target.group_limit > 1": "with one slot, the first job may run",
     "_lock_jobs/fence/j.lease_until is null": "the next statement locks the other jobs too",
