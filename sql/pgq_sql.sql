@@ -5312,7 +5312,8 @@ comment on function _schema_relations is 'Private: returns the tables, views and
 --
 -- Locks:  none.
 -- Raises: nothing.
--- Notes:  The Python package recognizes the hint by its first words, "It is".
+-- Notes:  Where the field COLUMN is missing, as through a router, the Python package recognizes
+--         the hint by its first words, "It is".
 create or replace function _setting_hint(setting text)
 returns text
 language plpgsql
@@ -7221,7 +7222,7 @@ begin
     raise exception 'queue must not be null' using errcode = '22023';
   end if;
   raise exception 'no such queue'
-    using errcode = 'JQ001',
+    using errcode = 'JQ001', table = left(queue, 200),
       detail = format('queue "%s"', left(queue, 200)),
       hint = 'Create it with create_queue.';
 end
@@ -7481,7 +7482,7 @@ declare
 begin
   if shard is null then
     raise exception 'no such queue'
-      using errcode = 'JQ001', detail = named,
+      using errcode = 'JQ001', table = left(queue, 200), detail = named,
         hint = 'Create it with create_queue, unless it is on another shard. The queue of '
           'on_failure must be in the same installation as the job.';
   end if;
@@ -8469,7 +8470,7 @@ as $$
 begin
   if not _is_valid_key(dedup_key) then
     raise exception 'dedup_key must have 1 to 1000 bytes'
-      using errcode = '22023',
+      using errcode = '22023', datatype = coalesce(item::text, ''),
         detail = concat_ws(
           ': ', 'item ' || item, format('%s bytes', octet_length(dedup_key))),
         hint = 'Hash longer keys.';
@@ -8492,7 +8493,7 @@ begin
   end if;
   if dedup_mode = 'debounce' and timed then
     raise exception 'delay and run_at are not allowed with dedup_mode "debounce"'
-      using errcode = '22023',
+      using errcode = '22023', datatype = coalesce(item::text, ''),
         detail = coalesce('item ' || item || ': ', '') || 'delay or run_at is given',
         hint = 'dedup_for and dedup_max_wait determine the run time.';
   end if;
@@ -8572,7 +8573,7 @@ as $$
 begin
   if not _is_valid_key(group_key) then
     raise exception 'group_key must have 1 to 1000 bytes'
-      using errcode = '22023',
+      using errcode = '22023', datatype = coalesce(item::text, ''),
         detail = concat_ws(
           ': ', 'item ' || item, format('%s bytes', octet_length(group_key))),
         hint = 'Hash longer keys.';
@@ -8839,7 +8840,7 @@ begin
   exception when others then
     get stacked diagnostics detail = pg_exception_detail, hint = pg_exception_hint;
     raise exception '%', sqlerrm
-      using errcode = sqlstate, hint = hint,
+      using errcode = sqlstate, hint = hint, datatype = invalid.ordinal,
         detail = concat_ws(': ', format('item %s', invalid.ordinal), nullif(detail, ''));
   end;
 end
@@ -8929,6 +8930,7 @@ begin
   if found then
     raise exception 'unknown option'
       using errcode = 'JQ005',
+        column = case when _setting_hint(key) is null then '' else key end,
         detail = format('option "%s"', left(key, 200)),
         hint = concat_ws(' ', _setting_hint(key),
           'A node accepts children and the arguments of enqueue. Only the root accepts parent_id.');
@@ -8982,6 +8984,7 @@ begin
   if found then
     raise exception 'unknown option'
       using errcode = 'JQ005',
+        column = case when _setting_hint(key) is null then '' else key end,
         detail = format('option "%s"', left(key, 200)),
         hint = coalesce(_setting_hint(key), 'Check its spelling and the version of the schema.');
   end if;
@@ -18070,6 +18073,7 @@ declare
   place integer := 0;
   detail text;
   hint text;
+  misplaced_option text;
 begin
   if (case jsonb_typeof(items) when 'array' then jsonb_array_length(items) <> cardinality(payloads)
     else items is not null end)
@@ -18103,9 +18107,10 @@ begin
       requests[place] := request;
     end loop;
   exception when invalid_parameter_value or sqlstate 'JQ005' then
-    get stacked diagnostics detail = pg_exception_detail, hint = pg_exception_hint;
+    get stacked diagnostics detail = pg_exception_detail, hint = pg_exception_hint,
+      misplaced_option = column_name;
     raise exception '%', sqlerrm
-      using errcode = sqlstate,
+      using errcode = sqlstate, column = misplaced_option, datatype = place,
         detail = concat_ws(': ', 'item ' || place, nullif(detail, '')),
         hint = coalesce(nullif(hint, ''), 'Correct this element of items.');
   end;
@@ -19740,6 +19745,7 @@ declare
   parents bigint[] := array[]::bigint[];
   detail text;
   hint text;
+  misplaced_option text;
 begin
   if least(max_jobs, max_depth) < 0 or num_nulls(max_jobs, max_depth) > 0 then
     raise exception 'max_jobs and max_depth must not be null or negative'
@@ -19769,9 +19775,10 @@ begin
         using errcode = '22023', hint = hint,
           detail = concat_ws(': ', item.place, nullif(detail, ''));
     when others then
-      get stacked diagnostics detail = pg_exception_detail, hint = pg_exception_hint;
+      get stacked diagnostics detail = pg_exception_detail, hint = pg_exception_hint,
+        misplaced_option = column_name;
       raise exception '%', sqlerrm
-        using errcode = sqlstate, hint = hint,
+        using errcode = sqlstate, hint = hint, column = misplaced_option,
           detail = concat_ws(': ', item.place, nullif(detail, ''));
     end;
     parent_id := request.parent_id;

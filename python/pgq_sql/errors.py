@@ -2,15 +2,16 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterator
 from contextlib import contextmanager
-from typing import Any
 
 import psycopg
 
+from ._earlier_schemas._fields_from_text import completed
+from ._earlier_schemas._later_values import UPGRADE_HINT, rejected_value
+from ._earlier_schemas._version_hints import missing_object, version_hint
 from ._sql_interface import _capabilities
-from ._sql_interface._catalog import FUNCTIONS, OPTIONS
-from ._sql_interface._later_values import UPGRADE_HINT, rejected_value, release_of_filter_key
+from ._sql_interface._error_fields import ErrorFields, driver_error, read_fields
 
 
 class PgqError(Exception):
@@ -40,6 +41,14 @@ class QueueNotFound(PgqError):
     """The queue does not exist."""
 
     code = "JQ001"
+    _suggestion = ""
+    """A sentence that names a similar queue, if the command line has found one."""
+
+    @property
+    def _queue(self) -> str | None:
+        """The name of the queue, if it is known and fits into advice of one line."""
+        name = _fields_of(self).queue
+        return None if name is None or "\n" in name else name
 
 
 class LeaseLost(PgqError):
@@ -70,6 +79,12 @@ class VersionMismatch(PgqError):
     """The schema is missing, too old or too new for this package."""
 
     code = "JQ006"
+
+    @property
+    def _names_pgq_migrate(self) -> bool:
+        """Whether the hint names the command, for callers that offer another way to migrate."""
+        # The package writes these hints itself, and the question concerns their text.
+        return "pgq migrate" in (self.hint or "")
 
 
 class PayloadTooLarge(PgqError):
@@ -231,19 +246,25 @@ def from_database(error: BaseException) -> PgqError | None:
     """Convert a driver, SQLAlchemy or Django error. Return None if it is not a queue error."""
     if isinstance(error, PgqError):
         return None
-    error = _unwrap(error)
-    sqlstate, message, detail, hint = _error_fields(error)
+    error, fields = driver_error(error), _fields_of(error)
+    sqlstate, message, detail = fields.sqlstate, fields.message, fields.detail
     if sqlstate is None:
         # psycopg rejected a value before sending it, such as a string that contains NUL.
         return InvalidArgument(str(error)) if isinstance(error, psycopg.DataError) else None
-    if sqlstate in {"42883", "42P01"} and (missing := _missing_feature(sqlstate, message or "")):
-        return missing
+    if missing := missing_object(fields):
+        return VersionMismatch(
+            f"{missing.name}() requires schema release {missing.release} or later",
+            sqlstate=sqlstate,
+            detail=message,
+            hint=UPGRADE_HINT,
+        )
     if sqlstate == InvalidArgument.code and (value := rejected_value(message or "", detail or "")):
         return _ArgumentVersionMismatch(
             f"{value.description} requires schema release {value.release} or later",
             sqlstate=sqlstate,
             hint=UPGRADE_HINT,
         )
+    # PostgreSQL raises this error for the cast in _router_guard, so it has no field of ours.
     if sqlstate == "22P02" and ROUTER_REJECTION in (message or ""):
         return InvalidState(
             "conn= must not be connected to a router, because a rollback would not undo the call",
@@ -254,68 +275,10 @@ def from_database(error: BaseException) -> PgqError | None:
         kind = InvalidArgument
     if kind is None:
         return None
-    # A schema that says where a setting belongs (_setting_hint) is not too old for it.
-    if not (hint or "").startswith("It is "):
-        hint = _version_hint(sqlstate, message or "", detail) or hint
+    hint = MIGRATE if kind is VersionMismatch else version_hint(fields) or fields.hint
     return kind(message or str(error), sqlstate=sqlstate, detail=detail, hint=hint)
 
 
-def _version_hint(sqlstate: str, message: str, detail: str | None) -> str | None:
-    """Return a hint for an error that an older schema or server cannot explain itself."""
-    if _BY_SQLSTATE.get(sqlstate) is VersionMismatch:
-        return MIGRATE
-    if sqlstate == UnknownOption.code:
-        if release := release_of_filter_key(message, detail or ""):
-            return f"It requires schema release {release} or later. {UPGRADE_HINT}"
-        for name, option in OPTIONS.items():
-            # An older schema raises the same error for an option of another function.
-            # In a batch or a tree, the detail begins with the job's position.
-            if detail and detail.endswith(f'option "{name}"'):
-                return (
-                    f"It applies to {' and '.join(option.applies_to)} and requires schema release "
-                    f"{option.release}. If the schema is older, run `pgq migrate`."
-                )
-    if sqlstate == "22007" and "interval" in message and "infinity" in message:
-        return "An infinite keep_done requires PostgreSQL 17 or later. Use a long duration."
-    return None
-
-
-def _missing_feature(sqlstate: str, message: str) -> VersionMismatch | None:
-    """Return the exception for an undefined function or view that a later release provides."""
-    # The server translates its message, but not the object's name in it.
-    releases = (
-        {f"{name}(": function.release for name, function in FUNCTIONS.items()}
-        if sqlstate == "42883"
-        else {"group_settings": "0003"}
-    )
-    for name, release in releases.items():
-        if release != "0001" and f".{name}" in message:
-            return VersionMismatch(
-                f"{name.removesuffix('(')}() requires schema release {release} or later",
-                sqlstate=sqlstate,
-                detail=message,
-                hint=UPGRADE_HINT,
-            )
-    return None
-
-
-def _unwrap(error: BaseException) -> BaseException:
-    """Return the driver's exception, which SQLAlchemy and Django wrap once or twice."""
-    while not isinstance(error, psycopg.Error):
-        inner = getattr(error, "orig", None) or error.__cause__
-        if inner is None:
-            break
-        error = inner
-    return error
-
-
-def _error_fields(error: Any) -> Iterable[str | None]:
-    """Return the SQLSTATE, message, detail and hint of a driver's exception."""
-    if hasattr(error, "diag"):  # psycopg, psycopg2
-        diag = error.diag
-        sqlstate = getattr(error, "sqlstate", diag.sqlstate)
-        return sqlstate, diag.message_primary, diag.message_detail, diag.message_hint
-    if error.args and isinstance(error.args[0], dict):  # pg8000
-        return map(error.args[0].get, "CMDH")
-    names = ("sqlstate", "message", "detail", "hint")  # asyncpg
-    return (getattr(error, name, None) for name in names)
+def _fields_of(error: BaseException) -> ErrorFields:
+    """Return the fields of the database error behind an exception, for any release or router."""
+    return completed(read_fields(error))

@@ -1,1 +1,1 @@
-"""Facts about the SQL interface: its functions, job options and bulk actions."""
+"""Facts about the SQL interface: its functions, job options, bulk actions and error fields."""

@@ -19,6 +19,7 @@ def for_query(template: str) -> tuple[str, ...]:
 
 def for_message(message: str) -> tuple[str, ...]:
     """Return the capabilities for the function or view that an English server message names."""
+    # PostgreSQL raises this error, and names the object in no field.
     found = re.search(r"permission denied for (?:function|view) (\w+)", message)
     return CAPABILITIES.get(found[1], ()) if found else ()
 

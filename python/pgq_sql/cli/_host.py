@@ -35,5 +35,6 @@ current_host: ContextVar[Host | None] = ContextVar("pgq_sql.cli", default=None)
 def with_host_name(message: str) -> str:
     """Rewrite the commands that a message suggests, except those for a router, for the host."""
     if host := current_host.get():
+        # Commands also occur in the hints of the schema and the router, which know no host.
         return re.sub(r"(?<=: | `)pgq(?= (?!router)[a-z])", lambda _: host.name, message)
     return message

@@ -50,6 +50,7 @@ def suggesting_queue(dsn: str, schema: str) -> Iterator[None]:
         yield
     except QueueNotFound as error:
         names = _available_names(dsn, schema, SUGGESTION_TIMEOUT)
-        if suggestion := suggest_queue(error.detail, names):
+        if suggestion := suggest_queue(error._queue, names):
+            error._suggestion = suggestion
             error.add_note(suggestion)
         raise

@@ -8,8 +8,8 @@ from datetime import timedelta
 from graphlib import CycleError, TopologicalSorter
 from typing import Any, TypeAlias
 
-from .._db._constraints import SAME_SHARD, violated_constraint
 from .._sql_interface._catalog import CAPABILITIES
+from .._sql_interface._error_fields import SAME_SHARD, violated_constraint
 from ..errors import InvalidArgument, NotAllowed, QueueNotFound
 
 QueueSettings: TypeAlias = Mapping[str, Mapping[str, Any]]

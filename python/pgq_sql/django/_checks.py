@@ -125,6 +125,7 @@ def _import_errors() -> list[checks.CheckMessage]:
         if not type(error).__name__.startswith("InvalidTask"):
             raise
         hint = "The queue_name of a task must be in the QUEUES of its backend in TASKS."
+        # Django raises one class for every invalid task, and gives the cause only as text.
         hinted = hint if "Queue" in str(error) else None
         return [checks.Error(f"a task is not valid: {error}", hint=hinted, id="pgq_sql.E003")]
     return []

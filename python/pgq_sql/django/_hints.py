@@ -11,7 +11,7 @@ from django.db import DEFAULT_DB_ALIAS
 from django.db.models import Model, QuerySet
 from django.utils.functional import LazyObject, Promise
 
-from .._db._constraints import SAME_SHARD, violated_constraint
+from .._sql_interface._error_fields import SAME_SHARD, violated_constraint
 from ..client._new_queues import SERVE_HINT
 from ..errors import MIGRATE, PgqError, QueueNotFound, VersionMismatch
 from . import _settings

@@ -19,7 +19,7 @@ as $$
 begin
   if not _is_valid_key(dedup_key) then
     raise exception 'dedup_key must have 1 to 1000 bytes'
-      using errcode = '22023',
+      using errcode = '22023', datatype = coalesce(item::text, ''),
         detail = concat_ws(
           ': ', 'item ' || item, format('%s bytes', octet_length(dedup_key))),
         hint = 'Hash longer keys.';
@@ -42,7 +42,7 @@ begin
   end if;
   if dedup_mode = 'debounce' and timed then
     raise exception 'delay and run_at are not allowed with dedup_mode "debounce"'
-      using errcode = '22023',
+      using errcode = '22023', datatype = coalesce(item::text, ''),
         detail = coalesce('item ' || item || ': ', '') || 'delay or run_at is given',
         hint = 'dedup_for and dedup_max_wait determine the run time.';
   end if;

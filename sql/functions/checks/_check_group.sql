@@ -11,7 +11,7 @@ as $$
 begin
   if not _is_valid_key(group_key) then
     raise exception 'group_key must have 1 to 1000 bytes'
-      using errcode = '22023',
+      using errcode = '22023', datatype = coalesce(item::text, ''),
         detail = concat_ws(
           ': ', 'item ' || item, format('%s bytes', octet_length(group_key))),
         hint = 'Hash longer keys.';

@@ -36,7 +36,7 @@ begin
   exception when others then
     get stacked diagnostics detail = pg_exception_detail, hint = pg_exception_hint;
     raise exception '%', sqlerrm
-      using errcode = sqlstate, hint = hint,
+      using errcode = sqlstate, hint = hint, datatype = invalid.ordinal,
         detail = concat_ws(': ', format('item %s', invalid.ordinal), nullif(detail, ''));
   end;
 end

@@ -23,6 +23,7 @@ begin
   if found then
     raise exception 'unknown option'
       using errcode = 'JQ005',
+        column = case when _setting_hint(key) is null then '' else key end,
         detail = format('option "%s"', left(key, 200)),
         hint = coalesce(_setting_hint(key), 'Check its spelling and the version of the schema.');
   end if;

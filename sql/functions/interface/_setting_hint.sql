@@ -3,7 +3,8 @@
 --
 -- Locks:  none.
 -- Raises: nothing.
--- Notes:  The Python package recognizes the hint by its first words, "It is".
+-- Notes:  Where the field COLUMN is missing, as through a router, the Python package recognizes
+--         the hint by its first words, "It is".
 create or replace function _setting_hint(setting text)
 returns text
 language plpgsql

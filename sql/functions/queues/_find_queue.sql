@@ -25,7 +25,7 @@ begin
     raise exception 'queue must not be null' using errcode = '22023';
   end if;
   raise exception 'no such queue'
-    using errcode = 'JQ001',
+    using errcode = 'JQ001', table = left(queue, 200),
       detail = format('queue "%s"', left(queue, 200)),
       hint = 'Create it with create_queue.';
 end

@@ -19,7 +19,7 @@ declare
 begin
   if shard is null then
     raise exception 'no such queue'
-      using errcode = 'JQ001', detail = named,
+      using errcode = 'JQ001', table = left(queue, 200), detail = named,
         hint = 'Create it with create_queue, unless it is on another shard. The queue of '
           'on_failure must be in the same installation as the job.';
   end if;

@@ -45,7 +45,7 @@ def doctor(ctx: Invocation) -> Result:
             findings += _check_notifications(ctx.client)
     except VersionMismatch as error:
         hint = error.hint or ""
-        if "pgq migrate" in hint:
+        if error._names_pgq_migrate:
             hint += " The files in sql/plain install and upgrade the schema without Python."
         findings = [Finding("error", "does not fit", "schema", str(error), hint)]
     names = ("severity", "finding", "subject", "detail", "hint")

@@ -1,7 +1,6 @@
 """`pgq enqueue`."""
 
 import json
-import re
 from collections import Counter
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
@@ -10,7 +9,7 @@ from typing import Annotated, Any
 import typer
 
 from ...client._internal import database_of
-from ...errors import PgqError
+from ...errors import PgqError, _fields_of
 from ...models import Outcome
 from .._command import Invocation, Result, command
 from .._input.job_options import EnqueueOptions
@@ -141,8 +140,10 @@ def _enqueue_batches(
                 results += client.enqueue_many(queue, conn=conn, **batch, **common)
             except PgqError as error:
                 # The server numbers the items of each batch from 1. Name the input line instead.
-                if item := re.fullmatch(r"item (\d+)(.*)", error.detail or "", re.DOTALL):
-                    error.detail = list(given)[first + int(item[1]) - 1] + item[2]
+                if item := _fields_of(error).item:
+                    line = list(given)[first + int(item) - 1]
+                    # No field has the rest of the detail or the hint, so their text is edited.
+                    error.detail = line + (error.detail or "").removeprefix(f"item {item}")
                     error.hint = error.hint and error.hint.replace("element of items", "line")
                 raise
             show(len(results))

@@ -44,6 +44,7 @@ def drop(
     try:
         removed = ctx.client.drop_queue(queue, force=force)
     except PgqError as error:
+        # Releases word this hint differently, so only the argument's spelling is replaced.
         error.hint = error.hint and error.hint.replace("force => true", "--force")
         raise
     text = f'queue "{queue}" dropped, {pluralize(removed, "job")} removed'

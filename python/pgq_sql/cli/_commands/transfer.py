@@ -77,16 +77,12 @@ def import_(
 def _lines(file: str, max_line: int, show: Callable[[int], None]) -> Iterator[str]:
     """Yield every line, including blank ones, so that the server's line numbers match the file."""
     previous = 0
-    try:
-        for number, line in numbered_lines(file, lambda: max_line):
-            # The server would name the line, but not the cause.
-            if cause := syntax_error(line):
-                advice = None if previous else conversion_advice(line, file, "import")
-                raise InvalidArgument(f"line {number}: {advice or cause}")
-            yield from repeat("", number - previous - 1)
-            yield line
-            previous = number
-            show(number)
-    except typer.BadParameter as error:
-        error.message = error.message.replace("the queue's max_payload", "--max-line")
-        raise
+    for number, line in numbered_lines(file, lambda: max_line, "--max-line"):
+        # The server would name the line, but not the cause.
+        if cause := syntax_error(line):
+            advice = None if previous else conversion_advice(line, file, "import")
+            raise InvalidArgument(f"line {number}: {advice or cause}")
+        yield from repeat("", number - previous - 1)
+        yield line
+        previous = number
+        show(number)

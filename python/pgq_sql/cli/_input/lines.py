@@ -19,6 +19,7 @@ MAX_LENGTH = 1 << 24
 
 Limit = Callable[[], int]
 """Returns a higher limit. It is called only once a line exceeds the limit, so it may be slow."""
+_MAX_PAYLOAD = "the queue's max_payload"
 
 _INVALID = "\udcff"
 """Replaces undecodable bytes. No valid input decodes to a surrogate."""
@@ -27,12 +28,15 @@ codecs.register_error("pgq_sql.mark", lambda error: (_INVALID, error.end))
 _ARCHIVES = {b"\x1f\x8b": "gzip", b"PK\x03\x04": "zip", b"\x28\xb5\x2f\xfd": "zstd"}
 
 
-def numbered_lines(file: str, limit: Limit = lambda: 0) -> Iterator[tuple[int, str]]:
+def numbered_lines(
+    file: str, limit: Limit = lambda: 0, setting: str = _MAX_PAYLOAD
+) -> Iterator[tuple[int, str]]:
     """Yield the number and text of each non-blank line of a file, or of stdin if `file` is `-`.
 
-    Raises a usage error for an unreadable file, invalid bytes or a line that is too long.
+    Raises a usage error for an unreadable file, invalid bytes or a line that is too long. For the
+    last, the error advises raising `setting`.
     """
-    number, line = 1, _Buffer(limit)
+    number, line = 1, _Buffer(limit, setting)
     for chunk in _chunks(file):
         *ends, rest = chunk.split("\n")
         for end in ends:
@@ -47,7 +51,7 @@ def numbered_lines(file: str, limit: Limit = lambda: 0) -> Iterator[tuple[int, s
 
 def read_text(file: str, limit: Limit = lambda: 0) -> str:
     """Return the whole text. The limit applies to all lines together."""
-    text = _Buffer(limit)
+    text = _Buffer(limit, _MAX_PAYLOAD)
     for chunk in _chunks(file):
         text.add(chunk, _name(file))
     return text.take()
@@ -56,7 +60,8 @@ def read_text(file: str, limit: Limit = lambda: 0) -> str:
 class _Buffer:
     """Collects text up to a limit."""
 
-    def __init__(self, limit: Limit) -> None:
+    def __init__(self, limit: Limit, setting: str) -> None:
+        self._setting = setting
         self._limit, self._maximum = limit, MAX_LENGTH
         self._parts: list[str] = []
         self._length = 0
@@ -68,7 +73,7 @@ class _Buffer:
             if self._length > self._maximum:
                 raise typer.BadParameter(
                     f"{location} is too large: it has more than {self._maximum:,} characters. "
-                    "Store the data elsewhere, or raise the queue's max_payload"
+                    f"Store the data elsewhere, or raise {self._setting}"
                 )
         self._parts.append(text)
 

@@ -1,6 +1,5 @@
 """Prints errors, warnings, notes and progress bars to stderr, and defines the exit codes."""
 
-import re
 import shlex
 import sys
 from collections.abc import Callable, Iterable, Iterator
@@ -10,7 +9,7 @@ from typing import NoReturn
 import psycopg
 
 from ..._schema import _install
-from ..._text._suggestions import SUGGESTION
+from ...client._new_queues import CREATE_HINT
 from ...errors import QueueNotFound, VersionMismatch
 from ...models import LetterCount
 from .._host import current_host, with_host_name
@@ -40,18 +39,17 @@ def format_error(error: BaseException) -> str:
     detail = getattr(error, "detail", None) or getattr(diag, "message_detail", None)
     line = _install.with_hint(error)
     host = current_host.get()
-    if host and isinstance(error, VersionMismatch) and "pgq migrate" in (error.hint or ""):
+    if host and isinstance(error, VersionMismatch) and error._names_pgq_migrate:
         line = line.removesuffix(error.hint or "") + host.migrate_hint
     if not detail:
         return line
     message = (getattr(diag, "message_primary", None) or str(error)).partition("\n")[0].rstrip(".")
     rest = line.removeprefix(message).removeprefix(".").strip()
-    if isinstance(error, QueueNotFound) and (name := re.fullmatch(r'queue "(.*)"', detail)):
-        option = " (or pass --create-queues)" if "--create-queues" in rest else ""
-        rest = f"Create it with: pgq create {shlex.quote(name[1])}{option}"
+    if isinstance(error, QueueNotFound) and (name := error._queue) is not None:
+        option = " (or pass --create-queues)" if CREATE_HINT in (error.hint or "") else ""
+        rest = f"Create it with: pgq create {shlex.quote(name)}{option}"
         rest = host.queue_hint if host else rest
-        notes = getattr(error, "__notes__", ())
-        rest = " ".join([*(note for note in notes if note.startswith(SUGGESTION)), rest])
+        rest = f"{error._suggestion} {rest}"
     return " ".join(f"{message}: {str(detail).rstrip('.')}. {rest}".split())
 
 

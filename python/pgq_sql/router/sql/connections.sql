@@ -45,7 +45,7 @@ begin
       return false;
     end if;
     raise exception 'shard % is unreachable', shard
-      using errcode = '08006', detail = detail,
+      using errcode = '08006', schema = shard, detail = detail,
         hint = case when not connecting then 'The call may have committed on the shard.'
           when detail ~ 'password' then 'The shard did not receive the call. '
             'Store a role''s password with pgq router grant --password-stdin.'

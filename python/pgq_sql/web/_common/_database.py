@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import json
 import math
-import re
 from collections.abc import Iterable, Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass
@@ -104,7 +103,7 @@ def describe(error: errors.PgqError | psycopg.Error, queues: Iterable[str] = ())
         text = ": ".join(filter(None, (str(error), error.detail))).rstrip(".")
         hint = error.hint or ""
         if isinstance(error, errors.QueueNotFound):
-            hint = suggest_queue(error.detail, queues) or hint
+            hint = suggest_queue(error._queue, queues) or hint
         if isinstance(error, errors.NotAllowed):
             needed = "The dashboard's role needs the observer or admin capability; see `pgq grant`."
             hint = f"{needed} {hint}"
@@ -114,8 +113,8 @@ def describe(error: errors.PgqError | psycopg.Error, queues: Iterable[str] = ())
     code = error.sqlstate
     if isinstance(error, psycopg.errors.QueryCanceled):
         return 504, "The query exceeded the statement timeout. Narrow the filter or try again."
-    if code == "08006" and (shard := re.match(r"shard \d+", error.diag.message_primary or "")):
-        return 503, f"{shard[0].capitalize()} is unreachable."
+    if code == "08006" and (shard := errors._fields_of(error).shard):
+        return 503, f"Shard {shard} is unreachable."
     if isinstance(error, psycopg.OperationalError) and (not code or code.startswith(("08", "57P"))):
         return 503, "The database is unreachable."
     return 500, f"The query failed ({type(error).__name__}). The dashboard's log has the message."

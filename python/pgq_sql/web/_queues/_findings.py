@@ -1,4 +1,8 @@
-"""Prepares the findings of `doctor` for the overview: their lines, links and hidden parts."""
+"""Prepares the findings of `doctor` for the overview: their lines, links and hidden parts.
+
+The columns of `doctor` are a public interface that cannot change. None has the queue, the task or
+the filter by itself, so this module takes them from the text of the subject, detail and hint.
+"""
 
 from __future__ import annotations
 

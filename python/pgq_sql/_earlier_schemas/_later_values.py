@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from typing import NamedTuple
 
-from ._catalog import OPTIONS
+from .._sql_interface._catalog import OPTIONS
 
 UPGRADE_HINT = "Run `pgq migrate` (--schema NAME) to upgrade the schema."
 
