@@ -58,6 +58,87 @@ begin
 end
 $$;
 
+create or replace function _add_dependencies(ids bigint[], depends_on bigint[])
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_column
+declare
+  clock constant timestamptz := _now();
+  dependencies constant bigint[] := _require_live_jobs(depends_on);
+  lane bigint;
+  wrong record;
+  letter_id bigint;
+begin
+  -- 1. Check the dependencies. A parent waits for its children and can gain more at any time. To
+  -- rule out cycles even between concurrent transactions, a job may depend only on jobs of older
+  -- trees and on its older siblings.
+  select j.id, o.id as on_id into wrong
+  from job j
+  cross join lateral (select x.* from job x where x.id = any (dependencies) offset 0) o
+  where j.id = any (ids)
+    and coalesce(o.tree_id, o.id) >= coalesce(j.tree_id, j.id)
+    and (o.parent_id = j.parent_id and o.id < j.id) is not true
+  limit 1;
+  if found then
+    raise exception 'depends_on could create a dependency cycle'
+      using errcode = 'JQ004',
+        detail = concat_ws(': ', _tree_node(),
+          format('job %s cannot depend on job %s', wrong.id, wrong.on_id)),
+        hint = 'A child may depend only on older siblings and on jobs of older trees.';
+  end if;
+  select j.id into letter_id
+  from job j where j.id = any (dependencies) and _is_dead_letter(j.payload);
+  if found then
+    raise warning 'depends_on names a dead letter; the new job will not wait for its replayed job'
+      using errcode = '01JQ1', detail = format('job %s', letter_id);
+  end if;
+
+  -- 2. Flag the lanes, so that claims evaluate the links of their jobs.
+  for lane in
+    select distinct j.lane_id from job j where j.id = any (ids)
+  loop
+    perform _add_lane(lane, linked => true);
+  end loop;
+
+  -- 3. Park the jobs on the dependency with the highest id, which is likely to end last. A job that
+  -- was enqueued as suspended has an infinite run_at, and stays suspended.
+  update job j
+  set linked = true,
+    turn = case when j.run_at < 'infinity' then _turn_parked_dependency() else _turn_queued() end,
+    waits_for = case when j.run_at < 'infinity' then dependencies[cardinality(dependencies)] end,
+    resume_at = _time_to_resume(j, clock),
+    run_at = 'infinity'
+  where j.id = any (ids);
+
+  -- 4. Link each job to each dependency.
+  insert into link (job_id, on_id, child, at_commit)
+  select u.id, o.id, false,
+    -- Flagging a dependency now would block its heartbeats, so one link for each dependency makes
+    -- the trigger do that at commit.
+    case when u.id = ids[1] and not o.own_row and _defer_link_flag(o.id) then true end
+  from (
+    select a.id, exists (
+        select from job j where j.id = a.id and _written_by_this_xact(j.xmin) offset 0) as own_row
+    from unnest(dependencies) a (id)
+    offset 0
+  ) o
+  cross join unnest(ids) u (id);
+  perform _flag_links_on_replica();
+
+  -- 5. Flag the dependencies that this transaction has written, which blocks no further session.
+  perform _flag_linked(array(
+    select j.id from job j
+    where j.id = any (dependencies) and j.linked is null and _written_by_this_xact(j.xmin)));
+end
+$$;
+
 create or replace function _add_lane(
   lane_id bigint,
   ordered boolean default false,
@@ -663,6 +744,143 @@ begin
 end
 $$;
 
+create or replace function _backlogged_groups(
+  target queue,
+  n integer,
+  tail timestamptz,
+  clock timestamptz
+)
+returns table (group_key text, large boolean)
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  return query
+  select g.key, g.ready >= 100
+  from (
+    -- 1. Count those jobs by group. A holder between attempts is ready but has its slot already.
+    select r.group_key collate "C" as key, count(*) as ready,
+      bool_or(r.turn <> _turn_holds_slot()) as needs_slot
+    from (select distinct l.id from lane l
+      where l.id between _first_lane(target.id) and _last_lane(target.id)) lane
+    left join _watermark(lane.id) m on m.head <= clock
+    cross join lateral (
+      select lane.id as lane_id, j.run_at, j.group_key, j.turn
+      from job j
+      where j.lane_id = lane.id
+        and j.lane_id > 0
+        and (j.run_at, j.id) >= (coalesce(m.head, '-infinity'), coalesce(m.head_id, 0))
+        and j.run_at <= clock
+        and j.lease_until is null
+      order by j.run_at, j.id
+      limit n
+    ) r
+    -- This also omits the jobs whose turn is null, which have no group.
+    where not _is_parked(r.turn)
+    group by 1
+    order by max(r.lane_id) desc, min(r.run_at)
+  ) g
+  -- 2. Keep a group if it has more ready jobs than slots, or is large.
+  where g.ready > target.group_limit
+    or g.ready >= 100
+    -- Also keep it if a holder is running or not due, or has a slot that another job may need.
+    or exists (
+      select from job h
+      where _queue_of(h.lane_id) = target.id
+        and h.group_key = g.key
+        and h.turn = _turn_holds_slot()
+        and h.run_at >= tail
+        and (g.needs_slot or h.lease_until is not null or h.run_at > clock)
+      offset 0)
+    -- A dead job can block a group that has no holder.
+    or exists (
+      select from dead_job d
+      where d.queue_id = target.id and d.group_key = g.key and d.blocks
+      offset 0)
+    -- A parked job stops the later jobs of its group, even if a slot is free.
+    or g.needs_slot and exists (
+      select from job w
+      where _queue_of(w.lane_id) = target.id
+        and w.group_key = g.key
+        and w.turn = _turn_parked_group()
+      offset 0)
+  limit _max_groups_per_scan();
+end
+$$;
+
+create or replace function _batch_requests(
+  shared job_request,
+  items jsonb,
+  payloads jsonb[],
+  priorities integer[],
+  delays interval[],
+  run_ats timestamptz[],
+  headers jsonb[],
+  group_keys text[],
+  dedup_keys text[]
+)
+returns job_request[]
+language plpgsql
+stable
+set search_path from current
+as $$
+declare
+  requests job_request[] := array[]::job_request[];
+  request job_request;
+  item jsonb;
+  place integer := 0;
+  detail text;
+  hint text;
+  misplaced_option text;
+begin
+  if (case jsonb_typeof(items) when 'array' then jsonb_array_length(items) <> cardinality(payloads)
+    else items is not null end)
+  then
+    raise exception 'items must be an array with one element per payload' using errcode = '22023';
+  end if;
+  begin
+    for item in
+      select e.value
+      from rows from (generate_series(1, cardinality(payloads)), jsonb_array_elements(items))
+        e (ordinal, value)
+    loop
+      place := place + 1;
+      request := shared;
+      request.payload := payloads[place];
+      request.priority := priorities[place];
+      request.delay := delays[place];
+      request.run_at := run_ats[place];
+      request.headers := headers[place];
+      request.group_key := group_keys[place];
+      request.dedup_key := dedup_keys[place];
+      if request.dedup_key is null then
+        request.dedup_mode := null;
+        request.dedup_for := null;
+        request.dedup_max_wait := null;
+        request.options := request.options - '{dedup_aligned,dedup_offset}'::text[];
+      end if;
+      if item is not null then
+        request := _apply_item(request, coalesce(nullif(item, 'null'), '{}'));
+      end if;
+      requests[place] := request;
+    end loop;
+  exception when invalid_parameter_value or sqlstate 'JQ005' then
+    get stacked diagnostics detail = pg_exception_detail, hint = pg_exception_hint,
+      misplaced_option = column_name;
+    raise exception '%', sqlerrm
+      using errcode = sqlstate, column = misplaced_option, datatype = place,
+        detail = concat_ws(': ', 'item ' || place, nullif(detail, '')),
+        hint = coalesce(nullif(hint, ''), 'Correct this element of items.');
+  end;
+  return requests;
+end
+$$;
+
 create or replace function _boolean_option(options jsonb, name text)
 returns boolean
 language plpgsql
@@ -687,6 +905,106 @@ return _lock_is_free(_bucket_lock_key(lane_id, bucket))
   and _lock_is_free(_bucket_lock_key(_all_lanes(), bucket));
 
 comment on function _bucket_is_free is 'Private: returns true only if no other transaction is a producer that has registered for a lane in a time bucket.';
+
+create or replace function _candidate_groups(queue_id bigint, tail timestamptz)
+returns table (keys text[], complete boolean)
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  scan_limit constant integer := 1000;
+  pages constant bigint := pg_relation_size('job') / current_setting('block_size')::integer;
+begin
+  -- 1. List the first keys of job_line and of job_place, reading one entry per group. A key beyond
+  -- scan_limit shows that the list is incomplete.
+  with recursive line_keys (key, idx) as (
+    select '' collate "C", 0
+    union all
+    select x.group_key, l.idx + 1
+    from line_keys l
+    cross join lateral (
+      select j.group_key from job j
+      where _queue_of(j.lane_id) = queue_id and j.group_key > l.key
+        and j.turn <> _turn_holds_slot()
+      order by j.group_key
+      limit 1
+    ) x
+    where l.idx <= scan_limit
+  ), holder_keys (key, idx) as (
+    select '' collate "C", 0
+    union all
+    select x.group_key, h.idx + 1
+    from holder_keys h
+    cross join lateral (
+      select j.group_key from job j
+      where _queue_of(j.lane_id) = queue_id and j.group_key > h.key
+        and j.turn = _turn_holds_slot() and j.run_at >= tail
+      order by j.group_key
+      limit 1
+    ) x
+    where h.idx <= scan_limit
+  )
+  select array_agg(v.key), max(v.idx) <= scan_limit into keys, complete
+  from (select * from line_keys union all select * from holder_keys) v
+  where v.idx > 0;
+  if keys is null then
+    return query select '{}'::text[], true;
+    return;
+  end if;
+
+  -- 2. Add the samples, and rank all keys by their frequency in them.
+  return query
+  select array_agg(g.key collate "default" order by g.sampled desc, g.at_end desc, g.key), complete
+  from (
+    select c.key, sum(c.sampled) as sampled, sum(c.at_end) as at_end
+    from (
+      select u.key collate "C", 0, 0 from unnest(keys) u (key)
+      union all
+      (
+        -- About 500 pages of the table show a large group wherever its key and its jobs sort. A
+        -- table of up to 8,000 pages, or about 100,000 jobs, is read whole. The fixed seed makes
+        -- repeated calls agree.
+        select j.group_key, count(*), 0
+        from job j
+          tablesample system (case when pages <= 8000 then 100 else 100.0 * 500 / pages end)
+          repeatable (0)
+        where _queue_of(j.lane_id) = queue_id and j.group_key is not null
+        group by 1 order by 2 desc, 1
+        limit 100
+      )
+      union all
+      (
+        -- Parked jobs sort last in their lane. The ends of the lanes therefore show a parked
+        -- backlog even if other queues fill the table.
+        select e.group_key, 0, count(*)
+        from (
+          select last.group_key
+          from (
+            select distinct i.id from lane i
+            where i.id between _first_lane(queue_id) and _last_lane(queue_id)
+          ) l
+          cross join lateral (
+            select j.group_key from job j
+            where j.lane_id = l.id and j.lane_id > 0 and j.run_at >= tail
+            order by j.run_at desc, j.id desc
+            limit scan_limit
+          ) last
+          limit 10 * scan_limit
+        ) e
+        where e.group_key is not null
+        group by 1 order by 3 desc, 1
+        limit 100
+      )
+    ) c (key, sampled, at_end)
+    group by c.key
+  ) g;
+end
+$$;
 
 create or replace function _capability_privileges()
 returns table (capability text, name text, object text, privilege text)
@@ -762,6 +1080,72 @@ end
 $$;
 
 comment on function _check_dead_selection is 'Private: checks the arguments with which redrive and discard_dead select jobs.';
+
+create or replace function _check_dedup(
+  dedup_key text,
+  dedup_mode text,
+  dedup_for interval,
+  dedup_max_wait interval,
+  timed boolean,
+  item bigint default null
+)
+returns void
+language plpgsql
+immutable
+set search_path from current
+as $$
+begin
+  if not _is_valid_key(dedup_key) then
+    raise exception 'dedup_key must have 1 to 1000 bytes'
+      using errcode = '22023', datatype = coalesce(item::text, ''),
+        detail = concat_ws(
+          ': ', 'item ' || item, format('%s bytes', octet_length(dedup_key))),
+        hint = 'Hash longer keys.';
+  end if;
+  if num_nonnulls(dedup_mode, dedup_for, dedup_max_wait) = 0 then
+    return;
+  end if;
+  perform _check_choice('dedup_mode', dedup_mode, '{ignore,replace,debounce}');
+  if dedup_key is null then
+    raise exception 'dedup_mode, dedup_for and dedup_max_wait require a dedup_key'
+      using errcode = '22023';
+  end if;
+  if num_nonnulls(dedup_for, dedup_max_wait) > 0 then
+    perform _check_duration('dedup_for', dedup_for),
+      _check_duration('dedup_max_wait', dedup_max_wait);
+  end if;
+  if dedup_mode = 'debounce' and dedup_for is null then
+    raise exception 'dedup_mode "debounce" requires dedup_for'
+      using errcode = '22023', hint = 'Set it to the quiet period before the job runs.';
+  end if;
+  if dedup_mode = 'debounce' and timed then
+    raise exception 'delay and run_at are not allowed with dedup_mode "debounce"'
+      using errcode = '22023', datatype = coalesce(item::text, ''),
+        detail = coalesce('item ' || item || ': ', '') || 'delay or run_at is given',
+        hint = 'dedup_for and dedup_max_wait determine the run time.';
+  end if;
+  if dedup_max_wait is not null and dedup_mode is distinct from 'debounce' then
+    raise exception 'dedup_max_wait requires dedup_mode "debounce"' using errcode = '22023';
+  end if;
+end
+$$;
+
+create or replace function _check_group(group_key text, item bigint default null)
+returns void
+language plpgsql
+immutable
+set search_path from current
+as $$
+begin
+  if not _is_valid_key(group_key) then
+    raise exception 'group_key must have 1 to 1000 bytes'
+      using errcode = '22023', datatype = coalesce(item::text, ''),
+        detail = concat_ws(
+          ': ', 'item ' || item, format('%s bytes', octet_length(group_key))),
+        hint = 'Hash longer keys.';
+  end if;
+end
+$$;
 
 create or replace function _check_import()
 returns void
@@ -843,6 +1227,111 @@ begin
   limit 1;
   if found then
     raise exception 'line %: %', problem.line, problem.message using errcode = '22023';
+  end if;
+end
+$$;
+
+create or replace function _check_jobs(
+  target queue,
+  payloads jsonb[],
+  headers jsonb[],
+  priorities integer[],
+  delays interval[],
+  run_ats timestamptz[]
+)
+returns void
+language plpgsql
+stable
+set search_path from current
+as $$
+declare
+  invalid record;
+  detail text;
+  hint text;
+begin
+  select * into invalid
+  from unnest(payloads, headers, priorities, delays, run_ats)
+    with ordinality u (payload, headers, priority, delay, run_at, ordinal)
+  where not _is_valid_job(
+    u.payload, u.headers, u.priority, u.delay, u.run_at, target.max_payload, _now())
+  order by u.ordinal
+  limit 1;
+  if not found then
+    return;
+  end if;
+  begin
+    perform _check_job(target, invalid.payload, invalid.headers, coalesce(invalid.priority, 0),
+      invalid.delay, invalid.run_at);
+  exception when others then
+    get stacked diagnostics detail = pg_exception_detail, hint = pg_exception_hint;
+    raise exception '%', sqlerrm
+      using errcode = sqlstate, hint = hint, datatype = invalid.ordinal,
+        detail = concat_ws(': ', format('item %s', invalid.ordinal), nullif(detail, ''));
+  end;
+end
+$$;
+
+create or replace function _check_node(node jsonb, depth integer, max_depth integer)
+returns void
+language plpgsql
+stable
+set search_path from current
+as $$
+declare
+  key text;
+begin
+  if jsonb_typeof(node) is distinct from 'object' then
+    raise exception 'a job must be a JSON object' using errcode = '22023';
+  end if;
+  if jsonb_typeof(node -> 'children') <> 'array' then
+    raise exception 'children must be a JSON array' using errcode = '22023';
+  end if;
+  if depth > max_depth then
+    raise exception 'the tree is too deep'
+      using errcode = '22023',
+        hint = format('max_depth allows %s levels below the root.', max_depth);
+  end if;
+  select k into key
+  from jsonb_object_keys(node) k
+  where k <> all ('{
+    queue,payload,priority,delay,run_at,max_attempts,visibility_timeout,expires_in,retry_backoff,
+    retry_factor,retry_delay,retry_max_delay,retry_jitter,group_key,dedup_key,dedup_mode,dedup_for,
+    dedup_max_wait,depends_on,on_dead,headers,options,children}')
+    and (k <> 'parent_id' or depth > 0)
+  limit 1;
+  if found then
+    raise exception 'unknown option'
+      using errcode = 'JQ005',
+        column = case when _setting_hint(key) is null then '' else key end,
+        detail = format('option "%s"', left(key, 200)),
+        hint = concat_ws(' ', _setting_hint(key),
+          'A node accepts children and the arguments of enqueue. Only the root accepts parent_id.');
+  end if;
+end
+$$;
+
+create or replace function _check_options(options jsonb)
+returns void
+language plpgsql
+stable
+set search_path from current
+as $$
+declare
+  key text;
+begin
+  if options is null or options = '{}' then
+    return;
+  end if;
+  if jsonb_typeof(options) <> 'object' then
+    raise exception 'options must be a JSON object' using errcode = '22023';
+  end if;
+  select k into key from jsonb_object_keys(options) k limit 1;
+  if found then
+    raise exception 'unknown option'
+      using errcode = 'JQ005',
+        column = case when _setting_hint(key) is null then '' else key end,
+        detail = format('option "%s"', left(key, 200)),
+        hint = coalesce(_setting_hint(key), 'Check its spelling and the version of the schema.');
   end if;
 end
 $$;
@@ -1439,6 +1928,252 @@ as $$
       '(instance)')
 $$;
 
+create or replace function _explain_group(target queue, subject job, clock timestamptz)
+returns table (reason text, detail text, blocking_job_id bigint, until timestamptz)
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  tail constant timestamptz := _queue_tail(target.id, clock);
+  limits record;
+  ahead bigint[];
+begin
+  -- 1. Report the reasons that stop the whole group.
+  return query
+  select 'blocked group',
+    format('dead job %s blocks the group until it is redriven, discarded or unblocked', d.id),
+    d.id, null::timestamptz
+  from dead_job d
+  where d.queue_id = target.id and d.group_key = subject.group_key and d.blocks
+  limit 1;
+
+  select * into limits from _group_limits(target, subject.group_key, clock);
+  if limits.paused_until is not null then
+    return query select 'group paused',
+      case limits.paused_until when 'infinity' then 'the group is paused until it is resumed'
+        else 'the group is paused' end,
+      null::bigint, nullif(limits.paused_until, 'infinity');
+  end if;
+  -- held_until is the later of the ends of the pause and of the exhausted rate. The rate is no
+  -- reason if the pause outlasts it.
+  if limits.held_until is distinct from limits.paused_until then
+    return query select 'group rate limit',
+      format('the group has reached its rate limit of %s per %s',
+        limits.rate_limit, limits.rate_interval),
+      null::bigint, limits.held_until;
+  end if;
+  if limits.slots = unlimited() then
+    return;
+  end if;
+
+  -- 2. Find the jobs that have the group's slots or will get them next. Jobs with unmet
+  -- prerequisites do not count, because a claim parks them first.
+  ahead := array(
+    select candidate.id
+    from (
+      -- The slot holders. One that is running or not due counts whatever its prerequisites.
+      select j.id, j.lease_until is not null as leased, _has_started(j.token) as started,
+        coalesce(j.resume_at, j.run_at) as due
+      from job j
+      where _queue_of(j.lane_id) = target.id
+        and j.group_key = subject.group_key
+        and j.turn = _turn_holds_slot()
+        and j.run_at >= tail
+        and (j.lease_until is not null or j.run_at > clock
+          or not _needs_evaluation(j.linked, j.children)
+          or not exists (select from _explain_links(j.id, j.waits_for, j.on_dead)))
+      union all
+      -- The first jobs in each other state. Only queued jobs are known to lie above the tail.
+      select first.id, false,
+        _has_started(first.token) and state.turn <> _turn_parked_group(), first.due
+      from (
+        values (_turn_queued(), tail), (_turn_unparked(), '-infinity'),
+          (_turn_parked_group(), '-infinity')
+      ) state (turn, since)
+      cross join lateral (
+        select x.id, x.token, x.due
+        from (
+          select j.*, coalesce(j.resume_at, j.run_at) as due
+          from job j
+          where _queue_of(j.lane_id) = target.id
+            and j.group_key = subject.group_key
+            and j.turn = state.turn
+            and j.turn <> _turn_holds_slot()
+            and coalesce(j.resume_at, j.run_at) between state.since and clock
+          order by due, j.id
+          -- The conditions below can skip up to 1,000 jobs, which bounds the cost of the call.
+          limit limits.slots + 1000
+        ) x
+        -- A queued job that is suspended or not due takes no slot. An expired job takes one only if
+        -- its death will block the group.
+        where (x.turn <> _turn_queued() or x.run_at <= clock)
+          and (x.expires_at is null or x.expires_at > clock or target.dead_group = 'block')
+          and (not _needs_evaluation(x.linked, x.children)
+            or not exists (select from _explain_links(x.id, x.waits_for, x.on_dead)))
+        limit limits.slots
+      ) first
+    ) candidate
+    order by candidate.leased desc, candidate.started desc, candidate.due, candidate.id
+    limit limits.slots);
+
+  -- 3. The job waits for its group if other jobs take all slots.
+  if cardinality(ahead) = limits.slots and subject.id <> all (ahead) then
+    return query select 'group',
+      format('job %s is ahead in the group, and group_limit is %s%s', ahead[1], limits.slots,
+        case when subject.parent_id = any (ahead) and _is_in_wait(subject.parent_id)
+          then format('; its parent %s keeps a slot until its wait ends', subject.parent_id) end),
+      ahead[1], null::timestamptz;
+  end if;
+end
+$$;
+
+create or replace function _explain_links(job_id bigint, waits_for bigint, on_dead text)
+returns table (reason text, detail text, blocking_job_id bigint, until timestamptz)
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  edge record;
+  failed_id bigint;
+  scanned integer := 0;
+begin
+  for edge in
+    -- The link to waits_for comes first, because the limit below could omit it. Both queries negate
+    -- on_id to match the index link_of.
+    select l.on_id, l.child, l.outcome
+    from link l where l.job_id = _explain_links.job_id and -l.on_id = -waits_for
+    union all
+    (
+      select l.on_id, l.child, l.outcome
+      from link l where l.job_id = _explain_links.job_id order by -l.on_id limit 1001
+    )
+  loop
+    scanned := scanned + 1;
+    -- A live prerequisite takes precedence, because on_dead applies only after all have ended. The
+    -- link of an acked dependency has no outcome either, so look for the job.
+    if edge.outcome is null and exists (select from job j where j.id = edge.on_id) then
+      return query select case when edge.child then 'children' else 'dependency' end,
+        format('job %s must end first', edge.on_id), edge.on_id, null::timestamptz;
+      return;
+    elsif edge.outcome <> 'acked' and coalesce(on_dead <> 'run', not edge.child) then
+      -- The failure matters unless on_dead is run, which is the default for a child.
+      failed_id := coalesce(failed_id, edge.on_id);
+    end if;
+  end loop;
+  if failed_id is not null then
+    return query select 'failed dependency',
+      format('job %s did not succeed, so %s (%s)', failed_id,
+        case
+          -- A job that is already held has the failed prerequisite in waits_for.
+          when on_dead is distinct from 'hold' and waits_for is distinct from failed_id
+            then 'a claim will cancel this job'
+          -- Mention a redrive only if the failed job is still stored or has a dead letter.
+          when exists (select from _stored_job(failed_id, _now())) or exists (
+            select from link l
+            where l.on_id = failed_id and l.on_id > 0 and _is_letter_link(l.child, l.outcome))
+            then 'this job is held until it is resumed or that job is redriven'
+          else 'this job is held until it is resumed'
+        end,
+        split_part(_failure_of(job_id, failed_id), e'\n', 1)),
+      failed_id, null::timestamptz;
+  elsif scanned > 1000 then
+    -- The links that were not read may include an unmet prerequisite.
+    return query select 'unchecked',
+      'a claim must check the job''s children and dependencies, of which there are 1000 or more',
+      null::bigint, null::timestamptz;
+  end if;
+end
+$$;
+
+create or replace function _explain_next_in_group(
+  queue_id bigint,
+  key text,
+  tail timestamptz,
+  clock timestamptz
+)
+returns table (reason text, detail text, blocking_job_id bigint, until timestamptz)
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  subject bigint;
+begin
+  -- 1. Choose the next job among 1,000 in each state. Running jobs do not count.
+  select x.id into subject
+  from (
+    (
+      select j.id, j.turn, j.run_at, j.resume_at, j.linked, j.children
+      from job j
+      where _queue_of(j.lane_id) = queue_id
+        and j.group_key = key
+        and j.turn = _turn_holds_slot()
+        and j.run_at >= tail
+        and (j.lease_until > clock) is not true
+      limit 1000
+    )
+    union all
+    select first.*
+    from unnest(array[
+      _turn_queued(), _turn_unparked(), _turn_parked_group(), _turn_parked_dependency()
+    ]) state (turn)
+    cross join lateral (
+      select j.id, j.turn, j.run_at, j.resume_at, j.linked, j.children
+      from job j
+      where _queue_of(j.lane_id) = queue_id
+        and j.group_key = key
+        and j.turn = state.turn
+        and j.turn <> _turn_holds_slot()
+      order by coalesce(j.resume_at, j.run_at), j.id
+      limit 1000
+    ) first
+  ) x
+  -- Prefer the jobs that are due, which include those parked for a slot, and then the one that will
+  -- be due first. Among the due jobs, unevaluated ones come last: a claim may park them.
+  order by case when x.turn = _turn_parked_group() then clock else greatest(x.run_at, clock) end,
+    _needs_evaluation(x.linked, x.children) is true, coalesce(x.resume_at, x.run_at), x.id
+  limit 1;
+
+  -- 2. Explain that job. If it waits for a job of the group that is not running, the second pass
+  -- explains that job instead.
+  for step in 1..2 loop
+    exit when subject is null;
+    select e.reason, e.detail,
+      -- These reasons concern the queue or the group, and no single job.
+      case when e.reason in ('paused', 'group paused', 'group rate limit', 'max running',
+          'rate limit', 'no live worker') then null
+        else coalesce(e.blocking_job_id, subject) end,
+      e.until
+    into reason, detail, blocking_job_id, until
+    from explain_job(subject) with ordinality e
+    -- A pause or a blocking dead job takes precedence over the order of explain_job.
+    order by e.reason in ('paused', 'blocked group', 'group paused') desc, e.ordinality
+    limit 1;
+    select j.id into subject
+    from job j
+    where j.id = blocking_job_id and reason = 'group' and (j.lease_until > clock) is not true;
+  end loop;
+  -- A job that only waits for its turn in the queue gives no row, and neither does a null reason.
+  if reason not in ('ready', 'backlog') then
+    return next;
+  end if;
+end
+$$;
+
 create or replace function _export_records(queue_ids bigint[])
 returns setof text
 language plpgsql
@@ -1697,6 +2432,32 @@ return attempt + case when last_error is null then 0 else _released_failures(job
 
 comment on function _failed_runs is 'Private: returns how many runs of a job have failed, with or without using an attempt. A running attempt counts too.';
 
+create or replace function _find_queue(queue text)
+returns queue
+language plpgsql
+stable
+set search_path from current
+as $$
+declare
+  found_queue queue;
+begin
+  select * into found_queue from queue q where q.name = _find_queue.queue collate "C" and q.current;
+  if not found_queue.paused then
+    return found_queue;
+  elsif found then
+    found_queue.paused := _is_paused(found_queue.id, true);
+    return found_queue;
+  end if;
+  if queue is null then
+    raise exception 'queue must not be null' using errcode = '22023';
+  end if;
+  raise exception 'no such queue'
+    using errcode = 'JQ001', table = left(queue, 200),
+      detail = format('queue "%s"', left(queue, 200)),
+      hint = 'Create it with create_queue.';
+end
+$$;
+
 create or replace function _fire_due_schedules(
   n integer,
   queue_id bigint default null,
@@ -1814,6 +2575,151 @@ as $$
 $$;
 
 comment on function _first_due_at is 'Private: returns one row with the result of next_run_at for a queue that is not paused.';
+
+create or replace function _first_in_groups(
+  target queue,
+  groups text[],
+  tail timestamptz,
+  clock timestamptz
+)
+returns tid[]
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  -- One element for each group, which is null unless the common case applies.
+  heads constant tid[] := array(
+    select
+      -- The group has no unparked or parked job. The scan reads backward, because the entries of
+      -- finished jobs precede the others; `offset 0` keeps the planner from discarding that order.
+      case when not exists (
+          select from job j
+          where _queue_of(j.lane_id) = target.id
+            and j.group_key = g.key
+            and j.turn > _turn_holds_slot()
+            -- Repeats the predicate of job_line, so that the planner can use that index.
+            and j.turn <> _turn_holds_slot()
+          order by j.turn desc, coalesce(j.resume_at, j.run_at) desc, j.id desc
+          offset 0)
+        -- It has no slot holder.
+        and not exists (
+          select from job j
+          where _queue_of(j.lane_id) = target.id
+            and j.group_key = g.key
+            and j.turn = _turn_holds_slot()
+            and j.run_at >= tail
+          offset 0)
+        -- No dead job blocks it. The inner subquery runs once, and saves the lookup for each group
+        -- if no group of the queue is blocked.
+        and not exists (
+          select from dead_job d
+          where exists (select from dead_job x where x.queue_id = target.id and x.blocks)
+            and d.queue_id = target.id
+            and d.group_key = g.key
+            and d.blocks
+          offset 0)
+      then (
+        -- The first queued job that is due. If it is unevaluated, no later job may overtake it.
+        select case when not _needs_evaluation(j.linked, j.children) then j.ctid end
+        from job j
+        where _queue_of(j.lane_id) = target.id
+          and j.group_key = g.key
+          and j.turn = _turn_queued()
+          and coalesce(j.resume_at, j.run_at) >= tail
+          and coalesce(j.resume_at, j.run_at) <= clock
+          and j.run_at <= clock
+          -- An expired job keeps its position only if its death will block the group.
+          and (j.expires_at is null or j.expires_at > clock or target.dead_group = 'block')
+        order by coalesce(j.resume_at, j.run_at), j.id
+        limit 1
+      ) end
+    from unnest(groups) g (key));
+begin
+  if array_position(heads, null) is null then
+    return heads;
+  end if;
+  -- _next_in_groups decides for the other groups, with a share of one job each.
+  return array_remove(heads, null) || _next_in_groups(
+    target, array(select u.key from unnest(groups, heads) u (key, first) where u.first is null),
+    array_fill(1, array[cardinality(array_positions(heads, null))]), tail, clock, null);
+end
+$$;
+
+create or replace function _flag_linked(ids bigint[])
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  alive constant bigint[] := array(
+    select j.id from job j where j.id = any (ids) order by j.id for no key update);
+  -- The jobs that have a child or dependency. They are sorted, so that width_bucket can find an id
+  -- by binary search.
+  to_evaluate constant bigint[] := array(
+    select u.id
+    from unnest(alive) u (id)
+    where exists (
+      select from link l where l.job_id = u.id and not _is_letter_link(l.child, l.outcome) offset 0)
+      -- A running parent that a wait woke early keeps children = 0, which _requeue_parents needs.
+      -- Unlike a job that gains its first child, it has a child from an older transaction.
+      and not exists (
+        select
+        from (select j.id from job j
+          where j.id = u.id and j.children = 0 and j.lease_until is not null offset 0) j
+        cross join lateral (
+          select from link l
+          where l.job_id = j.id and l.child and age(l.xmin) > 0
+          order by l.job_id desc, -l.on_id desc
+          limit 1
+        ) l
+        offset 0)
+    order by u.id);
+  gone constant bigint[] := array(select unnest(ids) except select unnest(alive));
+begin
+  -- 1. Flag the live jobs. A job in to_evaluate gets a turn, which hides it from the plain claim,
+  -- and becomes unevaluated. A job without prerequisites counts as evaluated and keeps its position
+  -- in its group.
+  update job j
+  set linked = true,
+    turn = case when j.id = to_evaluate[width_bucket(j.id, to_evaluate)]
+      then coalesce(j.turn, _turn_queued()) else j.turn end,
+    children = case when j.id = to_evaluate[width_bucket(j.id, to_evaluate)] then null
+      else coalesce(j.children, 0) end
+  where j.id = any (alive)
+    -- Skip a row only if this transaction has written it and it is already flagged in that way.
+    -- Writing the others makes a deleter with an older snapshot fail instead of missing a link.
+    and (j.linked and _written_by_this_xact(j.xmin)
+      and (j.id is distinct from to_evaluate[width_bucket(j.id, to_evaluate)]
+        or j.turn is not null and j.children is null)) is not true;
+
+  -- 2. A job that has ended could not see the new links. If it failed, copy the outcome from its
+  -- tombstone (see table link). In either case, unpark its dependents.
+  if cardinality(gone) > 0 then
+    update link l
+    set (outcome, error) = (
+      select t.outcome, t.error from link t where t.job_id = _tombstone() and t.on_id = l.on_id)
+    where l.on_id = any (gone)
+      and l.on_id > 0
+      and l.job_id <> _tombstone()
+      and l.outcome is null
+      and exists (select from link t where t.job_id = _tombstone() and t.on_id = l.on_id offset 0);
+    perform _unpark_dependents(gone);
+  end if;
+
+  -- 3. Park the jobs that now have an unfinished prerequisite.
+  perform _park_dependents(alive);
+end
+$$;
 
 create or replace function _function_findings()
 returns table (severity text, finding text, subject text, detail text, hint text)
@@ -1995,6 +2901,104 @@ end
 $$;
 
 comment on function _group_is_blocked is 'Private: returns whether a new job of a group would wait behind parked ones.';
+
+create or replace function _groups_below(
+  queue_id bigint,
+  slots integer,
+  lane bigint,
+  bound text,
+  n integer,
+  tail timestamptz,
+  clock timestamptz
+)
+returns table (key text, runnable boolean)
+language sql
+stable
+as $$
+  -- 1. Find the next n keys in job_line, which has all jobs of a group except its slot holders.
+  -- `due` describes the one job that was read. If it is true, step 3 saves a lookup.
+  with recursive line_keys (key, due, idx) as (
+    select bound collate "C", false, 0
+    union all
+    select x.group_key, x.due, l.idx + 1
+    from line_keys l
+    cross join lateral (
+      select j.group_key, j.run_at <= clock and j.lane_id = lane as due
+      from job j
+      where _queue_of(j.lane_id) = _groups_below.queue_id
+        and j.group_key < l.key
+        and j.turn <> _turn_holds_slot()
+      order by j.group_key desc
+      limit 1
+    ) x
+    where l.idx < n
+  ), holder_keys (key, idx) as (
+    -- 2. Do the same in job_place, because a group may have only slot holders.
+    select bound collate "C", 0
+    union all
+    select x.group_key, l.idx + 1
+    from holder_keys l
+    cross join lateral (
+      select h.group_key
+      from job h
+      where _queue_of(h.lane_id) = _groups_below.queue_id
+        and h.group_key < l.key
+        -- If step 1 found n keys, no lower key can be in the result.
+        and h.group_key >= coalesce((select e.key from line_keys e where e.idx = n), '')
+        and h.turn = _turn_holds_slot()
+        and h.run_at >= tail
+      order by h.group_key desc
+      limit 1
+    ) x
+    where l.idx < n
+  )
+  -- 3. Test each of the n highest keys.
+  select g.key,
+    -- A slot is free unless the group has as many holders that are running or not due as it has
+    -- slots. The offset finds a row only in that case.
+    (not g.has_holder or (
+      select own.slots = unlimited() or not exists (
+        select from job h
+        where _queue_of(h.lane_id) = _groups_below.queue_id
+          and h.group_key = g.key
+          and h.turn = _turn_holds_slot()
+          and h.run_at >= tail
+          and (h.lease_until is not null or h.run_at > clock)
+        offset own.slots - 1)
+      from coalesce((
+        select s.group_limit from group_setting s
+        where s.queue_id = _groups_below.queue_id and s.group_key = g.key), slots) own (slots)))
+    -- A job is due in this lane: the one from step 1, a holder between attempts, or the first
+    -- queued or unparked job.
+    and (g.due
+      or g.has_holder and exists (
+        select from job h
+        where _queue_of(h.lane_id) = _groups_below.queue_id
+          and h.group_key = g.key
+          and h.turn = _turn_holds_slot()
+          and h.run_at between tail and clock
+          and h.lease_until is null
+          -- Adding 0 keeps the planner from using job_claim.
+          and h.lane_id + 0 = lane
+        offset 0)
+      or _group_is_due(_groups_below.queue_id, g.key, lane, tail, clock))
+    -- No dead job blocks the group.
+    and not exists (
+      select from dead_job d
+      where d.queue_id = _groups_below.queue_id and d.group_key = g.key and d.blocks
+      offset 0)
+  from (
+    select u.key, bool_or(u.due) as due, bool_or(u.has_holder) as has_holder
+    from (
+      select l.key, l.due, false as has_holder from line_keys l where l.idx > 0
+      union all
+      select l.key, false, true from holder_keys l where l.idx > 0
+    ) u
+    group by u.key
+    order by u.key desc
+    limit n
+  ) g
+$$;
 
 create or replace function _handle_failover()
 returns void
@@ -3156,6 +4160,146 @@ begin
   if delay_ms <= 0 then
     delay_ms := 50;
   end if;
+end
+$$;
+
+create or replace function _next_in_groups(
+  target queue,
+  groups text[],
+  shares integer[],
+  tail timestamptz,
+  clock timestamptz,
+  run integer
+)
+returns tid[]
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  next_jobs constant tid[] := array(
+    select case when chosen.ready then chosen.ctid end
+    from unnest(groups, shares) g (key, share)
+    -- 1. Count the group's free slots. The slot of a holder without a lease counts as free, because
+    -- that holder is a candidate in step 2.
+    cross join lateral (
+      select array_agg(holder.ctid) filter (where holder.unleased) as unleased_holders,
+        target.group_limit - coalesce(sum(holder.slots) filter (where not holder.unleased), 0)
+          as free
+      from (
+        (
+          select j.ctid, j.lease_until is null as unleased, 1 as slots
+          from job j
+          where _queue_of(j.lane_id) = target.id
+            and j.group_key = g.key
+            and j.turn = _turn_holds_slot()
+            and j.run_at >= tail
+            -- A group with unlimited slots needs no count, and can have many holders. Read only
+            -- those without a lease that have been due longest.
+            and j.run_at <= case target.group_limit when unlimited() then clock else 'infinity' end
+            and (j.lease_until is null or target.group_limit < unlimited())
+          order by j.run_at
+          limit case target.group_limit
+            when unlimited() then coalesce(run, g.share) + _holder_lookahead()::bigint end
+        )
+        union all
+        -- A dead job that blocks the group takes all slots. The subquery runs once, and saves the
+        -- lookup for each group if no group of the queue is blocked.
+        select null, false as unleased, target.group_limit as slots
+        from dead_job d
+        where exists (select from dead_job x where x.queue_id = target.id and x.blocks)
+          and d.queue_id = target.id and d.group_key = g.key and d.blocks
+      ) holder
+    ) slots
+    -- 2. Read the first candidates in each state. job_line is sorted by state before position, so
+    -- each state needs its own scan.
+    cross join lateral (
+      select ranked.ctid, ranked.ready
+      from (
+        select candidate.ctid, candidate.ready,
+          bool_or(candidate.stops) over (
+            order by candidate.started desc, candidate.due, candidate.id rows unbounded preceding
+          ) as stopped
+        from (
+          (
+            -- Holders between attempts. One that is not ready keeps only its own slot.
+            select j.ctid, j.id, _has_started(j.token) as started,
+              coalesce(j.resume_at, j.run_at) as due,
+              j.run_at <= clock and not _needs_evaluation(j.linked, j.children) as ready,
+              false as stops
+            from job j
+            where j.ctid = any (slots.unleased_holders)
+          )
+          union all
+          (
+            -- Queued jobs that are due. An unevaluated one may be able to run, so no later job may
+            -- overtake it.
+            select j.ctid, j.id, _has_started(j.token), coalesce(j.resume_at, j.run_at) as due,
+              not _needs_evaluation(j.linked, j.children)
+                and (j.expires_at <= clock) is not true as ready,
+              _needs_evaluation(j.linked, j.children) as stops
+            from job j
+            where _queue_of(j.lane_id) = target.id
+              and j.group_key = g.key
+              and j.turn = _turn_queued()
+              and coalesce(j.resume_at, j.run_at) >= tail
+              and coalesce(j.resume_at, j.run_at) <= clock
+              and j.run_at <= clock
+              -- In this scan and the next two, an expired job counts only if its death will block
+              -- the group.
+              and (j.expires_at is null or j.expires_at > clock or target.dead_group = 'block')
+            order by due, j.id
+            -- Reading 10 more than the share leaves room for such jobs, which are not returned.
+            limit coalesce(run, least(target.group_limit, g.share + 10::bigint))
+          )
+          union all
+          (
+            -- Unparked jobs. They keep their position, which can lie below the tail. One that was
+            -- unparked for a time after `clock` stops the group until then.
+            select j.ctid, j.id, _has_started(j.token), coalesce(j.resume_at, j.run_at) as due,
+              j.run_at <= clock
+                and not _needs_evaluation(j.linked, j.children)
+                and (j.expires_at <= clock) is not true as ready,
+              j.run_at > clock or _needs_evaluation(j.linked, j.children) as stops
+            from job j
+            where _queue_of(j.lane_id) = target.id
+              and j.group_key = g.key
+              and j.turn = _turn_unparked()
+              and least(j.resume_at, j.run_at) <= clock
+              and (j.expires_at is null or j.expires_at > clock or target.dead_group = 'block')
+            order by due, j.id
+            limit coalesce(run, least(target.group_limit, g.share + 10::bigint))
+          )
+          union all
+          (
+            -- Jobs that are parked for a slot. They must be unparked before a later job runs.
+            select j.ctid, j.id, false as started, coalesce(j.resume_at, j.run_at) as due,
+              false as ready, true as stops
+            from job j
+            where _queue_of(j.lane_id) = target.id
+              and j.group_key = g.key
+              and j.turn = _turn_parked_group()
+              and (j.expires_at is null or j.expires_at > clock or target.dead_group = 'block')
+            order by due, j.id
+            limit coalesce(run, least(target.group_limit, g.share + 10::bigint))
+          )
+        ) candidate
+        -- 3. Give the free slots to the first candidates. Started jobs come first, because other
+        -- jobs may wait for them. A batch needs only one free slot.
+        order by candidate.started desc, candidate.due, candidate.id
+        limit case when slots.free > 0 then coalesce(run, slots.free) else 0 end
+      ) ranked
+      -- 4. Omit the first job that stops the group, and all later ones. A batch keeps the other
+      -- jobs that are not ready, so that the caller can end it there.
+      where not ranked.stopped and (ranked.ready or run is not null)
+      limit g.share
+    ) chosen);
+begin
+  return case when run is null then array_remove(next_jobs, null) else next_jobs end;
 end
 $$;
 
@@ -4562,6 +5706,93 @@ $$;
 
 comment on function _own_objects is 'Private: returns the signature of each function, and the name of each table, view, sequence and type, that this release or an earlier one installs.';
 
+create or replace function _park_dependents(ids bigint[])
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set enable_hashjoin = off
+set enable_mergejoin = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+  dependents bigint[];
+  prerequisites bigint[];
+  items loose_end[];
+begin
+  -- 1. Lock the jobs, and pair each with one live prerequisite. The two arrays are parallel.
+  select array_agg(j.id), array_agg(prerequisite.id) into dependents, prerequisites
+  from (
+    select x.id, x.run_at, x.children
+    from job x
+    where x.id = any (ids)
+      and x.linked
+      -- Only ready and scheduled jobs are parked. A job whose turn is null has no pending
+      -- prerequisites, and a suspended or held job has an infinite run_at.
+      and not _is_parked(x.turn)
+      and x.lease_until is null
+      and x.run_at < 'infinity'
+    order by x.id
+    for update skip locked
+  ) j
+  cross join _is_in_wait(j.id) in_wait
+  cross join lateral (
+    select x.id
+    from link l
+    join job x on x.id = l.on_id
+    where l.job_id = j.id
+      and l.outcome is null
+      -- Parking a job in a wait on a child would hide its signal and deadline.
+      and not (in_wait and l.child)
+      -- If such a job is unevaluated and not due, leave it to _evaluate_deps. Otherwise each new
+      -- child would read the links of all the others.
+      and not (in_wait and j.run_at > clock and j.children is null)
+    -- The highest id is likely to end last, so a parent of 10,000 children is evaluated only a few
+    -- times. This is the order of the index link_of.
+    order by l.job_id, -l.on_id
+    limit 1
+    -- A locked prerequisite may be ending. If all are locked, the job is left for the next claim.
+    for no key update of x skip locked
+  ) prerequisite;
+  if dependents is null then
+    return;
+  end if;
+
+  -- 2. Flag the prerequisites. A flag that another transaction has set is written again, so that a
+  -- deleter with an older snapshot fails instead of missing the parked job.
+  update job j
+  set linked = true,
+    -- A job that has no prerequisites of its own counts as evaluated, and so keeps its position in
+    -- its group.
+    children = case when not exists (select from link l where l.job_id = j.id offset 0)
+      then coalesce(j.children, 0) else j.children end
+  where j.id = any (prerequisites) and (j.linked is null or not _written_by_this_xact(j.xmin));
+
+  -- 3. Park the jobs. Each gives up its group slot, since its prerequisites may be in the same
+  -- group.
+  -- test point: park dependents
+  with parked as (
+    update job j
+    set turn = _turn_parked_dependency(),
+      waits_for = prerequisites[array_position(dependents, j.id)],
+      resume_at = _time_to_resume(j, clock),
+      run_at = 'infinity'
+    where j.id = any (dependents)
+    returning _cleanup_item(j.id, j.lane_id, null, j.group_key, j.awaited) as item
+  )
+  -- 4. Unpark the next job of each group in which an awaited job was parked. The item of any other
+  -- job is null.
+  select array_agg(p.item) filter (where (p.item).job_id > 0) into items from parked p;
+  if items is not null then
+    perform _unpark_group_jobs(items);
+  end if;
+end
+$$;
+
 create or replace function _prepare_claim(
   queue text,
   worker text,
@@ -5380,6 +6611,74 @@ begin
 end
 $$;
 
+create or replace function _redrive_with_dependents(
+  action text,
+  filter jsonb,
+  ids bigint[],
+  dry_run boolean
+)
+returns table (job_id bigint, outcome text)
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  members constant bigint[] := _dead_tree_ids(ids, orphans => true);
+  -- Parallel to members. The links of a dead letter's job remain under the id of that job.
+  member_jobs constant bigint[] := array(
+    select coalesce(_job_of_letter(u.id), u.id) from unnest(members) u (id));
+  dependents bigint[];
+  returned bigint[];
+begin
+  -- 1. Lock the rows for both of the following steps now, to keep the lock order.
+  if not dry_run then
+    dependents := _cancelled_dependents(member_jobs);
+    perform from done_job d where d.id = any (dependents) order by d.id for update;
+    perform _lock_dead_members(members);
+    perform _lock_jobs(
+      array(select _linked_parent(u.id) from unnest(member_jobs || dependents) u (id)),
+      descendants => false);
+  end if;
+
+  -- 2. Redrive or replay the batch, and collect the jobs that have returned.
+  for job_id, outcome in select * from _change_dead_batch(action, filter, ids, dry_run) loop
+    if outcome in ('redriven', 'replayed') then
+      returned := array_append(returned, member_jobs[array_position(members, job_id)]);
+    end if;
+    return next;
+  end loop;
+
+  -- 3. Restore their dependents. The nearest come first, so a restored job counts as a live
+  -- prerequisite of the later ones. A dry run reports at most 1,000.
+  foreach job_id in array _cancelled_dependents(returned, case when dry_run then 1000 end) loop
+    select case
+      -- restore_job would raise an error for a dropped queue or an ended parent.
+      when not exists (select from queue q where q.id = d.queue_id and q.current offset 0)
+        then 'queue dropped'
+      -- The parent's link is gone, or the parent is dead and does not return with this batch.
+      when d.parent_id is not null and _linked_parent(d.id) is null
+        or d.parent_id <> all (returned)
+          and exists (select from dead_job p where p.id = d.parent_id offset 0)
+        then 'parent ended'
+      -- A dry run does not examine dedup keys.
+      when dry_run then case when _is_superseded(d.id) then 'duplicate' else 'restored' end
+      -- Restore the job only if one of its prerequisites is live.
+      when exists (
+        select from link l, lateral (select from job j where j.id = l.on_id offset 0) p
+        where l.job_id = d.id)
+        then replace(restore_job(d.id), 'suspended', 'restored')
+    end
+    into outcome
+    from done_job d where d.id = job_id;
+    return next;
+  end loop;
+end
+$$;
+
 create or replace function _reject_follow_up_queue(queue text)
 returns void
 language plpgsql
@@ -5394,7 +6693,7 @@ declare
 begin
   if shard is null then
     raise exception 'no such queue'
-      using errcode = 'JQ001', detail = named,
+      using errcode = 'JQ001', table = left(queue, 200), detail = named,
         hint = 'Create it with create_queue, unless it is on another shard. The queue of '
           'on_failure must be in the same installation as the job.';
   end if;
@@ -6407,6 +7706,93 @@ $$;
 
 comment on function _sweep_stopping_leases is 'Private: checks the first n rows of stopping_lease and deletes those that no longer apply. It returns whether more may be left.';
 
+create or replace function _unpark_group_jobs(items loose_end[])
+returns bigint
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+  queue_ids bigint[];
+  keys text[];
+  slots bigint[];
+  ids bigint[];
+  stamp timestamptz;
+begin
+  -- 1. Decide how many jobs to unpark in each group: one per item, or one per free slot if that is
+  -- more, since the limit may have been raised.
+  select array_agg(g.queue_id), array_agg(g.group_key),
+    array_agg(case
+      -- With one slot, the count of free slots cannot exceed the number of items.
+      when q.group_limit = 1 and not exists (
+        select from group_setting s
+        where s.queue_id = g.queue_id and s.group_key = g.group_key and s.group_limit > 1
+        offset 0)
+      then g.ended
+      else greatest(g.ended, _free_slots(q, g.group_key)) end)
+  into queue_ids, keys, slots
+  from (
+    select e.queue_id, e.group_key, count(*) as ended
+    from unnest(items) e
+    where e.awaited and e.group_key is not null
+    group by e.queue_id, e.group_key
+  ) g
+  cross join lateral (select * from queue v where v.id = g.queue_id and v.current offset 0) q;
+
+  -- 2. Lock the first parked jobs. Unparking never waits, so it skips locked jobs.
+  ids := array(
+    select x.id
+    from unnest(queue_ids, keys, slots) g (queue_id, group_key, slots)
+    cross join lateral (
+      select j.id
+      from job j
+      where _queue_of(j.lane_id) = g.queue_id
+        and j.group_key = g.group_key
+        and j.turn = _turn_parked_group()
+        -- Expired jobs stay parked until a sweep dead-letters them.
+        and (j.expires_at is null or j.expires_at > clock)
+      order by coalesce(j.resume_at, j.run_at), j.id
+      limit g.slots
+      for no key update skip locked
+    ) x
+  );
+
+  -- 3. If a group got too few jobs although others remain parked, those may have been locked.
+  -- Record the group, so that _retry_unparks tries again.
+  if cardinality(ids) < (select sum(p) from unnest(slots) p) then
+    insert into passed_over (queue_id, group_key)
+    select g.queue_id, g.group_key
+    from unnest(queue_ids, keys, slots) g (queue_id, group_key, slots)
+    where g.slots > (
+        select count(*) from job j
+        where j.id = any (ids) and j.group_key = g.group_key and _queue_of(j.lane_id) = g.queue_id)
+      and exists (
+        select from job j
+        where _queue_of(j.lane_id) = g.queue_id
+          and j.group_key = g.group_key
+          and j.turn = _turn_parked_group()
+          and j.id <> all (ids)
+        offset 0);
+  end if;
+
+  -- 4. Return the jobs to their lanes. They get a new run_at, because a watermark may have passed
+  -- the old one; resume_at keeps their position in the group.
+  if cardinality(ids) > 0 then
+    stamp := _register_job_lanes(ids);
+    -- Each job becomes awaited, so that deleting it before it runs unparks the next one.
+    update job j set run_at = stamp, turn = _turn_unparked(), awaited = true
+    where j.id = any (ids);
+    perform _notify_job_queues(ids);
+  end if;
+  return cardinality(ids)::bigint;
+end
+$$;
+
 create or replace function _wait(
   caller text,
   job_id bigint,
@@ -7194,6 +8580,82 @@ Example:
   -- existing
 $comment$;
 
+create or replace function enqueue_tree(
+  tree jsonb,
+  max_jobs integer default 10000,
+  max_depth integer default 50
+)
+returns table (ordinal bigint, job_id bigint, parent_id bigint, outcome text)
+language plpgsql
+volatile
+security definer
+set search_path from current
+as $$
+#variable_conflict use_column
+declare
+  item record;
+  request job_request;
+  target queue;
+  result record;
+  lineage bigint[];
+  queues text[];
+  parents bigint[] := array[]::bigint[];
+  detail text;
+  hint text;
+  misplaced_option text;
+begin
+  if least(max_jobs, max_depth) < 0 or num_nulls(max_jobs, max_depth) > 0 then
+    raise exception 'max_jobs and max_depth must not be null or negative'
+      using errcode = '22023',
+        detail = format('max_jobs = %s, max_depth = %s', max_jobs, max_depth);
+  end if;
+  ordinal := 0;
+  for item in
+    select n.depth, n.place, n.node from _tree_nodes(tree, max_jobs, max_depth) n
+  loop
+    continue when item.depth > 0 and lineage[item.depth] is null;
+    -- This block must not write, or each node would use a transaction id.
+    begin
+      perform _check_node(item.node, item.depth, max_depth);
+      request := jsonb_populate_record(null::job_request, item.node);
+      request.payload := coalesce(item.node -> 'payload', '{}');
+      request.parent_id := coalesce(lineage[item.depth], request.parent_id);
+      queues[item.depth + 1] := coalesce(item.node ->> 'queue', queues[item.depth]);
+      target := _find_queue(queues[item.depth + 1]);
+      if request.options <> '{}' then
+        target := _apply_job_options(target, request.options);
+      end if;
+      request := _complete_request(target, request);
+    exception when data_exception then
+      get stacked diagnostics detail = pg_exception_detail, hint = pg_exception_hint;
+      raise exception '%', sqlerrm
+        using errcode = '22023', hint = hint,
+          detail = concat_ws(': ', item.place, nullif(detail, ''));
+    when others then
+      get stacked diagnostics detail = pg_exception_detail, hint = pg_exception_hint,
+        misplaced_option = column_name;
+      raise exception '%', sqlerrm
+        using errcode = sqlstate, hint = hint, column = misplaced_option,
+          detail = concat_ws(': ', item.place, nullif(detail, ''));
+    end;
+    parent_id := request.parent_id;
+    perform _set_tree_node(item.place);
+    result := _add_job(target, request);
+    lineage[item.depth + 1] := case when result.outcome <> 'existing' then result.job_id end;
+    if item.depth > 0 then
+      parents := parents || lineage[item.depth];
+    end if;
+    ordinal := ordinal + 1;
+    job_id := result.job_id;
+    outcome := result.outcome;
+    return next;
+  end loop;
+  perform _set_tree_node(null);
+  -- The parents are new, so flagging them before the commit blocks no other transaction.
+  perform _flag_linked(array(select distinct p from unnest(parents) p order by p));
+end
+$$;
+
 create or replace function estimate_jobs(history boolean default false)
 returns table (
   queue text, task text, group_key text, state text, substate text, jobs bigint, large boolean
@@ -7511,6 +8973,147 @@ Example:
   create role reporting;
   select pgq_sql.grant_access('reporting', 'observer');
 $comment$;
+
+create or replace function job_links(job_id bigint, n integer default 100)
+returns setof job_link
+language plpgsql
+stable
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  reached bigint[] := array[job_id];
+  edges job_link[] := '{}'::job_link[];
+  edge job_link;
+begin
+  perform _check_not_null('job_id', job_id);
+  if (n between 1 and 1000) is not true then
+    raise exception 'n must be between 1 and 1000'
+      using errcode = '22023', detail = format('n = %s', n);
+  end if;
+  -- Each pass adds the links of one job, and appends the jobs at their other ends to `reached`.
+  for i in 1..n loop
+    exit when i > cardinality(reached) or cardinality(edges) = n;
+    for edge in
+      select e.job_id, e.on_id, case when e.child then 'child' else 'dependency' end
+      from (
+        (
+          -- The parent and the dependents. Tombstones and the links of dead letters are internal.
+          select l.job_id, l.on_id, l.child, row_number() over (order by l.job_id) as rank
+          from link l
+          where l.on_id = reached[i] and l.on_id > 0 and l.job_id <> _tombstone()
+            and not _is_letter_link(l.child, l.outcome)
+          order by l.job_id
+          limit n
+        )
+        union all
+        (
+          -- The children and the dependencies.
+          select l.job_id, l.on_id, l.child, row_number() over (order by -l.on_id)
+          from link l
+          where l.job_id = reached[i] and l.job_id <> _tombstone()
+            and not _is_letter_link(l.child, l.outcome)
+          order by -l.on_id
+          limit n
+        )
+      ) e
+      -- An earlier pass has added the links to the jobs before this one.
+      where not array[e.job_id, e.on_id] && reached[1:i - 1]
+      -- Alternate between the two directions, so that many children cannot displace the parent.
+      order by e.rank, e.job_id
+      limit n - cardinality(edges)
+    loop
+      edges := edges || edge;
+      reached := reached || array(
+        select u from unnest(array[edge.job_id, edge.waits_for]) u where u <> all (reached));
+    end loop;
+  end loop;
+  return query select * from unnest(edges);
+end
+$$;
+
+create or replace function largest_groups(
+  queue text,
+  n integer default 10,
+  bound integer default 10000
+)
+returns table (
+  group_key text,
+  jobs bigint,
+  running bigint,
+  exact boolean,
+  sampled boolean,
+  reason text,
+  detail text,
+  blocking_job_id bigint,
+  until timestamptz
+)
+language plpgsql
+stable
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+  target constant queue := _find_queue(largest_groups.queue);
+  tail constant timestamptz := _queue_tail(target.id, clock);
+  keys text[];
+  complete boolean;
+  sizes bigint[];
+  share integer := 0;
+  next_share integer;
+  large_groups integer;
+begin
+  if (n between 1 and 100) is not true then
+    raise exception 'n must be between 1 and 100'
+      using errcode = '22023', detail = format('n = %s', n);
+  end if;
+  perform _check_bound(bound);
+
+  -- 1. Rank the candidates without counting all their jobs. Each round divides about 50,000 reads
+  -- among the large groups, which are those that exceeded the previous round's share.
+  select * into keys, complete from _candidate_groups(target.id, tail);
+  large_groups := cardinality(keys);
+  sizes := array_fill(1, array[large_groups]);
+  for round in 1..3 loop
+    -- All large groups fit in the result, so step 2 can order them.
+    exit when large_groups <= n;
+    next_share := 50000 / large_groups;
+    -- Too many groups are still large for this round to count further than the previous one.
+    exit when next_share <= share;
+    sizes := array(
+      -- A size within the previous share is exact. One more job shows that a group exceeds a share.
+      select case when g.size <= share then g.size
+        else (select s.jobs from _group_size(target.id, g.key, next_share + 1, tail, clock) s) end
+      from unnest(keys, sizes) with ordinality g (key, size, rank)
+      order by g.rank);
+    share := next_share;
+    large_groups := (select count(*)::integer from unnest(sizes) size where size > share);
+  end loop;
+
+  -- 2. Count the n largest groups up to `bound`, and explain each. The order of _candidate_groups
+  -- decides between the groups that exceeded the last share.
+  return query
+  select g.key, least(s.jobs, bound), least(s.running, bound), s.jobs <= bound,
+    not complete or large_groups > n, e.reason, e.detail, e.blocking_job_id, e.until
+  from (
+    select * from unnest(keys, sizes) with ordinality u (key, size, rank)
+    order by u.size desc, u.rank
+    limit n
+  ) g
+  cross join lateral _group_size(target.id, g.key, bound + 1::bigint, tail, clock) s
+  left join lateral _explain_next_in_group(target.id, g.key, tail, clock) e on true
+  order by s.jobs desc, g.size desc, case when s.jobs > bound then g.rank end, g.key collate "C";
+end
+$$;
 
 create or replace function next_run_at(queue text)
 returns timestamptz
@@ -8508,6 +10111,67 @@ Example:
   select pgq_sql.schema_version();
   -- 0007
 $comment$;
+
+create or replace function set_group_limits(
+  queue text,
+  group_key text,
+  group_limit integer default null,
+  rate_limit integer default null,
+  rate_interval interval default null
+)
+returns boolean
+language plpgsql
+volatile
+security definer
+set search_path from current
+as $$
+#variable_conflict use_column
+declare
+  target queue;
+  given group_setting;
+begin
+  perform _check_caller('set_group_limits');
+  perform _require_read_committed('set_group_limits');
+  -- The old limits are not known yet, so any call counts as one that can lift a limit.
+  target := _lock_limits(queue, lifting => true);
+  perform _require_group_key(group_key);
+  perform _check_group_limit('group_limit', group_limit, 10000);
+  perform _check_group_limit('rate_limit', rate_limit, 1000000);
+  perform _check_lease('rate_interval', rate_interval);
+  if group_limit > 1 and _policy_serializes(target.policy) then
+    raise exception 'group_limit must be 1 with queue policy "%"', target.policy
+      using errcode = '22023', detail = format('group_limit = %s', group_limit);
+  end if;
+  given := row(
+    target.id, group_key, group_limit, rate_limit, _fixed_interval(rate_interval),
+    null::timestamptz);
+
+  if num_nonnulls(group_limit, rate_limit, rate_interval) = 0 then
+    -- The row may also record a pause, so it stays. Without a pause, paused_until gets a time that
+    -- has passed, so that a sweep deletes the row.
+    update group_setting s
+    set group_limit = null, rate_limit = null, rate_interval = null,
+      paused_until = greatest(s.paused_until, _now())
+    where s.queue_id = given.queue_id
+      and s.group_key = given.group_key
+      and num_nonnulls(s.group_limit, s.rate_limit, s.rate_interval) > 0;
+  else
+    insert into group_setting as s values (given.*)
+    on conflict (queue_id, group_key) do update
+    set group_limit = excluded.group_limit, rate_limit = excluded.rate_limit,
+      rate_interval = excluded.rate_interval
+    where (s.group_limit, s.rate_limit, s.rate_interval)
+      is distinct from (excluded.group_limit, excluded.rate_limit, excluded.rate_interval);
+  end if;
+  -- Neither statement writes a row whose limits are already the given ones.
+  if not found then
+    return false;
+  end if;
+  -- Jobs that were parked or postponed under the old limits may now be able to run.
+  perform _wake_groups(target, group_key);
+  return true;
+end
+$$;
 
 create or replace function settle_and_claim(
   queues text[],
