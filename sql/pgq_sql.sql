@@ -12035,7 +12035,7 @@ comment on function _first_job_is_locked is 'Private: returns whether another tr
 --
 -- Locks:  none.
 -- Raises: nothing.
--- Notes:  Callers unpark this many jobs.
+-- Notes:  Callers use this to decide how many jobs to unpark. It can be negative.
 create or replace function _free_slots(target queue, group_key text)
 returns bigint
 language plpgsql
@@ -12898,8 +12898,8 @@ declare
   ids bigint[];
   stamp timestamptz;
 begin
-  -- 1. Decide how many jobs to unpark in each group: one per item, or one per free slot if that is
-  -- more, since the limit may have been raised.
+  -- 1. Decide how many jobs to unpark in each group: one for each awaited job that has left it, or
+  -- one per free slot if that is more, since the limit may have been raised.
   select array_agg(g.queue_id), array_agg(g.group_key),
     array_agg(case
       -- With one slot, the count of free slots cannot exceed the number of items.
@@ -12970,12 +12970,13 @@ $$;
 comment on function _unpark_group_jobs is 'Private: unparks the next jobs of the groups named in items and returns their number.';
 
 -- _groups_below: returns the next n groups with keys below `bound`, in descending order, and
--- whether each has a free slot and a due job in the lane.
+-- whether each has a free slot and a due job in the lane. It serves the round robin of
+-- _rotate_groups.
 --
 -- Locks:  none, so `runnable` is an estimate. _next_in_groups decides under the group lock.
 -- Raises: nothing.
 -- Notes:  The recursive queries read one index entry per group, whatever its backlog. They read
---         backward because the entries of a group's finished jobs precede those of its live jobs.
+--         backward, so that they meet a group's live jobs before the entries of its finished jobs.
 --         The planner inlines this function, so the caller's settings apply.
 create or replace function _groups_below(
   queue_id bigint,
@@ -13029,8 +13030,8 @@ as $$
   )
   -- 3. Test each of the n highest keys.
   select g.key,
-    -- A slot is free unless the group has as many holders that are running or not due as it has
-    -- slots. The offset finds a row only in that case.
+    -- The group is full if at least as many holders as it has slots are running or not yet due.
+    -- The offset finds a row only then.
     (not g.has_holder or (
       select own.slots = unlimited() or not exists (
         select from job h
@@ -13075,7 +13076,7 @@ as $$
   ) g
 $$;
 
-comment on function _groups_below is 'Private: returns the next n groups with keys below `bound`, in descending order, and whether each has a free slot and a due job in the lane.';
+comment on function _groups_below is 'Private: returns the next n groups with keys below `bound`, in descending order, and whether each has a free slot and a due job in the lane. It serves the round robin of _rotate_groups.';
 
 -- _limits_lock_key_0003: returns the key that release 0003 uses for a queue's parking lock.
 --
@@ -13981,12 +13982,12 @@ $$;
 comment on function _sweep_external_ids is 'Private: checks up to n external ids, deletes those whose job is no longer stored, and returns whether more may be due.';
 
 -- _sweep_keys: visits up to n dedup keys whose sweep_at has passed, and returns the count. It
--- deletes them, except that a live job keeps a key without a window.
+-- deletes each key, unless the key has no window and its job is still live.
 --
 -- Locks:  the rows, skipping those that a producer is reusing.
 -- Raises: nothing.
--- Notes:  No key is left behind the watermark: if a job commits after its window has ended,
---         _release_keys deletes the key with the job.
+-- Notes:  A producer can commit a key whose sweep_at the watermark has already passed. Sweeps miss
+--         that key, but _release_keys deletes it when its job ends.
 create or replace function _sweep_keys(queue_id bigint, n integer, whole boolean)
 returns bigint
 language plpgsql
@@ -14052,7 +14053,7 @@ begin
 end
 $$;
 
-comment on function _sweep_keys is 'Private: visits up to n dedup keys whose sweep_at has passed, and returns the count. It deletes them, except that a live job keeps a key without a window.';
+comment on function _sweep_keys is 'Private: visits up to n dedup keys whose sweep_at has passed, and returns the count. It deletes each key, unless the key has no window and its job is still live.';
 
 -- _take_free_key: assigns a free dedup key, without a window, to a new job id and returns the id.
 -- Returns null if the key may be held; the caller then uses _resolve_key.
@@ -14364,9 +14365,10 @@ comment on function _sweep_run_limits is 'Private: checks up to n rows of run_li
 
 -- _add_dependencies: makes newly inserted jobs wait for the jobs in depends_on.
 --
--- Locks:  as _require_live_jobs.
+-- Locks:  the new jobs; as _require_live_jobs, _add_lane and _flag_linked.
 -- Raises: JQ003 if a dependency is not a live job; JQ004 if a cycle could arise; the warning 01JQ1
---         for a dead letter, which a producer gets for the external id of a job that has died.
+--         if a dependency is a dead letter. A producer gets such an id when it reuses the external
+--         id of a job that has died.
 -- Notes:  The dependencies do not stay locked and can end before the commit. They are linked
 --         regardless; at commit, _flag_linked flags them or finds that they have ended.
 create or replace function _add_dependencies(ids bigint[], depends_on bigint[])
@@ -14431,8 +14433,8 @@ begin
   -- 4. Link each job to each dependency.
   insert into link (job_id, on_id, child, at_commit)
   select u.id, o.id, false,
-    -- Flagging a dependency now would block its heartbeats, so one link for each dependency makes
-    -- the trigger do that at commit.
+    -- Flagging a dependency now would block its heartbeats. Mark one link of each dependency
+    -- instead, so that a trigger flags the dependency at commit.
     case when u.id = ids[1] and not o.own_row and _defer_link_flag(o.id) then true end
   from (
     select a.id, exists (
@@ -14443,7 +14445,7 @@ begin
   cross join unnest(ids) u (id);
   perform _flag_links_on_replica();
 
-  -- 5. Flag the dependencies that this transaction has written, which blocks no further session.
+  -- 5. Flag at once the dependencies that this transaction has written, whose locks it holds.
   perform _flag_linked(array(
     select j.id from job j
     where j.id = any (dependencies) and j.linked is null and _written_by_this_xact(j.xmin)));
@@ -15078,10 +15080,11 @@ begin
     join job x on x.id = l.on_id
     where l.job_id = j.id
       and l.outcome is null
-      -- Parking a job in a wait on a child would hide its signal and deadline.
+      -- Do not park a job on a child while it is in a wait. Its signal or deadline could then not
+      -- wake it.
       and not (in_wait and l.child)
-      -- If such a job is unevaluated and not due, leave it to _evaluate_deps. Otherwise each new
-      -- child would read the links of all the others.
+      -- Leave a job in a wait to _evaluate_deps if it is unevaluated and not due. Otherwise each
+      -- new child would read the links of all the others.
       and not (in_wait and j.run_at > clock and j.children is null)
     -- The highest id is likely to end last, so a parent of 10,000 children is evaluated only a few
     -- times. This is the order of the index link_of.
@@ -15116,8 +15119,8 @@ begin
     where j.id = any (dependents)
     returning _cleanup_item(j.id, j.lane_id, null, j.group_key, j.awaited) as item
   )
-  -- 4. Unpark the next job of each group in which an awaited job was parked. The item of any other
-  -- job is null.
+  -- 4. Unpark the next job of each group in which an awaited job was parked. _cleanup_item returns
+  -- null for any other job.
   select array_agg(p.item) filter (where (p.item).job_id > 0) into items from parked p;
   if items is not null then
     perform _unpark_group_jobs(items);
@@ -22720,11 +22723,12 @@ $$;
 comment on function _find_schedule is 'Private: locks and returns the schedule with the given name.';
 
 -- _fire_due_schedules: enqueues up to n jobs for due schedules. A null queue_id means all queues.
--- unfinished is true if it stopped at n or at the call's budget, unless every tick was blocked.
+-- unfinished is true if it stopped at n or at the call's budget, unless every schedule that it
+-- tried timed out on a lock.
 --
 -- Locks:  rows of schedule, skipping those that another transaction is firing.
--- Raises: nothing, because claims call this. An error is stored in the schedule's row, and the tick
---         is retried a minute later.
+-- Raises: nothing, because claims call this. A lock timeout leaves the tick to the next call. Any
+--         other error is stored in the schedule's row, and the tick is retried a minute later.
 -- Notes:  Requires READ COMMITTED, to see a row that another transaction advanced.
 create or replace function _fire_due_schedules(
   n integer,
@@ -22811,7 +22815,7 @@ begin
 end
 $$;
 
-comment on function _fire_due_schedules is 'Private: enqueues up to n jobs for due schedules. A null queue_id means all queues. unfinished is true if it stopped at n or at the call''s budget, unless every tick was blocked.';
+comment on function _fire_due_schedules is 'Private: enqueues up to n jobs for due schedules. A null queue_id means all queues. unfinished is true if it stopped at n or at the call''s budget, unless every schedule that it tried timed out on a lock.';
 
 -- _fire_schedule: enqueues up to n jobs for the due ticks of a schedule, and returns the count.
 --
@@ -30762,8 +30766,9 @@ declare
   letter_queues constant bigint[] := array(select distinct q.dead_letter_queue_id from queue q);
 begin
   return query
-  -- 1. Choose a stride for each table that yields about 100 pages. A page number selects a page in
-  -- every partition, so the stride depends on their sum, and the page numbers on the largest.
+  -- 1. Choose a stride for each table that yields about 100 pages. Each page number is read in
+  -- every partition. The stride therefore uses the total size of the partitions, and the page
+  -- numbers end at the last page of the largest.
   with tables as (
     select t.name, max(s.pages) as largest_pages, div(sum(s.pages), 100)::bigint + 1 as stride,
       sum(sum(s.pages)) over () as pages_of_all_tables
@@ -30832,7 +30837,8 @@ comment on function estimate_jobs is $comment$
 Estimates the numbers of jobs by queue, task, group, state and substate, from a sample.
 
 It reads about 100 pages each of live jobs, dead jobs and history, so it can miss a kind of job that
-is below 1% of its table. It returns no rows if these tables have at most 1,000 pages together.
+is below 1% of its table. It returns no rows if the tables that it would read have at most 1,000
+pages together.
 
 `large` is false for the smallest queues, up to 150,000 jobs in total, which are cheap enough to
 count exactly. A queue's history is ranked separately, after the other jobs of all queues.
@@ -34109,7 +34115,8 @@ begin
     return;
   end if;
 
-  -- 2. Add the samples, and rank all keys by their frequency in them.
+  -- 2. Add the samples, and rank the keys by their count in the sample of pages, and then by their
+  -- count at the ends of the lanes.
   return query
   select array_agg(g.key collate "default" order by g.sampled desc, g.at_end desc, g.key), complete
   from (
@@ -42299,9 +42306,10 @@ comment on function _lock_group_batch is 'Private: locks up to n consecutive run
 --         If `shares` is not null, it limits the number of jobs from each group.
 --         If `run` is not null, a group with a free slot returns a batch of up to that many jobs
 --         for claim_group, in which null stands for a job that cannot run yet.
---         Only candidates that are `ready` are returned, but the others take a slot too. If one
---         also `stops` its group, no later job is returned. A row lock can leave a job in such a
---         state while later jobs are ready.
+--         A candidate is `ready` if it can be leased now. One that is not ready still uses a slot.
+--         A candidate `stops` its group if no later job may overtake it. That happens when
+--         unparking or evaluation has skipped its locked row, while later jobs are ready.
+--         docs/internals/job-states.md defines holders, the values of `turn`, and evaluation.
 create or replace function _next_in_groups(
   target queue,
   groups text[],
@@ -42354,8 +42362,8 @@ declare
           and d.queue_id = target.id and d.group_key = g.key and d.blocks
       ) holder
     ) slots
-    -- 2. Read the first candidates in each state. job_line is sorted by state before position, so
-    -- each state needs its own scan.
+    -- 2. Read the first candidates in each state. The holders come from step 1. job_line sorts
+    -- the other three states separately, so each needs its own scan.
     cross join lateral (
       select ranked.ctid, ranked.ready
       from (
@@ -42392,7 +42400,7 @@ declare
               -- the group.
               and (j.expires_at is null or j.expires_at > clock or target.dead_group = 'block')
             order by due, j.id
-            -- Reading 10 more than the share leaves room for such jobs, which are not returned.
+            -- Read 10 more than the share, because those expired jobs are read but not returned.
             limit coalesce(run, least(target.group_limit, g.share + 10::bigint))
           )
           union all

@@ -120,8 +120,8 @@ begin
   -- 4. Link each job to each dependency.
   insert into link (job_id, on_id, child, at_commit)
   select u.id, o.id, false,
-    -- Flagging a dependency now would block its heartbeats, so one link for each dependency makes
-    -- the trigger do that at commit.
+    -- Flagging a dependency now would block its heartbeats. Mark one link of each dependency
+    -- instead, so that a trigger flags the dependency at commit.
     case when u.id = ids[1] and not o.own_row and _defer_link_flag(o.id) then true end
   from (
     select a.id, exists (
@@ -132,7 +132,7 @@ begin
   cross join unnest(ids) u (id);
   perform _flag_links_on_replica();
 
-  -- 5. Flag the dependencies that this transaction has written, which blocks no further session.
+  -- 5. Flag at once the dependencies that this transaction has written, whose locks it holds.
   perform _flag_linked(array(
     select j.id from job j
     where j.id = any (dependencies) and j.linked is null and _written_by_this_xact(j.xmin)));
@@ -957,7 +957,8 @@ begin
     return;
   end if;
 
-  -- 2. Add the samples, and rank all keys by their frequency in them.
+  -- 2. Add the samples, and rank the keys by their count in the sample of pages, and then by their
+  -- count at the ends of the lanes.
   return query
   select array_agg(g.key collate "default" order by g.sampled desc, g.at_end desc, g.key), complete
   from (
@@ -2543,6 +2544,8 @@ begin
 end
 $$;
 
+comment on function _fire_due_schedules is 'Private: enqueues up to n jobs for due schedules. A null queue_id means all queues. unfinished is true if it stopped at n or at the call''s budget, unless every schedule that it tried timed out on a lock.';
+
 create or replace function _first_due_at(target queue, clock timestamptz)
 returns setof timestamptz
 language sql
@@ -2954,8 +2957,8 @@ as $$
   )
   -- 3. Test each of the n highest keys.
   select g.key,
-    -- A slot is free unless the group has as many holders that are running or not due as it has
-    -- slots. The offset finds a row only in that case.
+    -- The group is full if at least as many holders as it has slots are running or not yet due.
+    -- The offset finds a row only then.
     (not g.has_holder or (
       select own.slots = unlimited() or not exists (
         select from job h
@@ -2999,6 +3002,8 @@ as $$
     limit n
   ) g
 $$;
+
+comment on function _groups_below is 'Private: returns the next n groups with keys below `bound`, in descending order, and whether each has a free slot and a due job in the lane. It serves the round robin of _rotate_groups.';
 
 create or replace function _handle_failover()
 returns void
@@ -4215,8 +4220,8 @@ declare
           and d.queue_id = target.id and d.group_key = g.key and d.blocks
       ) holder
     ) slots
-    -- 2. Read the first candidates in each state. job_line is sorted by state before position, so
-    -- each state needs its own scan.
+    -- 2. Read the first candidates in each state. The holders come from step 1. job_line sorts
+    -- the other three states separately, so each needs its own scan.
     cross join lateral (
       select ranked.ctid, ranked.ready
       from (
@@ -4253,7 +4258,7 @@ declare
               -- the group.
               and (j.expires_at is null or j.expires_at > clock or target.dead_group = 'block')
             order by due, j.id
-            -- Reading 10 more than the share leaves room for such jobs, which are not returned.
+            -- Read 10 more than the share, because those expired jobs are read but not returned.
             limit coalesce(run, least(target.group_limit, g.share + 10::bigint))
           )
           union all
@@ -5746,10 +5751,11 @@ begin
     join job x on x.id = l.on_id
     where l.job_id = j.id
       and l.outcome is null
-      -- Parking a job in a wait on a child would hide its signal and deadline.
+      -- Do not park a job on a child while it is in a wait. Its signal or deadline could then not
+      -- wake it.
       and not (in_wait and l.child)
-      -- If such a job is unevaluated and not due, leave it to _evaluate_deps. Otherwise each new
-      -- child would read the links of all the others.
+      -- Leave a job in a wait to _evaluate_deps if it is unevaluated and not due. Otherwise each
+      -- new child would read the links of all the others.
       and not (in_wait and j.run_at > clock and j.children is null)
     -- The highest id is likely to end last, so a parent of 10,000 children is evaluated only a few
     -- times. This is the order of the index link_of.
@@ -5784,8 +5790,8 @@ begin
     where j.id = any (dependents)
     returning _cleanup_item(j.id, j.lane_id, null, j.group_key, j.awaited) as item
   )
-  -- 4. Unpark the next job of each group in which an awaited job was parked. The item of any other
-  -- job is null.
+  -- 4. Unpark the next job of each group in which an awaited job was parked. _cleanup_item returns
+  -- null for any other job.
   select array_agg(p.item) filter (where (p.item).job_id > 0) into items from parked p;
   if items is not null then
     perform _unpark_group_jobs(items);
@@ -7570,6 +7576,8 @@ begin
 end
 $$;
 
+comment on function _sweep_keys is 'Private: visits up to n dedup keys whose sweep_at has passed, and returns the count. It deletes each key, unless the key has no window and its job is still live.';
+
 create or replace function _sweep_lanes(
   queue_id bigint,
   n integer,
@@ -7724,8 +7732,8 @@ declare
   ids bigint[];
   stamp timestamptz;
 begin
-  -- 1. Decide how many jobs to unpark in each group: one per item, or one per free slot if that is
-  -- more, since the limit may have been raised.
+  -- 1. Decide how many jobs to unpark in each group: one for each awaited job that has left it, or
+  -- one per free slot if that is more, since the limit may have been raised.
   select array_agg(g.queue_id), array_agg(g.group_key),
     array_agg(case
       -- With one slot, the count of free slots cannot exceed the number of items.
@@ -8674,8 +8682,9 @@ declare
   letter_queues constant bigint[] := array(select distinct q.dead_letter_queue_id from queue q);
 begin
   return query
-  -- 1. Choose a stride for each table that yields about 100 pages. A page number selects a page in
-  -- every partition, so the stride depends on their sum, and the page numbers on the largest.
+  -- 1. Choose a stride for each table that yields about 100 pages. Each page number is read in
+  -- every partition. The stride therefore uses the total size of the partitions, and the page
+  -- numbers end at the last page of the largest.
   with tables as (
     select t.name, max(s.pages) as largest_pages, div(sum(s.pages), 100)::bigint + 1 as stride,
       sum(sum(s.pages)) over () as pages_of_all_tables
@@ -8739,6 +8748,24 @@ begin
   join queue q on q.id = s.queue_id and q.current;
 end
 $$;
+
+comment on function estimate_jobs is $comment$
+Estimates the numbers of jobs by queue, task, group, state and substate, from a sample.
+
+It reads about 100 pages each of live jobs, dead jobs and history, so it can miss a kind of job that
+is below 1% of its table. It returns no rows if the tables that it would read have at most 1,000
+pages together.
+
+`large` is false for the smallest queues, up to 150,000 jobs in total, which are cheap enough to
+count exactly. A queue's history is ranked separately, after the other jobs of all queues.
+
+Arguments:
+  history: Whether to include done and cancelled jobs. Null means false.
+
+Example:
+  select count(*) from pgq_sql.estimate_jobs();
+  -- 0
+$comment$;
 
 create or replace function explain_signal(
   job_id bigint,

@@ -9,6 +9,8 @@ from .._sql_interface._error_fields import ErrorFields
 
 def completed(fields: ErrorFields) -> ErrorFields:
     """Return the fields of an error, with the missing ones taken from its text."""
+    if fields.sqlstate is None:  # this is no database error, so `detail` can be any object
+        return fields
     message, detail, hint = fields.message or "", fields.detail or "", fields.hint or ""
     if not fields.item and (item := re.match(r"item (\d+)", detail)):
         fields = fields._replace(item=item[1])

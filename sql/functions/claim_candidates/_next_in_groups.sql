@@ -7,9 +7,10 @@
 --         If `shares` is not null, it limits the number of jobs from each group.
 --         If `run` is not null, a group with a free slot returns a batch of up to that many jobs
 --         for claim_group, in which null stands for a job that cannot run yet.
---         Only candidates that are `ready` are returned, but the others take a slot too. If one
---         also `stops` its group, no later job is returned. A row lock can leave a job in such a
---         state while later jobs are ready.
+--         A candidate is `ready` if it can be leased now. One that is not ready still uses a slot.
+--         A candidate `stops` its group if no later job may overtake it. That happens when
+--         unparking or evaluation has skipped its locked row, while later jobs are ready.
+--         docs/internals/job-states.md defines holders, the values of `turn`, and evaluation.
 create or replace function _next_in_groups(
   target queue,
   groups text[],
@@ -62,8 +63,8 @@ declare
           and d.queue_id = target.id and d.group_key = g.key and d.blocks
       ) holder
     ) slots
-    -- 2. Read the first candidates in each state. job_line is sorted by state before position, so
-    -- each state needs its own scan.
+    -- 2. Read the first candidates in each state. The holders come from step 1. job_line sorts
+    -- the other three states separately, so each needs its own scan.
     cross join lateral (
       select ranked.ctid, ranked.ready
       from (
@@ -100,7 +101,7 @@ declare
               -- the group.
               and (j.expires_at is null or j.expires_at > clock or target.dead_group = 'block')
             order by due, j.id
-            -- Reading 10 more than the share leaves room for such jobs, which are not returned.
+            -- Read 10 more than the share, because those expired jobs are read but not returned.
             limit coalesce(run, least(target.group_limit, g.share + 10::bigint))
           )
           union all

@@ -1,10 +1,10 @@
 -- _sweep_keys: visits up to n dedup keys whose sweep_at has passed, and returns the count. It
--- deletes them, except that a live job keeps a key without a window.
+-- deletes each key, unless the key has no window and its job is still live.
 --
 -- Locks:  the rows, skipping those that a producer is reusing.
 -- Raises: nothing.
--- Notes:  No key is left behind the watermark: if a job commits after its window has ended,
---         _release_keys deletes the key with the job.
+-- Notes:  A producer can commit a key whose sweep_at the watermark has already passed. Sweeps miss
+--         that key, but _release_keys deletes it when its job ends.
 create or replace function _sweep_keys(queue_id bigint, n integer, whole boolean)
 returns bigint
 language plpgsql

@@ -1,8 +1,9 @@
 -- _add_dependencies: makes newly inserted jobs wait for the jobs in depends_on.
 --
--- Locks:  as _require_live_jobs.
+-- Locks:  the new jobs; as _require_live_jobs, _add_lane and _flag_linked.
 -- Raises: JQ003 if a dependency is not a live job; JQ004 if a cycle could arise; the warning 01JQ1
---         for a dead letter, which a producer gets for the external id of a job that has died.
+--         if a dependency is a dead letter. A producer gets such an id when it reuses the external
+--         id of a job that has died.
 -- Notes:  The dependencies do not stay locked and can end before the commit. They are linked
 --         regardless; at commit, _flag_linked flags them or finds that they have ended.
 create or replace function _add_dependencies(ids bigint[], depends_on bigint[])
@@ -67,8 +68,8 @@ begin
   -- 4. Link each job to each dependency.
   insert into link (job_id, on_id, child, at_commit)
   select u.id, o.id, false,
-    -- Flagging a dependency now would block its heartbeats, so one link for each dependency makes
-    -- the trigger do that at commit.
+    -- Flagging a dependency now would block its heartbeats. Mark one link of each dependency
+    -- instead, so that a trigger flags the dependency at commit.
     case when u.id = ids[1] and not o.own_row and _defer_link_flag(o.id) then true end
   from (
     select a.id, exists (
@@ -79,7 +80,7 @@ begin
   cross join unnest(ids) u (id);
   perform _flag_links_on_replica();
 
-  -- 5. Flag the dependencies that this transaction has written, which blocks no further session.
+  -- 5. Flag at once the dependencies that this transaction has written, whose locks it holds.
   perform _flag_linked(array(
     select j.id from job j
     where j.id = any (dependencies) and j.linked is null and _written_by_this_xact(j.xmin)));

@@ -44,10 +44,11 @@ begin
     join job x on x.id = l.on_id
     where l.job_id = j.id
       and l.outcome is null
-      -- Parking a job in a wait on a child would hide its signal and deadline.
+      -- Do not park a job on a child while it is in a wait. Its signal or deadline could then not
+      -- wake it.
       and not (in_wait and l.child)
-      -- If such a job is unevaluated and not due, leave it to _evaluate_deps. Otherwise each new
-      -- child would read the links of all the others.
+      -- Leave a job in a wait to _evaluate_deps if it is unevaluated and not due. Otherwise each
+      -- new child would read the links of all the others.
       and not (in_wait and j.run_at > clock and j.children is null)
     -- The highest id is likely to end last, so a parent of 10,000 children is evaluated only a few
     -- times. This is the order of the index link_of.
@@ -82,8 +83,8 @@ begin
     where j.id = any (dependents)
     returning _cleanup_item(j.id, j.lane_id, null, j.group_key, j.awaited) as item
   )
-  -- 4. Unpark the next job of each group in which an awaited job was parked. The item of any other
-  -- job is null.
+  -- 4. Unpark the next job of each group in which an awaited job was parked. _cleanup_item returns
+  -- null for any other job.
   select array_agg(p.item) filter (where (p.item).job_id > 0) into items from parked p;
   if items is not null then
     perform _unpark_group_jobs(items);

@@ -56,7 +56,8 @@ begin
     return;
   end if;
 
-  -- 2. Add the samples, and rank all keys by their frequency in them.
+  -- 2. Add the samples, and rank the keys by their count in the sample of pages, and then by their
+  -- count at the ends of the lanes.
   return query
   select array_agg(g.key collate "default" order by g.sampled desc, g.at_end desc, g.key), complete
   from (

@@ -3,7 +3,7 @@
 --
 -- Locks:  none.
 -- Raises: nothing.
--- Notes:  Callers unpark this many jobs.
+-- Notes:  Callers use this to decide how many jobs to unpark. It can be negative.
 create or replace function _free_slots(target queue, group_key text)
 returns bigint
 language plpgsql

@@ -1,10 +1,11 @@
 -- _groups_below: returns the next n groups with keys below `bound`, in descending order, and
--- whether each has a free slot and a due job in the lane.
+-- whether each has a free slot and a due job in the lane. It serves the round robin of
+-- _rotate_groups.
 --
 -- Locks:  none, so `runnable` is an estimate. _next_in_groups decides under the group lock.
 -- Raises: nothing.
 -- Notes:  The recursive queries read one index entry per group, whatever its backlog. They read
---         backward because the entries of a group's finished jobs precede those of its live jobs.
+--         backward, so that they meet a group's live jobs before the entries of its finished jobs.
 --         The planner inlines this function, so the caller's settings apply.
 create or replace function _groups_below(
   queue_id bigint,
@@ -58,8 +59,8 @@ as $$
   )
   -- 3. Test each of the n highest keys.
   select g.key,
-    -- A slot is free unless the group has as many holders that are running or not due as it has
-    -- slots. The offset finds a row only in that case.
+    -- The group is full if at least as many holders as it has slots are running or not yet due.
+    -- The offset finds a row only then.
     (not g.has_holder or (
       select own.slots = unlimited() or not exists (
         select from job h

@@ -21,8 +21,8 @@ declare
   ids bigint[];
   stamp timestamptz;
 begin
-  -- 1. Decide how many jobs to unpark in each group: one per item, or one per free slot if that is
-  -- more, since the limit may have been raised.
+  -- 1. Decide how many jobs to unpark in each group: one for each awaited job that has left it, or
+  -- one per free slot if that is more, since the limit may have been raised.
   select array_agg(g.queue_id), array_agg(g.group_key),
     array_agg(case
       -- With one slot, the count of free slots cannot exceed the number of items.

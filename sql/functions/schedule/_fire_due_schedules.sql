@@ -1,9 +1,10 @@
 -- _fire_due_schedules: enqueues up to n jobs for due schedules. A null queue_id means all queues.
--- unfinished is true if it stopped at n or at the call's budget, unless every tick was blocked.
+-- unfinished is true if it stopped at n or at the call's budget, unless every schedule that it
+-- tried timed out on a lock.
 --
 -- Locks:  rows of schedule, skipping those that another transaction is firing.
--- Raises: nothing, because claims call this. An error is stored in the schedule's row, and the tick
---         is retried a minute later.
+-- Raises: nothing, because claims call this. A lock timeout leaves the tick to the next call. Any
+--         other error is stored in the schedule's row, and the tick is retried a minute later.
 -- Notes:  Requires READ COMMITTED, to see a row that another transaction advanced.
 create or replace function _fire_due_schedules(
   n integer,

@@ -22,8 +22,9 @@ declare
   letter_queues constant bigint[] := array(select distinct q.dead_letter_queue_id from queue q);
 begin
   return query
-  -- 1. Choose a stride for each table that yields about 100 pages. A page number selects a page in
-  -- every partition, so the stride depends on their sum, and the page numbers on the largest.
+  -- 1. Choose a stride for each table that yields about 100 pages. Each page number is read in
+  -- every partition. The stride therefore uses the total size of the partitions, and the page
+  -- numbers end at the last page of the largest.
   with tables as (
     select t.name, max(s.pages) as largest_pages, div(sum(s.pages), 100)::bigint + 1 as stride,
       sum(sum(s.pages)) over () as pages_of_all_tables
@@ -92,7 +93,8 @@ comment on function estimate_jobs is $comment$
 Estimates the numbers of jobs by queue, task, group, state and substate, from a sample.
 
 It reads about 100 pages each of live jobs, dead jobs and history, so it can miss a kind of job that
-is below 1% of its table. It returns no rows if these tables have at most 1,000 pages together.
+is below 1% of its table. It returns no rows if the tables that it would read have at most 1,000
+pages together.
 
 `large` is false for the smallest queues, up to 150,000 jobs in total, which are cheap enough to
 count exactly. A queue's history is ranked separately, after the other jobs of all queues.

@@ -7,7 +7,7 @@ import pytest
 
 from pgq_sql import Client, PgqError, QueueNotFound
 from pgq_sql._sql_interface._error_fields import read_fields
-from pgq_sql.errors import _fields_of
+from pgq_sql.errors import _fields_of, from_database
 from support.client.drivers import DRIVERS
 from support.install.upgrade import installed
 
@@ -90,3 +90,10 @@ def test_a_pickled_error_still_names_its_queue(shared_database):
         client.enqueue("absent")
     copy = pickle.loads(pickle.dumps(caught.value))
     assert (str(copy), copy.hint, copy._queue) == ("no such queue", caught.value.hint, "absent")
+
+
+def test_an_applications_exception_may_have_any_detail():
+    class Rejected(Exception):
+        detail = ("not", "text")
+
+    assert from_database(Rejected()) is None

@@ -1,4 +1,4 @@
-"""Reads for the commands that also work on schema release 0001. No other module checks for it.
+"""Reads that let commands work on earlier schemas, or with a role's earlier grants.
 
 A function returns an empty result if the schema lacks the feature, or if the role has only the
 privileges of release 0001.
