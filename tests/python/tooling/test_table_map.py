@@ -36,6 +36,13 @@ def test_the_counts_are_those_of_an_installation(conn):
     assert count(ROOT) == Counts(*conn.execute(INSTALLED).fetchone())
 
 
+@pytest.mark.parametrize("page", ["README.md", "docs/explanation/choosing.md"])
+def test_other_pages_round_the_counts(page):
+    counts = count(ROOT)
+    size = f"about {round(counts.functions, -2)} functions and {round(counts.tables, -1)} tables"
+    assert size in (ROOT / page).read_text().lower()
+
+
 def test_a_new_table_needs_a_feature(root):
     (root / "sql/tables/gadget.sql").write_text("-- gadget: gadgets.\ncreate table gadget ();\n")
     with pytest.raises(MapError, match="no feature has the table gadget; add it to FEATURES"):
