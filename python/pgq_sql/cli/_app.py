@@ -17,7 +17,7 @@ from .._db._server_warnings import show_warning
 from .._schema import _install
 from ..errors import PgqError
 from ._command import CONNECTION_OPTIONS
-from ._host import Host, current_host
+from ._host import Host, command_name, current_host
 from ._output.messages import FAILED, UNREACHABLE, USAGE, fail, format_error, is_unreachable, warn
 from ._output.values import single_line, truncate
 from ._syntax import Command, Group
@@ -244,7 +244,7 @@ def run(arguments: Sequence[str] | None, host: Host | None) -> NoReturn:
     except _UsageError as error:
         message = single_line(error.format_message()).removeprefix("Invalid value: ").rstrip(". ")
         message = message[:1].lower() + message[1:] + ("" if message.endswith("?") else ".")
-        command = error.ctx.command_path if error.ctx else "pgq"
+        command = error.ctx.command_path if error.ctx else command_name()
         fail(f"{message} See {command} --help.", USAGE)
     except MemoryError:
         fail("out of memory: the input or the result is too large", FAILED)

@@ -1,14 +1,19 @@
-"""Describes a program that runs the commands with its own settings, as Django's manage.py does."""
+"""Describes the program that runs the commands: `pgq`, `pgq-sql` or a host such as manage.py."""
 
 import re
+import sys
 from collections.abc import Callable, Sequence
 from contextvars import ContextVar
 from dataclasses import dataclass
+from pathlib import Path
+
+ALIAS = "pgq-sql"
+"""The second name of the command, for environments in which `pgq` belongs to another package."""
 
 
 @dataclass(frozen=True)
 class Host:
-    """What the commands take from such a program."""
+    """What the commands take from a program that runs them with its own settings."""
 
     name: str
     """The words that replace `pgq` on the command line."""
@@ -32,9 +37,15 @@ class Host:
 current_host: ContextVar[Host | None] = ContextVar("pgq_sql.cli", default=None)
 
 
+def command_name() -> str:
+    """Return `pgq-sql` if the user ran that command, and otherwise `pgq`."""
+    return ALIAS if Path(sys.argv[0]).stem == ALIAS else "pgq"
+
+
 def with_host_name(message: str) -> str:
-    """Rewrite the commands that a message suggests, except those for a router, for the host."""
+    """Rewrite the commands that a message suggests for the program that the user ran."""
+    # Commands also occur in the hints of the schema and the router, which know only `pgq`.
     if host := current_host.get():
-        # Commands also occur in the hints of the schema and the router, which know no host.
+        # A host connects to its own database, so the commands for a router keep their name.
         return re.sub(r"(?<=: | `)pgq(?= (?!router)[a-z])", lambda _: host.name, message)
-    return message
+    return re.sub(r"(?<=: | `)pgq(?= [a-z])", command_name(), message)

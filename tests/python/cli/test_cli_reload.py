@@ -42,12 +42,12 @@ def save(folder, version):
 
 
 @contextmanager
-def supervisor(database, folder, *flags):
+def supervisor(database, folder, *flags, program=("-m", "pgq_sql")):
     save(folder, 1)
     with (
         (folder / "log").open("w") as log,
         subprocess.Popen(
-            [sys.executable, "-m", "pgq_sql", "worker", "app:HANDLERS", "--reload", *flags],
+            [sys.executable, *program, "worker", "app:HANDLERS", "--reload", *flags],
             cwd=folder,
             env=os.environ | {"PGQ_DSN": database},
             stdout=subprocess.PIPE,
@@ -91,6 +91,21 @@ def test_changes_restart_the_worker_gracefully(client, database, tmp_path):
     assert summaries.count("claimed 1, acked 1") == 2
     assert [client.wait(one, 0) for one in (first, second)] == [1, 2]
     assert "importing app failed: SyntaxError" in (tmp_path / "log").read_text()
+
+
+def test_a_worker_of_pgq_sql_restarts_under_that_name(client, database, tmp_path):
+    script = tmp_path / "bin/pgq-sql"
+    script.parent.mkdir()
+    script.write_text("from pgq_sql.cli import main\nmain()\n")
+    with supervisor(database, tmp_path, program=[script]) as process:
+        assert client.wait(client.enqueue("q").job_id, WAIT_TIMEOUT) == 1
+        (tmp_path / "app.py").write_text("")
+        wait_for_log(tmp_path, "See pgq-sql worker --help.")
+        save(tmp_path, 2)
+        assert client.wait(client.enqueue("q").job_id, WAIT_TIMEOUT) == 2
+        process.terminate()
+        process.communicate(timeout=WAIT_TIMEOUT)
+    assert process.returncode == 0
 
 
 @pytest.mark.slow

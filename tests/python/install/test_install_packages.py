@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 import re
 import shutil
 import sys
@@ -111,6 +112,28 @@ def test_up_and_down_from_anywhere(
         (environment.folder / "alembic.ini").write_text(f"[alembic]\nscript_location = {folder}\n")
         environment.run("python", "-m", "alembic", "upgrade", "head", dsn=empty_database)
         assert catalog.read(empty) == catalog.read(conn)
+
+
+def test_the_second_command(environment: Environment, database: str) -> None:
+    """The usage lines and the hints of each command have its own name."""
+    for name in ("pgq", "pgq-sql"):
+        assert f"Usage: {name} stats" in environment.run(name, "stats", "--help").out
+        assert f"See {name} stats --help." in environment.run(name, "stats", "--no", fails=True).err
+        missing = environment.run(name, "enqueue", "mails", "1", dsn=database, fails=True)
+        assert f"Create it with: {name} create mails" in missing.err
+
+
+def test_completion_of_the_second_command(environment: Environment, client, database: str) -> None:
+    client.create_queue("mails")
+    script = (
+        'eval "$(pgq-sql --show-completion)"\n'
+        "read -ra registered < <(complete -p pgq-sql)\n"
+        "COMP_WORDS=(pgq-sql pause ma) COMP_CWORD=2\n"
+        '"${registered[-2]}" pgq-sql\n'
+        'echo "${COMPREPLY[@]}"\n'
+    )
+    env = {"PYTHONPATH": "", "PATH": f"{environment.bin}:{os.defpath}"}
+    assert run("bash", "-c", script, dsn=database, cwd=environment.folder, env=env).out == "mails\n"
 
 
 def test_the_plugin_for_pytest(environment: Environment, server: Server) -> None:

@@ -13,7 +13,7 @@ from importlib.util import cache_from_source, find_spec
 from pathlib import Path
 
 from ...worker._internal import SETTINGS_VARIABLE, handle_signals
-from .._host import current_host
+from .._host import ALIAS, command_name, current_host
 from .._output.messages import FAILED, fail, print_note
 from .._output.values import single_line
 
@@ -43,7 +43,9 @@ def supervise(references: Iterable[str]) -> int:
     if host := current_host.get():
         arguments, modules = sys.orig_argv[1:], host.modules
     else:
-        arguments = ["-m", "pgq_sql", *sys.argv[1:]]
+        # The hints of `python -m pgq_sql` would name `pgq` instead of the alias.
+        program = [sys.argv[0]] if command_name() == ALIAS else ["-m", "pgq_sql"]
+        arguments = [*program, *sys.argv[1:]]
         modules = os.environ.get(SETTINGS_VARIABLE, "").split()
     supervisor = _Supervisor([sys.executable, *arguments])
     with handle_signals(supervisor.stop):

@@ -22,6 +22,7 @@ from ....client import Client
 from ....router import place
 from ..._command import Invocation, command
 from ..._connection import connection_hint
+from ..._host import command_name
 from ..._input.options import integer_option
 from ..._operations.dashboard import HOST, PORT, Port, listen, serve
 from ..._output.messages import FAILED, progress
@@ -236,7 +237,8 @@ def _format_percentiles(name: str, figures: Figures) -> str:
 
 def _print_next_steps(console: Console, server: DemoServer, queue: str, cluster: bool) -> None:
     # `make demo` does not activate the virtual environment, so pgq may not be on PATH.
-    pgq = "pgq" if shutil.which("pgq") else Path(sys.executable).with_name("pgq")
+    name = command_name()
+    pgq = name if shutil.which(name) else Path(sys.executable).with_name(name)
     psql = (
         f'{server.psql} "{server.dsn}"'
         if server.started
