@@ -73,7 +73,7 @@ def main(arguments: Sequence[str] | None = None) -> int:
     if options.archive:
         print(f"wrote {archive(options.archive)}")
         return 0
-    if f"{build_sql.RELEASES}/{CURRENT}/up.sql" not in build_sql.frozen(ROOT):
+    if not build_sql.is_frozen(ROOT):
         return 0
     wanted = release_files()
     if wanted.items() <= {path.name: path.read_bytes() for path in PLAIN.glob("*")}.items():

@@ -316,6 +316,11 @@ def frozen(root: Path) -> dict[str, str]:
     return checksums
 
 
+def is_frozen(root: Path) -> bool:
+    """Verify the frozen files, and return whether the current release is among them."""
+    return f"{RELEASES}/{current(root)}/up.sql" in frozen(root)
+
+
 def _digest(content: bytes) -> str:
     return hashlib.sha256(content).hexdigest()
 

@@ -101,7 +101,7 @@ def open_release(root: Path, revision: str) -> Release:
 
 def _frozen_release(root: Path) -> Release:
     current = build_sql.current(root)
-    if f"{RELEASES}/{current}/up.sql" not in build_sql.frozen(root):
+    if not build_sql.is_frozen(root):
         raise BuildError(f"release {current} is still open. `make freeze` ends it")
     return Release(int(current))
 
