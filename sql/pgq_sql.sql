@@ -29417,12 +29417,12 @@ return nullif(rtrim(left(split_part(ltrim(
 
 comment on function _error_message is 'Private: returns the message of an error, or null if it has none.';
 
--- _released_failures: returns how often in a row a job has failed without using an attempt, either
--- in the retries that its consumer counts or in a step that has its own attempts.
+-- _released_failures: returns how many of a job's latest retries had an error and used no attempt.
 --
 -- Locks:  none.
 -- Raises: nothing.
--- Notes:  Both kinds of failure set last_error, so a caller can skip a job that has none.
+-- Notes:  Such a failure sets last_error, so a caller can skip a job that has none. The failures of
+--         steps do not count, because release 0006 documents that their jobs are not retrying.
 create or replace function _released_failures(job_id bigint)
 returns integer
 language plpgsql
@@ -29435,22 +29435,11 @@ set jit = off
 as $$
 #variable_conflict use_variable
 begin
-  return greatest(
-    0,
-    (select r.failures from retry_state r where r.job_id = job_id),
-    (
-      select max(f.attempts)
-      from step_failure f
-      where f.job_id = job_id and f.depth = 0 and not f.is_final
-        -- A step that has succeeded since keeps its row.
-        and not exists (
-          select from job_step s
-          where s.job_id = f.job_id and s.depth = 0 and not s.is_signal and s.name = f.name
-          offset 0)));
+  return coalesce((select r.failures from retry_state r where r.job_id = job_id), 0);
 end
 $$;
 
-comment on function _released_failures is 'Private: returns how often in a row a job has failed without using an attempt, either in the retries that its consumer counts or in a step that has its own attempts.';
+comment on function _released_failures is 'Private: returns how many of a job''s latest retries had an error and used no attempt.';
 
 -- _filter_direction: returns -1 if a filter of find_jobs asks for descending ids, and otherwise 1.
 --
@@ -30725,7 +30714,7 @@ These substates select some of the `ready` and `scheduled` jobs. A job has at mo
 
 - `retrying`: The job's last attempt failed or its lease expired, and it waits for the next attempt.
   A release is not an attempt, so it does not change this, unless it follows a failure that
-  `fail_step` or `save_retry_state` has recorded. A redriven job is not retrying.
+  `save_retry_state` has recorded. A redriven job is not retrying.
 - `sleeping`: The job was released until the end of a sleep.
 - `awaiting_signal`: The job was released until a signal, whether or not it also sleeps.
 
@@ -41531,8 +41520,8 @@ Returns one row of figures for each queue, for a metrics exporter.
 
 The columns from `paused` to `oldest_ready` are those of `queue_stats`. The next four are those of
 `count_substates`, and `retrying_attempts` is the highest number of attempts that a retrying job has
-used, plus the failures that `fail_step` or `save_retry_state` has counted. The three columns about
-dead letters are those of `count_dead_letters`. Each count has the default bound of its function.
+used, plus the failures that `save_retry_state` has counted. The three columns about dead letters
+are those of `count_dead_letters`. Each count has the default bound of its function.
 
 `deaths` counts every job that has died in a queue of this name on this server, also as a dead
 letter. It is exact, and does not fall when dead jobs are redriven or deleted. An import adds

@@ -89,3 +89,7 @@ def _listen() -> None:
 
 def _configured_binds(session: Any) -> set[Any]:
     return {session.bind, *listed_binds(session)}
+
+
+# An application usually imports its models before it starts threads, but may create a client later.
+observe_sessions()

@@ -11,19 +11,31 @@ from dataclasses import dataclass
 from datetime import datetime
 from functools import cached_property, partial
 from traceback import format_exception
-from typing import Any
+from typing import Any, NamedTuple
 
 import pgq_sql  # its attributes import the worker on first use
 
 from . import _unsupported, exceptions
-from ._request import NextRun, Request, aware, delay_until
+from ._request import JobRun, NextRun, Request, aware, delay_until
 
 log = logging.getLogger("pgq_sql.worker")
 
 _requests: ContextVar[tuple[tuple[BaseTask, Request], ...]] = ContextVar(__name__, default=())
 """The running tasks of this thread or coroutine. The last is the innermost."""
-_running: dict[str | None, Request] = {}
-"""The runs of this process by their id, for the threads that a task starts."""
+
+
+class _Run(NamedTuple):
+    """What the adapter knows of a run. It is not in the request, which a task may copy or dump."""
+
+    request: Request
+    job: JobRun | None
+    """None in `Task.apply`."""
+    outer_error: BaseException | None
+    """The exception that the caller of `apply` or of an eager call is handling."""
+
+
+_runs: dict[int, _Run] = {}
+"""The runs of this process, by the identity of their requests."""
 
 
 @dataclass
@@ -67,8 +79,7 @@ class BaseTask(Options):
     _has_warned_of_sharing = False
 
     def __setattr__(self, name: str, value: object) -> None:
-        request: object = self.request  # a test may have replaced it
-        job = request._job if isinstance(request, Request) else None
+        job = _job_of(self.request)
         # A property decides itself where it keeps the value.
         is_plain = not hasattr(getattr(type(self), name, None), "__set__")
         if job and job.shares_process and is_plain and not self._has_warned_of_sharing:
@@ -146,8 +157,8 @@ class BaseTask(Options):
         when = without_countdown if countdown is None else countdown
         delay = delay_until(when)
         retry = exceptions.Retry(f"retry in {delay.total_seconds():g} s", exc, when)
-        handled = sys.exception()
-        if handled is request._outer_error or isinstance(handled, exceptions.Retry):
+        handled, run = sys.exception(), _runs.get(id(request))
+        if (run and handled is run.outer_error) or isinstance(handled, exceptions.Retry):
             handled = None
         request.next_run = NextRun(
             retry,
@@ -178,15 +189,11 @@ class BaseTask(Options):
         _unsupported.reject_options(kwargs)
         request = self.request
         if task_id is not None and str(task_id) != request.id:
-            if (running := _running.get(str(task_id))) is None:
-                raise TypeError(
-                    f"update_state requires a task that runs in this process: {task_id}"
-                )
-            request = running
+            request = _running_request(str(task_id))
         if not isinstance(state, str | None):
             raise TypeError(f"state must be str, not {type(state).__name__}")
-        if isinstance(request, Request) and request._job:
-            request._job.report(state or "STARTED", meta)
+        if job := _job_of(request):
+            job.report(state or "STARTED", meta)
 
     def before_start(self, task_id: Any, args: Any, kwargs: Any) -> None:
         """A hook that precedes each run."""
@@ -215,15 +222,18 @@ class BaseTask(Options):
         return random.randint(0, int(seconds)) if self.retry_jitter else seconds  # noqa: S311
 
     def _run_once(
-        self, request: Request, keep: Callable[[Any], None] | None = None, throw: bool = False
+        self,
+        request: Request,
+        job: JobRun | None = None,
+        keep: Callable[[Any], None] | None = None,
+        throw: bool = False,
     ) -> object:
         """Run the task and its hooks. Return the result, or the `NextRun`.
 
         `keep` receives the result before the hooks. With `throw`, no hook follows a failure.
         """
-        request._outer_error = sys.exception()
         token = _requests.set((*_requests.get(), (self, request)))
-        _running[request.id] = request
+        _runs[id(request)] = _Run(request, job, sys.exception())
         try:
             try:
                 self.before_start(request.id, request.args, request.kwargs)
@@ -248,8 +258,7 @@ class BaseTask(Options):
             _call_hooks(request, partial(self._after_success, request, value))
             return request.next_run or value
         finally:
-            request._outer_error = None
-            _running.pop(request.id, None)
+            del _runs[id(request)]
             _requests.reset(token)
 
     def _after_failure(self, request: Request, error: Exception) -> None:
@@ -264,9 +273,23 @@ class BaseTask(Options):
         self.after_return("SUCCESS", value, request.id, request.args, request.kwargs, None)
 
 
+def _job_of(request: object) -> JobRun | None:
+    """Return the job of a request. A direct call has none, and a test may supply any object."""
+    run = _runs.get(id(request))
+    return run.job if run else None
+
+
+def _running_request(task_id: str) -> Request:
+    """Return the request of a run, for a thread that its task has started."""
+    for run in _runs.copy().values():
+        if run.request.id == task_id:
+            return run.request
+    raise TypeError(f"update_state requires a task that runs in this process: {task_id}")
+
+
 def _call_hooks(request: Request, hooks: Callable[[], None]) -> None:
     """Call the hooks that follow a run. A hook's `retry` ends them, and sets `next_run`."""
-    if request._job and request._job.has_timed_out():
+    if (job := _job_of(request)) and job.has_timed_out():
         return  # the outcome of this run no longer counts
     try:
         hooks()

@@ -47,10 +47,6 @@ class Request:
     next_run: NextRun | None = None
     retry_limit: int | None = None
     """The `max_retries` that this run has passed to `Task.retry`."""
-    _job: JobRun | None = field(default=None, repr=False)
-    """None in a direct call and in `Task.apply`."""
-    _outer_error: BaseException | None = field(default=None, repr=False)
-    """The exception that the caller of `apply` or of an eager call is handling."""
 
     def __getattr__(self, name: str) -> Any:
         if self.headers and name in self.headers:

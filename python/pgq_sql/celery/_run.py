@@ -36,6 +36,11 @@ def run(task: BaseTask, job: RunningJob, outcomes: _stored.Outcomes) -> object:
         raise DeadLetter(_stored.EXPIRED)
 
     request = _request(task, job, saved)
+    job_run = JobRun(
+        report=partial(_report, saved),
+        has_timed_out=partial(_has_timed_out, task, job),
+        shares_process=context_of(job).shares_process,
+    )
     encoded: object = None
 
     def keep_result(value: object) -> None:
@@ -46,7 +51,7 @@ def run(task: BaseTask, job: RunningJob, outcomes: _stored.Outcomes) -> object:
             encoded = _encode_result(job, saved, value)
 
     try:
-        outcome = task._run_once(request, keep_result)
+        outcome = task._run_once(request, job_run, keep_result)
     except postponements():
         raise
     except Ignore:
@@ -94,11 +99,6 @@ def _request(task: BaseTask, job: RunningJob, saved: Saved) -> Request:
         headers={key: one for key, one in headers.items() if key not in ("task", _stored.KEY)},
         delivery_info={"routing_key": job.queue},
         called_directly=False,
-        _job=JobRun(
-            report=partial(_report, saved),
-            has_timed_out=partial(_has_timed_out, task, job),
-            shares_process=context_of(job).shares_process,
-        ),
     )
 
 

@@ -80,8 +80,8 @@ Returns one row of figures for each queue, for a metrics exporter.
 
 The columns from `paused` to `oldest_ready` are those of `queue_stats`. The next four are those of
 `count_substates`, and `retrying_attempts` is the highest number of attempts that a retrying job has
-used, plus the failures that `fail_step` or `save_retry_state` has counted. The three columns about
-dead letters are those of `count_dead_letters`. Each count has the default bound of its function.
+used, plus the failures that `save_retry_state` has counted. The three columns about dead letters
+are those of `count_dead_letters`. Each count has the default bound of its function.
 
 `deaths` counts every job that has died in a queue of this name on this server, also as a dead
 letter. It is exact, and does not fall when dead jobs are redriven or deleted. An import adds

@@ -1,9 +1,9 @@
--- _released_failures: returns how often in a row a job has failed without using an attempt, either
--- in the retries that its consumer counts or in a step that has its own attempts.
+-- _released_failures: returns how many of a job's latest retries had an error and used no attempt.
 --
 -- Locks:  none.
 -- Raises: nothing.
--- Notes:  Both kinds of failure set last_error, so a caller can skip a job that has none.
+-- Notes:  Such a failure sets last_error, so a caller can skip a job that has none. The failures of
+--         steps do not count, because release 0006 documents that their jobs are not retrying.
 create or replace function _released_failures(job_id bigint)
 returns integer
 language plpgsql
@@ -16,17 +16,6 @@ set jit = off
 as $$
 #variable_conflict use_variable
 begin
-  return greatest(
-    0,
-    (select r.failures from retry_state r where r.job_id = job_id),
-    (
-      select max(f.attempts)
-      from step_failure f
-      where f.job_id = job_id and f.depth = 0 and not f.is_final
-        -- A step that has succeeded since keeps its row.
-        and not exists (
-          select from job_step s
-          where s.job_id = f.job_id and s.depth = 0 and not s.is_signal and s.name = f.name
-          offset 0)));
+  return coalesce((select r.failures from retry_state r where r.job_id = job_id), 0);
 end
 $$;

@@ -1,5 +1,7 @@
 """The adapter's retries, results, reports and hooks lose and repeat nothing."""
 
+import copy
+import json
 import logging
 import threading
 from concurrent.futures import ThreadPoolExecutor
@@ -315,6 +317,14 @@ class TestHooks:
         assert len(retrying(client)) == 1
         drain(client, tasks, with_scheduled=True)
         assert handle.get(60) == 2
+
+    def test_a_task_may_copy_and_dump_its_request(self, app):
+        @app.task(bind=True)
+        def describe(self):
+            return json.loads(json.dumps(vars(copy.deepcopy(self.request))))["retries"]
+
+        with eager(reraise=True):
+            assert describe.delay().get() == 0
 
     def test_a_test_may_replace_the_request(self, app):
         task = app.task(lambda self: self.update_state() or self.retry(), name="a", bind=True)

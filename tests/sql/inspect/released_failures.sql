@@ -3,7 +3,7 @@ begin;
 set local search_path = pgq_sql, tap, public;
 \ir ../support/frozen_clock.sql
 \ir ../support/helpers.sql
-select plan(29);
+select plan(24);
 
 -- Runs each due job of q, saves one more retry and releases the job.
 create function pg_temp.own_retry(error text, delay interval default null) returns void
@@ -11,12 +11,6 @@ language sql as $$
   select save_retry_state(job_id, token,
       1 + coalesce((select retries from get_retry_state(job_id)), 0), error => error),
     release(job_id, token, delay)
-  from claim('q', 'w', 10)
-$$;
--- Runs each due job of q, fails its step and releases the job.
-create function pg_temp.step_retry(attempts integer, delay interval default null) returns void
-language sql as $$
-  select fail_step(job_id, token, 'ship', attempts), release(job_id, token, delay)
   from claim('q', 'w', 10)
 $$;
 -- Returns the distinct numbers of retrying jobs that the functions report, so one if they agree.
@@ -68,27 +62,15 @@ select retry(job_id, token, 'crash', delay => '0') from claim('q', 'w');
 select pg_temp.own_retry('again');
 select is(retrying_attempts, 2, 'the metrics add attempts and failures') from queue_metrics();
 
--- Steps with their own attempts.
-select purge_queue('q');
-select job_id as id from enqueue('q') \gset
-select pg_temp.step_retry(99);
-select is(pg_temp.retrying(), '{1}', 'a due job is retrying after its step has failed');
-select pg_temp.step_retry(99) from generate_series(3, _failure_threshold());
-select pg_temp.step_retry(99, '1 hour');
-select is(pg_temp.retrying(), '{1}', 'a scheduled job is retrying too');
-select is(retrying_attempts, _failure_threshold(), 'the metrics count the attempts of the step')
-from queue_metrics();
-select isnt_empty('select pg_temp.findings()', 'doctor reports the job');
+-- A job that returns to its queue starts afresh.
 select cancel(:id), restore_job(:id);
 select is(pg_temp.retrying(), '{0}', 'a restored job is not retrying');
-select promote(:id), pg_temp.step_retry(99), dead_letter_job(:id), redrive(array[:id]);
+select promote(:id), pg_temp.own_retry('e'), dead_letter_job(:id), redrive(array[:id]);
 select is(pg_temp.retrying(), '{0}', 'a redriven job is not retrying');
-select pg_temp.step_retry(99);
-select save_step(job_id, token, 'ship', '1'), release(job_id, token) from claim('q', 'w');
-select is(pg_temp.retrying(), '{0}', 'the substate ends when the step is saved');
 
-select purge_queue('q'), enqueue('q'), pg_temp.step_retry(2), pg_temp.step_retry(2);
-select is(pg_temp.retrying(), '{0}', 'it ends when the step has failed for good');
+-- As in earlier releases, the failure of a step does not count.
+select fail_step(job_id, token, 'ship', 99), release(job_id, token) from claim('q', 'w');
+select is(pg_temp.retrying(), '{0}', 'a job whose step has failed is not retrying');
 
 -- Waits.
 select purge_queue('q');
