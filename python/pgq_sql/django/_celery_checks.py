@@ -92,8 +92,7 @@ _OTHER_HINT = "Remove the setting if neither Celery nor your own code still need
 def messages() -> Iterator[checks.CheckMessage]:
     """Yield at most one message for each ignored setting, if the project uses the adapter."""
     names = [name for name in dir(settings) if name.startswith("CELERY")]
-    warns = _ADAPTER in sys.modules
-    if names and not warns:
+    if names and _ADAPTER not in sys.modules:
         # Django runs its checks in no fixed order, so the views may not be imported yet. Its check
         # of the URLs reports an error in them.
         with suppress(Exception), tasks._undoing_on_error():
@@ -105,10 +104,8 @@ def messages() -> Iterator[checks.CheckMessage]:
         replacement = next((hint for end, hint in _REPLACEMENTS.items() if name.endswith(end)), "")
         key = _PREFIX.sub("", name)
         if replacement:
-            if value and warns:
+            if value:
                 yield checks.Warning(text, hint=replacement, id="pgq_sql.W010")
-            elif value:
-                yield checks.Info(text, hint=replacement, id="pgq_sql.I003")
         elif not _HARMLESS.fullmatch(key) and value not in _HARMLESS_VALUES.get(key, ()):
             yield checks.Info(text, hint=_HINTS.get(key, _OTHER_HINT), id="pgq_sql.I003")
     yield from _time_zone_messages()

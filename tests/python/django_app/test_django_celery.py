@@ -158,7 +158,7 @@ def test_settings_are_named_if_only_the_views_import_the_adapter(tmp_path, datab
 
     found = reported(project, "--tag", "pgq_sql")  # without Django's check of the URLs
 
-    assert [one[:2] for one in found] == [("I003", name) for name in values]
+    assert sorted(one[:2] for one in found) == list(zip(("I003", "W010"), values, strict=True))
 
 
 SCHEDULES = """
