@@ -29,9 +29,9 @@ def observe_sessions() -> None:
     is_supported = "sqlalchemy.orm" in sys.modules and hasattr(
         sys.modules["sqlalchemy"], "Connection"
     )
-    # A new listener makes a thread fail that is running the application's listener of that event.
-    # The main thread usually gets here before others serve requests.
-    if is_supported and threading.current_thread() is threading.main_thread():
+    # A new listener fails the transaction of any thread that is running the application's own
+    # listener of that event. Missing a warning does less harm.
+    if is_supported and threading.active_count() == 1:
         _listen()
 
 

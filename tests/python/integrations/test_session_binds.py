@@ -16,11 +16,18 @@ from sqlalchemy.orm import (
 )
 
 from pgq_sql import AsyncClient
+from pgq_sql._db import _session_owners
 from pgq_sql.tasks import Tasks
 from pgq_sql.testing import eager
 from support.client.drivers import url
 
 exposes_binds = pytest.mark.skipif(not hasattr(Session(), "binds"), reason="needs SQLAlchemy 2.1")
+
+
+@pytest.fixture(autouse=True)
+def single_threaded_start():
+    """Add the listeners, which the threads of earlier tests would prevent."""
+    _session_owners._listen()
 
 
 class Base(DeclarativeBase):

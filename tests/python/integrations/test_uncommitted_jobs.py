@@ -6,6 +6,7 @@ import re
 import subprocess
 import sys
 import weakref
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 
 import pytest
@@ -16,6 +17,7 @@ from sqlalchemy.ext.asyncio import async_scoped_session, async_sessionmaker, cre
 from sqlalchemy.orm import Session, scoped_session, sessionmaker
 
 from pgq_sql import AsyncClient, Client
+from pgq_sql._db import _session_owners
 from pgq_sql._db._launcher import Cluster
 from pgq_sql._schema._install import migrate
 from pgq_sql.tasks import Tasks
@@ -25,6 +27,12 @@ from support.client.drivers import url
 
 def welcome_task(client, conn):
     return Tasks(client, conn=lambda: conn).task("welcome", queue="q")(lambda: None)
+
+
+@pytest.fixture(autouse=True)
+def single_threaded_start():
+    """Add the listeners, which the threads of earlier tests would prevent."""
+    _session_owners._listen()
 
 
 @pytest.fixture
@@ -313,9 +321,18 @@ def test_fixtures_without_an_open_transaction_are_silent(client, engine, lost):
 
 def test_a_client_ignores_sqlalchemy_1(database, monkeypatch):
     monkeypatch.delattr("sqlalchemy.Connection")
+    monkeypatch.setattr("threading.active_count", lambda: 1)
     monkeypatch.setattr("pgq_sql._db._session_owners._listen", pytest.fail)
     with Client(database) as client:
         assert client.schema_version()
+
+
+def test_a_client_adds_no_listener_beside_other_threads(database, monkeypatch):
+    monkeypatch.setattr("pgq_sql._db._session_owners._listen", pytest.fail)
+    with ThreadPoolExecutor(1) as pool:
+        pool.submit(int).result()  # the thread stays until the pool is closed
+        with Client(database) as client:
+            assert client.schema_version()
 
 
 def test_an_enqueue_adds_no_listener(client, engine):
