@@ -126,7 +126,7 @@ def _encode_result(job: RunningJob, saved: Saved, value: object) -> dict[str, An
     if len(text) > SMALL_RESULT:
         # A worker cannot read max_payload. If the database drops the result, the worker logs that,
         # and this note tells a handle that there was one.
-        saved.note_if_possible("has_result", True)
+        saved.note_result()
     return encoded
 
 

@@ -58,17 +58,11 @@ class Saved:
             self.values = earlier
             raise
 
-    def note_if_possible(self, name: str, value: object) -> None:
-        """Like `note` at the end of a run, but never replace the task's progress or raise."""
-        with suppress(PayloadTooLarge):
-            if not self._task_has_progress():
-                # The worker stores the progress of many jobs in one call, before it settles them.
-                copy = {name: value, "retries": self.retries}
-                self._job.set_progress(
-                    {_stored.KEY: {**_stored.own_part(self._progress()), **copy}}
-                )
-            elif self._has_retry_state:
-                self.note(name, value)
+    def note_result(self) -> None:
+        """Tell handles that the task has returned a result. This leaves the progress alone."""
+        self.values = {**self.values, "has_result": True}
+        with suppress(PayloadTooLarge):  # the job has succeeded, and must not fail for this
+            self._save(None, repeat=False)
 
     def _save(self, error: str | None, *, repeat: bool) -> bool:
         """Store the values as the retry state, and return whether that was possible."""

@@ -219,9 +219,10 @@ class TestResults:
                 one.get(60)
 
     @pytest.mark.parametrize("value", [None, "x" * 100_000], ids=["none", "large"])
-    def test_a_result_that_fits(self, app, value):
+    def test_a_result_that_fits(self, app, client, value):
         with eager():
-            assert app.task(lambda: value, name="report").delay().get() == value
+            handle = app.task(lambda: value, name="report").delay()
+        assert (handle.get(), job_of(client, handle).progress) == (value, None)
 
     def test_a_task_that_acks_its_job_has_no_result(self, app, tasks):
         @app.task
