@@ -25,7 +25,6 @@ from ._host._django_setup import (
 )
 from ._host._exit import after_child_exit, event_loop, limit_exit
 from ._host._signals import handle_signals
-from ._job._consumers import SelectedConsumers, consumers
 from ._job._error_text import describe
 from ._job._framework_ack import FrameworkAck, result_encoder
 from ._job._held_job import context_of
@@ -78,18 +77,6 @@ def set_queue_shares(
     # child process applies the middleware once.
     worker._consumers = copy(worker._consumers)
     worker._consumers[queue] = replace(worker._consumers[queue], limit=limit, weight=weight)
-
-
-def select_queues(worker: Worker | AsyncWorker, queues: Sequence[str]) -> None:
-    """Make a worker of tasks serve these queues and patterns. Each queue keeps its limit."""
-    application, tasks = worker._application, worker._options.tasks
-    assert tasks is not None
-    shared = next(iter(application.consumers.values()))
-    selected = consumers(dict.fromkeys(queues, shared))
-    worker._consumers = SelectedConsumers(selected, worker._consumers, shared)
-    # A child may look for the consumer in the imported worker, under one of its original queues.
-    worker._application = replace(application, consumers={**application.consumers, **selected})
-    worker._options = replace(worker._options, tasks=replace(tasks, has_chosen_queues=True))
 
 
 def exit_deadline(worker: Worker | AsyncWorker, after_error: bool) -> float:

@@ -47,19 +47,11 @@ def test_a_limit_applies_to_an_async_worker(conn):
 
 
 @pytest.mark.usefixtures("renders")
-@pytest.mark.parametrize("arguments", [["-qgpu.a"], ["-qgpu.*"], ["-qgpu.*", "--processes=2"]])
-def test_the_command_selects_queues_and_keeps_their_limits(conn, database, tmp_path, arguments):
+@pytest.mark.parametrize("arguments", [[], ["--processes=2"]])
+def test_the_command_keeps_the_limits(conn, database, tmp_path, arguments):
     (tmp_path / "app.py").write_text(inspect.getsource(app))
-    app.render.using(queue="q").enqueue()
     pgq(database, "worker", "app:worker", "--until-idle", *arguments, cwd=tmp_path)
     assert results(conn) == [1] * 4
-
-
-def test_the_command_rejects_a_selection_for_other_workers(database, tmp_path):
-    source = "from pgq_sql import Client, Worker\nworker = Worker(Client(), {'q': id})"
-    (tmp_path / "app.py").write_text(source)
-    result = pgq(database, "worker", "app:worker", "-qq", cwd=tmp_path, fails=True)
-    assert "--queue cannot be used" in result.err
 
 
 @pytest.mark.parametrize("value", [None, 1, "text", print])

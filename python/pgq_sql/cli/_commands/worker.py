@@ -11,7 +11,7 @@ from ...client import AsyncClient, Client
 from ...errors import InvalidArgument
 from ...outbox import Forwarder
 from ...worker import AsyncWorker, Schedule, Worker
-from ...worker._internal import DRAIN_TIMEOUT, configure, options_of, select_queues, set_up_django
+from ...worker._internal import DRAIN_TIMEOUT, configure, options_of, set_up_django
 from .._command import Invocation, Result, command
 from .._connection import check_dsn
 from .._host import current_host
@@ -60,7 +60,7 @@ def worker(
     queue: Annotated[
         list[str] | None,
         typer.Option(
-            "--queue", "-q", help="For tasks, serve only this queue or pattern. Repeatable."
+            "--queue", "-q", help="With Tasks, serve only this queue or pattern. Repeatable."
         ),
     ] = None,
     client: Annotated[
@@ -261,11 +261,8 @@ def _load_worker(
 ) -> tuple[Worker | AsyncWorker, tuple[Schedule, ...]]:
     """Import or create the worker. Also return the schedules of its tasks."""
     loaded = load_handlers(reference)
-    if isinstance(loaded, Worker | AsyncWorker) and options_of(loaded).tasks:
-        if queues:
-            select_queues(loaded, queues)
-    elif not isinstance(loaded, TaskRegistry):
-        ctx.reject(f"with {reference}, which is not a Tasks object or its worker", "queue")
+    if not isinstance(loaded, TaskRegistry):
+        ctx.reject(f"with {reference}, which is not a Tasks object", "queue")
     if isinstance(loaded, Mapping):
         loaded = _create_worker(ctx, loaded, client)
     else:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import inspect
 import re
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Callable, Mapping
 from contextlib import nullcontext
 from dataclasses import KW_ONLY, dataclass
 from datetime import timedelta
@@ -125,20 +125,6 @@ class Consumers(dict[str, AnyConsumer]):
     def lifespan(self, fail: Callable[[Exception], None] | None = None) -> Any:
         """Return the lifespan of the tasks, which is the same for all of their queues."""
         return next(iter(self.values()))._lifespan(fail)
-
-
-class SelectedConsumers(Consumers):
-    """Other names and patterns for a worker. A queue keeps its consumer, or else gets `default`."""
-
-    def __init__(self, names: Iterable[str], original: Consumers, default: AnyConsumer) -> None:
-        self._original, self._default = original, default
-        super().__init__({name: self.__missing__(name) for name in names})
-
-    def __missing__(self, queue: str) -> AnyConsumer:
-        try:
-            return self._original[queue]
-        except KeyError:
-            return self._default
 
 
 def consumers(handlers: Mapping[str, object]) -> Consumers:
