@@ -33,6 +33,13 @@ begin
   end if;
   if action = 'replay' then
     -- The group and the headers of the job that died are in the payload of its dead letter.
+    if jsonb_typeof(filter #> '{payload_has,headers}') = 'object'
+      and jsonb_typeof(filter -> 'headers_has') = 'object'
+    then
+      -- Both keys have conditions on the headers, and all of them apply.
+      filter := jsonb_set(filter, '{payload_has,headers}',
+        (filter -> 'headers_has') || (filter #> '{payload_has,headers}'));
+    end if;
     if not filter #> '{payload_has,group_key}' @> (filter -> 'group_key')
       or not filter #> '{payload_has,headers}' @> (filter -> 'headers_has')
     then
@@ -2736,6 +2743,11 @@ as $$
     from _function_hashes() i
     full join routine r on r.signature = i.signature
     where i.hash is distinct from r.hash and exists (select from routine)
+  ), overloads as materialized (
+    -- _check_caller looks up a public function by its name alone.
+    select substr(f.object, length('function ') + 1) as signature, f.name
+    from _schema_functions() f
+    where not f.is_own and f.name in (select i.name from _interface() i where i.kind = 'function')
   )
   select 'error', 'function changed', r.signature,
     case when r.recorded_hash is null then 'new since the release was installed'
@@ -2760,14 +2772,13 @@ as $$
   from differences r
   -- An application that shares the schema adds and changes its own functions.
   where case when _is_own_function(r.signature) then true
-    when r.recorded_hash is null then not (select _has_application()) end
+      when r.recorded_hash is null then not (select _has_application()) end
+    and r.signature not in (select o.signature from overloads o)
   union all
-  -- _check_caller looks up a public function by its name alone.
-  select 'error', 'function overloaded', substr(f.object, length('function ') + 1),
-    format('calls of the queue''s function %s can fail, because its name is not unique', f.name),
-    'Rename this function, or move it to another schema.'
-  from _schema_functions() f
-  where not f.is_own and f.name in (select i.name from _interface() i where i.kind = 'function')
+  select 'error', 'function changed', o.signature, 'new since the release was installed',
+    format('Calls of the queue''s function %s can fail, because its name is not unique. Rename '
+      'this function, or move it to another schema.', o.name)
+  from overloads o
 $$;
 
 comment on function _function_findings is 'Private: returns doctor''s findings about functions that were changed, added, dropped or overloaded.';

@@ -21,9 +21,6 @@ def _selecting_options(command: Any) -> list[Any]:
     # In a command that does not select by --queue, such as enqueue, --task sets a value instead.
     selects_jobs = any(one.name == "queue" for one in single)
     names = _SELECTING.union(JobFilter.__annotations__) if selects_jobs else _SELECTING
-    # In a command that changes the jobs of a filter, -n limits the selection.
-    if any(one.name == "dry_run" for one in command.params):
-        names |= {"n"}
     return [one for one in single if one.name in names]
 
 

@@ -37,6 +37,13 @@ begin
   end if;
   if action = 'replay' then
     -- The group and the headers of the job that died are in the payload of its dead letter.
+    if jsonb_typeof(filter #> '{payload_has,headers}') = 'object'
+      and jsonb_typeof(filter -> 'headers_has') = 'object'
+    then
+      -- Both keys have conditions on the headers, and all of them apply.
+      filter := jsonb_set(filter, '{payload_has,headers}',
+        (filter -> 'headers_has') || (filter #> '{payload_has,headers}'));
+    end if;
     if not filter #> '{payload_has,group_key}' @> (filter -> 'group_key')
       or not filter #> '{payload_has,headers}' @> (filter -> 'headers_has')
     then

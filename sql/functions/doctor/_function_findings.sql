@@ -17,6 +17,11 @@ as $$
     from _function_hashes() i
     full join routine r on r.signature = i.signature
     where i.hash is distinct from r.hash and exists (select from routine)
+  ), overloads as materialized (
+    -- _check_caller looks up a public function by its name alone.
+    select substr(f.object, length('function ') + 1) as signature, f.name
+    from _schema_functions() f
+    where not f.is_own and f.name in (select i.name from _interface() i where i.kind = 'function')
   )
   select 'error', 'function changed', r.signature,
     case when r.recorded_hash is null then 'new since the release was installed'
@@ -41,12 +46,11 @@ as $$
   from differences r
   -- An application that shares the schema adds and changes its own functions.
   where case when _is_own_function(r.signature) then true
-    when r.recorded_hash is null then not (select _has_application()) end
+      when r.recorded_hash is null then not (select _has_application()) end
+    and r.signature not in (select o.signature from overloads o)
   union all
-  -- _check_caller looks up a public function by its name alone.
-  select 'error', 'function overloaded', substr(f.object, length('function ') + 1),
-    format('calls of the queue''s function %s can fail, because its name is not unique', f.name),
-    'Rename this function, or move it to another schema.'
-  from _schema_functions() f
-  where not f.is_own and f.name in (select i.name from _interface() i where i.kind = 'function')
+  select 'error', 'function changed', o.signature, 'new since the release was installed',
+    format('Calls of the queue''s function %s can fail, because its name is not unique. Rename '
+      'this function, or move it to another schema.', o.name)
+  from overloads o
 $$;

@@ -50,8 +50,6 @@ def test_two_values_are_rejected_and_one_can_be_repeated(path, option):
         ("cancel", "--task=a", "--task=b", "--task=a"),
         ("redrive", "--letters", "dlq", "-q", "a", "--payload-has", '{"queue": "b"}'),
         ("drop", "-q", "a", "-q", "b"),
-        ("discard", "-q", "a", "--error-has", "501", "-n", "1", "-n", "100", "--yes"),
-        ("redrive", "-q", "a", "-n1", "-n100"),
     ],
     ids=" ".join,
 )
@@ -61,8 +59,8 @@ def test_other_ways_to_give_two_values(arguments):
 
 
 @pytest.mark.parametrize(("n", "jobs"), [("1", "1 dead job"), ("2", "2 dead jobs")])
-def test_a_limit_can_be_repeated_with_one_value(database, n, jobs):
-    unconfirmed = pgq(database, "discard", "-q", "q", "-n", n, "-n", n, fails=True)
+def test_the_last_limit_replaces_an_earlier_one(database, n, jobs):
+    unconfirmed = pgq(database, "discard", "-q", "q", "-n", "100", "-n", n, fails=True)
     assert f"the first {jobs} of q" in unconfirmed.err
 
 
@@ -82,7 +80,9 @@ def test_repetitions_that_select_no_other_job(database, client):
     ("condition", "same", "other"),
     [
         ({"group_key": "a"}, {"group_key": "a"}, {"group_key": "b"}),
-        ({"headers_has": {"t": "a"}}, {"headers": {"t": "a", "u": 1}}, {"headers": {"u": 1}}),
+        ({"headers_has": {"t": "a"}}, {"headers": {"t": "a", "u": 1}}, {"headers": {"t": "b"}}),
+        ({"headers_has": {"t": "a"}}, {"headers": {"u": 1}}, {"headers": {"t": "b", "u": 1}}),
+        ({"headers_has": {"u": 1}}, {"headers": {"t": "a"}}, {"headers": {"t": "a", "u": 2}}),
     ],
 )
 def test_payload_has_does_not_replace_a_condition_of_a_replay(client, condition, same, other):

@@ -149,18 +149,6 @@ def test_trees_and_dependents_are_counted(database, client, operator, form, ques
     assert operator.questions == [f"{RISK} 1 of these jobs has one. {question}"]
 
 
-def test_restore_asks_about_a_job_that_died_earlier(database, client, operator):
-    kill_three(client, hook={**HOOK, "keep_done": "1 day"})
-    client.redrive([2])
-    client.cancel(2)
-    operator.answers = [False]
-    pgq(database, "restore", "1", "2", fails=True)
-    assert live(client) == []
-    pgq(database, "restore", "2", "--yes")
-    assert live(client) == [2]
-    assert operator.questions == [f"{RISK} 1 of these jobs has one. Restore 1 job?"]
-
-
 @pytest.mark.parametrize("form", ["2", "2 --cascade", "--ids 2"])
 @pytest.mark.parametrize("observer", [False, True])
 def test_the_control_capability(database, client, role, operator, form, observer):

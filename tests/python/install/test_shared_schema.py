@@ -211,11 +211,16 @@ class TestDoctor:
         conn.execute("create function pgq_sql.another() returns integer return pgq_sql.mine()")
         assert findings(conn) == []
 
+    def test_an_overload_is_reported_once_without_an_application(self, conn):
+        conn.execute("create function pgq_sql.cancel(uuid) returns integer return 1")
+        assert findings(conn) == [("function changed", "cancel(uuid)")]
+        assert "Rename" in value(conn, "select hint from pgq_sql.doctor()")
+
     def test_an_overload_is_reported_and_costs_no_grant(self, conn, name):
         add_application(conn, name)
         conn.execute("create function pgq_sql.cancel(uuid) returns integer return 1")
         conn.execute("select pgq_sql.grant_access(%s, 'admin')", [name])
-        assert findings(conn) == [("function overloaded", "cancel(uuid)")]
+        assert findings(conn) == [("function changed", "cancel(uuid)")]
         granted = """
             select has_function_privilege(%s, id, 'execute') from pgq_sql._schema_functions()
             where name = 'cancel' and is_own"""

@@ -28,7 +28,6 @@ PROVOKED_BY = {
     "python/install/test_restore.py": (
         *("functions open to PUBLIC", "privileges missing", "installation record missing"),
     ),
-    "python/install/test_shared_schema.py": ("function overloaded",),
     "python/router/test_move_recovery.py": ("unfinished move",),
     "python/router/test_router_shards.py": (
         *("unreachable shard", "shard release", "misplaced queue", "duplicate schedule"),

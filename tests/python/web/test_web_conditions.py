@@ -58,6 +58,10 @@ def test_a_repetition_that_drops_nothing_is_accepted(web):
     assert web.get("/dead?queue=q&queue=q").status_code == 200
 
 
+def test_a_parameter_of_the_application_can_have_several_values(web):
+    assert web.get("/?scope=ops&scope=read").status_code == 200
+
+
 def test_a_bare_value_does_not_replace_the_active_one(web):
     within = {"within": "any_argument=acme"}
     assert "can have only one" in web.get("/jobs", params=within | {"q": "ada"}).text

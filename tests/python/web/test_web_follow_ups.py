@@ -87,7 +87,7 @@ def test_links_lead_to_dead_letters(client, database, hidden):
     text = f"This is a follow-up job of job 1, which is now dead letter {first}."
     assert note(database, second, "origin", hidden) == (text, [first])
     shown = pgq_json(database, "job", str(first))["follow_up"]
-    assert (shown["state"], shown["letter_id"]) == ("dead", second)
+    assert shown["state"] == "dead"
 
     client.change_jobs("replay", {"ids": [second]})
     (job,) = client.claim("refunds", "w")
@@ -157,7 +157,7 @@ def test_a_dead_letter_that_has_ended_is_not_reported(client, database, end):
     text, links = note(database, first, "follow-up")
     assert ("no longer stored" in text, links) == (True, [])
     shown = pgq_json(database, "job", str(first))["follow_up"]
-    assert (shown["state"], shown["letter_id"]) == (None, None)
+    assert shown["state"] is None
     text = "This is a follow-up job of job 1, which is no longer stored."
     assert note(database, second, "origin") == (text, [])
 
@@ -172,8 +172,8 @@ def test_a_follow_up_job_that_was_replayed_with_a_new_id(client, conn, database)
         text, found = note(database, first, "follow-up", hidden=True)
         assert (words in text, "dead letter" in text, found) == (True, False, links)
         shown = pgq_json(database, "job", str(first))["follow_up"]
-        assert shown.keys() == {"outcome", "queue", "job_id", "state", "letter_id"}
-        assert (shown["state"], shown["letter_id"]) == (state, None)
+        assert shown.keys() == {"outcome", "queue", "job_id", "state"}
+        assert shown["state"] == state
 
     first, second, _ = two_letters(client)
     new_id = client.enqueue("refunds").job_id

@@ -11,14 +11,12 @@ from ...words import JobAction
 from .._command import Invocation, Result, command
 from .._input.filters import A_FILTER, Filter, FilterWithoutState, check_selection
 from .._input.options import DryRun, Queue, Yes, duration_option, id_argument, timestamp_option
-from .._operations import compatibility
 from .._operations.changes import (
     NO_CHANGE_NEEDED,
     call_for_each,
     change_matching,
     note_waiting_jobs,
 )
-from .._operations.reruns import confirm_reruns
 from .._output.tables import Table
 
 JobIds = Annotated[list[int], id_argument("Job ids.")]
@@ -145,16 +143,12 @@ def _outcomes(results: Mapping[int, str], *successes: str) -> Result:
 
 
 @command("admin")
-def restore(ctx: Invocation, job_ids: JobIds, yes: Yes = False) -> Result:
+def restore(ctx: Invocation, job_ids: JobIds) -> Result:
     """Return cancelled jobs to their queues.
 
     Exit with 1 if any job cannot be restored, such as one that is not cancelled or not in history.
     """
-    client = ctx.client
-    if ctx.may_ask(yes=yes):
-        # A job that died and was redriven before it was cancelled can have a follow-up job.
-        confirm_reruns(client, "Restore", lambda: compatibility.cancelled_jobs(client, job_ids))
-    return _outcomes(call_for_each(client, "restore_job", job_ids), "restored", "suspended")
+    return _outcomes(call_for_each(ctx.client, "restore_job", job_ids), "restored", "suspended")
 
 
 @command("admin")

@@ -98,7 +98,7 @@ def job(ctx: Invocation, job_id: JobId) -> Result:
     if follow_up:
         follow_up = _follow_up_links.with_state(ctx.client, follow_up)
         state = _follow_up_links.describe_state(follow_up)
-        del follow_up["stored_as"]  # not a key of the JSON output
+        del follow_up["stored_as"], follow_up["letter_id"]  # not keys of the JSON output
         shown["follow_up"] = ". ".join(filter(None, (_follow_ups.describe(follow_up), state)))
     # A schema that lacks get_job_options has no record of follow-up jobs.
     if options is not None and (origin := _follow_up_links.origin(ctx.client, job_id)):

@@ -169,12 +169,6 @@ def count_followed_up(client: Client, job_ids: list[int]) -> int:
     return _if_available(lambda: _follow_ups.count_followed_up(client, job_ids), 0)
 
 
-def cancelled_jobs(client: Client, job_ids: Iterable[int]) -> list[int]:
-    """Return the ids of the jobs that are cancelled."""
-    jobs = map(client.get_job, job_ids)
-    return _if_available(lambda: [j.job_id for j in jobs if j and j.state == "cancelled"], [])
-
-
 def keep_dead(client: Client, job_id: int) -> timedelta | None:
     """Return a job's own keep_dead, if it has one."""
     return _if_available(lambda: client.get_keep_dead(job_id), None)
