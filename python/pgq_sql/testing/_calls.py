@@ -18,7 +18,7 @@ from .._addon_support._django_locale import capture_locale
 from ..client._internal import running_loop, wait_hook
 from ..worker._inline import HeldJob, StartContext, async_execute, current_call, execute
 from ..worker._internal import _django
-from ._failure_note import FailureNote
+from ._failure_hint import FailureHint
 from ._inline import InlineWorker, Stalled
 from ._transactions import Transaction, run_in
 
@@ -46,7 +46,7 @@ class Calls:
         self._turns: defaultdict[Outer, threading.Lock] = defaultdict(threading.Lock)
         self.in_django_test = bool(worker.transaction and worker.transaction.is_django)
         self.is_eager = False
-        """Whether an eager enqueue runs these jobs, so that a failure may need a note."""
+        """Whether an eager enqueue runs these jobs, so that a failure may need a hint."""
 
     def run_next(self, outer: Outer = ()) -> bool:
         """Run one job in this thread, and return whether one was ready."""
@@ -102,7 +102,7 @@ class Calls:
 
     def _new_call(self) -> _Call:
         # In Django, the ORM calls of every task share the caller's connection.
-        return _Call(self.worker.transaction, adds_note=self.is_eager and not self.in_django_test)
+        return _Call(self.worker.transaction, logs_hint=self.is_eager and not self.in_django_test)
 
     def _context_for(self, job: HeldJob, outer: Outer) -> Context:
         context = self._context.copy()
@@ -200,17 +200,17 @@ class RunOnWait:
 class _Call:
     """Calls a handler and keeps its exception. It leaves the test's Django connections open."""
 
-    def __init__(self, transaction: Transaction | None, adds_note: bool) -> None:
+    def __init__(self, transaction: Transaction | None, logs_hint: bool) -> None:
         self._transaction = transaction
-        self._adds_note = adds_note
-        self._note: FailureNote | None = None
+        self._logs_hint = logs_hint
+        self._hint: FailureHint | None = None
         self.raised: BaseException | None = None
 
     def run(self, handler: Callable[[object], object], work: object) -> object:
         with self._recording():
             end = self._begin()
             try:
-                with self._recording(), self._noting():
+                with self._recording(), self._hinting():
                     return handler(work)
             finally:
                 end()
@@ -221,7 +221,7 @@ class _Call:
         with self._recording():
             end = await run_in(self._transaction, self._begin)
             try:
-                with self._recording(), self._noting():
+                with self._recording(), self._hinting():
                     result = handler(work)
                     return await result if inspect.isawaitable(result) else result
             finally:
@@ -233,21 +233,21 @@ class _Call:
         if self._transaction is None:
             return lambda: None
         end = self._transaction.begin_handler()
-        if self._adds_note:
-            self._note = FailureNote(self._transaction)
+        if self._logs_hint:
+            self._hint = FailureHint(self._transaction)
         return lambda: end(self.raised is not None)
 
     @contextmanager
-    def _noting(self) -> Iterator[None]:
-        """Add the note before the failure is logged and stored."""
-        if self._note is None:
+    def _hinting(self) -> Iterator[None]:
+        """Log the hint if the handler fails."""
+        if self._hint is None:
             yield
             return
-        with closing(self._note):
+        with closing(self._hint):
             try:
                 yield
             except Exception as error:
-                self._note.add_to(error)
+                self._hint.log_for(error)
                 raise
 
     @contextmanager

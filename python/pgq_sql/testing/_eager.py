@@ -60,7 +60,7 @@ def eager(
     With `reraise=True`, the enqueue raises the first exception of a task after all jobs have run.
     It ignores the retries of earlier jobs.
 
-    If a task fails while the caller's transaction is open, its exception gets a note, because the
+    If a task fails while the caller's transaction is open, eager mode logs a warning, because the
     task's own connections cannot see the caller's rows.
     """
     if not isinstance(enabled, bool):

@@ -1,4 +1,4 @@
-"""Eager mode adds a note to the exception of a task that fails before its caller's commit."""
+"""Eager mode logs a hint if a task fails before its caller's commit."""
 
 import asyncio
 from contextlib import contextmanager
@@ -17,7 +17,7 @@ from pgq_sql.tasks import Tasks, current_job
 from pgq_sql.testing import async_drain, drain, eager
 
 INSERT, SELECT = "insert into orders values (1)", sa.text("select id from orders")
-NOTE = "Eager mode ran this task while its caller's transaction was open"
+HINT = "A task failed in eager mode while its caller's transaction was open"
 
 
 @pytest.fixture(autouse=True)
@@ -79,32 +79,31 @@ def ordering(request, database, engine):
     return ordering
 
 
-def notes(error):
-    return getattr(error, "__notes__", [])
+@pytest.fixture
+def hints(caplog):
+    return lambda: [one for one in caplog.messages if one.startswith(HINT)]
 
 
-def test_the_note_and_its_remedy(load, ordering, client, tasks):
-    with pytest.raises(NoResultFound) as caught, ordering() as conn:
+def test_the_hint_and_its_remedy(load, ordering, client, tasks, hints):
+    unchanged = "^No row was found when one was required$"
+    with pytest.raises(NoResultFound, match=unchanged), ordering() as conn:
         load.using(conn=conn).enqueue()
-    (note,) = notes(caught.value)
-    assert NOTE in note
-    assert "eager(False)" in note
-    assert caught.value.args == ("No row was found when one was required",)
+    (hint,) = hints()
+    assert "eager(False)" in hint
 
     with eager(False), ordering() as conn:
         load.using(conn=conn).enqueue()
     assert [run.outcome for run in drain(client, tasks).runs] == ["acked"]
 
 
-def test_without_reraise_the_log_has_the_note(load, ordering, caplog, client):
+def test_without_reraise(load, ordering, hints):
     with eager(), ordering() as conn:
-        job = load.using(conn=conn).enqueue()
-    assert caplog.text.count(NOTE) == 1
-    assert NOTE in client.get_job(job.job_id).last_error
+        load.using(conn=conn).enqueue()
+    assert len(hints()) == 1
 
 
 @pytest.mark.parametrize("kind", ["psycopg", "session"])
-def test_an_async_caller(load, database, tasks, kind, caplog):
+def test_an_async_caller(load, database, tasks, kind, hints):
     connect = partial(psycopg.AsyncConnection.connect, database)
     engine = create_async_engine(
         "postgresql+psycopg://", async_creator=connect, poolclass=sa.NullPool
@@ -117,12 +116,11 @@ def test_an_async_caller(load, database, tasks, kind, caplog):
             await (conn.commit() if commit else conn.rollback())
 
     async def main():
-        with pytest.raises(NoResultFound, match=NOTE):
+        with pytest.raises(NoResultFound):
             await order(commit=False)
-        caplog.clear()
         with eager():
             await order(commit=False)
-        assert NOTE in caplog.text
+        assert len(hints()) == 2
         with eager(False):
             await order(commit=True)
         async with AsyncClient(database) as client:
@@ -131,32 +129,32 @@ def test_an_async_caller(load, database, tasks, kind, caplog):
     asyncio.run(main())
 
 
-def test_a_rollback_fixture_has_another_remedy(load, engine, sessions):
+def test_a_rollback_fixture_has_another_remedy(load, engine, sessions, hints):
     with engine.connect() as conn, conn.begin(), Session(conn) as session:
         session.execute(sa.text(INSERT))
-        with pytest.raises(NoResultFound, match="Bind the task's sessions"):
+        with pytest.raises(NoResultFound):
             load.using(conn=session).enqueue()
+        assert "Bind the task's sessions" in hints()[0]
         sessions.configure(bind=conn)
         load.using(conn=session).enqueue()
 
 
-def test_one_note_for_all_attempts_despite_calls_of_the_queue(tasks, ordering):
-    error = ValueError("no order")
+def test_a_hint_for_each_attempt_despite_calls_of_the_queue(tasks, ordering, hints):
     other = tasks.task("other", queue="q")(lambda: None)
 
     @tasks.task(queue="q", max_attempts=3)
     def fail() -> None:
         other.enqueue()
         current_job().step("one", lambda: 1)
-        raise error
+        raise ValueError("no order")
 
     with eager(with_scheduled=True), ordering() as conn:
         fail.using(conn=conn).enqueue()
-    assert len(notes(error)) == 1
+    assert len(hints()) == 3
 
 
 @pytest.mark.parametrize("through", ["the session", "job.transaction"])
-def test_no_note_if_the_task_shares_the_connection(tasks, sessions, through):
+def test_no_hint_if_the_task_shares_the_connection(tasks, sessions, through, hints):
     @tasks.task(queue="q")
     def fail() -> None:
         if through == "the session":
@@ -168,41 +166,27 @@ def test_no_note_if_the_task_shares_the_connection(tasks, sessions, through):
 
     with sessions.begin() as session:
         session.execute(sa.text(INSERT))
-        with pytest.raises(KeyError) as caught:
+        with pytest.raises(KeyError):
             fail.using(conn=session).enqueue()
-    assert not notes(caught.value)
+    assert not hints()
 
 
-def test_no_note_without_a_transaction_or_in_a_drain(load, ordering, client, tasks):
-    with pytest.raises(NoResultFound) as caught:
+def test_no_hint_without_a_transaction_or_in_a_drain(load, ordering, client, tasks, hints):
+    with pytest.raises(NoResultFound):
         load.enqueue()
-    assert not notes(caught.value)
+    assert not hints()
     with eager(False), ordering() as conn:
         load.using(conn=conn).enqueue()
-        with pytest.raises(NoResultFound) as caught:
+        with pytest.raises(NoResultFound):
             drain(client, tasks, conn=conn, reraise=True)
-    assert not notes(caught.value)
+    assert not hints()
 
 
-def test_no_note_for_a_snooze(tasks, ordering):
-    snooze = Snooze(timedelta(hours=1))
-
+def test_no_hint_for_a_snooze(tasks, ordering, hints):
     @tasks.task(queue="q")
     def later() -> None:
-        raise snooze
+        raise Snooze(timedelta(hours=1))
 
     with ordering() as conn:
         later.using(conn=conn).enqueue()
-    assert not notes(snooze)
-
-
-def test_an_exception_that_rejects_notes(tasks, ordering):
-    class Odd(Exception):
-        __notes__ = ("a tuple",)
-
-    @tasks.task(queue="q")
-    def fail() -> None:
-        raise Odd
-
-    with ordering() as conn, pytest.raises(Odd):
-        fail.using(conn=conn).enqueue()
+    assert not hints()

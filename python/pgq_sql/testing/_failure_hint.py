@@ -1,16 +1,17 @@
-"""Adds a note to the exception of a task that eager mode has run before its caller's commit."""
+"""Logs a hint when a task fails that eager mode has run before its caller's commit.
+
+The exception stays unchanged, because `pytest.raises(match=...)` would also search a note on it.
+"""
 
 from __future__ import annotations
 
-from contextlib import suppress
-
 from ..worker import AbandonLease, JobWaiting, Snooze
 from ..worker._inline import consists_of
-from ._inline import Runaway, Stalled
+from ._inline import Runaway, Stalled, log
 from ._transactions import Transaction
 
 _CAUSE = (
-    "Eager mode ran this task while its caller's transaction was open. If the task uses another"
+    "A task failed in eager mode while its caller's transaction was open. If the task uses another"
     " connection or session, it cannot see the caller's uncommitted rows."
 )
 _DRAIN_LATER = (
@@ -26,7 +27,7 @@ _UNRELATED = (Snooze, AbandonLease, JobWaiting, Runaway, Stalled)
 """The exceptions that are no failure of the task."""
 
 
-class FailureNote:
+class FailureHint:
     """Watches one handler call, from after its savepoint until `close`."""
 
     def __init__(self, transaction: Transaction) -> None:
@@ -34,14 +35,10 @@ class FailureNote:
         self._earlier_uses = transaction.handler_uses
         self.close = transaction.count_handler_uses()
 
-    def add_to(self, error: Exception) -> None:
-        """Add the note, unless the handler has used the caller's connection."""
+    def log_for(self, error: Exception) -> None:
+        """Log the hint, unless the handler has used the caller's connection."""
         transaction = self._transaction
         if transaction.handler_uses > self._earlier_uses or consists_of(error, *_UNRELATED):
             return
-        note = f"{_CAUSE}\n{_SHARE_CONNECTION if transaction.outlasts_commit else _DRAIN_LATER}"
-        # An immutable exception rejects notes, and must still be the job's error.
-        with suppress(Exception):
-            # A task may raise the same object in each attempt.
-            if note not in getattr(error, "__notes__", ()):
-                error.add_note(note)
+        remedy = _SHARE_CONNECTION if transaction.outlasts_commit else _DRAIN_LATER
+        log.warning("%s %s", _CAUSE, remedy)
