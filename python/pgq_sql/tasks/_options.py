@@ -54,6 +54,7 @@ class WorkerOptions(TypedDict, total=False):
     create_queues: bool
     prune_schedules: bool
     force_schedules: bool
+    announce_stop: bool
 
 
 def checked(options: Mapping[str, Any]) -> dict[str, Any]:

@@ -114,6 +114,7 @@ class Options:
     create_queues: bool
     prune_schedules: bool
     force_schedules: bool
+    announce_stop: bool
     timings: Timings
     tasks: TaskDeclarations | None = None
 

@@ -20,6 +20,7 @@ def warn_of_types(options: Options) -> None:
         create_queues=options.create_queues,
         prune_schedules=options.prune_schedules,
         force_schedules=options.force_schedules,
+        announce_stop=options.announce_stop,
     )
     if options.processes is True:
         warn(UserWarning("processes must be a number of processes; True is treated as 1"))

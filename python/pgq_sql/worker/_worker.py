@@ -124,9 +124,6 @@ class _Worker(HasApplication):
         The worker stops claiming, waits up to `drain_timeout` for running handlers, and releases
         the remaining jobs. With `now=True` it waits for neither the handlers nor the database, and
         its jobs stay claimed until their leases expire.
-
-        Without `now`, a healthy worker also calls `announce_stop`. If it is then killed, its jobs
-        use an attempt but do not count a crash.
         """
         with self._lock:
             is_first, self._stopping = not self._stopping, True
@@ -138,8 +135,9 @@ class _Worker(HasApplication):
         # Call it outside our lock: a signal handler may interrupt a thread that holds the
         # dispatcher's lock.
         if dispatcher is not None:
+            announces = self._options.announce_stop and is_first and not now
             # If the worker has failed or needs a restart, one of its jobs may be the cause.
-            if is_first and not now and self._failure is None and self.health().live:
+            if announces and self._failure is None and self.health().live:
                 dispatcher.announce_stop()
             dispatcher.stop(self._aborting)
 
@@ -270,6 +268,9 @@ class Worker(_Worker):
     does not support LISTEN, and `listen=False` turns the listener off. `schedules` are created or
     updated at start-up, and paused ones stay paused.
 
+    With `announce_stop`, a healthy worker tells the database when it begins to stop. If it is then
+    killed, its jobs use an attempt, but the expiry of their leases does not count as a crash.
+
     `prune_schedules` deletes the schedules that the application declared earlier but no longer has.
     A worker whose schedules were replaced in the last hour applies them only with
     `force_schedules`. `create_queues` creates the missing queues at start-up.
@@ -316,6 +317,7 @@ class Worker(_Worker):
         create_queues: bool = False,
         prune_schedules: bool = False,
         force_schedules: bool = False,
+        announce_stop: bool = False,
     ) -> None:
         options = Options(
             concurrency=concurrency,
@@ -336,6 +338,7 @@ class Worker(_Worker):
             create_queues=create_queues,
             prune_schedules=prune_schedules,
             force_schedules=force_schedules,
+            announce_stop=announce_stop,
             timings=self._timings,
         )
         super().__init__(client, handlers, worker, options)
@@ -412,6 +415,7 @@ class AsyncWorker(_Worker):
         create_queues: bool = False,
         prune_schedules: bool = False,
         force_schedules: bool = False,
+        announce_stop: bool = False,
     ) -> None:
         if not isinstance(client, AsyncClient):
             raise TypeError(f"client must be an AsyncClient, not {type(client).__name__}")
@@ -435,6 +439,7 @@ class AsyncWorker(_Worker):
             create_queues=create_queues,
             prune_schedules=prune_schedules,
             force_schedules=force_schedules,
+            announce_stop=announce_stop,
             timings=self._timings,
         )
         super().__init__(blocking_client(client), handlers, worker, options)

@@ -37,7 +37,8 @@ QUEUE_OPTIONS = (
     f" --visibility-timeout {LEASE.total_seconds():.0f}s"
 )
 WORKER_OPTIONS = (
-    "--drain-timeout 30s --prune-schedules --health-port 0 --metrics-port 0 --sweep-interval 20s"
+    "--drain-timeout 30s --announce-stop --prune-schedules --health-port 0 --metrics-port 0"
+    " --sweep-interval 20s"
 )
 PERMANENT_WORKERS = {"threads": "", "processes": "--processes 4"}
 

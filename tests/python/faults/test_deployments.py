@@ -57,7 +57,7 @@ class Fleet:
     def supervise_until(self, condition):
         """Replace the workers that have ended, as a supervisor does, until the condition holds."""
         command = [sys.executable, "-m", "pgq_sql", "worker", "app:handlers"]
-        command += ["--poll-interval", "500ms"]
+        command += ["--announce-stop", "--poll-interval", "500ms"]
         env = os.environ | {"PGQ_DSN": self.dsn}
 
         def step():

@@ -1,4 +1,4 @@
-"""A healthy worker that begins to stop passes its leases to announce_stop."""
+"""With its option, a healthy worker that begins to stop passes its leases to announce_stop."""
 
 import logging
 import threading
@@ -36,7 +36,7 @@ def test_every_worker_announces_and_then_finishes_its_job(
     monkeypatch.setenv("PGQ_DSN", database)
     conn.execute("create table notes (id serial, job_id bigint, text text)")
     job_id = mode.enqueue(client, run_until_told)
-    with mode.running(client) as worker:
+    with mode.running(client, announce_stop=True) as worker:
         wait_for_note(conn, job_id, "started")
         assert announced(conn) == []
         worker.stop()
@@ -57,7 +57,7 @@ def test_a_blocked_dispatcher_delays_only_the_claim_in_progress(client, conn, mo
 
     monkeypatch.setattr(Exchange, "send", slow_second_claim)
     first = client.enqueue("q", 1).job_id
-    worker = Worker(client, {"q": gate})
+    worker = Worker(client, {"q": gate}, announce_stop=True)
     with running(worker):
         gate.wait(1)
         second = client.enqueue("q", 2).job_id
@@ -72,7 +72,7 @@ def test_a_blocked_dispatcher_delays_only_the_claim_in_progress(client, conn, mo
 def test_a_locked_job_does_not_delay_the_call(client, conn):
     gate = Gate()
     job_id = client.enqueue("q").job_id
-    worker = Worker(client, {"q": gate})
+    worker = Worker(client, {"q": gate}, announce_stop=True)
     with running(worker):
         gate.wait(1)
         with conn.transaction():
@@ -86,7 +86,7 @@ def test_the_call_is_repeated_after_a_connection_error(client, conn, proxy):
     job_id = client.enqueue("q").job_id
     trap, work = proxy.trap("announce_stop(", executed=False), Work()
     work.go.clear()
-    with running_worker("sync", proxy.dsn, work) as started:
+    with running_worker("sync", proxy.dsn, work, announce_stop=True) as started:
         work.wait(1)
         started.worker.stop()
         trap.wait()
@@ -102,11 +102,22 @@ def begun(monkeypatch):
     return found
 
 
+def test_a_worker_announces_nothing_by_default(client, begun):
+    """The manual of 0.6 says that every expired lease counts towards max_crashes."""
+    gate = Gate()
+    client.enqueue("q")
+    with running(worker := Worker(client, {"q": gate})):
+        gate.wait(1)
+        worker.stop()
+        gate.open.set()
+    assert begun == []
+
+
 def test_an_unhealthy_worker_announces_nothing_even_if_it_recovers(client, database, begun):
     client.enqueue("q", max_attempts=1)
     unblock = threading.Event()
     work = Work(act=lambda _: unblock.wait(WAIT_TIMEOUT))
-    options = {"timeout": timedelta(seconds=0.1), "max_abandoned": 0}
+    options = {"timeout": timedelta(seconds=0.1), "max_abandoned": 0, "announce_stop": True}
     with running_worker("sync", database, work, **options) as started:
         work.wait(1)
         wait_until(lambda: not started.worker.health().live, WAIT_TIMEOUT)
@@ -118,7 +129,7 @@ def test_an_unhealthy_worker_announces_nothing_even_if_it_recovers(client, datab
 def test_a_worker_that_an_error_stops_announces_nothing(client, begun):
     gate = Gate()
     client.enqueue("q")
-    worker = Worker(client, {"q": gate})
+    worker = Worker(client, {"q": gate}, announce_stop=True)
     with pytest.raises(RuntimeError, match="a thread failed"), running(worker):  # noqa: PT012
         gate.wait(1)
         worker._fail(RuntimeError("a thread failed"))
@@ -137,7 +148,7 @@ def test_a_worker_stops_silently_without_the_function(
     gate, tried, announce = Gate(), threading.Event(), StopAnnouncer._announce
     monkeypatch.setattr(StopAnnouncer, "_announce", lambda self: (announce(self), tried.set()))
     client.enqueue("q")
-    with Client(proxy.dsn) as own, running(worker := Worker(own, {"q": gate})):
+    with Client(proxy.dsn) as own, running(worker := Worker(own, {"q": gate}, announce_stop=True)):
         gate.wait(1)
         worker.stop()
         assert tried.wait(WAIT_TIMEOUT)

@@ -14,7 +14,15 @@ def logged(caplog):
 
 
 @pytest.mark.parametrize(
-    "name", ["listen", "find_shard", "create_queues", "prune_schedules", "force_schedules"]
+    "name",
+    [
+        "listen",
+        "find_shard",
+        "create_queues",
+        "prune_schedules",
+        "force_schedules",
+        "announce_stop",
+    ],
 )
 def test_a_flag_of_another_type_warns_at_the_call(client, name):
     with pytest.warns(UserWarning, match=f"{name} must be True or False, not str") as caught:

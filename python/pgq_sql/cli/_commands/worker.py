@@ -105,6 +105,10 @@ def worker(
     ] = "10s",
     sweep_interval: SweepInterval = "1m",
     drain_timeout: Annotated[Any, duration_option("Time to wait for handlers at exit.")] = "30s",
+    announce_stop: Annotated[
+        bool,
+        typer.Option("--announce-stop", help="Do not count a kill during the drain as a crash."),
+    ] = False,
     listen: Listen = True,
     listener_dsn: Annotated[
         str | None, typer.Option(help="Direct connection for LISTEN, if --dsn is a pooler.")
@@ -187,6 +191,7 @@ def worker(
         "report_interval": report_interval,
         "sweep_interval": sweep_interval,
         "drain_timeout": drain_timeout,
+        "announce_stop": announce_stop,
         "listen": listen,
         "listener_dsn": listener_dsn,
         "prune_schedules": prune_schedules,
