@@ -127,6 +127,7 @@ class Dashboard:
         _repeats.check("URL", request.query_params.multi_items())
         if _is_change(request.scope):
             state.form = await _security.checked_form(request)
+            _repeats.check("form", state.form.multi_items())
 
     async def _check_access(self, request: Request) -> None:
         state, functions = request.state, [action.function for action in ACTIONS]

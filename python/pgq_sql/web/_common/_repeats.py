@@ -8,7 +8,10 @@ from starlette.exceptions import HTTPException
 
 from ...filters import JobFilter
 
-_SELECTING = frozenset({*JobFilter.__annotations__, "id", "name", "q", "within", "list"})
+_SELECTING = frozenset(
+    {*JobFilter.__annotations__, "id", "name", "q", "within", "list"}
+    | {"confirmed", "count", "first_id", "last_id"}  # the fields of a confirmation
+)
 """The parameters that select jobs or other objects. The application's `auth` may read others."""
 
 
