@@ -26,12 +26,6 @@ class Line:
 Measured = dict[Line, list[Comparison]]
 """The lines of a table that have stored values."""
 
-LIGHT = Line("CPU time per job at 5 jobs/s ↓", "light", "Worker, 5 jobs/s: CPU time per job")
-LIGHT_WITH_OPTIONS = Line(
-    "The same with the recommended options ↓",
-    "light",
-    "recommended options, 5 jobs/s: CPU time per job",
-)
 NO_OP_TASKS = Line("Empty a backlog of no-op tasks", "task-worker", "no-op tasks")
 TASK_ENQUEUE = Line("Enqueue one task", "task-enqueue", "enqueue of a task")
 NO_OP_WITH_OPTIONS = Line(
@@ -44,15 +38,22 @@ ENQUEUE_WITH_OPTIONS = Line(
 )
 LIFE = Line("Enqueue, claim and ack 1 job", "life-1", "enqueue, claim and ack of 1")
 
-TASK_PEERS = ["procrastinate", "Celery", "synced Celery", "Dramatiq", "synced Dramatiq"]
-HEADLINES = {
-    LIGHT: TASK_PEERS,
-    LIGHT_WITH_OPTIONS: TASK_PEERS,
-    NO_OP_TASKS: TASK_PEERS,
-    NO_OP_WITH_OPTIONS: TASK_PEERS,
-    TASK_ENQUEUE: TASK_PEERS,
-    LIFE: ["pgmq"],
-}
+BUSY_APPLICATION = f"{application.BUSY}: "
+HEADLINES = [
+    Line("CPU time per job, 5 jobs/s ↓", "light", "Worker, 5 jobs/s: CPU time per job"),
+    Line("CPU time per job, 50 jobs/s ↓", "steady", "Worker, 50 jobs/s: CPU time per job"),
+    TASK_ENQUEUE,
+    ENQUEUE_WITH_OPTIONS,
+    NO_OP_WITH_OPTIONS,
+    Line("Shared database: its CPU time ↓", "application", BUSY_APPLICATION + application.CPU),
+    Line(
+        "Shared database: application's latency ↓",
+        "application",
+        BUSY_APPLICATION + application.P50,
+    ),
+    LIFE,
+]
+HEADLINE_PEERS = ("procrastinate", "Celery", "Dramatiq", "synced Dramatiq", "pgmq")
 """The README's lines, and the libraries that it compares with."""
 
 TABLES = {

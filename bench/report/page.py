@@ -9,7 +9,7 @@ from pathlib import Path
 
 from bench.harness.server import ROOT
 from bench.report import plot, tables
-from bench.report.layout import HEADLINES, PLOTS, TABLES, Line, Measured
+from bench.report.layout import HEADLINE_PEERS, HEADLINES, PLOTS, TABLES, Line, Measured
 from bench.report.results import Comparison, Result, comparisons, load
 
 README_TABLE = re.compile(
@@ -23,11 +23,7 @@ def render(root: Path) -> dict[Path, str]:
     rows = comparisons(results)
     sections = {name: _section(name, rows) for name in TABLES}
     template = Path(__file__).with_suffix(".txt").read_text()
-    headlines = {
-        line: found
-        for line, peers in HEADLINES.items()
-        if (found := [row for row in line.select(rows) if row.peer in peers])
-    }
+    headlines = _measured(HEADLINES, [row for row in rows if row.peer in HEADLINE_PEERS])
     readme = (ROOT / "README.md").read_text()
     return {
         root / "docs/performance.md": template.format(**sections, machines=_machines(results)),

@@ -8,7 +8,7 @@ from decimal import Decimal
 from bench.report.layout import Measured
 from bench.report.results import Comparison
 
-TIMES = "\N{MULTIPLICATION SIGN}"
+TO = "\N{EN DASH}"
 OUTPUT_HEADER = """\
 | Scenario | Work | Against | pgq_sql | Other | Unit | Ratio | Range | Target |
 |---|---|---|---:|---:|---|---:|---|---|"""
@@ -55,7 +55,7 @@ def against_peers(lines: Measured) -> str:
     names = peers(lines)
     body = []
     for line, rows in lines.items():
-        cells = {row.peer: f"{number(row.theirs)} ({_ratio(row)})" for row in rows}
+        cells = {row.peer: f"{number(row.theirs)}: {_ratio(row)}" for row in rows}
         others = (cells.get(name, "") for name in names)
         body.append(_cells(line.label, unit(rows[0]), number(rows[0].ours), *others))
     return _table(["Work", "Unit"], ["pgq_sql", *names], body)
@@ -71,16 +71,23 @@ def against_baselines(lines: Measured) -> str:
 
 
 def headlines(lines: Measured) -> str:
-    """Return the README's table."""
-    body = (
-        _cells(line.label, ", ".join(f"{ratio(row.ratio)} {TIMES} {row.peer}" for row in rows))
-        for line, rows in lines.items()
-    )
-    return _table(["Work", "Ratio"], [], body)
+    """Return the README's table, which has only the ratios."""
+    names = peers(lines)
+    body = []
+    for line, rows in lines.items():
+        cells = {row.peer: f"{ratio(row.ratio)}{_range(row)}" for row in rows}
+        body.append(_cells(line.label, *(cells.get(name, "") for name in names)))
+    return _table(["Work"], names, body)
 
 
 def _ratio(row: Comparison) -> str:
-    return f"**{ratio(row.ratio)}**"
+    return f"**{ratio(row.ratio)}**{_range(row)}"
+
+
+def _range(row: Comparison) -> str:
+    """Return the lowest and the highest ratio of the rounds, unless they are the same."""
+    lowest, highest = ratio(min(row.ratios)), ratio(max(row.ratios))
+    return "" if lowest == highest else f" ({lowest}{TO}{highest})"
 
 
 def _cells(*cells: str) -> str:

@@ -21,6 +21,7 @@ SCENARIOS = [
     Scenario(
         "bare-insert",
         partial(sql.throughput, {"enqueue_many": OURS, "bare insert": BARE}),
-        [Row("enqueue_many of 100", "enqueue_many", "bare insert", 0.85)],
+        # The checks of the payloads and the call itself take about a fifth of the instructions.
+        [Row("enqueue_many of 100", "enqueue_many", "bare insert", 0.8)],
     )
 ]

@@ -42,6 +42,7 @@ SCENARIOS = [
     Scenario(
         "task-processes",
         measure,
-        [Row("no-op tasks in 2 processes", "processes=2", "threads", 0.35)],
+        # A child process adds about 0.2 ms to a job, which is three times a no-op job in a thread.
+        [Row("no-op tasks in 2 processes", "processes=2", "threads", 0.25)],
     )
 ]

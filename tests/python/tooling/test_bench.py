@@ -35,7 +35,7 @@ def test_stored_results_belong_to_scenarios():
 def test_each_line_of_the_pages_names_a_row_and_stands_once():
     rows = {(scenario.name, row.work) for scenario in SCENARIOS for row in scenario.rows}
     lines = [(line.scenario, line.work) for table in layout.TABLES.values() for line in table]
-    assert set(lines) <= rows
+    assert set(lines) | {(line.scenario, line.work) for line in layout.HEADLINES} <= rows
     assert len(set(lines)) == len(lines)
 
 
@@ -50,7 +50,7 @@ def test_report_combines_runs_and_shows_losses(tmp_path):
 
     text = (tmp_path / "docs/performance.md").read_text()
     assert [line for line in text.splitlines() if line.startswith("|") and "**" in line] == [
-        "| Enqueue, claim and ack 1 job | jobs/s | 60.0 | 100 (**0.60**) |",
+        "| Enqueue, claim and ack 1 job | jobs/s | 60.0 | 100: **0.60** (0.50\N{EN DASH}0.90) |",
         "| New group behind 100,000 throttled jobs | an empty queue | ms ↓ | 3.00 | **1.5** |",
     ]
     assert text.endswith("life-1: Monday.\n\nheld-group: Tuesday.\n")
