@@ -1,10 +1,10 @@
-"""Calls that settle jobs while another transaction has locked one of them."""
+"""Calls that settle jobs or save a retry while another transaction has locked one of the jobs."""
 
 from contextlib import contextmanager
 
 import pytest
 
-from harness.races.interleaving import interleave, late
+from harness.races.interleaving import Race, interleave, late
 from support.postgres.servers import wait_for_lock
 from support.postgres.sql import Call
 
@@ -58,3 +58,38 @@ def test_history_records_the_time_after_the_lock_wait(stage):
         still_waiting_at = stage.select("_now()")
     assert call.end() == "acked"
     assert stage.select("done_at from done_job") >= still_waiting_at
+
+
+with_and_without_error = pytest.mark.parametrize(
+    "save",
+    ["save_retry_state(1, 1, 1)", "save_retry_state(1, 1, 1, error => 'failed')"],
+    ids=["without_error", "with_error"],
+)
+RETRY_STATES = "count(*) from get_retry_state(1)"
+
+
+@with_and_without_error
+def test_save_retry_state_loses_to_the_sweep_that_recovers_its_job(stage, save):
+    sweep, final_jobs = late("count(*) from sweep()"), [(1, "ready", 1, 1), (2, "ready", 1, 1)]
+    stage.race(Race([], sweep, save, "lost", final_jobs, waits=True, then={RETRY_STATES: 0}))
+
+
+@with_and_without_error
+def test_save_retry_state_refuses_a_lease_that_is_ended_during_the_lock_wait(stage, save):
+    holder, waiter = stage.session(), stage.session()
+    with holder.transaction():
+        holder.execute(f"select {LOCK}")
+        call = Call(waiter, f"select {save}")
+        wait_for_lock(stage.conn, waiter.info.backend_pid)
+        holder.execute("update job set lease_until = _now() where id = 1")
+    assert call.end() == "lost"
+    assert stage.select(RETRY_STATES) == 0
+
+
+def test_a_retry_that_another_call_is_saving_records_no_error(stage):
+    """The first call has no error, so its lock on the job does not block the second."""
+    given = ["save_retry_state(1, 1, 1)"]
+    first, second = "save_retry_state(1, 1, 2)", "save_retry_state(1, 1, 2, error => 'failed')"
+    then = {"failures from get_retry_state(1)": 0, "count(*) from get_job_errors(1)": 0}
+    final_jobs = [(1, "running", 1, 1), (2, "running", 1, 1)]
+    stage.race(Race(given, first, second, "saved", final_jobs, waits=True, then=then))

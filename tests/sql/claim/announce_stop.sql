@@ -3,7 +3,7 @@ begin;
 set local search_path = pgq_sql, tap, public;
 \ir ../support/frozen_clock.sql
 \ir ../support/helpers.sql
-select plan(31);
+select plan(34);
 
 create function pg_temp.pass(duration interval) returns void language sql as $$
   select set_config('test.ahead', (_now() - now() + duration)::text, true)
@@ -117,6 +117,19 @@ from doctor() where finding = 'job keeps crashing' and subject = 'queue "limited
 select alter_queue('limited', reset => '{max_crashes}');
 select matches(hint, 'Set the queue''s max_crashes', 'and advises a missing one')
 from doctor() where finding = 'job keeps crashing' and subject = 'queue "limited"';
+
+select create_queue('later', max_attempts => 42, max_running => 8);
+select enqueue('later', '"b"'), pg_temp.take('later');
+select pg_temp.announce('later');
+select pg_temp.settle('release', 'b'), pg_temp.take('later'), pg_temp.pass('10 min');
+select _lock_limit_usage(_find_queue('later'));
+select is((select token from jobs where queue = 'later'), 3::bigint, 'a later lease is revoked');
+select sweep_queue('later');
+select is(pg_temp.described('later'), 'ready attempt 1 crashes 1 limit none',
+  'and is a crash, although the call was made for an earlier one');
+select count(*) from sweep();
+select is_empty($$select from stopping_lease join jobs using (job_id) where queue = 'later'$$,
+  'a sweep deletes the row of a live job''s earlier lease');
 
 select is(announce_stop('{}', '{}'), 0, 'a consumer may have no lease');
 select throws_ok(format('select announce_stop(%s)', arguments), '22023', null, arguments)
