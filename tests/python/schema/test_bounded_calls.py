@@ -130,6 +130,13 @@ def test_claims_unpark_their_dependents_although_another_queue_has_no_consumer(d
     assert scalar(db, "select claim_delay_ms('q')") == 1000
 
 
+def test_deferred_dependents_give_the_same_delay_while_the_clock_runs(db):
+    fan_out(db, 60, "case when g <= 30 then 'r' else 'q' end")
+    db.execute("select ack(1, 1)")
+    inject(db, redefine("_now", "return ORIGINAL + (clock_timestamp() - statement_timestamp());"))
+    assert scalar(db, "select claim_delay_ms('q')") == 50
+
+
 @pytest.mark.parametrize("function", ["claim", "claim_group"])
 def test_no_claim_is_empty_while_dependents_are_deferred(db, function):
     fan_out(db, 50)

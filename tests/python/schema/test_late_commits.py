@@ -48,6 +48,11 @@ class Queue:
             self.consumer.execute("select enqueue('q')")
             self.consumer.execute("select ack(job_id, token) from claim('q', 'w', 10)")
 
+    def claim(self, n):
+        """Claim up to n jobs and return their payloads."""
+        rows = self.consumer.execute("select payload from claim('q', 'w', %s)", [n])
+        return [payload for (payload,) in rows]
+
     def delay(self, queue="q"):
         return scalar(self.consumer, "select claim_delay_ms(%s, %s)", queue, FOREVER)
 
@@ -175,3 +180,66 @@ def test_a_rollback_leaves_the_queue_idle(queue):
     queue.sleep(1)
     queue.consumer.execute("select claim('q', 'w')")
     assert (queue.delay(), scalar(queue.consumer, PASSED)) == (FOREVER, 0)
+
+
+def test_a_producer_that_the_head_waits_for_leaves_the_queue_idle(queue):
+    queue.work(1)
+    producer = queue.open_producer()
+    queue.work(1.5)
+    queue.consumer.execute("select sweep()")
+    producer.execute("commit")
+
+    assert queue.wait_for_job() == 0
+    assert queue.delay() == FOREVER
+
+
+def test_a_late_job_that_has_not_expired(queue):
+    producer = queue.open_producer("enqueue('q', expires_in => '1 day')")
+    queue.work(4)
+    queue.pause_sweeps()
+    producer.execute("commit")
+
+    assert queue.wait_for_job() <= 1
+
+
+def test_the_recovery_keeps_the_lease_of_a_running_job(queue):
+    conn = queue.consumer
+    producer = queue.open_producer()
+    conn.execute("select enqueue('q')")
+    running = conn.execute("select job_id, token from claim('q', 'w')").fetchone()
+    queue.work(4)
+    queue.pause_sweeps()
+    producer.execute("commit")
+
+    queue.sleep(1)
+    assert queue.claim(10) == ["late"]
+    assert scalar(conn, "select ack(%s, %s)", *running) == "acked"
+
+
+def test_the_recovery_keeps_the_position_of_the_job_at_the_head(queue):
+    producer = queue.open_producer()
+    queue.work(4)
+    queue.consumer.execute("select enqueue('q', to_jsonb(n)) from generate_series(1, 4) n")
+    # Each claim moves the head to the first ready job, and then claims that job.
+    queue.sleep(3)
+    assert queue.claim(1) == [1]
+    queue.pause_sweeps()
+    producer.execute("commit")
+
+    queue.sleep(1)
+    assert queue.claim(10) == [2, 3, 4, "late"]
+
+
+def test_a_claim_skips_a_locked_late_job(queue):
+    conn = queue.consumer
+    producer = queue.open_producer("enqueue('q', to_jsonb(n)) from generate_series(1, 2) n")
+    queue.work(4)
+    queue.pause_sweeps()
+    producer.execute("commit")
+    producer.execute("begin; select cancel(1)")
+
+    queue.sleep(1)
+    assert queue.claim(10) == [2]
+    producer.execute("rollback")
+    conn.execute("select sweep()")
+    assert queue.claim(10) == [1]

@@ -3,7 +3,7 @@ begin;
 set local search_path = pgq_sql, tap, public;
 \ir ../support/frozen_clock.sql
 \ir ../support/helpers.sql
-select plan(12);
+select plan(13);
 
 -- Puts the head and the tail of an idle lane on a job.
 create function pg_temp.mark(payload text) returns void language sql as $$
@@ -15,6 +15,7 @@ $$;
 select create_queue('q', visibility_timeout => '1 s');
 select pg_temp.put_group('a', null), pg_temp.mark('a');
 select is((select due_in from poll_queues('{q}')), '0', 'the job makes its queue due');
+select is(next_run_at('q'), _now(), 'next_run_at counts it');
 select is(pg_temp.take(), 'a', 'a claim returns it');
 select set_config('test.ahead', '2 s', true);
 select is(pg_temp.take(), 'a', 'the next claim recovers its expired lease');
