@@ -143,5 +143,17 @@ EQUIVALENT = {
     "resume_group/clock/paused_until = _now()": "the pause has ended either way",
     "set_group_limits/clock/_now()": "changes only when a sweep deletes the unused row",
     "subscribe/clock/_now()": "the timestamp is informational",
+    "_apply_import/clock/_now() (after state) select _imported_id(r.job_id),)": (
+        "due for a sweep either way"
+    ),
+    "save_retry_state/clock/_now() + interval '10 minutes'": (
+        "changes only when a sweep checks the row"
+    ),
+    "_next_claim/clock/_now() (after when deferred then)": (
+        "both times have passed when the delay is computed"
+    ),
+    "_next_claim/clock/run_at <= _now()": (
+        "a job that becomes due during the call is reported as by a faster call"
+    ),
 }
 """Maps the name of each mutant to the reason."""
