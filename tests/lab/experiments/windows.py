@@ -2,8 +2,9 @@
 
 The scenarios follow the Python tutorial, and run both workers, the command line, `manage.py pgq`,
 the dashboard, the FastAPI application of the guide and the pytest plugin. The asynchronous ones use
-the default event loop of Windows. The server runs on Linux. Wine implements the Windows API, but is
-not Windows, and the programs have pipes instead of a console.
+the default event loop of Windows, except the FastAPI application, whose SQLAlchemy engine needs a
+selector event loop. The server runs on Linux. Wine implements the Windows API, but is not Windows,
+and the programs have pipes instead of a console.
 
 The experiment needs `wine`, `micromamba` and GNU `ld` on x86-64, and a plain `make lab` skips it
 without them. It downloads Python from conda-forge, and keeps it in `pgq_sql/windows` below the

@@ -91,8 +91,10 @@ def test_fastapi(conn):
     conn.execute("create table orders (id serial primary key, email text, receipt text)")
     conn.execute("select pgq_sql.create_queue('mails'), pgq_sql.create_queue('reports')")
     write_files(FASTAPI, Path.cwd())
+    # The guide's engine uses psycopg, which does not work under the default event loop.
+    loop = ("--loop", "asyncio:SelectorEventLoop")
     with (
-        until_ctrl_c("-m", "uvicorn", "app:app", "--port", "0") as wait_for,
+        until_ctrl_c("-m", "uvicorn", "app:app", "--port", "0", *loop) as wait_for,
         browser(wait_for("Uvicorn running on")) as http,
     ):
         assert http.get("/healthz").status_code == 200
