@@ -23,6 +23,8 @@ class Job:
     group: str | None = None
     first_due: float = 0
     """The job's position in its group, which retries do not change."""
+    joined: int = 0
+    """Orders the jobs that have the same `first_due`, because the model's clock counts minutes."""
     depends_on: int | None = None
     suspect: bool = False
     """A claim may release a suspect with a random delay, so its due time and token are unknown."""
@@ -97,7 +99,7 @@ def _may_start(
     # A job that has started keeps its slot, even while it is not due.
     line = sorted(
         (i for i, job in members.items() if i in ready or (job.token and i not in running)),
-        key=lambda i: (not members[i].token, members[i].first_due, i),
+        key=lambda i: (not members[i].token, members[i].first_due, members[i].joined),
     )
     first = [job_id for job_id in line[:free] if job_id in ready]
     if batch and first:

@@ -14,6 +14,7 @@ import math
 import time
 from collections import ChainMap, Counter
 from dataclasses import dataclass, field, replace
+from itertools import count
 from typing import TYPE_CHECKING, Any
 
 import hypothesis
@@ -82,6 +83,7 @@ class QueueMachine(RuleBasedStateMachine):
         self.lease = kind.max_run_time or LEASE
         self.now = 0.0
         self.jobs: Jobs = {}
+        self.joins = count()
         self.sessions = [self._session() for _ in range(SESSIONS)]
 
     @initialize(letters=st.booleans())
@@ -162,6 +164,15 @@ class QueueMachine(RuleBasedStateMachine):
 
     def change(self, session: Session, job_id: int, job: Job | None) -> None:
         (session.layers[-1] if session.layers else self.jobs)[job_id] = job
+        if job is None or job.ended:
+            self.requeue_dependents(session, job_id)
+
+    def requeue_dependents(self, session: Session, ended_id: int) -> None:
+        """A job whose dependency has ended joins the end of its group."""
+        for job_id, job in sorted(live(self.visible(session)).items()):
+            if job.depends_on == ended_id:
+                moved = replace(job, first_due=self.now, joined=next(self.joins))
+                self.change(session, job_id, moved)
 
     def call(self, session: Session, function: str, query: str, *values: object) -> Any:
         result = scalar(session.conn, f"select {query}", *values)
@@ -179,7 +190,8 @@ class QueueMachine(RuleBasedStateMachine):
         job_id = self.call(session, "enqueue", query, "30 s" if delayed else None, group)
         assert all(job_id not in jobs for s in self.sessions for jobs in (self.jobs, *s.layers))
         due = self.now + DELAY * delayed
-        self.change(session, job_id, Job(due, group=group, first_due=due, depends_on=other))
+        job = Job(due, group=group, first_due=due, joined=next(self.joins), depends_on=other)
+        self.change(session, job_id, job)
 
     def claim(self, session: Session, function: str, n: int) -> list[list[int]]:
         """Returns the id and token of each claimed job."""
@@ -324,9 +336,9 @@ class QueueMachine(RuleBasedStateMachine):
         for conn in (self.stage.conn, *(session.conn for session in self.sessions)):
             self._set_clock(conn)
         run_step(self.stage.conn, "sweep()")
-        for job_id, job in self.jobs.items():
-            if job and job.lease_until is not None and job.lease_until < self.now:
-                self.jobs[job_id] = job.expired(self.now, self.kind.max_attempts)
+        for job_id, job in live(self.jobs).items():
+            if job.lease_until is not None and job.lease_until < self.now:
+                self.change(self.sessions[0], job_id, job.expired(self.now, self.kind.max_attempts))
 
     def _session(self) -> Session:
         conn = self.stage.session()
@@ -404,8 +416,8 @@ def runs_by_kind(runs: int) -> dict[str, int]:
 def play(stage: Stage, seed: int, runs: int) -> Counter[tuple[str, object]]:
     """Executes seeded runs on each kind of queue, and returns the counts of (function, result)."""
     results: Counter[tuple[str, object]] = Counter()
-    for name, count in runs_by_kind(runs).items():
-        results += play_kind(stage, name, seed, count)
+    for name, runs_of_kind in runs_by_kind(runs).items():
+        results += play_kind(stage, name, seed, runs_of_kind)
     return results
 
 
