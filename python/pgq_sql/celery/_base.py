@@ -288,14 +288,15 @@ def _running_request(task_id: str) -> Request:
 
 
 def _call_hooks(request: Request, hooks: Callable[[], None]) -> None:
-    """Call the hooks that follow a run. A hook's `retry` ends them, and sets `next_run`."""
+    """Call the hooks that follow a run. A hook's `retry(throw=False)` sets `next_run`."""
     if (job := _job_of(request)) and job.has_timed_out():
         return  # the outcome of this run no longer counts
     try:
         hooks()
-    except exceptions.Retry as raised:
-        if request.next_run is None or raised is not request.next_run.retry:
-            raise
+    except exceptions.Retry:
+        # Like any other exception in a hook, this one makes the job dead.
+        log.error("a hook of task %s needs retry(throw=False) to retry the job", request.task)
+        raise
 
 
 def _amended(asked: NextRun, request: Request) -> NextRun:

@@ -282,14 +282,27 @@ class TestHandlesOfOtherQueues:
 
 
 class TestHooks:
-    @pytest.mark.parametrize("throw", [True, False])
     @pytest.mark.parametrize("hook", ["on_failure", "on_success", "after_return"])
-    def test_retry_in_a_hook_runs(self, app, tasks, client, hook, throw):
+    def test_a_retry_that_a_hook_raises_makes_the_job_dead(self, app, tasks, client, hook, caplog):
+        """The manual of 0.6 says that of every exception in a hook."""
+
+        @app.task(bind=True, **{hook: lambda self, *_: self.retry(countdown=0)})
+        def deliver(self):
+            if hook == "on_failure":
+                raise OSError("down")
+
+        deliver.delay()
+        drain(client, tasks)
+        assert client.count_matching({"state": "dead"}) == 1
+        assert "needs retry(throw=False)" in caplog.text
+
+    @pytest.mark.parametrize("hook", ["on_failure", "on_success", "after_return"])
+    def test_retry_in_a_hook_runs(self, app, tasks, client, hook):
         runs = []
 
         def retry_twice(self, *_):
             if self.request.retries < 2:
-                self.retry(countdown=0, throw=throw)
+                self.retry(countdown=0, throw=False)
 
         @app.task(bind=True, base=type("Persistent", (Task,), {hook: retry_twice}))
         def deliver(self):
@@ -307,7 +320,7 @@ class TestHooks:
 
     def test_on_retry_amends_the_retry(self, app, tasks, client):
         def postpone(self, *_):
-            self.retry(countdown=500)
+            self.retry(countdown=500, throw=False)
 
         @app.task(bind=True, on_retry=postpone)
         def page(self, number):

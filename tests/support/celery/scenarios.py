@@ -154,7 +154,7 @@ def define_retry_in_hook(app, library, note):
     # The hook notes nothing, because Celery calls it a second time in the worker's main process.
     class RetryOnFailure(library.Task):
         def on_failure(self, exc, *_):
-            self.retry(exc=exc, countdown=0, max_retries=1)
+            self.retry(exc=exc, countdown=0, max_retries=1, throw=False)
 
     @app.task(bind=True, base=RetryOnFailure)
     def recover(self, failures):
