@@ -7,7 +7,7 @@ from datetime import timedelta
 import psycopg_pool
 import pytest
 
-from pgq_sql import AsyncClient, AsyncWorker, Client, Consumer, Report, Worker
+from pgq_sql import AsyncClient, AsyncWorker, BatchConsumer, Client, Consumer, Report, Worker
 from pgq_sql.worker._core._exchange import Exchange
 from support.postgres.servers import wait_until
 from support.postgres.sql import scalar
@@ -53,6 +53,19 @@ class TestPayloads:
         assert sorted(record.payloads) == ["12", "14"]
 
 
+BRIEF_LOCK = """
+    create function brief_lock() returns trigger language plpgsql as $$
+    begin
+      if current_setting('lock_timeout')::interval between '1 ms' and '10 ms' then
+        raise lock_not_available;
+      end if;
+      return old;
+    end $$;
+    create trigger brief_lock before delete on pgq_sql.job
+    for each row when (old.id = {job_id}) execute function brief_lock()"""
+"""Makes the ack of a job fail as if another session always held its lock for 10 ms more."""
+
+
 class TestLocks:
     """Another session holds a lock on one job's row."""
 
@@ -92,6 +105,23 @@ class TestLocks:
             wait_until(lambda: worker.report.acked == 7, WAIT_TIMEOUT)
             holder.rollback()
             wait_until(lambda: worker.report.acked + worker.report.lost == 8, WAIT_TIMEOUT)
+
+    def test_a_brief_lock_does_not_wait_for_a_lasting_one(self, client, conn, connect):
+        added = client.enqueue_many("q", [0, 1], visibility_timeout=60 * SECOND)
+        lasting, brief = (one.job_id for one in added)
+        conn.execute(BRIEF_LOCK.format(job_id=brief))
+        holder = connect(autocommit=False)
+
+        def handle(jobs):
+            holder.execute("select from pgq_sql.job where id = %s for update", [lasting])
+
+        worker = Worker(client, {"q": BatchConsumer(handle, size=2)})
+        with running(worker):
+            try:
+                wait_until(lambda: worker.report.acked == 1, WAIT_TIMEOUT)
+            finally:
+                holder.rollback()
+        assert worker.report.acked == 2
 
     def test_statement_timeout_is_not_an_outage(self, client, database, connect, caplog):
         gate = Gate()

@@ -44,7 +44,7 @@ class Resender:
         self.finished: deque[tuple[Settlement, str | None]] = deque()
         """Settlements with their responses, or with None if the database was unavailable."""
         self._lock = threading.Lock()
-        self._batches: deque[list[Settlement]] = deque()
+        self._batches: list[list[Settlement]] = []
         self._locked: list[Settlement] = []
         self._waiters = 0
         self._running = self._closed = False
@@ -72,8 +72,22 @@ class Resender:
                 new_thread(self._run, "pgq-resender", self._access.watchdog.fail).start()
 
     def _run(self) -> None:
-        while batch := self._next_batch():
-            failure = self._send(batch, MIN_LOCK_TIMEOUT, self._access.session)
+        while batches := self._take_batches():
+            locked = self._send_halves(batches, MIN_LOCK_TIMEOUT)
+            if locked:
+                # Most locks end in milliseconds. A settlement that has met such a lock must not
+                # wait in one statement with another whose lock lasts, so try each for longer first.
+                share = max(self._access.timings.lock_timeout / len(locked), MIN_LOCK_TIMEOUT)
+                self._locked += self._send_halves([[one] for one in locked], share)
+
+    def _send_halves(
+        self, batches: list[list[Settlement]], lock_timeout: float
+    ) -> list[Settlement]:
+        """Send the batches, and the halves of those that fail. Return the locked settlements."""
+        unsent, locked = deque(batches), []
+        while unsent and not self._closed:
+            batch = unsent.popleft()
+            failure = self._send(batch, lock_timeout, self._access.session)
             if failure is None or self._closed:
                 continue
             settlements = failure.settlements
@@ -81,24 +95,26 @@ class Resender:
                 self.finished += [(one, None) for one in settlements]
             elif len(batch) > 1:
                 middle = len(settlements) // 2
-                self._batches.extendleft(filter(None, [settlements[middle:], settlements[:middle]]))
+                unsent.extendleft(filter(None, [settlements[middle:], settlements[:middle]]))
             elif failure.cause is Cause.LOCKED:
-                self._locked += settlements
-            else:
-                self._reject(settlements[0], one_line(failure.error))
+                locked += settlements
+            elif self._count_rejection(settlements[0], one_line(failure.error)):
+                unsent.appendleft(settlements)
             self._bell.ring()
+        return locked
 
-    def _next_batch(self) -> list[Settlement] | None:
-        """Return a batch to resend. If none is left, let the locked settlements wait."""
+    def _take_batches(self) -> list[list[Settlement]]:
+        """Return the batches to resend. If none is left, let the locked settlements wait."""
         with self._lock:
             if self._batches and not self._closed:
-                return self._batches.popleft()
+                batches, self._batches = self._batches, []
+                return batches
             if self._locked and self._waiters < MAX_WAITERS and not self._closed:
                 wait = partial(self._wait_for_lock, self._locked)
                 self._locked, self._waiters = [], self._waiters + 1
                 new_thread(wait, "pgq-locked", self._access.watchdog.fail).start()
             self._running = False
-            return None
+            return []
 
     def _wait_for_lock(self, batch: list[Settlement]) -> None:
         failure = self._send(batch, 0, self._access.long_session)
@@ -117,14 +133,15 @@ class Resender:
             self._bell.ring()
         return reply.failure if reply.failure and reply.failure.settlements else None
 
-    def _reject(self, settlement: Settlement, reason: str) -> None:
+    def _count_rejection(self, settlement: Settlement, reason: str) -> bool:
+        """Return whether to send the settlement again. Otherwise, finish it as lost."""
         settlement.rejections += 1
         if settlement.rejections == MAX_REJECTIONS and settlement.result is not None:
             log_dropped_result(settlement.job, reason)  # it may be the cause
             settlement.result, settlement.rejections = None, 0
         if settlement.rejections < MAX_REJECTIONS:
-            self._batches.appendleft([settlement])
-            return
+            return True
         log_job(logging.ERROR, settlement.job, "cannot %s: %s", settlement.verb, reason)
         settlement.logged = "lost"
         self.finished.append((settlement, "lost"))
+        return False
