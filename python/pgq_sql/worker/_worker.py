@@ -204,7 +204,10 @@ class _Worker(HasApplication):
                 self._dispatcher.stop(self._aborting)
             queues = ", ".join(self._consumers)
             unit = "processes" if options.processes else "concurrency"
-            log.info("worker %s: queues %s; %s %d", self.worker, queues, unit, options.slots)
+            settings = f"{unit} {options.slots}"
+            if options.announce_stop:
+                settings += "; announce_stop"
+            log.info("worker %s: queues %s; %s", self.worker, queues, settings)
             return self._dispatcher
 
     def _services(

@@ -155,3 +155,11 @@ def test_a_worker_stops_silently_without_the_function(
         gate.open.set()
     assert (worker.report.acked, announced(conn)) == (1, [])
     assert messages(caplog.records, logging.WARNING) == []
+
+
+@pytest.mark.parametrize("announce_stop", [False, True])
+def test_the_log_shows_the_option(client, caplog, announce_stop):
+    with caplog.at_level("INFO", "pgq_sql.worker"):
+        Worker(client, {"q": print}, announce_stop=announce_stop).run(until_idle=True)
+    [line] = [one for one in caplog.messages if ": queues q; " in one]
+    assert line.endswith("; announce_stop") == announce_stop
