@@ -43192,9 +43192,7 @@ begin
         exists (select from passed_over p where p.queue_id = target.id and p.job_id is not null)
       into awaits_commit, deferred;
       -- The snapshot of this statement sees the jobs of a producer that has just ended.
-      run_at := least(
-        (select * from _first_due_at(target, clock)),
-        case when awaits_commit then clock + _commit_check_interval() end);
+      run_at := (select * from _first_due_at(target, clock));
     end if;
     due := least(run_at, case when deferred then _now() end);
     if due is not null and coalesce(target.max_running, target.rate_limit) is not null then
@@ -43217,6 +43215,11 @@ begin
     run_at := case when delay_ms > 0 and due < 'infinity' then due end;
   else
     outcome := case when deferred or not target.notify then 'poll' else 'idle' end;
+    -- This does not shorten delay_ms. The caller of claim_delay_ms chooses with max_ms how late it
+    -- notices a job that sends no notification.
+    if awaits_commit then
+      run_at := least(run_at, clock + _commit_check_interval());
+    end if;
   end if;
   -- A job can be due although the claim was empty, for example while another transaction locks it.
   -- Another claim at once would be empty too.
@@ -43250,7 +43253,9 @@ begin
     for polled in select * from poll_queues(array[queue]) loop
       begin
         max_ms := least(max_ms, case
-          when polled.due_in = '0' then claim_delay_ms(polled.queue, max_ms)
+          -- poll_queues also returns these values for a running job and for an open producer.
+          when polled.due_in in ('0', _commit_check_interval())
+            then claim_delay_ms(polled.queue, max_ms)
           else ceil(1000 * extract(epoch from polled.due_in)) end)::integer;
       exception when sqlstate 'JQ001' then
         null;
@@ -43267,15 +43272,11 @@ comment on function claim_delay_ms is $comment$
 Returns how many milliseconds to sleep after an empty claim, unless a notification arrives first.
 
 The result is between 1 and `max_ms`, and is never null. It is the time until the next schedule
-tick, or until a job is due and `rate_limit` and `max_running` allow it to start. There are four
+tick, or until a job is due and `rate_limit` and `max_running` allow it to start. There are three
 special cases:
 
 * The result is 50 if that time has already passed, for example because another transaction has
   locked the job that is due.
-* It is at most 500 while another transaction that has enqueued to the queue is open, and for up to
-  a second afterwards, because the commit may send no notification. A pause or a limit of the queue
-  can still make the result longer. A transaction that has enqueued to more than 16 queues or
-  priorities has this effect on all queues.
 * It is `max_ms` if the queue is empty or paused without an end, or all its jobs are blocked.
 * It is 1 if this session's last claim stopped early, because one claim does a limited amount of
   work. The next claim continues that work.
@@ -43284,7 +43285,8 @@ Arguments:
   queue: A queue name, or a pattern in which `*` stands for any characters. For a pattern, the
     result is the shortest delay of the matching queues.
   max_ms: The longest sleep, at least 1. The consumer can take this long to notice an expired lease,
-    a job whose notification it missed, or a new job with a delay of more than a minute.
+    a job whose notification it missed, or a job that sends none. A job sends none if it has a delay
+    of more than a minute, or if no consumer was idle when it was enqueued.
 
 Errors: JQ001, 22023.
 

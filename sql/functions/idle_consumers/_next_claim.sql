@@ -46,9 +46,7 @@ begin
         exists (select from passed_over p where p.queue_id = target.id and p.job_id is not null)
       into awaits_commit, deferred;
       -- The snapshot of this statement sees the jobs of a producer that has just ended.
-      run_at := least(
-        (select * from _first_due_at(target, clock)),
-        case when awaits_commit then clock + _commit_check_interval() end);
+      run_at := (select * from _first_due_at(target, clock));
     end if;
     due := least(run_at, case when deferred then _now() end);
     if due is not null and coalesce(target.max_running, target.rate_limit) is not null then
@@ -71,6 +69,11 @@ begin
     run_at := case when delay_ms > 0 and due < 'infinity' then due end;
   else
     outcome := case when deferred or not target.notify then 'poll' else 'idle' end;
+    -- This does not shorten delay_ms. The caller of claim_delay_ms chooses with max_ms how late it
+    -- notices a job that sends no notification.
+    if awaits_commit then
+      run_at := least(run_at, clock + _commit_check_interval());
+    end if;
   end if;
   -- A job can be due although the claim was empty, for example while another transaction locks it.
   -- Another claim at once would be empty too.

@@ -20,7 +20,9 @@ begin
     for polled in select * from poll_queues(array[queue]) loop
       begin
         max_ms := least(max_ms, case
-          when polled.due_in = '0' then claim_delay_ms(polled.queue, max_ms)
+          -- poll_queues also returns these values for a running job and for an open producer.
+          when polled.due_in in ('0', _commit_check_interval())
+            then claim_delay_ms(polled.queue, max_ms)
           else ceil(1000 * extract(epoch from polled.due_in)) end)::integer;
       exception when sqlstate 'JQ001' then
         null;
@@ -37,15 +39,11 @@ comment on function claim_delay_ms is $comment$
 Returns how many milliseconds to sleep after an empty claim, unless a notification arrives first.
 
 The result is between 1 and `max_ms`, and is never null. It is the time until the next schedule
-tick, or until a job is due and `rate_limit` and `max_running` allow it to start. There are four
+tick, or until a job is due and `rate_limit` and `max_running` allow it to start. There are three
 special cases:
 
 * The result is 50 if that time has already passed, for example because another transaction has
   locked the job that is due.
-* It is at most 500 while another transaction that has enqueued to the queue is open, and for up to
-  a second afterwards, because the commit may send no notification. A pause or a limit of the queue
-  can still make the result longer. A transaction that has enqueued to more than 16 queues or
-  priorities has this effect on all queues.
 * It is `max_ms` if the queue is empty or paused without an end, or all its jobs are blocked.
 * It is 1 if this session's last claim stopped early, because one claim does a limited amount of
   work. The next claim continues that work.
@@ -54,7 +52,8 @@ Arguments:
   queue: A queue name, or a pattern in which `*` stands for any characters. For a pattern, the
     result is the shortest delay of the matching queues.
   max_ms: The longest sleep, at least 1. The consumer can take this long to notice an expired lease,
-    a job whose notification it missed, or a new job with a delay of more than a minute.
+    a job whose notification it missed, or a job that sends none. A job sends none if it has a delay
+    of more than a minute, or if no consumer was idle when it was enqueued.
 
 Errors: JQ001, 22023.
 

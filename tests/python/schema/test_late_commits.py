@@ -56,12 +56,17 @@ class Queue:
     def delay(self, queue="q"):
         return scalar(self.consumer, "select claim_delay_ms(%s, %s)", queue, FOREVER)
 
+    def next_claim(self):
+        """Return the seconds until the next claim, or None if only a notification requires one."""
+        outcome, due_in = self.consumer.execute(NEXT_CLAIM).fetchone()
+        assert outcome == "idle"
+        return due_in and due_in.total_seconds()
+
     def wait_for_job(self):
-        """Claim and sleep as `claim_delay_ms` says, and return the seconds until a job came."""
+        """Claim and sleep as `next_claim` says, and return the seconds until a job came."""
         start = self._seconds
         while not self.consumer.execute("select ack(job_id, token) from claim('q', 'w')").rowcount:
-            assert self.delay() < FOREVER
-            self.sleep(self.delay() / 1000)
+            self.sleep(self.next_claim())
         return self._seconds - start
 
     def pause_sweeps(self):
@@ -86,35 +91,57 @@ def queue(connect):
     ],
 )
 @pytest.mark.parametrize("end", ["commit", "rollback"])
-def test_every_answer_accounts_for_an_open_producer(queue, call, end):
+def test_the_answers_while_a_producer_is_open(queue, call, end):
     conn = queue.consumer
     conn.execute("select create_queue('other'), subscribe('topic', 'q')")
     producer = queue.open_producer(call)
 
-    assert (queue.delay(), queue.delay("q*")) == (500, 500)
-    assert conn.execute(NEXT_CLAIM).fetchall() == [("idle", timedelta(seconds=0.5))]
+    assert (queue.delay(), queue.delay("q*")) == (FOREVER, FOREVER)
+    assert queue.next_claim() == 0.5
     assert scalar(conn, "select due_in from poll_queues('{q}')") == timedelta(seconds=0.5)
 
     producer.execute(end)
     conn.execute("select ack(job_id, token) from claim('q', 'w')")
-    assert (queue.delay(), queue.delay("q*")) == (FOREVER, FOREVER)
-    assert conn.execute(NEXT_CLAIM).fetchall() == [("idle", None)]
+    assert queue.next_claim() is None
+    assert scalar(conn, "select due_in from poll_queues('{q}')") is None
+
+
+def test_an_open_producer_does_not_change_the_delay_until_a_job_is_due(queue):
+    queue.consumer.execute("select enqueue('q', delay => '30 s')")
+    queue.open_producer()
+    assert (queue.delay(), queue.delay("q*"), queue.next_claim()) == (30_000, 30_000, 0.5)
+    queue.sleep(29.75)
+    assert (queue.delay(), queue.delay("q*"), queue.next_claim()) == (250, 250, 0.25)
+
+
+@pytest.mark.parametrize("open_for", [1, 2.5, 3, 10])
+def test_the_default_of_max_ms_finds_a_late_job(queue, open_for):
+    queue.work(1)
+    producer = queue.open_producer()
+    queue.work(open_for)
+    queue.pause_sweeps()
+    producer.execute("commit")
+
+    queue.sleep(scalar(queue.consumer, "select claim_delay_ms('q')") / 1000)
+    assert queue.claim(1) == ["late"]
 
 
 def test_the_producer_of_another_queue_changes_nothing(queue):
     queue.consumer.execute("select create_queue('other')")
     queue.open_producer("enqueue('other')")
-    assert (queue.delay(), queue.delay("q*")) == (FOREVER, FOREVER)
+    assert queue.next_claim() is None
+    assert scalar(queue.consumer, "select due_in from poll_queues('{q}')") is None
 
 
 def test_a_pause_and_a_limit_still_apply(queue):
     conn = queue.consumer
-    conn.execute("select alter_queue('q', max_running => 1), enqueue('q')")
+    conn.execute("select alter_queue('q', max_running => 1), enqueue('q'), enqueue('q')")
     conn.execute("select claim('q', 'w', 1, '30 s')")
     queue.open_producer()
     assert queue.delay() == 30_000
+    assert conn.execute(NEXT_CLAIM).fetchall() == [("blocked", timedelta(seconds=30))]
     conn.execute("select pause_queue('q')")
-    assert queue.delay() == FOREVER
+    assert (queue.delay(), queue.next_claim()) == (FOREVER, None)
 
 
 @pytest.mark.parametrize("has_running_job", [False, True])
@@ -131,7 +158,7 @@ def test_a_job_below_the_head(queue, open_for, sweeps_pause, has_running_job):
     producer.execute("commit")
 
     assert queue.wait_for_job() <= 1
-    assert (queue.delay(), scalar(queue.consumer, PASSED)) == (FOREVER, 0)
+    assert (queue.next_claim(), scalar(queue.consumer, PASSED)) == (None, 0)
 
 
 def test_an_older_open_producer_does_not_delay_the_job(queue):
@@ -143,7 +170,7 @@ def test_an_older_open_producer_does_not_delay_the_job(queue):
 
     newer.execute("commit")
     assert queue.wait_for_job() <= 1
-    assert queue.delay() == 500
+    assert queue.next_claim() == 0.5
     older.execute("commit")
     assert queue.wait_for_job() <= 1
 
@@ -179,7 +206,7 @@ def test_a_rollback_leaves_the_queue_idle(queue):
 
     queue.sleep(1)
     queue.consumer.execute("select claim('q', 'w')")
-    assert (queue.delay(), scalar(queue.consumer, PASSED)) == (FOREVER, 0)
+    assert (queue.next_claim(), scalar(queue.consumer, PASSED)) == (None, 0)
 
 
 def test_a_producer_that_the_head_waits_for_leaves_the_queue_idle(queue):
@@ -190,7 +217,7 @@ def test_a_producer_that_the_head_waits_for_leaves_the_queue_idle(queue):
     producer.execute("commit")
 
     assert queue.wait_for_job() == 0
-    assert queue.delay() == FOREVER
+    assert queue.next_claim() is None
 
 
 def test_a_late_job_that_has_not_expired(queue):
