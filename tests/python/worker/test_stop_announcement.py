@@ -7,6 +7,7 @@ from datetime import timedelta
 import pytest
 
 from pgq_sql import Client, Worker
+from pgq_sql.worker._core._dispatcher import Dispatcher
 from pgq_sql.worker._core._exchange import Exchange
 from pgq_sql.worker._core._stop_announcer import StopAnnouncer
 from support.install.upgrade import column, migrate
@@ -55,7 +56,13 @@ def test_a_blocked_dispatcher_delays_only_the_claim_in_progress(client, conn, mo
             resume.wait(2 * WAIT_TIMEOUT)
         return reply
 
+    def drain_once_both_run(dispatcher, drain=Dispatcher._drain):
+        # The worker would release a job that has not started, and leave no lease to announce.
+        gate.wait(2)
+        drain(dispatcher)
+
     monkeypatch.setattr(Exchange, "send", slow_second_claim)
+    monkeypatch.setattr(Dispatcher, "_drain", drain_once_both_run)
     first = client.enqueue("q", 1).job_id
     worker = Worker(client, {"q": gate}, announce_stop=True)
     with running(worker):
