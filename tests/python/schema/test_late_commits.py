@@ -106,7 +106,7 @@ def test_the_answers_while_a_producer_is_open(queue, call, end):
     assert scalar(conn, "select due_in from poll_queues('{q}')") is None
 
 
-def test_an_open_producer_does_not_change_the_delay_until_a_job_is_due(queue):
+def test_a_delayed_job_beside_an_open_producer(queue):
     queue.consumer.execute("select enqueue('q', delay => '30 s')")
     queue.open_producer()
     assert (queue.delay(), queue.delay("q*"), queue.next_claim()) == (30_000, 30_000, 0.5)
