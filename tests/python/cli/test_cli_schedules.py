@@ -156,3 +156,24 @@ def test_worker_applies_schedules(database, client, tmp_path):
     )
     assert wrong.code == 2
     assert "jobs:HANDLERS: must be a list of Schedule" in wrong.err
+
+
+@pytest.mark.parametrize("target", ["worker", "tasks"])
+def test_the_worker_warns_of_schedules_that_the_flag_replaces(database, client, tmp_path, target):
+    (tmp_path / "jobs.py").write_text(
+        "from datetime import timedelta\n"
+        "from pgq_sql import Client, Schedule\n"
+        "from pgq_sql.tasks import Tasks\n"
+        f"tasks = Tasks(Client({database!r}))\n"
+        "@tasks.task(queue='q')\n"
+        "def report(): pass\n"
+        "tasks.schedule(report.prepare(), name='report', every=timedelta(days=1))\n"
+        "worker = tasks.worker()\n"
+        "SCHEDULES = [Schedule('often', 'q', every=timedelta(days=1))]\n"
+    )
+    command = ("worker", f"jobs:{target}", "--until-idle", "--schedules", "jobs:SCHEDULES")
+    result = install_methods.pgq(database, *command, cwd=tmp_path)
+
+    applied = {row["name"] for row in pgq_json(database, "schedules")}
+    assert applied == ({"often"} if target == "worker" else {"often", "report"})
+    assert ("the worker does not apply 'report'" in result.err) == (target == "worker")

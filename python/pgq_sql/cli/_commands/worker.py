@@ -1,6 +1,7 @@
 """Commands that run a worker: `pgq worker` and `pgq outbox`."""
 
-from collections.abc import Mapping
+import logging
+from collections.abc import Mapping, Sequence
 from typing import Annotated, Any, Literal
 
 import typer
@@ -36,6 +37,8 @@ from .._operations.exporter import exporting_metrics
 from .._operations.logs import configure_logging
 from .._operations.reloading import follow_supervisor, supervise
 from .._operations.running import ExitLimit, health_checks, run_worker
+
+log = logging.getLogger("pgq_sql.worker")
 
 LogLevel = Literal["debug", "info", "warning", "error"]
 
@@ -205,7 +208,9 @@ def worker(
         # Undoing an edit restores a list of schedules that was replaced a moment ago.
         given["force_schedules"] = True
     if schedules is not None:
-        given["schedules"] = (*periodic, *load_schedules(schedules))
+        declared = (*periodic, *load_schedules(schedules))
+        _warn_of_omitted_schedules(loaded, declared)
+        given["schedules"] = declared
     configure(loaded, label, references, given)
     limit.worker = loaded
     with (
@@ -281,6 +286,17 @@ def _load_worker(
             raise typer.BadParameter(str(error), param_hint=HANDLERS) from error
         return loaded, options_of(loaded).schedules
     return loaded, ()
+
+
+def _warn_of_omitted_schedules(loaded: Worker | AsyncWorker, declared: Sequence[Schedule]) -> None:
+    """Name the schedules of an imported worker that `--schedules` does not declare again."""
+    omitted = {one.name for one in options_of(loaded).schedules} - {one.name for one in declared}
+    if omitted:
+        log.warning(
+            "--schedules replaces the worker's own schedules, so the worker does not apply %s."
+            " Add them to the list",
+            ", ".join(map(repr, sorted(omitted))),
+        )
 
 
 def _create_worker(
