@@ -115,6 +115,12 @@ JOBS = r"""
     select create_queue('images', options => '{"max_crashes": 6}');
     select enqueue('images', '"image"');
 
+    -- A job whose consumer counts its own retries.
+    select create_queue('syncs');
+    select enqueue('syncs', '"sync"');
+    select save_retry_state(job_id, token, 2, '{"page": 3}', 'timeout'), release(job_id, token)
+    from claim('syncs', 'w');
+
     -- Through the public functions, only a race leaves a pending unpark.
     insert into passed_over (queue_id, group_key)
     select id, 'g' from queue where name = 'groups' and current"""

@@ -133,6 +133,17 @@ def test_imported_pauses_follow_ups_and_step_failures_apply(folder, database):
         ]
 
 
+def test_an_imported_retry_state_applies(folder, database):
+    if folder.name < "0.7":
+        pytest.skip("the release had no retry state")
+    pgq_json(database, "import", str(folder / "export.jsonl"))
+    with Client(database) as client:
+        (retrying,) = client.list_jobs(queue="syncs", state="retrying")
+        (job,) = client.claim("syncs", "w")
+        saved = client.get_retry_state(job.job_id)
+    assert (job.job_id, saved.retries, saved.state) == (retrying.job_id, 2, {"page": 3})
+
+
 def test_tasks_get_their_arguments_and_callers_their_results(folder, client, conn):
     client.create_queue("tasks", keep_done=timedelta(days=1))
     registry, tasks, received = echo_tasks(client)
