@@ -232,7 +232,8 @@ set local pgq_install.added_functions = '{
 "_assign_request_key(bigint,job_request,bigint,timestamp with time zone)",
 "_attach_children(bigint[],bigint)",
 "_attempt_deadline(job,interval,timestamp with time zone,boolean)", "_attempt_start(job)",
-"_backlog(bigint,integer,timestamp with time zone)", "_backlog_hint(bigint,text)",
+"_awaits_commit(queue)", "_backlog(bigint,integer,timestamp with time zone)",
+"_backlog_hint(bigint,text)",
 "_backlogged_groups(queue,integer,timestamp with time zone,timestamp with time zone)",
 "_backoff(integer,text,double precision,interval,interval,numrange)",
 "_batch_requests(job_request,jsonb,jsonb[],integer[],interval[],timestamp with time zone[],jsonb[],text[],text[])",
@@ -1025,7 +1026,7 @@ comment on column mark.busy is
 -- passed_producer: the time buckets that a lane's head has passed while they had an open producer.
 --
 -- The jobs of such a producer commit below the head, where claims do not look. A row makes idle
--- consumers keep claiming (_next_claim), and makes a claim recover those jobs as soon as the
+-- consumers keep claiming (_awaits_commit), and makes a claim recover those jobs as soon as the
 -- producer has ended (_recover_late_jobs). A missing row only delays the jobs, because the sweep of
 -- the lane finds them too. Rows are never updated, and the table is usually empty.
 create table passed_producer (
@@ -4030,6 +4031,7 @@ begin
     '_attach_children(bigint[],bigint)',
     '_attempt_deadline(job,interval,timestamp with time zone,boolean)',
     '_attempt_start(job)',
+    '_awaits_commit(queue)',
     '_backlog(bigint,integer,timestamp with time zone)',
     '_backlog_hint(bigint,text)',
     '_backlogged_groups(queue,integer,timestamp with time zone,timestamp with time zone)',
@@ -43041,6 +43043,35 @@ $$;
 
 comment on function _unpark_for_claim is 'Private: unparks a batch of a queue''s deferred dependents, and returns whether it unparked any.';
 
+-- _awaits_commit: returns whether a queue may get jobs from a commit that sends no notification.
+--
+-- Locks:  as _no_open_producer.
+-- Raises: nothing.
+create or replace function _awaits_commit(target queue)
+returns boolean
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  -- An open producer does not notify if no consumer was idle when it enqueued. Its jobs may also
+  -- lie below the head, until maintenance recovers them.
+  return exists (
+    select from lane l
+    where l.id between _first_lane(target.id) and _last_lane(target.id)
+      and not _no_open_producer(l.id)
+    union all
+    select from passed_producer p
+    where p.lane_id between _first_lane(target.id) and _last_lane(target.id));
+end
+$$;
+
+comment on function _awaits_commit is 'Private: returns whether a queue may get jobs from a commit that sends no notification.';
+
 -- _commit_check_interval: the time between the claims of an idle consumer while a job may
 -- become claimable without a notification.
 --
@@ -43146,7 +43177,7 @@ comment on function _limited_until is 'Private: returns when rate_limit and max_
 
 -- _next_claim: tells a consumer that has just claimed from a queue when to claim again.
 --
--- Locks:  as _no_open_producer.
+-- Locks:  none.
 -- Raises: nothing.
 -- Notes:  outcome and run_at are as in settle_and_claim, and delay_ms as in claim_delay_ms.
 create or replace function _next_claim(
@@ -43166,7 +43197,6 @@ as $$
 declare
   stopped_early boolean := _maintenance_is_unfinished(target.id);
   clock constant timestamptz := _now();
-  awaits_commit boolean;
   deferred boolean := false;
   due timestamptz;
 begin
@@ -43178,21 +43208,10 @@ begin
     if target.paused then
       run_at := next_run_at(target.name);
     else
-      select
-        -- An open producer does not notify if no consumer was idle when it enqueued. Its jobs may
-        -- also lie below the head, until maintenance recovers them.
-        exists (
-          select from lane l
-          where l.id between _first_lane(target.id) and _last_lane(target.id)
-            and not _no_open_producer(l.id)
-          union all
-          select from passed_producer p
-          where p.lane_id between _first_lane(target.id) and _last_lane(target.id)),
-        -- Dependents whose unpark is deferred are still parked, so _first_due_at ignores them.
-        exists (select from passed_over p where p.queue_id = target.id and p.job_id is not null)
-      into awaits_commit, deferred;
-      -- The snapshot of this statement sees the jobs of a producer that has just ended.
       run_at := (select * from _first_due_at(target, clock));
+      -- Dependents whose unpark is deferred are still parked, so _first_due_at ignores them.
+      deferred := exists (
+        select from passed_over p where p.queue_id = target.id and p.job_id is not null);
     end if;
     due := least(run_at, case when deferred then _now() end);
     if due is not null and coalesce(target.max_running, target.rate_limit) is not null then
@@ -43215,11 +43234,6 @@ begin
     run_at := case when delay_ms > 0 and due < 'infinity' then due end;
   else
     outcome := case when deferred or not target.notify then 'poll' else 'idle' end;
-    -- This does not shorten delay_ms. The caller of claim_delay_ms chooses with max_ms how late it
-    -- notices a job that sends no notification.
-    if awaits_commit then
-      run_at := least(run_at, clock + _commit_check_interval());
-    end if;
   end if;
   -- A job can be due although the claim was empty, for example while another transaction locks it.
   -- Another claim at once would be empty too.
@@ -43233,7 +43247,7 @@ comment on function _next_claim is 'Private: tells a consumer that has just clai
 
 -- claim_delay_ms: returns how many milliseconds a consumer should sleep after an empty claim.
 --
--- Locks:  as _next_claim.
+-- Locks:  for a pattern, as poll_queues.
 -- Raises: JQ001 if the queue does not exist; 22023 if it is null, or max_ms is null or below 1.
 create or replace function claim_delay_ms(queue text, max_ms integer default 1000)
 returns integer
@@ -44875,7 +44889,7 @@ $comment$;
 -- settle_and_claim: settles finished jobs and then claims from a list of queues.
 --
 -- Locks:  as _settle_before_claim, then as _claim_jobs or _claim_from_queues, which skip locked
---         rows.
+--         rows; with the option expect_commits, then as _awaits_commit.
 -- Raises: as those functions; JQ005 for an unknown option.
 create or replace function settle_and_claim(
   queues text[],
@@ -44924,13 +44938,20 @@ as $$
 declare
   outcomes text[];
   with_next_claim boolean := false;
+  expects_commits boolean := false;
   defers_maintenance boolean := false;
+  target queue;
+  commit_check_at timestamptz;
   next_claim record;
 begin
   -- 1. Read the options. Any key that remains is rejected in stage 3.
   if options -> 'next_claim' is not null then
     with_next_claim := _boolean_option(options, 'next_claim');
     options := options - 'next_claim';
+  end if;
+  if options -> 'expect_commits' is not null then
+    expects_commits := _boolean_option(options, 'expect_commits');
+    options := options - 'expect_commits';
   end if;
   if options -> 'defer_maintenance' is not null then
     defers_maintenance := _boolean_option(options, 'defer_maintenance');
@@ -44981,10 +45002,15 @@ begin
     for i in 1..cardinality(queues) loop
       queue := queues[i];
       continue when _is_queue_pattern(queue) or array_position(queues, queue) < i;
-      next_claim := _next_claim(_find_queue(queue));
+      target := _find_queue(queue);
+      -- This comes first, so that _next_claim sees the jobs of a producer that has just ended.
+      commit_check_at := case when expects_commits and not target.paused and _awaits_commit(target)
+        then _now() + _commit_check_interval() end;
+      next_claim := _next_claim(target);
       outcome := next_claim.outcome;
       ordinal := i::bigint;
-      run_at := next_claim.run_at;
+      run_at := least(
+        next_claim.run_at, case when outcome in ('idle', 'poll') then commit_check_at end);
       observed_at := _now();
       return next;
     end loop;
@@ -45013,9 +45039,7 @@ each queue that `queues` lists by name. That row has `queue`, `observed_at`, the
 position in `queues` as `ordinal`, and one of these outcomes:
 
 * `idle`: no job is due before `run_at`, which is null if no job is pending. A new job notifies an
-  idle consumer; see `wait_begin`. Keep polling for delayed jobs and expired leases. While another
-  transaction that has enqueued to the queue is open, `run_at` is at most 0.5 seconds away, unless
-  the queue is paused.
+  idle consumer; see `wait_begin`. Keep polling for delayed jobs, expired leases and late commits.
 * `poll`: like `idle`, but the next job may send no notification, for example because `notify` is
   off.
 * `blocked`: a job is due. If a limit of the queue delays it, `run_at` is when it may start.
@@ -45052,6 +45076,10 @@ Arguments:
 
 Options:
   next_claim: If true, also returns when to claim again.
+  expect_commits: If true, the `run_at` of the outcomes `idle` and `poll` is at most 0.5 seconds
+    away while another transaction that has enqueued to the queue is open, unless the queue is
+    paused. The commit of that transaction may send no notification. The option has no effect
+    without `next_claim`.
   defer_maintenance: If true, only the session's first claim from a queue in each second runs
     maintenance. That claim recovers leases and fires schedules. Use the option after a
     notification, to start the job sooner. Omit it while the queue has a backlog: until maintenance

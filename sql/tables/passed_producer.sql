@@ -1,7 +1,7 @@
 -- passed_producer: the time buckets that a lane's head has passed while they had an open producer.
 --
 -- The jobs of such a producer commit below the head, where claims do not look. A row makes idle
--- consumers keep claiming (_next_claim), and makes a claim recover those jobs as soon as the
+-- consumers keep claiming (_awaits_commit), and makes a claim recover those jobs as soon as the
 -- producer has ended (_recover_late_jobs). A missing row only delays the jobs, because the sweep of
 -- the lane finds them too. Rows are never updated, and the table is usually empty.
 create table passed_producer (

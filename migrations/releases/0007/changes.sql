@@ -751,6 +751,31 @@ begin
 end
 $$;
 
+create or replace function _awaits_commit(target queue)
+returns boolean
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  -- An open producer does not notify if no consumer was idle when it enqueued. Its jobs may also
+  -- lie below the head, until maintenance recovers them.
+  return exists (
+    select from lane l
+    where l.id between _first_lane(target.id) and _last_lane(target.id)
+      and not _no_open_producer(l.id)
+    union all
+    select from passed_producer p
+    where p.lane_id between _first_lane(target.id) and _last_lane(target.id));
+end
+$$;
+
+comment on function _awaits_commit is 'Private: returns whether a queue may get jobs from a commit that sends no notification.';
+
 create or replace function _backlogged_groups(
   target queue,
   n integer,
@@ -4119,7 +4144,6 @@ as $$
 declare
   stopped_early boolean := _maintenance_is_unfinished(target.id);
   clock constant timestamptz := _now();
-  awaits_commit boolean;
   deferred boolean := false;
   due timestamptz;
 begin
@@ -4131,21 +4155,10 @@ begin
     if target.paused then
       run_at := next_run_at(target.name);
     else
-      select
-        -- An open producer does not notify if no consumer was idle when it enqueued. Its jobs may
-        -- also lie below the head, until maintenance recovers them.
-        exists (
-          select from lane l
-          where l.id between _first_lane(target.id) and _last_lane(target.id)
-            and not _no_open_producer(l.id)
-          union all
-          select from passed_producer p
-          where p.lane_id between _first_lane(target.id) and _last_lane(target.id)),
-        -- Dependents whose unpark is deferred are still parked, so _first_due_at ignores them.
-        exists (select from passed_over p where p.queue_id = target.id and p.job_id is not null)
-      into awaits_commit, deferred;
-      -- The snapshot of this statement sees the jobs of a producer that has just ended.
       run_at := (select * from _first_due_at(target, clock));
+      -- Dependents whose unpark is deferred are still parked, so _first_due_at ignores them.
+      deferred := exists (
+        select from passed_over p where p.queue_id = target.id and p.job_id is not null);
     end if;
     due := least(run_at, case when deferred then _now() end);
     if due is not null and coalesce(target.max_running, target.rate_limit) is not null then
@@ -4168,11 +4181,6 @@ begin
     run_at := case when delay_ms > 0 and due < 'infinity' then due end;
   else
     outcome := case when deferred or not target.notify then 'poll' else 'idle' end;
-    -- This does not shorten delay_ms. The caller of claim_delay_ms chooses with max_ms how late it
-    -- notices a job that sends no notification.
-    if awaits_commit then
-      run_at := least(run_at, clock + _commit_check_interval());
-    end if;
   end if;
   -- A job can be due although the claim was empty, for example while another transaction locks it.
   -- Another claim at once would be empty too.
@@ -4549,6 +4557,7 @@ begin
     '_attach_children(bigint[],bigint)',
     '_attempt_deadline(job,interval,timestamp with time zone,boolean)',
     '_attempt_start(job)',
+    '_awaits_commit(queue)',
     '_backlog(bigint,integer,timestamp with time zone)',
     '_backlog_hint(bigint,text)',
     '_backlogged_groups(queue,integer,timestamp with time zone,timestamp with time zone)',
@@ -10280,13 +10289,20 @@ as $$
 declare
   outcomes text[];
   with_next_claim boolean := false;
+  expects_commits boolean := false;
   defers_maintenance boolean := false;
+  target queue;
+  commit_check_at timestamptz;
   next_claim record;
 begin
   -- 1. Read the options. Any key that remains is rejected in stage 3.
   if options -> 'next_claim' is not null then
     with_next_claim := _boolean_option(options, 'next_claim');
     options := options - 'next_claim';
+  end if;
+  if options -> 'expect_commits' is not null then
+    expects_commits := _boolean_option(options, 'expect_commits');
+    options := options - 'expect_commits';
   end if;
   if options -> 'defer_maintenance' is not null then
     defers_maintenance := _boolean_option(options, 'defer_maintenance');
@@ -10337,10 +10353,15 @@ begin
     for i in 1..cardinality(queues) loop
       queue := queues[i];
       continue when _is_queue_pattern(queue) or array_position(queues, queue) < i;
-      next_claim := _next_claim(_find_queue(queue));
+      target := _find_queue(queue);
+      -- This comes first, so that _next_claim sees the jobs of a producer that has just ended.
+      commit_check_at := case when expects_commits and not target.paused and _awaits_commit(target)
+        then _now() + _commit_check_interval() end;
+      next_claim := _next_claim(target);
       outcome := next_claim.outcome;
       ordinal := i::bigint;
-      run_at := next_claim.run_at;
+      run_at := least(
+        next_claim.run_at, case when outcome in ('idle', 'poll') then commit_check_at end);
       observed_at := _now();
       return next;
     end loop;
@@ -10369,9 +10390,7 @@ each queue that `queues` lists by name. That row has `queue`, `observed_at`, the
 position in `queues` as `ordinal`, and one of these outcomes:
 
 * `idle`: no job is due before `run_at`, which is null if no job is pending. A new job notifies an
-  idle consumer; see `wait_begin`. Keep polling for delayed jobs and expired leases. While another
-  transaction that has enqueued to the queue is open, `run_at` is at most 0.5 seconds away, unless
-  the queue is paused.
+  idle consumer; see `wait_begin`. Keep polling for delayed jobs, expired leases and late commits.
 * `poll`: like `idle`, but the next job may send no notification, for example because `notify` is
   off.
 * `blocked`: a job is due. If a limit of the queue delays it, `run_at` is when it may start.
@@ -10408,6 +10427,10 @@ Arguments:
 
 Options:
   next_claim: If true, also returns when to claim again.
+  expect_commits: If true, the `run_at` of the outcomes `idle` and `poll` is at most 0.5 seconds
+    away while another transaction that has enqueued to the queue is open, unless the queue is
+    paused. The commit of that transaction may send no notification. The option has no effect
+    without `next_claim`.
   defer_maintenance: If true, only the session's first claim from a queue in each second runs
     maintenance. That claim recovers leases and fires schedules. Use the option after a
     notification, to start the job sooner. Omit it while the queue has a backlog: until maintenance

@@ -1,7 +1,7 @@
 -- settle_and_claim: settles finished jobs and then claims from a list of queues.
 --
 -- Locks:  as _settle_before_claim, then as _claim_jobs or _claim_from_queues, which skip locked
---         rows.
+--         rows; with the option expect_commits, then as _awaits_commit.
 -- Raises: as those functions; JQ005 for an unknown option.
 create or replace function settle_and_claim(
   queues text[],
@@ -50,13 +50,20 @@ as $$
 declare
   outcomes text[];
   with_next_claim boolean := false;
+  expects_commits boolean := false;
   defers_maintenance boolean := false;
+  target queue;
+  commit_check_at timestamptz;
   next_claim record;
 begin
   -- 1. Read the options. Any key that remains is rejected in stage 3.
   if options -> 'next_claim' is not null then
     with_next_claim := _boolean_option(options, 'next_claim');
     options := options - 'next_claim';
+  end if;
+  if options -> 'expect_commits' is not null then
+    expects_commits := _boolean_option(options, 'expect_commits');
+    options := options - 'expect_commits';
   end if;
   if options -> 'defer_maintenance' is not null then
     defers_maintenance := _boolean_option(options, 'defer_maintenance');
@@ -107,10 +114,15 @@ begin
     for i in 1..cardinality(queues) loop
       queue := queues[i];
       continue when _is_queue_pattern(queue) or array_position(queues, queue) < i;
-      next_claim := _next_claim(_find_queue(queue));
+      target := _find_queue(queue);
+      -- This comes first, so that _next_claim sees the jobs of a producer that has just ended.
+      commit_check_at := case when expects_commits and not target.paused and _awaits_commit(target)
+        then _now() + _commit_check_interval() end;
+      next_claim := _next_claim(target);
       outcome := next_claim.outcome;
       ordinal := i::bigint;
-      run_at := next_claim.run_at;
+      run_at := least(
+        next_claim.run_at, case when outcome in ('idle', 'poll') then commit_check_at end);
       observed_at := _now();
       return next;
     end loop;
@@ -139,9 +151,7 @@ each queue that `queues` lists by name. That row has `queue`, `observed_at`, the
 position in `queues` as `ordinal`, and one of these outcomes:
 
 * `idle`: no job is due before `run_at`, which is null if no job is pending. A new job notifies an
-  idle consumer; see `wait_begin`. Keep polling for delayed jobs and expired leases. While another
-  transaction that has enqueued to the queue is open, `run_at` is at most 0.5 seconds away, unless
-  the queue is paused.
+  idle consumer; see `wait_begin`. Keep polling for delayed jobs, expired leases and late commits.
 * `poll`: like `idle`, but the next job may send no notification, for example because `notify` is
   off.
 * `blocked`: a job is due. If a limit of the queue delays it, `run_at` is when it may start.
@@ -178,6 +188,10 @@ Arguments:
 
 Options:
   next_claim: If true, also returns when to claim again.
+  expect_commits: If true, the `run_at` of the outcomes `idle` and `poll` is at most 0.5 seconds
+    away while another transaction that has enqueued to the queue is open, unless the queue is
+    paused. The commit of that transaction may send no notification. The option has no effect
+    without `next_claim`.
   defer_maintenance: If true, only the session's first claim from a queue in each second runs
     maintenance. That claim recovers leases and fires schedules. Use the option after a
     notification, to start the job sooner. Omit it while the queue has a backlog: until maintenance

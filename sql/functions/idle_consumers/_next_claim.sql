@@ -1,6 +1,6 @@
 -- _next_claim: tells a consumer that has just claimed from a queue when to claim again.
 --
--- Locks:  as _no_open_producer.
+-- Locks:  none.
 -- Raises: nothing.
 -- Notes:  outcome and run_at are as in settle_and_claim, and delay_ms as in claim_delay_ms.
 create or replace function _next_claim(
@@ -20,7 +20,6 @@ as $$
 declare
   stopped_early boolean := _maintenance_is_unfinished(target.id);
   clock constant timestamptz := _now();
-  awaits_commit boolean;
   deferred boolean := false;
   due timestamptz;
 begin
@@ -32,21 +31,10 @@ begin
     if target.paused then
       run_at := next_run_at(target.name);
     else
-      select
-        -- An open producer does not notify if no consumer was idle when it enqueued. Its jobs may
-        -- also lie below the head, until maintenance recovers them.
-        exists (
-          select from lane l
-          where l.id between _first_lane(target.id) and _last_lane(target.id)
-            and not _no_open_producer(l.id)
-          union all
-          select from passed_producer p
-          where p.lane_id between _first_lane(target.id) and _last_lane(target.id)),
-        -- Dependents whose unpark is deferred are still parked, so _first_due_at ignores them.
-        exists (select from passed_over p where p.queue_id = target.id and p.job_id is not null)
-      into awaits_commit, deferred;
-      -- The snapshot of this statement sees the jobs of a producer that has just ended.
       run_at := (select * from _first_due_at(target, clock));
+      -- Dependents whose unpark is deferred are still parked, so _first_due_at ignores them.
+      deferred := exists (
+        select from passed_over p where p.queue_id = target.id and p.job_id is not null);
     end if;
     due := least(run_at, case when deferred then _now() end);
     if due is not null and coalesce(target.max_running, target.rate_limit) is not null then
@@ -69,11 +57,6 @@ begin
     run_at := case when delay_ms > 0 and due < 'infinity' then due end;
   else
     outcome := case when deferred or not target.notify then 'poll' else 'idle' end;
-    -- This does not shorten delay_ms. The caller of claim_delay_ms chooses with max_ms how late it
-    -- notices a job that sends no notification.
-    if awaits_commit then
-      run_at := least(run_at, clock + _commit_check_interval());
-    end if;
   end if;
   -- A job can be due although the claim was empty, for example while another transaction locks it.
   -- Another claim at once would be empty too.

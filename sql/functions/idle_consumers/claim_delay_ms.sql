@@ -1,6 +1,6 @@
 -- claim_delay_ms: returns how many milliseconds a consumer should sleep after an empty claim.
 --
--- Locks:  as _next_claim.
+-- Locks:  for a pattern, as poll_queues.
 -- Raises: JQ001 if the queue does not exist; 22023 if it is null, or max_ms is null or below 1.
 create or replace function claim_delay_ms(queue text, max_ms integer default 1000)
 returns integer

@@ -62,6 +62,7 @@ begin
     '_attach_children(bigint[],bigint)',
     '_attempt_deadline(job,interval,timestamp with time zone,boolean)',
     '_attempt_start(job)',
+    '_awaits_commit(queue)',
     '_backlog(bigint,integer,timestamp with time zone)',
     '_backlog_hint(bigint,text)',
     '_backlogged_groups(queue,integer,timestamp with time zone,timestamp with time zone)',

@@ -11,7 +11,8 @@ from support.schema.injection import inject
 FOREVER = 10**9
 NEXT_CLAIM = """
     select outcome, run_at - observed_at
-    from settle_and_claim('{q}', 'w', 0, options => '{"next_claim": true}')"""
+    from settle_and_claim(
+      '{q}', 'w', 0, options => '{"next_claim": true, "expect_commits": true}')"""
 PASSED = "select count(*) from passed_producer"
 
 
@@ -104,6 +105,29 @@ def test_the_answers_while_a_producer_is_open(queue, call, end):
     conn.execute("select ack(job_id, token) from claim('q', 'w')")
     assert queue.next_claim() is None
     assert scalar(conn, "select due_in from poll_queues('{q}')") is None
+
+
+@pytest.mark.parametrize(
+    "options", ['{"next_claim": true}', '{"next_claim": true, "expect_commits": false}']
+)
+def test_an_open_producer_does_not_count_without_the_option(queue, options):
+    ask = "select outcome, run_at - observed_at from settle_and_claim('{q}', 'w', 0, options => %s)"
+    queue.open_producer()
+    assert queue.consumer.execute(ask, [options]).fetchall() == [("idle", None)]
+    queue.consumer.execute("select enqueue('q', delay => '30 s')")
+    assert queue.consumer.execute(ask, [options]).fetchall() == [("idle", timedelta(seconds=30))]
+
+
+def test_the_option_returns_no_row_without_next_claim(queue):
+    queue.open_producer()
+    ask = """select from settle_and_claim('{q}', 'w', options => '{"expect_commits": true}')"""
+    assert queue.consumer.execute(ask).rowcount == 0
+
+
+def test_an_open_producer_of_a_queue_without_notifications(queue):
+    queue.consumer.execute("select alter_queue('q', notify => false)")
+    queue.open_producer()
+    assert queue.consumer.execute(NEXT_CLAIM).fetchall() == [("poll", timedelta(seconds=0.5))]
 
 
 def test_a_delayed_job_beside_an_open_producer(queue):

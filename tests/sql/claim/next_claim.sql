@@ -2,7 +2,7 @@
 begin;
 set local search_path = pgq_sql, tap, public;
 \ir ../support/frozen_clock.sql
-select plan(14);
+select plan(15);
 
 select create_queue('q'), create_queue('quiet', notify => false),
   create_queue('limited', rate_limit => 1, rate_interval => '1 hour');
@@ -45,6 +45,8 @@ select is_empty($$ select from settle_and_claim('{q}', 'w', options => '{"next_c
   'false adds no row');
 select throws_ok($$ select settle_and_claim('{q}', 'w', options => '{"next_claim": 1}') $$,
   '22023', null, 'the option is a boolean');
+select throws_ok($$ select settle_and_claim('{q}', 'w', options => '{"expect_commits": 1}') $$,
+  '22023', 'expect_commits must be true or false', 'so is the option expect_commits');
 select throws_ok(
   $$ select settle_and_claim('{q}', 'w', options => '{"next_claim": true, "other": 1}') $$,
   'JQ005', null, 'other options are still rejected');

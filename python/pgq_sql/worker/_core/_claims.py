@@ -18,7 +18,10 @@ from ._messages import PREFETCH_BYTES, SMALL_CLAIM, ClaimRequest, Poll, Reply
 from ._session import Session
 
 NEXT_CLAIM = JsonText('{"next_claim": true}')
-AFTER_NOTIFICATION = JsonText('{"next_claim": true, "defer_maintenance": true}')
+EXPECT_COMMITS = JsonText('{"next_claim": true, "expect_commits": true}')
+AFTER_NOTIFICATION = JsonText(
+    '{"next_claim": true, "expect_commits": true, "defer_maintenance": true}'
+)
 BLOCKED_PAUSE = 0.5
 """The most seconds between claims while another transaction keeps a due job from starting, as an
 open ack in the job's group does. Its commit may send no notification."""
@@ -98,7 +101,7 @@ def _options(requests: Sequence[ClaimRequest], features: Features) -> JsonText |
         return None
     if Feature.DEFERRED_MAINTENANCE in features and all(one.is_announced for one in requests):
         return AFTER_NOTIFICATION
-    return NEXT_CLAIM
+    return EXPECT_COMMITS if Feature.EXPECT_COMMITS in features else NEXT_CLAIM
 
 
 def settled_jobs(settlements: Sequence[Settlement]) -> dict[str, Any]:

@@ -19,7 +19,7 @@ select name from (
   union all
   select 'next_claim' where {schema}.schema_version() >= '0005'
   union all
-  select pg_catalog.unnest(array['defer_maintenance', 'later'])
+  select pg_catalog.unnest(array['expect_commits', 'defer_maintenance', 'later'])
   where {schema}.schema_version() >= '0007'
 ) callable"""
 
@@ -29,6 +29,7 @@ class Feature(Enum):
 
     COMBINED_CALL = ("settle_and_claim", "poll_queues")
     NEXT_CLAIM = ("settle_and_claim", "poll_queues", "next_claim")
+    EXPECT_COMMITS = ("settle_and_claim", "poll_queues", "expect_commits")
     DEFERRED_MAINTENANCE = ("settle_and_claim", "poll_queues", "defer_maintenance")
     LATER_PAYLOAD = ("later",)
     CLAIM_DELAY = ("claim_delay_ms",)

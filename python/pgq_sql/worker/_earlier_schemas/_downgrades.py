@@ -4,7 +4,9 @@ from __future__ import annotations
 
 from .._core._features import Feature
 
-_CLAIM_OPTIONS = frozenset({Feature.NEXT_CLAIM, Feature.DEFERRED_MAINTENANCE})
+_CLAIM_OPTIONS = frozenset(
+    {Feature.NEXT_CLAIM, Feature.EXPECT_COMMITS, Feature.DEFERRED_MAINTENANCE}
+)
 
 
 def has_lost_option(before: frozenset[Feature], after: frozenset[Feature]) -> bool:
