@@ -1,7 +1,7 @@
--- Installs release 0006 of the job queue pgq_sql. Requires PostgreSQL 15 or later.
+-- Installs release 0007 of the job queue pgq_sql. Requires PostgreSQL 15 or later.
 --
 -- This is one statement. It runs in the caller's transaction if there is one, and changes no
--- setting. It does nothing if the schema is already at 0006 or a later release.
+-- setting. It does nothing if the schema is already at 0007 or a later release.
 do $pgq_sql$
 declare
   schema_name constant text := 'pgq_sql';
@@ -22,6 +22,8 @@ declare
   other_roles text;
   release text;
   committed constant text := 'pgq_install.committed_' || md5(target);
+  created constant text := 'pgq_install.created_' || md5(target);
+  has_objects boolean;
 begin
   if target = '' then
     raise exception 'no schema to install into'
@@ -56,6 +58,7 @@ begin
   if owner is null then
     begin
       execute format('create schema %I', target);
+      perform set_config(created, 'on', true);
     exception when insufficient_privilege then
       raise exception 'role % may not create a schema in database %',
         quote_ident(current_user), quote_ident(current_database())
@@ -85,7 +88,12 @@ begin
           target, other_roles);
   end if;
 
-  if obj_description((select oid from pg_namespace where nspname = target), 'pg_namespace') is null
+  -- A schema with other objects is the application's, and so is its comment.
+  has_objects := exists (
+    select from pg_depend d
+    join pg_namespace n on n.oid = d.refobjid
+    where d.refclassid = 'pg_namespace'::regclass and d.deptype = 'n' and n.nspname = target);
+  if not has_objects and obj_description(quote_ident(target)::regnamespace, 'pg_namespace') is null
   then
     execute format('comment on schema %I is %L', target,
       'The job queue pgq_sql: its functions and views are the interface, its tables are private.');
@@ -101,7 +109,7 @@ begin
       from %I.alembic_version', target) into release;
   end if;
   -- After TRUNCATE or a schema-only restore that table is empty, so read it from the functions.
-  if release is null and to_regproc('_finish_release') is not null then
+  if release is null and to_regprocedure('_finish_release()') is not null then
     release := schema_version();
     insert into alembic_version (version_num) values (release);
   end if;
@@ -113,22 +121,752 @@ begin
     perform set_config(committed, current_setting('pgq_install.release'), true);
   end if;
   perform set_config('pgq_install.committed', current_setting(committed), true);
+
+  perform set_config('pgq_install.had_objects', has_objects::text, true);
+  perform set_config('pgq_install.schema_is_given',
+    (release is null and current_setting(created, true) is distinct from 'on')::text, true);
+  -- Later statements of the migration can set these.
   perform set_config('pgq_install.locks', '', true);
+  perform set_config('pgq_install.target', '', true);
+  perform set_config('pgq_install.grants', '{}', true);
+  perform set_config('pgq_install.warnings', '{}', true);
+end $$;
+
+set local pgq_install.releases = '{0001,0002,0003,0004,0005,0006,0007}';
+
+-- Compares the schema in pgq_install.schema with its version table and with the search_path of its
+-- functions. It changes nothing and needs no privilege, so that `pgq migrate --check` can run it.
+-- It sets pgq_install.former_name if the schema was renamed.
+do $$
+declare
+  target constant text := current_setting('pgq_install.schema');
+  namespace constant oid := (select oid from pg_namespace where nspname = target);
+  version_table constant oid := (
+    select oid from pg_class where relnamespace = namespace and relname = 'alembic_version');
+  reporter constant oid := (
+    select oid from pg_proc
+    where pronamespace = namespace and proname = 'schema_version' and pronargs = 0);
+  releases constant text[] := current_setting('pgq_install.releases')::text[];
+  recorded text;
+  reported text;
+  pinned text;
+begin
+  perform set_config('pgq_install.former_name', '', true);
+  if not exists (select from pg_type where typnamespace = namespace and typname = 'claimed_job')
+    and not exists (
+      select from pg_proc where pronamespace = namespace and proname = '_finish_release')
+  then
+    if version_table is not null then
+      raise exception 'schema % has the migrations of another application', quote_ident(target)
+        using errcode = 'JQ006',
+          detail = 'it has a table alembic_version, but no queue',
+          hint = format('Choose another schema name. Or set version_table="app_version" in your '
+            'env.py, and run: alter table %1$I.alembic_version rename to app_version; '
+            'alter index %1$I.alembic_version_pkc rename to app_version_pkc;', target);
+    end if;
+    return;
+  end if;
+
+  -- The most frequent path counts, because a single function may have been edited.
+  select mode() within group (order by substr(setting, length('search_path=') + 1)) into pinned
+  from pg_proc, unnest(proconfig) setting
+  where pronamespace = namespace and starts_with(proname, '_')
+    and starts_with(setting, 'search_path=') and strpos(setting, 'pg_temp') > 0;
+  if (parse_ident(pinned, false))[1] <> target then
+    perform set_config('pgq_install.former_name', (parse_ident(pinned, false))[1], true);
+  end if;
+
+  -- A role with a capability can call the function, but cannot read the table.
+  if has_schema_privilege(namespace, 'usage') and has_table_privilege(version_table, 'select')
+    and has_function_privilege(reporter, 'execute')
+  then
+    execute format('select string_agg(version_num, '', ''), %1$I.schema_version()
+      from %1$I.alembic_version', target) into recorded, reported;
+  end if;
+  -- The caller deals with a release that it does not know. The row is not corrected here, because
+  -- the function could be the wrong one, and repeating an upgrade deletes data.
+  if recorded <> reported and array[recorded, reported] <@ releases then
+    raise exception 'the version table of schema % says %, but its functions are those of '
+      'release %', quote_ident(target), recorded, reported
+      using errcode = 'JQ006',
+        hint = 'If alembic stamp or a restore of data has changed the table, correct it as '
+          'the owner of the schema, and migrate again: '
+          || format('update %I.alembic_version set version_num = %L where true;', target, reported);
+  end if;
 end $$;
 
 installed := current_setting('pgq_install.release');
 if to_regproc('queue_shard') is not null then
   raise exception 'schema % is a router', quote_ident(schema_name)
     using errcode = 'JQ006', hint = 'Connect to a shard.';
-elsif installed <> 'base' and to_regproc('schema_version') is null then
-  raise exception 'schema % has the migrations of another application', quote_ident(schema_name)
-    using errcode = 'JQ006', hint = 'Choose another schema name.';
 elsif installed = 'base' then
 -- DROP IF EXISTS would send hundreds of notices.
 perform set_config('client_min_messages', 'warning', true);
 begin
 -- Some tools replace question marks, and some checkouts change line endings.
 execute replace(replace($changes$
+
+set local pgq_install.added_functions = '{
+"_ack_in_slices(bigint[],bigint[],jsonb[])",
+"_ack_remaining(bigint[],bigint[],jsonb[],bigint[],bigint[],bigint[],bigint[])",
+"_action_filter(text,jsonb)",
+"_add_dead_scan(bigint,timestamp with time zone,timestamp with time zone,boolean)",
+"_add_dependencies(bigint[],bigint[])", "_add_ended_children(bigint[],jsonb)",
+"_add_error_details(bigint,jsonb)", "_add_job(queue,job_request)",
+"_add_lane(bigint,boolean,boolean)", "_add_to_series(bigint,timestamp with time zone,jsonb)",
+"_add_to_tasks(bigint,timestamp with time zone,jsonb)", "_advance_heads(bigint)",
+"_advance_sweep_cursor(bigint[],boolean,boolean,bigint)",
+"_advance_tail(bigint,mark,timestamp with time zone,timestamp with time zone,boolean)",
+"_align_window(bigint,interval,interval)", "_all_lanes()", "_apply_grants()", "_apply_import()",
+"_apply_item(job_request,jsonb)", "_apply_job_options(queue,jsonb)",
+"_apply_job_replacement(bigint)", "_apply_on_dead(bigint[])",
+"_apply_policy(queue,text,interval,text,text)", "_apply_queue_settings(queue,queue,text,text[])",
+"_apply_replacement(bigint,text)", "_apply_retry_for(queue,job_request)",
+"_apply_schedule_edit(schedule,schedule)", "_apply_storage(boolean)", "_argument_forms(text)",
+"_argument_path(text,text)", "_array_bounds(anyarray)", "_array_select(anyarray,bigint[])",
+"_assign_external_id(bigint,text,bigint)",
+"_assign_key(bigint,text,bigint,timestamp with time zone,interval)",
+"_assign_keys(bigint,bigint[],text[],bigint[],bigint[])",
+"_assign_request_key(bigint,job_request,bigint,timestamp with time zone)",
+"_attach_children(bigint[],bigint)",
+"_attempt_deadline(job,interval,timestamp with time zone,boolean)", "_attempt_start(job)",
+"_awaits_commit(queue)", "_backlog(bigint,integer,timestamp with time zone)",
+"_backlog_hint(bigint,text)",
+"_backlogged_groups(queue,integer,timestamp with time zone,timestamp with time zone)",
+"_backoff(integer,text,double precision,interval,interval,numrange)",
+"_batch_requests(job_request,jsonb,jsonb[],integer[],interval[],timestamp with time zone[],jsonb[],text[],text[])",
+"_begin_sweep(text,integer)",
+"_begin_wait(bigint,text,text[],interval,timestamp with time zone,boolean,timestamp with time zone)",
+"_blocked_in_group(job)", "_boolean_option(jsonb,text)", "_broken_indexes()",
+"_bucket_is_free(bigint,timestamp with time zone)",
+"_bucket_lock_key(bigint,timestamp with time zone)", "_budget()", "_budget_is_per_queue(integer)",
+"_budget_is_spent()", "_budget_left(text)", "_call_enqueue(text,job_request)", "_can_replay(jsonb)",
+"_can_run(bigint)", "_cancel_batch(jsonb,bigint[],boolean,boolean)",
+"_cancel_dependent(job,bigint)", "_cancel_locked(bigint[])", "_cancel_subtree(bigint,boolean)",
+"_cancelled_by(jsonb)", "_cancelled_dependents(bigint[],integer)",
+"_candidate_groups(bigint,timestamp with time zone)", "_capabilities()", "_capability_privileges()",
+"_carry_crash_count(bigint,bigint)", "_ceil_to_ms(double precision)",
+"_change_dead_batch(text,jsonb,bigint[],boolean)",
+"_change_queued_batch(text,jsonb,bigint[],boolean,timestamp with time zone)", "_channel(bigint)",
+"_check_access(name,text)", "_check_alignment(jsonb,text,interval)", "_check_arrays(text[],text[])",
+"_check_batch_keys(text[],text,interval,interval,interval[],timestamp with time zone[],text[])",
+"_check_bound(integer)", "_check_bulk_caller()", "_check_caller(regproc)",
+"_check_choice(text,text,text[])", "_check_counts(jsonb)",
+"_check_dead_selection(bigint[],text,integer)",
+"_check_dedup(text,text,interval,interval,boolean,bigint)",
+"_check_duration(text,interval,boolean)", "_check_edited_job(schedule,schedule)",
+"_check_filter(text,text)", "_check_group(text,bigint)", "_check_group_limit(text,integer,integer)",
+"_check_import()", "_check_job(queue,jsonb,jsonb,integer,interval,timestamp with time zone)",
+"_check_job_filter(jsonb)", "_check_job_option(text,jsonb)",
+"_check_jobs(queue,jsonb[],jsonb[],integer[],interval[],timestamp with time zone[])",
+"_check_lease(text,interval)", "_check_limits(text,integer,integer,interval,integer,text)",
+"_check_links(bigint[],text)", "_check_move(text[])", "_check_node(jsonb,integer,integer)",
+"_check_not_null(text,anyelement)", "_check_options(jsonb)", "_check_other_job_options(jsonb)",
+"_check_pattern(text)", "_check_queue_list(text[],integer[],boolean[])", "_check_queue_name(text)",
+"_check_queue_options(jsonb)", "_check_record(text,jsonb,text[],text[])",
+"_check_run_options(integer,interval,interval,text,double precision,interval,interval,numrange)",
+"_check_run_time(timestamp with time zone,interval)", "_check_schedule(text,text,interval,text)",
+"_check_schedule_runs(schedule,timestamp with time zone)",
+"_check_settle_arrays(bigint[],bigint[],text[],text[])", "_check_step_name(text,text)",
+"_check_step_record(jsonb)", "_check_task_counts(jsonb)", "_check_times(text,interval,text)",
+"_check_topic(text)",
+"_checked_pause_end(timestamp with time zone,interval,timestamp with time zone)",
+"_checked_request(job_request)",
+"_choose_batch(queue,tid[],bigint[],integer,timestamp with time zone,timestamp with time zone)",
+"_choose_for_round(queue,integer,bigint,boolean,boolean,integer,boolean)",
+"_claim_after_suspects(text,text,integer,interval,bigint,boolean,integer)", "_claim_budget_bytes()",
+"_claim_budget_rows()",
+"_claim_from_queues(text[],text,integer,interval,bigint,integer[],boolean[])",
+"_claim_in_rounds(text,text,integer,interval,bigint,boolean,boolean,boolean)",
+"_claim_jobs(text,text,integer,interval,bigint,boolean,boolean,boolean)",
+"_claim_listed_queue(text,text,integer,interval,bigint,boolean,boolean)",
+"_claim_made_progress(bigint)",
+"_claim_within_limits(text,text,integer,interval,bigint,boolean,boolean,boolean)",
+"_clean_up_acks(loose_end[],bigint[],bigint[],jsonb[])",
+"_clean_up_jobs(text,loose_end[],bigint[],bigint[],jsonb[],text[])",
+"_cleanup_item(bigint,bigint,text,text,boolean)", "_clear_progress(bigint)",
+"_clear_side_rows(bigint)", "_clear_unfinished_maintenance(bigint)", "_column_write_privileges()",
+"_commit_check_interval()", "_complete_request(queue,job_request)", "_copy_errors(bigint,bigint)",
+"_count_deaths(text,bigint,timestamp with time zone)", "_count_declined_lock()",
+"_count_deferred_unparks(bigint,bigint)", "_count_sweep_lock()",
+"_count_within_bytes(bigint,integer,bigint)", "_crash_count_applies(job,bigint,integer)",
+"_crash_findings()", "_crashes_until_isolated()", "_cron_days(bigint[],date)",
+"_cron_next_in_zone(bigint[],text,timestamp with time zone)",
+"_cron_next_local(bigint[],timestamp without time zone)", "_cron_value(text,text[])",
+"_dead_letter_expired(bigint[])", "_dead_letter_jobs(bigint[],text,text[])", "_dead_member(bigint)",
+"_dead_scan_start(bigint,timestamp with time zone)", "_dead_tree_ids(bigint[],boolean)",
+"_debounce_run_at(timestamp with time zone,interval,timestamp with time zone,timestamp with time zone)",
+"_declaration_status(schedule_declaration)", "_declare_schedule(schedule_declaration,jsonb)",
+"_declined_locks()", "_dedup_window(text,interval)", "_defer_group_unparks(queue,bigint)",
+"_defer_link_flag(bigint)", "_defer_replacement(queue,job_request)", "_deferred_link_flags()",
+"_defers_maintenance()", "_delete_dead_jobs(bigint[])", "_delete_done_job(bigint)",
+"_delete_for_replace(bigint)", "_delete_history(regclass,date)", "_delete_links(bigint[])",
+"_delete_moved_queues(bigint[],bigint[],integer)", "_delete_moved_schedules(text[])",
+"_delete_queue_rows(bigint,integer)", "_delete_side_rows(bigint[])",
+"_delete_steps(bigint[],bigint)", "_doublings(double precision)", "_drop_legacy_tables()",
+"_due_before_wait(bigint,timestamp with time zone)", "_duration_option(jsonb,text,boolean)",
+"_earlier_version(text,text[],text[])", "_empty_legacy_tables()", "_end_of_waits(bigint,text[])",
+"_end_wait(bigint,text,text,text)",
+"_enforce_group_limits(queue,group_state[],text[],timestamp with time zone)",
+"_enqueue_each(queue,job_request[],text[])", "_enqueue_tick(schedule,timestamp with time zone)",
+"_epoch_lock_key()", "_error_group(text)", "_error_message(text)", "_error_pattern(text)",
+"_evaluate_deps(bigint[])", "_evaluate_group_heads(queue,text[])",
+"_evaluate_lane_heads(bigint,integer)", "_excess_privileges()",
+"_excess_slot_holders(bigint[],integer)", "_exhaustion_errors(bigint[])", "_expected_indexes()",
+"_expire_in_batches(integer,integer)", "_expire_in_queue(bigint,integer,boolean)",
+"_expire_oldest_jobs(integer)",
+"_expired_at_export(timestamp with time zone,timestamp with time zone)",
+"_expired_leases_past_head(bigint,timestamp with time zone,bigint,integer)",
+"_expired_legacy_tables(date)", "_expires_for(bigint,bigint)",
+"_expiry_checked_at(bigint,timestamp with time zone)", "_expiry_days(regclass)", "_expiry_error()",
+"_expiry_errors(bigint[])", "_expiry_overlap()", "_explain_backlog(job,timestamp with time zone)",
+"_explain_group(queue,job,timestamp with time zone)",
+"_explain_limits(queue,timestamp with time zone)", "_explain_links(bigint,bigint,text)",
+"_explain_next_in_group(bigint,text,timestamp with time zone,timestamp with time zone)",
+"_export_records(bigint[])", "_export_schedules(text[])",
+"_exported_jobs(bigint[],timestamp with time zone)", "_external_id_holder(bigint,text)",
+"_failed_dependency(bigint,text)", "_failed_runs(bigint,integer,text)", "_failover_is_checked()",
+"_failure_hook(bigint,integer)", "_failure_of(bigint,bigint)", "_failure_threshold()",
+"_filter_direction(jsonb)", "_filter_ids(jsonb)", "_filter_run_time(jsonb)",
+"_filter_sources(jsonb)", "_find_queue(text)", "_find_schedule(text)",
+"_finish_jobs(job[],text,bigint[],jsonb[])", "_finish_release()",
+"_fire_due_schedules(integer,bigint)", "_fire_schedule(schedule,timestamp with time zone,integer)",
+"_first_bit(bigint,integer)", "_first_due_at(queue,timestamp with time zone)",
+"_first_in_groups(queue,text[],timestamp with time zone,timestamp with time zone)",
+"_first_job_is_locked(bigint,text,timestamp with time zone,timestamp with time zone)",
+"_first_jobs(bigint,timestamp with time zone,timestamp with time zone,bigint)",
+"_first_lane(bigint)", "_first_signal(bigint,text[])", "_fits(jsonb,integer)",
+"_fixed_interval(interval)", "_fixed_interval_or_inf(interval)", "_flag_linked(bigint[])",
+"_flag_links_on_replica()", "_flag_queue_side_rows(bigint)", "_flag_side_rows(bigint[])",
+"_flush_wal()", "_follow_up_findings()", "_follow_up_option_names()", "_follow_up_request(jsonb)",
+"_forget_lost_jobs()", "_forget_old_declarations(timestamp with time zone)",
+"_forward_external_ids(bigint,bigint)", "_forward_side_rows(bigint,bigint,boolean)",
+"_forward_steps(bigint,bigint,integer)", "_free_slots(queue,text)", "_function_findings()",
+"_function_hashes()", "_granted_privileges()",
+"_group_backlog(bigint,text,integer,timestamp with time zone,timestamp with time zone)",
+"_group_can_start(queue,text,timestamp with time zone)", "_group_findings()",
+"_group_is_blocked(bigint,text)",
+"_group_is_due(bigint,text,bigint,timestamp with time zone,timestamp with time zone)",
+"_group_limits(queue,text,timestamp with time zone)", "_group_limits_lock_key(bigint)",
+"_group_limits_swept_until()", "_group_lock_key(bigint,text)",
+"_group_size(bigint,text,bigint,timestamp with time zone,timestamp with time zone)",
+"_group_stall(queue,timestamp with time zone)",
+"_groups_below(bigint,integer,bigint,text,integer,timestamp with time zone,timestamp with time zone)",
+"_handle_failover()", "_has_application()", "_has_given_retry_limit(bigint)",
+"_has_group_limits(bigint)", "_has_initial_state(jsonb)", "_has_jobs()",
+"_has_other_privileges(oid)", "_has_outlasted_children(bigint)", "_has_parked_jobs(bigint,text)",
+"_has_pending_link_flags()", "_has_queued_jobs(bigint,text,timestamp with time zone)",
+"_has_recent_claims(queue,timestamp with time zone,timestamp with time zone)",
+"_has_retry_formula(double precision)", "_has_side_options(jsonb)", "_has_side_rows(job)",
+"_has_started(bigint)",
+"_has_unknown_task(bigint,bigint,text,timestamp with time zone,timestamp with time zone)",
+"_has_unmet_deps(bigint,text)", "_head_is_stalled(bigint,timestamp with time zone)",
+"_history_findings()", "_history_row(job,text,jsonb,timestamp with time zone)",
+"_hold_group(queue,text,integer)", "_holder_lookahead()", "_id_as_number(jsonb)",
+"_idle_lock_key(bigint)", "_ids_to_lock(bigint[],boolean)", "_import_committed()",
+"_import_expired_leases()", "_import_external_ids()", "_import_groups(bigint[])", "_import_keys()",
+"_import_lines_read()", "_import_live_jobs(bigint[])", "_import_lock_key(bigint)",
+"_import_queues()", "_import_schedules(jsonb)", "_imported_id(bigint,text)",
+"_imported_job(jsonb,bigint)", "_index_findings()", "_index_repair(text,text,text,text)",
+"_inherit_delay(job,interval,timestamp with time zone)", "_input_index(bigint,bigint[],integer[])",
+"_insert_new_batch(queue,job_request,jsonb[],integer[],interval[],timestamp with time zone[],jsonb[],text[])",
+"_insert_new_job(queue,job_request,bigint)", "_insert_plain_batch(queue,jsonb[])",
+"_insert_restored_job(done_job)",
+"_insert_step(bigint,boolean,text,jsonb,text,timestamp with time zone)", "_installation_findings()",
+"_interface()",
+"_interleave_groups(queue,text[],integer,timestamp with time zone,timestamp with time zone)",
+"_is_ascending(bigint[])", "_is_dead_letter(jsonb)",
+"_is_due_by_wait(timestamp with time zone,timestamp with time zone,timestamp with time zone)",
+"_is_due_soon(timestamp with time zone,timestamp with time zone)", "_is_held_back(queue,text)",
+"_is_in_sorted(bigint,bigint[])", "_is_in_wait(bigint)", "_is_letter_link(boolean,text)",
+"_is_number_between(jsonb,numeric,numeric,boolean)", "_is_outbox_job(integer,jsonb)",
+"_is_own_function(text)", "_is_parked(smallint)", "_is_paused(bigint,boolean)",
+"_is_plain_follow_up(jsonb)", "_is_postponed(bigint,text,timestamp with time zone,bigint)",
+"_is_queue_pattern(text)", "_is_read_committed()",
+"_is_same_application(schedule_declaration,text,text[])", "_is_small_json(jsonb)",
+"_is_stop_announced(bigint,bigint)", "_is_subscriber()", "_is_superseded(bigint)", "_is_unlogged()",
+"_is_valid_batch(bigint[],bigint[])", "_is_valid_content(jsonb,jsonb,integer)",
+"_is_valid_duration(interval)", "_is_valid_external_id(jsonb)", "_is_valid_headers(jsonb,integer)",
+"_is_valid_job(jsonb,jsonb,integer,interval,timestamp with time zone,integer,timestamp with time zone)",
+"_is_valid_key(text)",
+"_is_valid_position(integer,interval,timestamp with time zone,timestamp with time zone)",
+"_is_valid_priority(integer)", "_is_valid_retry_for(interval)",
+"_is_valid_run_at(timestamp with time zone,timestamp with time zone)", "_job_bytes(bigint)",
+"_job_digest(bigint,timestamp with time zone,text,timestamp with time zone,jsonb,jsonb)",
+"_job_findings()", "_job_of_dead(dead_job)", "_job_of_done(done_job)", "_job_of_letter(bigint)",
+"_job_option_names()", "_job_settings(queue,jsonb)", "_job_state(bigint)",
+"_job_timeout(job,bigint,interval)", "_job_updates()", "_jobs_checked_past_head()",
+"_jobs_with_external_id(text)", "_jobs_within_budget(text,bigint[])", "_json_bytes(jsonb)",
+"_json_digest(jsonb)", "_json_field(text,jsonb)",
+"_keep_key_until(bigint,timestamp with time zone)", "_keep_links_for_replay(bigint[],bigint[])",
+"_keeps_position(job,job_request,timestamp with time zone)",
+"_kept_by_replacement(job,queue,job_request,timestamp with time zone)", "_kept_lane(bigint)",
+"_key_cursor_id(bigint)", "_key_holders(text,bigint[])", "_key_row(bigint,text)",
+"_lane_has_side_rows(lane)", "_lane_id(bigint,integer)", "_lane_lock_key(bigint)",
+"_lane_sample_size()", "_lane_sweep_is_due(mark,timestamp with time zone)", "_last_lane(bigint)",
+"_last_replacement(bigint,text)",
+"_latest_tick(bigint[],interval,text,timestamp with time zone,timestamp with time zone)",
+"_lease_end(job)", "_letter_of(bigint)", "_letter_options(jsonb)",
+"_letter_payload(job,text,text,timestamp with time zone)", "_letter_settings(jsonb,queue)",
+"_like_pattern(text)", "_limit_lock_key(bigint)", "_limited_until(queue)",
+"_limits_lock_key_0003(bigint)", "_link_committed()", "_link_dead_letter(bigint,bigint,text)",
+"_link_lock_key()", "_link_new_jobs(bigint[],bigint,bigint[],text,job)",
+"_link_request(bigint[],job_request,job)", "_linked_children(bigint,bigint,integer,integer)",
+"_linked_parent(bigint)", "_listing_hint(jsonb)", "_live_dead_or_gone(bigint)",
+"_live_state(job,timestamp with time zone)", "_lock_batch(bigint[],bigint[])",
+"_lock_dead_jobs(bigint[],text,integer)", "_lock_dead_members(bigint[])",
+"_lock_dead_trees(bigint[])", "_lock_for_move(bigint[])",
+"_lock_group_batch(queue,text,timestamp with time zone,integer)", "_lock_is_free(bigint)",
+"_lock_is_shareable(bigint)", "_lock_jobs(bigint[],boolean)",
+"_lock_jobs_to_recover(bigint,mark,integer,integer,timestamp with time zone)",
+"_lock_limit_usage(queue)", "_lock_limits(text,boolean,boolean)",
+"_lock_oldest_dead_jobs(text,integer,bigint[])", "_lock_queue_table(boolean)", "_locks_left()",
+"_long_running_jobs(bigint,timestamp with time zone)", "_longest_duration()",
+"_longest_retry_delay(double precision)", "_lost_or_gone(bigint)",
+"_lowest_sufficient(double precision,text,double precision,double precision,double precision,double precision,double precision,double precision,double precision)",
+"_maintain_for_claim(bigint)", "_maintenance_failed_at(bigint)", "_maintenance_interval()",
+"_maintenance_is_due(bigint,timestamp with time zone)", "_maintenance_is_unfinished(bigint)",
+"_make_due(timestamp with time zone,timestamp with time zone,timestamp with time zone)",
+"_matching_jobs(jsonb,bigint,integer)", "_max_crashes_error(bigint)", "_max_drained_lanes()",
+"_max_expired_run()", "_max_follow_up_bytes()", "_max_groups_per_scan()", "_max_integer()",
+"_max_retry_delay(interval,interval,queue)", "_max_tasks()", "_max_tested_buckets()",
+"_may_be_suspect(text)", "_may_have_substate(job,timestamp with time zone)",
+"_misfire_window(text,interval)", "_missing_follow_up_queues(integer)",
+"_move_group_cursor(bigint,bigint,text)", "_move_to_dead(bigint[],text,text[],bigint[])",
+"_named_zone(text)", "_needs_evaluation(boolean,bigint)", "_new_declaration(text,jsonb[],text[])",
+"_new_run_time(timestamp with time zone,interval)", "_next_claim(queue)", "_next_due(queue)",
+"_next_in_groups(queue,text[],integer[],timestamp with time zone,timestamp with time zone,integer)",
+"_next_job_id()", "_next_maintenance_at(bigint)", "_next_queues(bigint,bigint)",
+"_next_tick(bigint[],interval,text,timestamp with time zone)", "_next_token(bigint,bigint)",
+"_next_within_limits(queue,text[],integer[],timestamp with time zone,timestamp with time zone)",
+"_no_idle_consumer(bigint)", "_no_job()", "_no_open_producer(bigint)",
+"_note_custom_lease(interval,bigint,text,timestamp with time zone)",
+"_nothing_to_sweep(bigint,timestamp with time zone)", "_notify_if_idle(bigint)",
+"_notify_job_queues(bigint[])", "_notify_of_jobs(bigint,boolean,boolean)",
+"_notify_queue_change(queue,boolean)", "_notify_running(bigint[])", "_now()",
+"_obtain_external_id(bigint,text,bigint[])", "_old_xid_age(timestamp with time zone)",
+"_oldest_orphans(text,integer)", "_open_claim_budget()", "_open_waits(bigint)", "_option_keys()",
+"_order_candidates(bigint[],tid[],boolean)", "_outbox_attempts()",
+"_outbox_request(jsonb,jsonb,jsonb)", "_outdated_versions(bigint[])",
+"_oversized_results(bigint[],jsonb[])", "_own_keep_dead(bigint,integer)", "_own_objects()",
+"_own_run_at(job)", "_page_of_jobs(jsonb,bigint,integer)", "_park_dependents(bigint[])",
+"_park_group_backlog(queue,integer)",
+"_park_group_jobs(queue,text,bigint[],integer,timestamp with time zone,timestamp with time zone)",
+"_parse_cron(text)", "_parse_cron_field(text,integer)", "_pause_end(bigint)",
+"_payload_bytes(jsonb,jsonb)", "_pending_cancellations(bigint)", "_pending_link_flags()",
+"_pending_wait(bigint,timestamp with time zone,timestamp with time zone)",
+"_policy_frees_key_on_claim(text)", "_policy_serializes(text)",
+"_postpone_suspects(bigint,integer,integer)", "_prepare_claim(text,text,integer,interval,bigint)",
+"_prepare_first_registration()", "_priority_of(bigint)", "_privilege_findings()",
+"_producer_clock(bigint)", "_producer_horizon(bigint,timestamp with time zone)",
+"_prune_schedule(text,timestamp with time zone)", "_publish_each(queue[],job_request)",
+"_purge_by_own_retention(bigint,integer)",
+"_purge_by_queue_retention(bigint,timestamp with time zone,integer)",
+"_purge_dead_jobs(queue,integer)",
+"_purge_dead_range(bigint,timestamp with time zone,timestamp with time zone,integer)",
+"_queue_findings()", "_queue_ids(text)", "_queue_lanes(bigint,timestamp with time zone)",
+"_queue_of(bigint)", "_queue_of_job(bigint)", "_queue_option_names()", "_queue_run_limit(bigint)",
+"_queue_tail(bigint,timestamp with time zone)", "_read_dead_letter(bigint)", "_reader_findings()",
+"_ready_in_lane(queue,bigint,bigint,timestamp with time zone)",
+"_ready_jobs(bigint,integer,timestamp with time zone)",
+"_recent_outcomes(bigint,integer,timestamp with time zone)",
+"_recheck_dead_jobs(bigint,timestamp with time zone,integer)", "_recheck_groups(bigint,text[])",
+"_reconfigure_batch(jsonb,bigint[],boolean)", "_reconfigured_letter(jsonb)",
+"_record_crashes(bigint[])", "_record_deadline(bigint,bigint,interval,timestamp with time zone)",
+"_record_declaration(schedule_declaration,text[],boolean,boolean,bytea,timestamp with time zone)",
+"_record_errors(bigint[],text[])", "_record_expiry_check(bigint,timestamp with time zone)",
+"_record_failed_attempts(bigint[],integer[],bigint[],text[],timestamp with time zone)",
+"_record_failed_unpark(bigint,bigint)", "_record_failover_check(bigint)", "_record_fields(text)",
+"_record_follow_up(bigint,bigint,text,bigint)",
+"_record_group_limit_sweep(timestamp with time zone)",
+"_record_link_outcome(bigint[],text,jsonb[],text[])",
+"_record_maintenance_failure(bigint,timestamp with time zone)",
+"_record_moved_jobs(bigint[],integer)",
+"_record_passed_producers(bigint,timestamp with time zone,timestamp with time zone)",
+"_record_progress(bigint)", "_record_replacement(bigint,bigint,text)",
+"_record_reported_failures(bigint[])", "_record_side_row_sweep(timestamp with time zone)",
+"_record_start(bigint,bigint,timestamp with time zone)", "_record_stopped_attempts(bigint[])",
+"_record_suspects(bigint[])", "_record_sweep(boolean)", "_record_unfinished_maintenance(bigint)",
+"_record_unknown_task(bigint,bigint)", "_recover_late_jobs(bigint,integer)",
+"_redrive_jobs(bigint[],boolean)", "_redrive_obstacle(bigint)",
+"_redrive_with_dependents(text,jsonb,bigint[],boolean)",
+"_reenter_job(job,text,timestamp with time zone,interval)", "_register_job_lanes(bigint[])",
+"_register_producer(bigint)", "_registered_lanes()", "_reinsert_parents(job[])",
+"_reject_follow_up_queue(text)", "_reject_remote_topic(text)",
+"_rejoin_absent_parent(bigint[],bigint)", "_release_keys(loose_end[],boolean)",
+"_release_keys_and_slots(loose_end[],boolean)", "_release_suspects(bigint[],text)",
+"_release_to_wait(bigint,bigint,timestamp with time zone)", "_released_failures(bigint)",
+"_remove_drained_lanes(bigint,integer)", "_remove_jobs(bigint,boolean)", "_renew_budget(text)",
+"_renewable_rows(integer)", "_repair()", "_repair_job_links(bigint[],integer)",
+"_replace_job(job,queue,job_request)", "_replacement_committed()",
+"_replacement_timing(job_request,interval)", "_replaces(text)", "_replayed_id(bigint)",
+"_request_may_wait(job_request)", "_requeue_parents(job[])",
+"_requeue_swept_jobs(bigint,bigint[],bigint[],bigint[],text[])", "_require_group_key(text)",
+"_require_live_jobs(bigint[])", "_require_read_committed(text)", "_required_privileges()",
+"_reserve_key(bigint,text,boolean,boolean)", "_reserve_keys(bigint,text[],boolean,boolean)",
+"_reserve_outbox_keys(queue,jsonb[])", "_reset_queue_settings(queue,text[])",
+"_reset_side_rows(bigint[],boolean)", "_reset_steps(job)",
+"_resolve_key(queue,text,boolean,boolean)", "_resolve_request(queue,job_request)",
+"_restore_links(bigint[])", "_restore_queue_lanes(bigint)",
+"_retry_error(bigint,timestamp with time zone,text)", "_retry_findings(bigint[])",
+"_retry_for_option(jsonb)", "_retry_formula(double precision,double precision)",
+"_retry_settings(jsonb,interval,integer,text,double precision,interval,interval,numrange)",
+"_retry_unparks(bigint,integer)", "_retry_window_findings()", "_revoke_reads(regrole,text,text[])",
+"_role_capabilities()", "_rollout_period()",
+"_rotate_groups(queue,bigint,integer,text[],timestamp with time zone,timestamp with time zone)",
+"_run_maintenance_steps(bigint,boolean,boolean)",
+"_run_time(timestamp with time zone,interval,timestamp with time zone)",
+"_running_jobs(bigint,integer,timestamp with time zone,timestamp with time zone)",
+"_sample_queues()", "_scan_dead_letters(bigint,integer)",
+"_scan_in_order(queue,integer,boolean,integer,boolean)",
+"_scan_jobs(jsonb,bigint[],bigint,integer,text[])",
+"_scan_round_robin(queue,integer,boolean,boolean)", "_scan_substates(bigint[],integer,boolean)",
+"_schedule_dead_purges(bigint[])", "_schedule_edited()", "_schedule_findings()",
+"_schedule_from_json(jsonb)",
+"_schedule_retries(bigint[],integer[],bigint[],text[],interval[],timestamp with time zone)",
+"_schedules_to_declare(schedule_declaration,jsonb[],boolean,text[])", "_schema_comment()",
+"_schema_functions()", "_schema_relations()", "_search_payload_index(text,jsonb,integer)",
+"_search_state_index(jsonb,integer)", "_seconds(double precision)",
+"_select_queues_to_sweep(integer)", "_serves_queue(text[],text)", "_set_budget(jsonb)",
+"_set_deferred_link_flags(bigint[])", "_set_deferred_maintenance(boolean)",
+"_set_import_lines_read(bigint)", "_set_initial_state(bigint[],jsonb)",
+"_set_keep_done(bigint[],bigint[],interval[],text[])", "_set_locks_left(integer)",
+"_set_next_maintenance(bigint,double precision)", "_set_queue_options(bigint,jsonb,text[])",
+"_set_registered_lanes(text)", "_set_run_time(job,timestamp with time zone)",
+"_set_started(bigint,boolean)", "_set_suspect_threshold(integer)",
+"_set_sweep_position(bigint,boolean)", "_set_tree_node(text)", "_setting_hint(text)",
+"_setting_name(text)",
+"_settle_before_claim(bigint[],bigint[],text[],jsonb[],text[],interval[],boolean[],jsonb[],interval[])",
+"_settle_mixed(bigint[],bigint[],text[],jsonb[],text[],interval[],boolean[],jsonb[])",
+"_side_rows_are_swept(timestamp with time zone)", "_side_rows_flag(jsonb)", "_skip_stored_jobs()",
+"_skipping_schedules(timestamp with time zone)", "_slice_size()",
+"_slot_holders(bigint,text,timestamp with time zone)", "_slot_item(bigint,text)",
+"_snapshot_findings()", "_sort_batch(bigint[])", "_spend_budget(text,bigint,bigint)",
+"_spend_locks(integer)", "_spread_clock(timestamp with time zone,integer)", "_stall_findings()",
+"_start_custom_lease(interval,bigint,bigint,timestamp with time zone)",
+"_start_dead_retention(bigint[])", "_start_epoch(bigint,bigint)",
+"_start_follow_up(job,text,text,bigint)", "_start_of_done(done_job)", "_state_names()",
+"_step_failure_value(step_failure)", "_steps_digest(bigint)", "_still_matching(jsonb,bigint[])",
+"_storage_classes(boolean)", "_storage_findings()", "_store_side_options(bigint[],jsonb)",
+"_stored_by_task(bigint,text,integer)", "_stored_job(bigint,timestamp with time zone)",
+"_subscribers(text)", "_substate(bigint,timestamp with time zone)", "_substate_names()",
+"_subtree_ids(bigint[])", "_successor(bigint)",
+"_sum_of_delays(text,double precision,double precision,double precision,double precision)",
+"_supersede(bigint)", "_suspect_delay(interval)", "_suspect_threshold()", "_suspend_job(bigint)",
+"_sweep_attempt_starts(integer)", "_sweep_batch(bigint,integer)",
+"_sweep_bounds(bigint,timestamp with time zone)", "_sweep_crash_counts(integer)",
+"_sweep_dropped_queue(bigint,integer)", "_sweep_errors(integer)", "_sweep_external_ids(integer)",
+"_sweep_failure_hooks(integer)", "_sweep_follow_ups(integer)", "_sweep_group_limits(integer)",
+"_sweep_history()", "_sweep_is_done(bigint,double precision)", "_sweep_job_retentions(integer)",
+"_sweep_keys(bigint,integer,boolean)", "_sweep_lane(bigint,integer,boolean)",
+"_sweep_lanes(bigint,integer,boolean)", "_sweep_locks_tried()", "_sweep_position()",
+"_sweep_queue(bigint,integer,boolean)", "_sweep_queues(bigint[],integer)",
+"_sweep_retry_states(integer)", "_sweep_run_limits(integer)", "_sweep_second(double precision)",
+"_sweep_side_rows(integer)", "_sweep_step_failures(integer)", "_sweep_steps(integer)",
+"_sweep_stopping_leases(integer)", "_sweep_suspects(integer)", "_sweep_whole_queue(bigint,integer)",
+"_sync_access_grants()", "_take_death_counts(text)", "_take_dedup_key(queue,job_request)",
+"_take_free_key(bigint,text)", "_take_job_keys(queue,job_request)",
+"_take_new_external_id(bigint,text)", "_task_of(job,boolean)",
+"_tick_after_change(schedule,schedule,timestamp with time zone)",
+"_tick_headers(jsonb,text,timestamp with time zone)", "_time_bucket(timestamp with time zone)",
+"_time_to_resume(job,timestamp with time zone)", "_to_record(text,text,jsonb)", "_tombstone()",
+"_tracked_task(jsonb)", "_transfer_key(bigint,text,bigint)", "_tree_node()",
+"_tree_nodes(jsonb,integer,integer)", "_trim_to_bytes(tid[],bigint)",
+"_try_lock_in_order(tid[],tid[],integer,timestamp with time zone)", "_try_lock_jobs(bigint[])",
+"_try_lock_queue_table()", "_try_lock_ready(tid[],integer,timestamp with time zone)",
+"_try_share_limits(bigint)", "_try_sweep_lock(bigint,double precision)", "_turn_holds_slot()",
+"_turn_parked_dependency()", "_turn_parked_group()", "_turn_queued()", "_turn_unparked()",
+"_unambiguous_pattern(text,integer)", "_unblock_dead_jobs(bigint,integer)",
+"_undo_wait_times(job[],timestamp with time zone)", "_unpark_batch()",
+"_unpark_deferred_dependents(bigint,integer)", "_unpark_dependents(bigint[])",
+"_unpark_failed_in(bigint,bigint)", "_unpark_for_claim(bigint)", "_unpark_group_jobs(loose_end[])",
+"_unpark_waiting_jobs(bigint[],bigint[],integer)", "_unrecorded_capabilities()",
+"_unwrap_dead_letter(bigint,bigint[])",
+"_utc_offset_change(text,timestamp with time zone,timestamp with time zone)",
+"_version_timeout(bigint)",
+"_wait(text,bigint,bigint,text,text[],interval,timestamp with time zone,boolean,text[])",
+"_waiting_groups(bigint,timestamp with time zone)", "_waiting_parent_findings()",
+"_wake_groups(queue,text)", "_wake_job(bigint)",
+"_wake_postponed_jobs(bigint,text,timestamp with time zone)", "_wal_timeline()",
+"_warn_of_capped_delay(queue,interval,interval)", "_warn_of_dead_letters(bigint)",
+"_warn_of_failed_dependency(bigint)", "_warn_of_follow_up_queue(text,text)",
+"_warn_of_months(text,interval,text)", "_warn_of_repeated_work(bigint[])", "_was_claimed(bigint)",
+"_watermark(bigint)", "_within_lock_share(text,integer,integer)", "_without_causes(text)",
+"_without_keys(jsonb,text[])", "_without_obstacles(bigint[],bigint[])", "_worker_findings()",
+"_written_by_this_xact(xid)", "_yields_external_ids(bigint,bigint[])", "ack(bigint,bigint,jsonb)",
+"ack_and_keep(bigint,bigint,interval,jsonb)", "ack_many(bigint[],bigint[],jsonb[])",
+"alter_queue(text,integer,interval,text,double precision,interval,interval,numrange,interval,interval,interval,text,text,integer,integer,interval,integer,text,boolean,integer,text[],jsonb)",
+"announce_stop(bigint[],bigint[])", "begin_step(bigint,bigint)", "blocked_groups()",
+"cancel(bigint,boolean)", "cancel_tree(bigint)",
+"change_jobs(text,jsonb,text,integer,boolean,boolean)", "child_counts(bigint[])",
+"child_results(bigint)", "claim(text,text,integer,interval)", "claim_delay_ms(text,integer)",
+"claim_group(text,text,integer,interval)", "count_dead_by_error(text,integer)",
+"count_dead_letters(text,integer)", "count_jobs(text,text)", "count_matching(jsonb,integer)",
+"count_matching_by_error(jsonb,integer)", "count_retrying_by_error(jsonb,integer)",
+"count_substates(text,integer)", "crashing_jobs()",
+"create_queue(text,integer,interval,text,double precision,interval,interval,numrange,interval,interval,interval,text,text,integer,integer,interval,integer,text,boolean,integer,jsonb)",
+"dead_letter(bigint,bigint,text)", "dead_letter_job(bigint,text)",
+"dead_letter_many(bigint[],bigint[],text[])",
+"declare_schedules(text,jsonb[],text[],boolean,boolean)", "deliver_outbox(text,jsonb[],interval)",
+"discard_dead(bigint[],text,integer)", "discard_done(bigint)", "doctor()",
+"drop_queue(text,boolean)",
+"enqueue(text,jsonb,integer,interval,timestamp with time zone,integer,interval,interval,text,double precision,interval,interval,numrange,text,text,text,interval,interval,bigint,bigint[],text,jsonb,jsonb)",
+"enqueue_many(text,jsonb[],integer[],interval[],timestamp with time zone[],jsonb[],integer,interval,interval,text,double precision,interval,interval,numrange,text[],text[],text,interval,interval,bigint,bigint[],text,jsonb)",
+"enqueue_outbox(text,text,jsonb,jsonb,jsonb)", "enqueue_tree(jsonb,integer,integer)",
+"estimate_jobs(boolean)", "explain_job(bigint)", "explain_signal(bigint,text)",
+"export_jobs(text[],jsonb)", "fail_step(bigint,bigint,text,integer,text,text,jsonb,text)",
+"find_jobs(jsonb,bigint,integer)", "get_external_ids(bigint)", "get_job(bigint)",
+"get_job_by_external_id(text,text)", "get_job_errors(bigint)", "get_job_options(bigint)",
+"get_keep_dead(bigint)", "get_progress(bigint)", "get_result(bigint)", "get_retry_state(bigint)",
+"get_started_at(bigint)", "get_step_failures(bigint)", "get_steps(bigint)", "get_waits(bigint)",
+"grant_access(name,text)", "heartbeat(bigint,bigint,interval,jsonb)",
+"heartbeat_many(bigint[],bigint[],interval[],jsonb[])", "import_jobs(text[],jsonb)",
+"job_links(bigint,integer)", "job_moved_to(bigint)", "largest_groups(text,integer,integer)",
+"list_jobs(text,text,text,jsonb,bigint,integer)", "list_workers(text)", "min_client_version()",
+"next_run_at(text)", "next_runs(text,interval,text,integer,timestamp with time zone)",
+"pause_children(bigint)", "pause_group(text,text,timestamp with time zone,interval)",
+"pause_queue(text)", "pause_queue_until(text,timestamp with time zone,interval)",
+"pause_schedule(text)", "poll_queues(text[])", "pop(text,integer)", "promote(bigint)",
+"publish(text,jsonb,integer,interval,timestamp with time zone,text,jsonb,text,text,interval,interval,interval,boolean,jsonb)",
+"purge_queue(text)", "queue_metrics()", "queue_series(text,interval,interval)",
+"queue_stats(text,integer)", "raise_epoch(bigint)", "redrive(bigint[],text,integer,boolean)",
+"redrive_queue(text,integer,boolean)", "release(bigint,bigint,interval)",
+"release_dedup_key(text,text)", "release_many(bigint[],bigint[],interval[])",
+"reopen_step(bigint,text)", "repair()",
+"report_worker(text,text[],text,bigint,text,bigint,text,integer,integer,jsonb,text,boolean,interval,jsonb)",
+"reprioritize(bigint,integer)", "require_lease(bigint,bigint)",
+"rerun_for_children(bigint,bigint,bigint,bigint[])",
+"reschedule(bigint,timestamp with time zone,interval)", "reserve_sweep(interval)",
+"restart_attempts(bigint,bigint)", "restore_job(bigint)", "resume(bigint)",
+"resume_children(bigint)", "resume_group(text,text)", "resume_queue(text)", "resume_schedule(text)",
+"retry(bigint,bigint,text,interval)", "retry_many(bigint[],bigint[],text[],interval[])",
+"retry_window(text)", "revoke_access(name,text)", "run_schedule(text)",
+"save_retry_state(bigint,bigint,integer,jsonb,text)", "save_step(bigint,bigint,text,jsonb)",
+"schedule(text,text,text,interval,jsonb,text,text,interval,text,integer,integer,interval,interval,text,double precision,interval,interval,numrange,text,text,jsonb,jsonb)",
+"schema_version()", "set_group_limits(text,text,integer,integer,interval)",
+"set_remote_subscriptions(integer,text[])", "set_shard(integer)", "set_storage(text)",
+"settle_and_claim(text[],text,integer,bigint[],bigint[],text[],jsonb[],text[],interval[],boolean[],integer[],boolean[],bigint,interval,jsonb[],interval[],jsonb)",
+"shard_number()", "signal(bigint,text,jsonb)", "signal_by_external_id(text,text,text,jsonb)",
+"stall_metrics()", "subscribe(text,text)", "suspend(bigint)", "sweep(integer)",
+"sweep_queue(text,integer)", "task_stats(text,interval,integer)", "test_routing(text)",
+"unblock_group(text,text)", "unlimited()", "unschedule(text)", "unsubscribe(text,text)",
+"wait_begin(text)", "wait_end(text)", "wait_for(bigint,bigint,text,interval,text)",
+"wait_for_any(bigint,bigint,text,text[],interval,timestamp with time zone,jsonb)",
+"wait_for_children(bigint,bigint,text)"}';
+
+set local pgq_install.other_functions = '{
+"_absent(bigint)", "_add_done_day(timestamp with time zone)", "_adopt(bigint[],bigint)",
+"_advance_marks(bigint)", "_advance_watermarks(bigint)", "_ailing_schedules()", "_announce(bigint)",
+"_apply_group_limits(queue,group_state[],text[],timestamp with time zone)",
+"_at_hand(tid[],integer,timestamp with time zone)",
+"_batch_items(jsonb,integer,text[],interval[],timestamp with time zone[],text,interval,interval,jsonb)",
+"_bury(bigint[],text,text[])", "_bury_expired(integer,boolean)", "_bury_orphans(bigint,integer)",
+"_can_be_job(jsonb,jsonb,integer,interval,timestamp with time zone,integer,timestamp with time zone)",
+"_cancel_family(bigint,boolean)", "_candidates_within_bytes(tid[])", "_carry_on(job[])",
+"_change_live_batch(text,jsonb,bigint[],boolean)", "_change_queues(boolean)",
+"_check_batch(jsonb[],text[])", "_check_dead_letter(bigint,text,jsonb,jsonb)",
+"_check_items(bigint[],bigint[],text[])", "_check_key(text,text,interval,interval,boolean,bigint)",
+"_check_keys(text[],text,interval,interval,interval[],timestamp with time zone[],text[])",
+"_check_letter(bigint,text,jsonb,jsonb)",
+"_claim_grouped(text,text,integer,interval,boolean,boolean,integer)",
+"_claim_in_order(text,text,integer,interval,boolean,boolean,integer)",
+"_claim_limited(text,text,integer,interval,boolean,boolean)",
+"_claim_past_suspects(text,text,integer,integer,interval,boolean)",
+"_claim_within_bytes(text,text,integer,interval,boolean,boolean)",
+"_clock_change(text,timestamp with time zone,timestamp with time zone)",
+"_count_by_error(jsonb,integer)", "_dead_family(bigint[],boolean)",
+"_dead_ids(bigint[],text,integer)",
+"_debounced(timestamp with time zone,interval,timestamp with time zone,timestamp with time zone)",
+"_defer_suspects(bigint[],text)", "_depend(bigint[],bigint[])", "_descend(bigint[])",
+"_dims(anyarray)", "_done_day(timestamp with time zone)", "_enqueue_follow_up(job,text,text)",
+"_enqueue_items(queue,jsonb,text[],jsonb[],integer[],interval[],timestamp with time zone[],jsonb[],integer,interval,interval,text,double precision,interval,interval,numrange,text[],text[],text,interval,interval,bigint,bigint[],text,jsonb)",
+"_enqueue_job(queue,jsonb,integer,interval,timestamp with time zone,integer,interval,interval,text,double precision,interval,interval,numrange,text,text,text,interval,interval,bigint,bigint[],text,jsonb)",
+"_enter_timeline()", "_entomb(bigint[],text,text[],bigint[])", "_exact(interval)",
+"_exact_or_forever(interval)", "_expire_jobs(integer,boolean)",
+"_expire_queue_jobs(bigint,integer)", "_expired_until(integer)", "_expiry_cursor(integer)",
+"_fire(schedule,timestamp with time zone,integer)", "_fire_schedules(integer,bigint)",
+"_forget(bigint[])", "_free_keys(loose_end[],boolean)", "_free_places(queue,text)",
+"_give_key(bigint,text,bigint,timestamp with time zone,interval)",
+"_give_keys(bigint,bigint[],text[],bigint[],bigint[])", "_give_up(bigint[])",
+"_group_key(bigint,text)", "_has_begun(bigint)", "_has_done_day(timestamp with time zone)",
+"_head_is_behind()", "_held_up(job)", "_hold_back(bigint[])", "_idle_key(bigint)",
+"_in_id_order(bigint[])", "_in_turn(bigint[],tid[],boolean)",
+"_insert_batch(queue,job_request,jsonb[],integer[],interval[],timestamp with time zone[],jsonb[],text[])",
+"_insert_job(queue,job_request)", "_insert_job_with_options(queue,job_request)",
+"_insert_jobs(queue,jsonb[],integer[],interval[],timestamp with time zone[],jsonb[],text[],integer,interval,interval,text,double precision,interval,interval,numrange)",
+"_jobs_within_bytes(text,integer,bigint)", "_judge(bigint[])", "_judge_groups(queue,text[])",
+"_keep(job[],text,bigint[],jsonb[])", "_keep_house(bigint)", "_lane_key(bigint)",
+"_lapsed(bigint,timestamp with time zone,bigint,integer)", "_let_go(bigint[])",
+"_let_in(queue,text,boolean,boolean)", "_line_up(queue,integer)",
+"_link(bigint[],bigint,bigint[],text,job)", "_link_key()", "_lock_in_order(bigint[],bigint[])",
+"_look_again(loose_end[])", "_look_ahead(bigint,integer)",
+"_loose_end(bigint,bigint,text,text,boolean)", "_lost(bigint,text)", "_maintain_queue(bigint)",
+"_make_days(bigint)", "_mark_later(bigint)", "_mark_linked(bigint[])", "_max_bytes()",
+"_mend_links(integer)",
+"_merge_queue_settings(queue,integer,interval,text,double precision,interval,interval,numrange,interval,interval,interval,text,text,integer,integer,interval,integer,text,boolean,integer,text[])",
+"_must_wait(bigint,text)", "_need_read_committed(text)",
+"_next_run(bigint[],text,timestamp with time zone)",
+"_next_time(bigint[],timestamp without time zone)", "_nobody_waits(bigint)", "_ours(xid)",
+"_outbox_arguments(jsonb)", "_pass_key(bigint,text,bigint)", "_pick(anyarray,bigint[])",
+"_pick_up(bigint,integer)", "_plain_jobs_within_bytes(bigint,integer)",
+"_policy(queue,text,interval,text,text)", "_prepare_request(queue,job_request)",
+"_queues_to_sweep()", "_readmit(queue,jsonb,jsonb,text)", "_reopen(bigint[])",
+"_repair_links(integer)", "_report(bigint[],text,jsonb[],text[])",
+"_reschedule_batch(jsonb,bigint[],boolean,timestamp with time zone)",
+"_reserve_external_id(bigint,text)", "_resolve_dedup(queue,text,boolean,boolean)",
+"_restore_lanes()", "_revive(bigint[])", "_rotate_candidates(queue,integer,boolean,boolean)",
+"_round_robin_candidates(queue,integer,boolean)", "_routes(text)", "_routines()",
+"_run_maintenance(bigint,boolean,boolean)",
+"_run_of_group(queue,text,timestamp with time zone,integer)",
+"_scan_candidates(queue,integer,boolean,integer)",
+"_scan_lanes(queue,integer,boolean,integer,boolean)", "_seek_places(queue,bigint)",
+"_seen_alive(bigint[])", "_select_for_round(queue,integer,boolean,boolean,integer,boolean)",
+"_select_grouped(queue,integer,boolean,boolean,integer,boolean)",
+"_settings(queue,integer,interval,text,double precision,interval,interval,numrange,interval,interval,interval,text,text,integer,integer,interval,integer,text,boolean,integer,text[])",
+"_settled(bigint,timestamp with time zone)", "_slot(timestamp with time zone)",
+"_slot_key(bigint,timestamp with time zone)", "_spend_bytes(jsonb,jsonb)",
+"_stands_still(bigint,timestamp with time zone)",
+"_start_deadline(bigint,bigint,interval,timestamp with time zone)", "_state(bigint)",
+"_store_failure_hook(bigint[],jsonb)", "_store_job_options(bigint[],jsonb)",
+"_store_keep_dead(bigint[],interval)", "_store_run_limit(bigint[],interval)",
+"_surplus(bigint[],integer)", "_tail(bigint,timestamp with time zone)",
+"_take_key(bigint,text,boolean,boolean)", "_take_keys(bigint,text[],boolean,boolean)",
+"_tended(bigint)", "_throttle_key(bigint)", "_throttled(queue)", "_tie_up(loose_end[],boolean)",
+"_timeline()", "_too_large(bigint[],jsonb[])", "_unlink(job[],text,bigint[],jsonb[])",
+"_unmarked()", "_wake(bigint)", "_wake_queues(bigint[])", "_walk(queue,integer,boolean,integer)",
+"_was_claimed_since(queue,timestamp with time zone)", "_whole_trees(bigint[])", "_withdraw(bigint)"}';
+
+set local pgq_install.added_relations = '{
+{access_grant,5e3be9e588478a480c2330903f045044}, {all_jobs,62db84525b2720e4f53ba39149588d1a},
+{attempt_start,82e3ca0688cd583c70d768bb44291c7a}, {claimed_job,929e7251c3d7960ed83bb05ce291abe1},
+{crash_count,18850b8220bc757d9cde1bcf5443ead5}, {custom_lease,6013bb9b4f0f7b94e06bcbc6cdeaeeda},
+{dead_job,74ac231cd47696cdab714c8e754402aa}, {dead_jobs,906b0ad34e4a5dd8b427a9926ef3b4f3},
+{dead_purge,63cfbf9fd21e74de4a0194b9e984ddd7}, {dead_scan,d6831bd89c3e2ee7fc55caa8d16278b1},
+{death_count,b7d035217419e862b8545de4f1bdca52}, {dedup,8d8abe1c07b5052dd63295d951338080},
+{dedup_keys,4fa57ed1bd6d762ebae8185003b4d1fb}, {done_job,3390fc5e8e96bdfba158fd16f1fcbd51},
+{done_job_expiring,9f2465e1c46e603ba8bde09eb654ab58},
+{done_job_forever,8bcaac69db0fec88ed8d1d4316b088b2},
+{done_job_legacy,4f809686e2bdd7bcddf9510acefa16d0},
+{done_job_permanent,8bcaac69db0fec88ed8d1d4316b088b2}, {done_jobs,e653a1916ce07d3bc5fb27ed70b75447},
+{epoch,f13ebe6408fb043f6dbd8f1c820e7f40}, {failure_hook,86e9eb242d092ba06eaa7ca02e061711},
+{follow_up,4b8047672119c9ac311c3665cbec92e6}, {given_retry_limit,f95931e19ebffc2c97c10f6c926256a8},
+{group_cursor,dd67337c4e41d7f0db8dcbda1f34ac45}, {group_setting,c374ad1935fec4153980666fdfaaa717},
+{group_settings,5bed0578c9c3bc3c6986890569c2e56b}, {group_state,ac28f8db815f97df38804f3f889b4fee},
+{group_sweep,97f8bd7903fa1fe7a858928d9140b068}, {group_throttle,f5a7980c8686708a4b1d502b5f8945db},
+{import_id,4c575e94f922c8f3db8a2f786ac008ed}, {import_line,1174dc0ffde7ff3fad0bfee80b40d01a},
+{job,59bed876c67481e7c657b09d7fc54943}, {job_count,b077a13a62b12163c1133d7a3fb0bab1},
+{job_error,870ceb8e74e2eea71853a2c19c13cd1d}, {job_errors,c18f6a4319fa316b6801b6719d1da9df},
+{job_external_id,2ddad70b4655af6ff5eac05deb9ec5bd}, {job_id_seq,d41d8cd98f00b204e9800998ecf8427e},
+{job_link,85661f693c6778b10c431d68ca8dff12}, {job_request,fc2be251008e1633f91dfe64fba3c8df},
+{job_retention,47682c06cc57c8a6aebd2e4d1bb09c39}, {job_step,f11de2b4163aee8a59c387b4cc00e3b8},
+{job_wait,83aeff164f95a7a44bab57fbbc285b35}, {jobs,e1c4bd6d1df6b00024b8849bc8480634},
+{lane,6a177514636403f7bc44c3345ddeaa46}, {last_sweep,7b75fa65f63fab22e8455ef62402d870},
+{link,b4ebee0e4d902a7e0b27c33d7927cb4f}, {loose_end,992c8e9fad11fc942a4dd09697e90108},
+{lost_ids,e16a5a21b4ca992d5e93e442c2c9c086}, {mark,8e5c889ba694c57566e297702f64fbc6},
+{mark_seq_seq,d41d8cd98f00b204e9800998ecf8427e}, {moved_jobs,0dff23b8930049c72e73f31c193224f6},
+{passed_over,b33e03dbc22320c99f034f2e19939fda}, {passed_producer,087d7d864df8c46f0e3ab0aeeb28de14},
+{postponed_job,96bfd95f5b46d6016459bf56ba450b88}, {pruned_pause,b1ed7c5fa55162ada96a3d8634dff915},
+{queue,c275e3553705aa7259e9fcd5f010bbb9}, {queue_id_seq,d41d8cd98f00b204e9800998ecf8427e},
+{queue_minute,18582ea2983ff51a2066faf75369a310}, {queue_option,f64ed62fcf88e652c12341ea4cc30a62},
+{queue_options,3e75c892a20a6af8c372143cc99c3642}, {queue_pause,ae62fe7aed864a77da92bc544f49000b},
+{queue_state,370a63ff2e14795d10b163f3e77f6ccc},
+{queue_version_seq,d41d8cd98f00b204e9800998ecf8427e}, {queues,1652cb21e20c12a315329caa16e8dc71},
+{remote_subscription,7529b1b7eab9613bf5c646fd352bc718},
+{remote_subscriptions,1b453abdff86186d05bda9c9ecb7282c},
+{replacement,583227de399daa6c1aebeb7763700b33},
+{replacement_seq_seq,d41d8cd98f00b204e9800998ecf8427e},
+{retry_state,66b8544c2e314a5f67d77cabdb04715a}, {routine,a13157d35246390dc8a1ba1d8716b79f},
+{run_limit,b371dbf0bba58d259f6c864b14258554}, {schedule,52582143aa2936fd89dc809372321064},
+{schedule_declaration,551df5aece522371fb74df04a12eb1d2},
+{schedule_option,2848c87ee632265a12ef999644659197},
+{schedule_options,7b9d4e8c596c03a72b373636da7d4290},
+{schedule_owner,a5777dbb65e798bcf1224d46dd77a6db}, {schedules,c96db853a71cd5adca184de126e95610},
+{starts_known_from,9cc7e56b03126727bdd5a43f53900380},
+{step_failure,55b7dc5c2e38552dd65a7ea39f9d5aed}, {stopping_lease,ee169b8c680dba4c1d827d20737e1229},
+{subscription,9411b4f80e9e9b0f21b73cbf0a03431c}, {subscriptions,32007e170ef4485f03b696978c67b755},
+{substate_count,f5db349a6f4809c41f5f86cb87f3a989}, {suspect,f328d3fc8c3e3ebca4e6cda9bd6494d8},
+{sweep_cursor,3da1950f233146707b9870a64d69db72}, {task_minute,73bbc6e8a7eb1e95765994b47d2ed13f},
+{task_state,0dae5163d74efde9efd58460c38c06a4}, {throttle,737b22bab8e325248fc080a8f4f3d8f8},
+{throttle_seq_seq,d41d8cd98f00b204e9800998ecf8427e}, {timeline,e6b80787f61b2cf9e08a09cc419b58c3},
+{worker_report,0b93226d33b25864ecd811ac0b724c2a}, {workers,a35d8565dafc7b5143475f087f92be6e}}';
+
+-- Rejects a migration that would replace or drop an object of an application, or overload one of
+-- its functions. The caller has set these arrays:
+--
+--   pgq_install.added_functions  signatures of the functions that the migration adds
+--   pgq_install.other_functions  signatures that it creates on the way, or drops if they exist
+--   pgq_install.added_relations  {name, MD5 of the comment} of the tables, views, sequences and
+--                                types that it adds or drops
+--
+-- An earlier migration may have left such an object for running calls. Its comment identifies it.
+do $$
+declare
+  namespace constant oid := (select oid from pg_namespace where nspname = current_schema());
+  added constant text[] := current_setting('pgq_install.added_functions')::text[];
+  others constant text[] := current_setting('pgq_install.other_functions')::text[];
+  relations constant text[] := current_setting('pgq_install.added_relations')::text[];
+  -- After a restore without comments, the name has to suffice. No migration changes this comment.
+  has_no_comments constant boolean := current_setting('pgq_install.release') <> 'base'
+    and obj_description(to_regclass('routine'), 'pg_class') is null;
+  -- A migration that has left a relation has also left functions.
+  has_leftovers constant boolean := exists (
+    select from pg_proc p
+    where p.pronamespace = namespace
+      and replace(p.oid::regprocedure::text, '"', '') = any (added || others));
+  conflicts text[];
+begin
+  conflicts := array(
+    select 'function ' || f.signature
+    from pg_proc p
+    cross join replace(p.oid::regprocedure::text, '"', '') f (signature)
+    where p.pronamespace = namespace
+      and (p.proname in (select split_part(s, '(', 1) from unnest(added) s)
+        or f.signature = any (others))
+      and not (f.signature = any (added || others) and starts_with(p.proname, '_')
+        and (has_no_comments or coalesce(obj_description(p.oid, 'pg_proc'), '') ~ 'Private'))
+    union all
+    select coalesce(pg_describe_object('pg_class'::regclass, c.oid, 0),
+      pg_describe_object('pg_type'::regclass, t.oid, 0))
+    from generate_subscripts(relations, 1) i
+    left join pg_class c on c.relnamespace = namespace and c.relname = relations[i][1]
+    left join pg_type t on t.typnamespace = namespace and t.typname = relations[i][1]
+    where coalesce(c.oid, t.oid) is not null and not (has_no_comments and has_leftovers)
+      and md5(coalesce(obj_description(c.oid, 'pg_class'), obj_description(t.oid, 'pg_type')))
+        is distinct from relations[i][2]
+    order by 1);
+  if conflicts <> '{}' then
+    raise exception 'the queue needs the names of these objects in schema %: %',
+      quote_ident(current_schema()),
+      array_to_string(conflicts[1 : 10], ', ') || case when cardinality(conflicts) > 10
+        then format(' and %s more', cardinality(conflicts) - 10) else '' end
+      using errcode = 'duplicate_object',
+        hint = case current_setting('pgq_install.release')
+          when 'base' then 'Nothing was changed. Choose another schema name.'
+          else 'Nothing was changed. Rename the objects, or move them to another schema.' end;
+  end if;
+end $$;
+
+-- Collects the warnings of a first installation, before it creates an object.
+do $$
+declare
+  namespace constant oid := (select oid from pg_namespace where nspname = current_schema());
+  warnings text[] := current_setting('pgq_install.warnings')::text[];
+begin
+  if current_setting('pgq_install.had_objects')::boolean then
+    warnings := warnings || format('schema %I is not empty. Give the queue a schema of its own if '
+      'you can: a later release may need a name that your application uses', current_schema());
+  end if;
+  warnings := warnings || array(
+    select format('schema %1$I was renamed from %2$I, and its functions now use the new '
+      'installation. To repair it, run: pgq migrate --schema %1$L', n.nspname, current_schema())
+    from pg_proc p
+    join pg_namespace n on n.oid = p.pronamespace
+    where p.proname = '_finish_release' and n.oid <> namespace
+      and 'search_path=' || current_setting('search_path') = any (p.proconfig));
+  perform set_config('pgq_install.warnings', warnings::text, true);
+end $$;
+
+set local pgq_install.target = '0007';
 
 create table alembic_version (
   version_num varchar(32) not null,
@@ -207,6 +945,13 @@ create table mark (
 ) with (
   autovacuum_vacuum_scale_factor = 0,
   autovacuum_vacuum_threshold = 500
+);
+
+create table passed_producer (
+  lane_id bigint not null,
+  bucket timestamptz not null,
+  passed_at timestamptz not null,
+  primary key (lane_id, bucket, passed_at)
 );
 
 create table job (
@@ -314,6 +1059,12 @@ create table crash_count (
 
 create index crash_count_highest on crash_count (crashes);
 
+create table stopping_lease (
+  job_id bigint not null,
+  token bigint not null,
+  primary key (job_id, token)
+);
+
 create table run_limit (
   job_id bigint not null,
   token bigint not null,
@@ -411,6 +1162,16 @@ create table step_failure (
 );
 
 create index step_failure_sweep on step_failure (sweep_at);
+
+create table retry_state (
+  job_id bigint primary key,
+  sweep_at timestamptz not null,
+  retries integer not null,
+  failures integer not null,
+  state jsonb
+);
+
+create index retry_state_sweep on retry_state (sweep_at);
 
 create function _link_committed()
 returns trigger
@@ -1178,7 +1939,7 @@ begin
     raise exception 'queue must not be null' using errcode = '22023';
   end if;
   raise exception 'no such queue'
-    using errcode = 'JQ001',
+    using errcode = 'JQ001', table = left(queue, 200),
       detail = format('queue "%s"', left(queue, 200)),
       hint = 'Create it with create_queue.';
 end
@@ -1239,12 +2000,17 @@ begin
       perform pg_sleep(0.001);
     end if;
   end loop;
-  -- A commit that wrote only unlogged tables does not wait for the WAL. A crash can therefore undo
-  -- the advance of job_id_seq for committed jobs.
-  while _is_unlogged() and pg_sequence_last_value('lost_ids') is null loop
-    if not pg_try_advisory_xact_lock(_epoch_lock_key()) then
+  while pg_sequence_last_value('lost_ids') is null loop
+    if not _is_unlogged() then
+      -- A logged installation has lost no jobs. The value only spares later sessions the call of
+      -- _is_unlogged, whose query is slow to plan, so a read-only transaction can omit it.
+      exit when current_setting('transaction_read_only') = 'on';
+      perform setval('lost_ids', 0);
+    elsif not pg_try_advisory_xact_lock(_epoch_lock_key()) then
       perform pg_sleep(0.001);
     elsif pg_sequence_last_value('lost_ids') is null then
+      -- A commit that wrote only unlogged tables does not wait for the WAL. A crash can therefore
+      -- undo the advance of job_id_seq for committed jobs.
       perform _start_epoch(step => 1, at_least => here);
       -- A second crash must not undo the new epoch after a session has used it.
       perform _flush_wal();
@@ -1514,7 +2280,7 @@ begin
     if on_failure ->> 'queue' <> target.name then
       perform from queue q where q.name = (on_failure ->> 'queue') collate "C" and q.current;
       if not found then
-        perform _find_queue(on_failure ->> 'queue'); -- Raises the error.
+        perform _reject_follow_up_queue(on_failure ->> 'queue');
       end if;
     end if;
   end if;
@@ -1702,7 +2468,7 @@ as $$
 begin
   if not _is_valid_key(dedup_key) then
     raise exception 'dedup_key must have 1 to 1000 bytes'
-      using errcode = '22023',
+      using errcode = '22023', datatype = coalesce(item::text, ''),
         detail = concat_ws(
           ': ', 'item ' || item, format('%s bytes', octet_length(dedup_key))),
         hint = 'Hash longer keys.';
@@ -1725,7 +2491,7 @@ begin
   end if;
   if dedup_mode = 'debounce' and timed then
     raise exception 'delay and run_at are not allowed with dedup_mode "debounce"'
-      using errcode = '22023',
+      using errcode = '22023', datatype = coalesce(item::text, ''),
         detail = coalesce('item ' || item || ': ', '') || 'delay or run_at is given',
         hint = 'dedup_for and dedup_max_wait determine the run time.';
   end if;
@@ -1782,7 +2548,7 @@ as $$
 begin
   if not _is_valid_key(group_key) then
     raise exception 'group_key must have 1 to 1000 bytes'
-      using errcode = '22023',
+      using errcode = '22023', datatype = coalesce(item::text, ''),
         detail = concat_ws(
           ': ', 'item ' || item, format('%s bytes', octet_length(group_key))),
         hint = 'Hash longer keys.';
@@ -1998,7 +2764,7 @@ begin
   exception when others then
     get stacked diagnostics detail = pg_exception_detail, hint = pg_exception_hint;
     raise exception '%', sqlerrm
-      using errcode = sqlstate, hint = hint,
+      using errcode = sqlstate, hint = hint, datatype = invalid.ordinal,
         detail = concat_ws(': ', format('item %s', invalid.ordinal), nullif(detail, ''));
   end;
 end
@@ -2111,6 +2877,7 @@ begin
   if found then
     raise exception 'unknown option'
       using errcode = 'JQ005',
+        column = case when _setting_hint(key) is null then '' else key end,
         detail = format('option "%s"', left(key, 200)),
         hint = concat_ws(' ', _setting_hint(key),
           'A node accepts children and the arguments of enqueue. Only the root accepts parent_id.');
@@ -2137,6 +2904,7 @@ begin
   if found then
     raise exception 'unknown option'
       using errcode = 'JQ005',
+        column = case when _setting_hint(key) is null then '' else key end,
         detail = format('option "%s"', left(key, 200)),
         hint = coalesce(_setting_hint(key), 'Check its spelling and the version of the schema.');
   end if;
@@ -2415,7 +3183,7 @@ as $$
   select r.oid, a.capability
   from access_grant a
   join pg_roles r on r.oid = to_regrole(a.role)
-  join pg_proc p on p.oid = to_regproc('schema_version')
+  join pg_proc p on p.oid = to_regprocedure('schema_version()')
   where case when a.table_oid = a.tableoid then a.role_oid = r.oid
     else has_function_privilege(r.oid, p.oid, 'execute')
       or not exists (select from aclexplode(p.proacl) x where x.grantee <> p.proowner)
@@ -2483,6 +3251,11 @@ begin
     select from _kept_lane(lane_id) l
     where (l.ordered or not _add_lane.ordered)
       and (l.linked or not _add_lane.linked));
+  -- Other sessions do not see a new lane before the commit, so idle consumers would miss this
+  -- producer. They do test the lane of priority 0, which every queue has.
+  if found and _priority_of(lane_id) <> 0 then
+    perform _register_producer(_lane_id(_queue_of(lane_id)));
+  end if;
 end
 $$;
 
@@ -2531,6 +3304,10 @@ begin
       else _now() + greatest(interval '1 second', 20 * (_now() - clock)) end,
     coalesce(last.busy, false)
   );
+  -- After a long idle time, the head can have passed this producer without testing its bucket.
+  if horizon < last.head then
+    perform _record_passed_producers(_advance_tail.lane_id, horizon, horizon);
+  end if;
   delete from mark k
   where k.ctid = any (array(
     select m.ctid
@@ -2631,13 +3408,12 @@ begin
   if _no_open_producer(lane_id) then
     return greatest(since, current_bucket);
   end if;
-  -- One call tests the buckets of at most ten minutes, and the next continues from there.
-  for i in 1..6000 loop
+  -- If this call does not reach the current bucket, the next continues from there.
+  for i in 1.._max_tested_buckets() loop
     exit when bucket >= current_bucket;
     -- A past bucket whose lock is free is final: its producers have ended, and _register_producer
     -- admits no new ones.
-    exit when not (_lock_is_free(_bucket_lock_key(lane_id, bucket))
-      and _lock_is_free(_bucket_lock_key(_all_lanes(), bucket)));
+    exit when not _bucket_is_free(lane_id, bucket);
     bucket := bucket + interval '100 ms';
   end loop;
   return greatest(since, bucket);
@@ -2791,7 +3567,7 @@ language sql
 volatile
 as $$
 select case
-  when case _registered_lanes()
+  when case coalesce(_registered_lanes(), _prepare_first_registration())
     -- The transaction has not registered yet. An expression has no variable in which to keep the
     -- clock, so it locks the bucket in which the statement began.
     when '' then true
@@ -2805,7 +3581,7 @@ select case
     -- The transaction has registered for this lane only.
     when lane_id::text then true
   end then _now()
-  -- This includes a session's first enqueue, which must check for a failover.
+  -- The transaction has registered for another lane, a lock was not free, or the bucket has ended.
   else _register_producer(lane_id)
 end
 $$;
@@ -2822,7 +3598,11 @@ language sql
 stable
 return queue_id # ('queue'::regclass::bigint << 31);
 
-create or replace function _notify_if_idle(queue_id bigint)
+create or replace function _notify_of_jobs(
+  queue_id bigint,
+  can_start boolean,
+  is_blocked boolean default false
+)
 returns void
 language plpgsql
 volatile
@@ -2838,12 +3618,21 @@ begin
     end if;
   end loop;
   if exists (
-    select from queue q where q.id = _notify_if_idle.queue_id and q.current and q.notify)
+    select from queue q where q.id = _notify_of_jobs.queue_id and q.current and q.notify)
   then
-    perform pg_notify(_channel(queue_id), '');
+    perform pg_notify(_channel(queue_id), case
+      when is_blocked then 'blocked'
+      when can_start and not is_blocked then ''
+      else 'later' end);
   end if;
 end
 $$;
+
+create or replace function _notify_if_idle(queue_id bigint)
+returns void
+language sql
+volatile
+return _notify_of_jobs(queue_id, can_start => true);
 
 create or replace function _notify_job_queues(ids bigint[])
 returns void
@@ -2857,17 +3646,20 @@ set jit = off
 as $$
 declare
   queue_id bigint;
+  can_start boolean;
 begin
-  for queue_id in
-    select distinct q.id
+  for queue_id, can_start in
+    select q.id, bool_or(j.run_at <= _now() or slot.is_freed)
     from job j
     cross join lateral (select * from queue v where v.version = j.settings offset 0) q
-    where j.id = any (ids)
-      and (j.run_at < _now() + interval '1 minute'
-        or j.awaited
-          and (select c.max_running is not null from queue c where c.id = q.id and c.current))
+    cross join lateral (
+      select j.awaited
+        and (select c.max_running is not null from queue c where c.id = q.id and c.current)
+    ) slot (is_freed)
+    where j.id = any (ids) and (_is_due_soon(j.run_at, _now()) or slot.is_freed)
+    group by q.id
   loop
-    perform _notify_if_idle(queue_id);
+    perform _notify_of_jobs(queue_id, can_start);
   end loop;
 end
 $$;
@@ -3576,6 +4368,7 @@ begin
   return query
   select g.key, g.ready >= 100
   from (
+    -- 1. Count those jobs by group. A holder between attempts is ready but has its slot already.
     select r.group_key collate "C" as key, count(*) as ready,
       bool_or(r.turn <> _turn_holds_slot()) as needs_slot
     from (select distinct l.id from lane l
@@ -3592,12 +4385,15 @@ begin
       order by j.run_at, j.id
       limit n
     ) r
+    -- This also omits the jobs whose turn is null, which have no group.
     where not _is_parked(r.turn)
     group by 1
     order by max(r.lane_id) desc, min(r.run_at)
   ) g
+  -- 2. Keep a group if it has more ready jobs than slots, or is large.
   where g.ready > target.group_limit
     or g.ready >= 100
+    -- Also keep it if a holder is running or not due, or has a slot that another job may need.
     or exists (
       select from job h
       where _queue_of(h.lane_id) = target.id
@@ -3606,10 +4402,12 @@ begin
         and h.run_at >= tail
         and (g.needs_slot or h.lease_until is not null or h.run_at > clock)
       offset 0)
+    -- A dead job can block a group that has no holder.
     or exists (
       select from dead_job d
       where d.queue_id = target.id and d.group_key = g.key and d.blocks
       offset 0)
+    -- A parked job stops the later jobs of its group, even if a slot is free.
     or g.needs_slot and exists (
       select from job w
       where _queue_of(w.lane_id) = target.id
@@ -4222,8 +5020,11 @@ declare
   ids bigint[];
   stamp timestamptz;
 begin
+  -- 1. Decide how many jobs to unpark in each group: one for each awaited job that has left it, or
+  -- one per free slot if that is more, since the limit may have been raised.
   select array_agg(g.queue_id), array_agg(g.group_key),
     array_agg(case
+      -- With one slot, the count of free slots cannot exceed the number of items.
       when q.group_limit = 1 and not exists (
         select from group_setting s
         where s.queue_id = g.queue_id and s.group_key = g.group_key and s.group_limit > 1
@@ -4238,6 +5039,8 @@ begin
     group by e.queue_id, e.group_key
   ) g
   cross join lateral (select * from queue v where v.id = g.queue_id and v.current offset 0) q;
+
+  -- 2. Lock the first parked jobs. Unparking never waits, so it skips locked jobs.
   ids := array(
     select x.id
     from unnest(queue_ids, keys, slots) g (queue_id, group_key, slots)
@@ -4247,12 +5050,16 @@ begin
       where _queue_of(j.lane_id) = g.queue_id
         and j.group_key = g.group_key
         and j.turn = _turn_parked_group()
+        -- Expired jobs stay parked until a sweep dead-letters them.
         and (j.expires_at is null or j.expires_at > clock)
       order by coalesce(j.resume_at, j.run_at), j.id
       limit g.slots
       for no key update skip locked
     ) x
   );
+
+  -- 3. If a group got too few jobs although others remain parked, those may have been locked.
+  -- Record the group, so that _retry_unparks tries again.
   if cardinality(ids) < (select sum(p) from unnest(slots) p) then
     insert into passed_over (queue_id, group_key)
     select g.queue_id, g.group_key
@@ -4268,8 +5075,12 @@ begin
           and j.id <> all (ids)
         offset 0);
   end if;
+
+  -- 4. Return the jobs to their lanes. They get a new run_at, because a watermark may have passed
+  -- the old one; resume_at keeps their position in the group.
   if cardinality(ids) > 0 then
     stamp := _register_job_lanes(ids);
+    -- Each job becomes awaited, so that deleting it before it runs unparks the next one.
     update job j set run_at = stamp, turn = _turn_unparked(), awaited = true
     where j.id = any (ids);
     perform _notify_job_queues(ids);
@@ -4291,11 +5102,13 @@ returns table (key text, runnable boolean)
 language sql
 stable
 as $$
-  with recursive line (key, due, idx) as (
+  -- 1. Find the next n keys in job_line, which has all jobs of a group except its slot holders.
+  -- `due` describes the one job that was read. If it is true, step 3 saves a lookup.
+  with recursive line_keys (key, due, idx) as (
     select bound collate "C", false, 0
     union all
     select x.group_key, x.due, l.idx + 1
-    from line l
+    from line_keys l
     cross join lateral (
       select j.group_key, j.run_at <= clock and j.lane_id = lane as due
       from job j
@@ -4306,17 +5119,19 @@ as $$
       limit 1
     ) x
     where l.idx < n
-  ), holding (key, idx) as (
+  ), holder_keys (key, idx) as (
+    -- 2. Do the same in job_place, because a group may have only slot holders.
     select bound collate "C", 0
     union all
     select x.group_key, l.idx + 1
-    from holding l
+    from holder_keys l
     cross join lateral (
       select h.group_key
       from job h
       where _queue_of(h.lane_id) = _groups_below.queue_id
         and h.group_key < l.key
-        and h.group_key >= coalesce((select e.key from line e where e.idx = n), '')
+        -- If step 1 found n keys, no lower key can be in the result.
+        and h.group_key >= coalesce((select e.key from line_keys e where e.idx = n), '')
         and h.turn = _turn_holds_slot()
         and h.run_at >= tail
       order by h.group_key desc
@@ -4324,8 +5139,11 @@ as $$
     ) x
     where l.idx < n
   )
+  -- 3. Test each of the n highest keys.
   select g.key,
-    (not g.holds or (
+    -- The group is full if at least as many holders as it has slots are running or not yet due.
+    -- The offset finds a row only then.
+    (not g.has_holder or (
       select own.slots = unlimited() or not exists (
         select from job h
         where _queue_of(h.lane_id) = _groups_below.queue_id
@@ -4337,27 +5155,31 @@ as $$
       from coalesce((
         select s.group_limit from group_setting s
         where s.queue_id = _groups_below.queue_id and s.group_key = g.key), slots) own (slots)))
+    -- A job is due in this lane: the one from step 1, a holder between attempts, or the first
+    -- queued or unparked job.
     and (g.due
-      or g.holds and exists (
+      or g.has_holder and exists (
         select from job h
         where _queue_of(h.lane_id) = _groups_below.queue_id
           and h.group_key = g.key
           and h.turn = _turn_holds_slot()
           and h.run_at between tail and clock
           and h.lease_until is null
+          -- Adding 0 keeps the planner from using job_claim.
           and h.lane_id + 0 = lane
         offset 0)
       or _group_is_due(_groups_below.queue_id, g.key, lane, tail, clock))
+    -- No dead job blocks the group.
     and not exists (
       select from dead_job d
       where d.queue_id = _groups_below.queue_id and d.group_key = g.key and d.blocks
       offset 0)
   from (
-    select u.key, bool_or(u.due) as due, bool_or(u.holds) as holds
+    select u.key, bool_or(u.due) as due, bool_or(u.has_holder) as has_holder
     from (
-      select l.key, l.due, false as holds from line l where l.idx > 0
+      select l.key, l.due, false as has_holder from line_keys l where l.idx > 0
       union all
-      select l.key, false, true from holding l where l.idx > 0
+      select l.key, false, true from holder_keys l where l.idx > 0
     ) u
     group by u.key
     order by u.key desc
@@ -4523,6 +5345,7 @@ begin
   end if;
   if deleted.token > 0 or _has_side_rows(deleted) then
     perform _reset_side_rows(array[deleted.id], options => _has_side_rows(deleted));
+    delete from retry_state s where s.job_id = deleted.id;
   end if;
   return case when deleted.id is not null then _reset_steps(deleted) end;
 end
@@ -4843,9 +5666,11 @@ declare
   clock constant timestamptz := _now();
   watermark_id constant bigint := _key_cursor_id(queue_id);
   start timestamptz;
-  rest timestamptz;
+  first_remaining timestamptz;
   due tid[];
 begin
+  -- 1. Lock the due keys. Starting at a watermark avoids the dead index entries that an old
+  -- snapshot retains. `whole` ignores the watermark, in case the clock was set back.
   select k.head into start from _watermark(watermark_id) k;
   if whole or start is null or start > clock then
     start := '-infinity';
@@ -4858,19 +5683,26 @@ begin
     for update skip locked
   );
   if cardinality(due) > 0 then
+    -- 2. Delete them, except those without a window whose job is live. The update gives such a row
+    -- a new ctid, so the delete does not find it. `offset 0` keeps the lookup of each job by id.
     update dedup d
     set sweep_at = null
     where d.ctid = any (due)
       and d.until is null
       and exists (select from job j where j.id = d.job_id offset 0);
     delete from dedup d where d.ctid = any (due);
-    select x.sweep_at into rest
+
+    -- 3. Advance the watermark, but not past a due key that was locked or beyond the limit.
+    select x.sweep_at into first_remaining
     from dedup x
     where x.queue_id = _sweep_keys.queue_id and x.sweep_at between start and clock
     order by x.sweep_at
     limit 1;
     insert into mark (lane_id, head, head_id, tail, tail_id, made_at, sweep_at, busy)
-    values (watermark_id, coalesce(rest, clock), 0, coalesce(rest, clock), 0, clock, clock, false);
+    values (
+      watermark_id, coalesce(first_remaining, clock), 0, coalesce(first_remaining, clock), 0,
+      clock, clock, false);
+    -- Watermarks are appended instead of updated, so the old ones must be deleted.
     delete from mark k
     where k.ctid = any (array(
       select m.ctid
@@ -4970,14 +5802,17 @@ as $$
 #variable_conflict use_column
 declare
   clock constant timestamptz := _now();
-  others constant bigint[] := _require_live_jobs(depends_on);
+  dependencies constant bigint[] := _require_live_jobs(depends_on);
   lane bigint;
   wrong record;
   letter_id bigint;
 begin
+  -- 1. Check the dependencies. A parent waits for its children and can gain more at any time. To
+  -- rule out cycles even between concurrent transactions, a job may depend only on jobs of older
+  -- trees and on its older siblings.
   select j.id, o.id as on_id into wrong
   from job j
-  cross join lateral (select x.* from job x where x.id = any (others) offset 0) o
+  cross join lateral (select x.* from job x where x.id = any (dependencies) offset 0) o
   where j.id = any (ids)
     and coalesce(o.tree_id, o.id) >= coalesce(j.tree_id, j.id)
     and (o.parent_id = j.parent_id and o.id < j.id) is not true
@@ -4989,37 +5824,49 @@ begin
           format('job %s cannot depend on job %s', wrong.id, wrong.on_id)),
         hint = 'A child may depend only on older siblings and on jobs of older trees.';
   end if;
-  select j.id into letter_id from job j where j.id = any (others) and _is_dead_letter(j.payload);
+  select j.id into letter_id
+  from job j where j.id = any (dependencies) and _is_dead_letter(j.payload);
   if found then
     raise warning 'depends_on names a dead letter; the new job will not wait for its replayed job'
       using errcode = '01JQ1', detail = format('job %s', letter_id);
   end if;
+
+  -- 2. Flag the lanes, so that claims evaluate the links of their jobs.
   for lane in
     select distinct j.lane_id from job j where j.id = any (ids)
   loop
     perform _add_lane(lane, linked => true);
   end loop;
+
+  -- 3. Park the jobs on the dependency with the highest id, which is likely to end last. A job that
+  -- was enqueued as suspended has an infinite run_at, and stays suspended.
   update job j
   set linked = true,
     turn = case when j.run_at < 'infinity' then _turn_parked_dependency() else _turn_queued() end,
-    waits_for = case when j.run_at < 'infinity' then others[cardinality(others)] end,
+    waits_for = case when j.run_at < 'infinity' then dependencies[cardinality(dependencies)] end,
     resume_at = _time_to_resume(j, clock),
     run_at = 'infinity'
   where j.id = any (ids);
+
+  -- 4. Link each job to each dependency.
   insert into link (job_id, on_id, child, at_commit)
   select u.id, o.id, false,
+    -- Flagging a dependency now would block its heartbeats. Mark one link of each dependency
+    -- instead, so that a trigger flags the dependency at commit.
     case when u.id = ids[1] and not o.own_row and _defer_link_flag(o.id) then true end
   from (
     select a.id, exists (
         select from job j where j.id = a.id and _written_by_this_xact(j.xmin) offset 0) as own_row
-    from unnest(others) a (id)
+    from unnest(dependencies) a (id)
     offset 0
   ) o
   cross join unnest(ids) u (id);
   perform _flag_links_on_replica();
+
+  -- 5. Flag at once the dependencies that this transaction has written, whose locks it holds.
   perform _flag_linked(array(
     select j.id from job j
-    where j.id = any (others) and j.linked is null and _written_by_this_xact(j.xmin)));
+    where j.id = any (dependencies) and j.linked is null and _written_by_this_xact(j.xmin)));
 end
 $$;
 
@@ -5166,11 +6013,15 @@ as $$
 declare
   alive constant bigint[] := array(
     select j.id from job j where j.id = any (ids) order by j.id for no key update);
-  waiting constant bigint[] := array(
+  -- The jobs that have a child or dependency. They are sorted, so that width_bucket can find an id
+  -- by binary search.
+  to_evaluate constant bigint[] := array(
     select u.id
     from unnest(alive) u (id)
     where exists (
       select from link l where l.job_id = u.id and not _is_letter_link(l.child, l.outcome) offset 0)
+      -- A running parent that a wait woke early keeps children = 0, which _requeue_parents needs.
+      -- Unlike a job that gains its first child, it has a child from an older transaction.
       and not exists (
         select
         from (select j.id from job j
@@ -5185,16 +6036,24 @@ declare
     order by u.id);
   gone constant bigint[] := array(select unnest(ids) except select unnest(alive));
 begin
+  -- 1. Flag the live jobs. A job in to_evaluate gets a turn, which hides it from the plain claim,
+  -- and becomes unevaluated. A job without prerequisites counts as evaluated and keeps its position
+  -- in its group.
   update job j
   set linked = true,
-    turn = case when j.id = waiting[width_bucket(j.id, waiting)]
+    turn = case when j.id = to_evaluate[width_bucket(j.id, to_evaluate)]
       then coalesce(j.turn, _turn_queued()) else j.turn end,
-    children = case when j.id = waiting[width_bucket(j.id, waiting)] then null
+    children = case when j.id = to_evaluate[width_bucket(j.id, to_evaluate)] then null
       else coalesce(j.children, 0) end
   where j.id = any (alive)
+    -- Skip a row only if this transaction has written it and it is already flagged in that way.
+    -- Writing the others makes a deleter with an older snapshot fail instead of missing a link.
     and (j.linked and _written_by_this_xact(j.xmin)
-      and (j.id is distinct from waiting[width_bucket(j.id, waiting)]
+      and (j.id is distinct from to_evaluate[width_bucket(j.id, to_evaluate)]
         or j.turn is not null and j.children is null)) is not true;
+
+  -- 2. A job that has ended could not see the new links. If it failed, copy the outcome from its
+  -- tombstone (see table link). In either case, unpark its dependents.
   if cardinality(gone) > 0 then
     update link l
     set (outcome, error) = (
@@ -5206,6 +6065,8 @@ begin
       and exists (select from link t where t.job_id = _tombstone() and t.on_id = l.on_id offset 0);
     perform _unpark_dependents(gone);
   end if;
+
+  -- 3. Park the jobs that now have an unfinished prerequisite.
   perform _park_dependents(alive);
 end
 $$;
@@ -5299,16 +6160,19 @@ set jit = off
 as $$
 declare
   clock constant timestamptz := _now();
-  waiting bigint[];
-  others bigint[];
+  dependents bigint[];
+  prerequisites bigint[];
   items loose_end[];
 begin
-  select array_agg(j.id), array_agg(o.id) into waiting, others
+  -- 1. Lock the jobs, and pair each with one live prerequisite. The two arrays are parallel.
+  select array_agg(j.id), array_agg(prerequisite.id) into dependents, prerequisites
   from (
     select x.id, x.run_at, x.children
     from job x
     where x.id = any (ids)
       and x.linked
+      -- Only ready and scheduled jobs are parked. A job whose turn is null has no pending
+      -- prerequisites, and a suspended or held job has an infinite run_at.
       and not _is_parked(x.turn)
       and x.lease_until is null
       and x.run_at < 'infinity'
@@ -5320,33 +6184,50 @@ begin
     select x.id
     from link l
     join job x on x.id = l.on_id
-    where l.job_id = j.id and l.outcome is null and not (in_wait and l.child)
+    where l.job_id = j.id
+      and l.outcome is null
+      -- Do not park a job on a child while it is in a wait. Its signal or deadline could then not
+      -- wake it.
+      and not (in_wait and l.child)
+      -- Leave a job in a wait to _evaluate_deps if it is unevaluated and not due. Otherwise each
+      -- new child would read the links of all the others.
       and not (in_wait and j.run_at > clock and j.children is null)
+    -- The highest id is likely to end last, so a parent of 10,000 children is evaluated only a few
+    -- times. This is the order of the index link_of.
     order by l.job_id, -l.on_id
     limit 1
+    -- A locked prerequisite may be ending. If all are locked, the job is left for the next claim.
     for no key update of x skip locked
-  ) o;
-  if waiting is null then
+  ) prerequisite;
+  if dependents is null then
     return;
   end if;
-  -- Rewrite the flag, so that a deleter with an older snapshot fails instead of missing the job.
-  -- A job without prerequisites counts as evaluated and keeps its position in its group.
+
+  -- 2. Flag the prerequisites. A flag that another transaction has set is written again, so that a
+  -- deleter with an older snapshot fails instead of missing the parked job.
   update job j
   set linked = true,
+    -- A job that has no prerequisites of its own counts as evaluated, and so keeps its position in
+    -- its group.
     children = case when not exists (select from link l where l.job_id = j.id offset 0)
       then coalesce(j.children, 0) else j.children end
-  where j.id = any (others) and (j.linked is null or not _written_by_this_xact(j.xmin));
+  where j.id = any (prerequisites) and (j.linked is null or not _written_by_this_xact(j.xmin));
+
+  -- 3. Park the jobs. Each gives up its group slot, since its prerequisites may be in the same
+  -- group.
   -- test point: park dependents
-  with held as (
+  with parked as (
     update job j
     set turn = _turn_parked_dependency(),
-      waits_for = others[array_position(waiting, j.id)],
+      waits_for = prerequisites[array_position(dependents, j.id)],
       resume_at = _time_to_resume(j, clock),
       run_at = 'infinity'
-    where j.id = any (waiting)
+    where j.id = any (dependents)
     returning _cleanup_item(j.id, j.lane_id, null, j.group_key, j.awaited) as item
   )
-  select array_agg(h.item) filter (where (h.item).job_id > 0) into items from held h;
+  -- 4. Unpark the next job of each group in which an awaited job was parked. _cleanup_item returns
+  -- null for any other job.
+  select array_agg(p.item) filter (where (p.item).job_id > 0) into items from parked p;
   if items is not null then
     perform _unpark_group_jobs(items);
   end if;
@@ -6610,6 +7491,7 @@ declare
   parents bigint[] := array[]::bigint[];
   detail text;
   hint text;
+  misplaced_option text;
 begin
   if least(max_jobs, max_depth) < 0 or num_nulls(max_jobs, max_depth) > 0 then
     raise exception 'max_jobs and max_depth must not be null or negative'
@@ -6639,9 +7521,10 @@ begin
         using errcode = '22023', hint = hint,
           detail = concat_ws(': ', item.place, nullif(detail, ''));
     when others then
-      get stacked diagnostics detail = pg_exception_detail, hint = pg_exception_hint;
+      get stacked diagnostics detail = pg_exception_detail, hint = pg_exception_hint,
+        misplaced_option = column_name;
       raise exception '%', sqlerrm
-        using errcode = sqlstate, hint = hint,
+        using errcode = sqlstate, hint = hint, column = misplaced_option,
           detail = concat_ws(': ', item.place, nullif(detail, ''));
     end;
     parent_id := request.parent_id;
@@ -7912,6 +8795,8 @@ set jit = off
 set lock_timeout = '20 ms'
 as $$
 declare
+  -- Include the ticks of the next 50 ms, because claims may not run maintenance again for that
+  -- long.
   until constant timestamptz := _now() + interval '50 ms';
   due schedule;
   tried integer := 0;
@@ -7924,6 +8809,8 @@ declare
 begin
   n := least(n, allowed.n);
   enqueued := 0::bigint;
+  -- Only one branch returns rows. They are separate so that the generic plan of the first can look
+  -- up the queue in the index.
   for due in
     select * from (
       select s.*
@@ -7950,12 +8837,16 @@ begin
     tried := tried + 1;
     size := _json_bytes(due.payload)::bigint + coalesce(_json_bytes(due.headers), 0);
     begin
+      -- A schedule can have several due ticks. Allow those that fit into the remaining bytes and
+      -- one more, so that a payload larger than the budget is still enqueued.
       fired := _fire_schedule(
         due, until, least(n - enqueued, (allowed.bytes - spent) / size + 1)::integer);
       enqueued := enqueued + fired;
       spent := spent + fired * size;
     exception
     when lock_not_available then
+      -- An enqueue can wait for the dedup key of an uncommitted producer. Claims must not block, so
+      -- lock_timeout ends the wait and leaves the tick to the next call.
       blocked := blocked + 1;
     when others then
       get stacked diagnostics detail = pg_exception_detail;
@@ -7965,7 +8856,9 @@ begin
       where s.name = due.name;
     end;
   end loop;
+  -- A schedule that enqueued nothing has still cost work.
   perform _spend_budget('schedules', greatest(tried, enqueued), spent);
+  -- If n is 0, no schedule was examined. If all were blocked, a call at once would be blocked too.
   unfinished := n = 0
     or (greatest(tried, enqueued) >= n or spent >= allowed.bytes) and blocked < tried;
 end
@@ -8139,6 +9032,7 @@ begin
     format('Start a worker with --prune-schedules, or run: '
       'select %I.unschedule(%L);', current_schema(), s.name)
   from schedule s
+  -- Equal times mean that no direct call of schedule has changed it since its declaration.
   join schedule_owner o on o.schedule = s.name and o.changed_at = s.changed_at
   where o.state = 'undeclared';
 
@@ -8152,6 +9046,8 @@ begin
       'select %I.unschedule(%L);', current_schema(), s.name)
   from schedule s
   join schedule_owner o on o.schedule = s.name and o.changed_at <> s.changed_at
+  -- A pruned schedule that returns during a rollout may come from an old worker. One that is
+  -- created later is not reported.
   where o.state <> 'pruned' or s.changed_at < o.changed_at + _rollout_period();
 
   return query
@@ -8348,7 +9244,7 @@ begin
   perform _check_schedule_runs(updated, clock);
 
   loop
-    delete from schedule s where s.name = schedule.name collate "C" returning s.* into before;
+    select * into before from schedule s where s.name = schedule.name collate "C" for update;
     delete from pruned_pause p where p.schedule = updated.name;
     if found and before.name is null then
       raise warning 'schedule "%" is paused, as it was when it was pruned', name
@@ -8370,13 +9266,24 @@ begin
     updated.due_at := updated.tick_at;
     updated.last_error := null;
     updated.changed_at := clock;
-    insert into schedule values (updated.*) on conflict do nothing;
+    if before.name is null then
+      insert into schedule values (updated.*) on conflict do nothing;
+    else
+      -- The trigger schedule_edited takes an update that keeps tick_at for an edit of the view.
+      update schedule s set tick_at = '-infinity' where s.name = updated.name;
+      update schedule s
+      set (name, queue, cron, times, every, timezone, misfire, misfire_window, overlap, priority,
+        max_attempts, visibility_timeout, expires_in, retry_backoff, retry_factor, retry_delay,
+        retry_max_delay, retry_jitter, group_key, dedup_key, headers, payload, changed_at, paused,
+        tick_at, due_at, last_run_at, last_job_id, last_skip_at, last_error) = row(updated.*)
+      where s.name = updated.name;
+    end if;
     exit when found;
   end loop;
   delete from schedule_option o where o.schedule = updated.name;
   insert into schedule_option select name, options where options is not null;
   if updated.tick_at < clock + interval '1 minute' then
-    perform _notify_if_idle(target.id);
+    perform _notify_of_jobs(target.id, can_start => updated.tick_at <= clock);
   end if;
   return true;
 end
@@ -8546,7 +9453,10 @@ begin
     t.keep_done, group_key, headers, payload
   from unnest(targets) t;
   if run_at < clock + interval '1 minute' then
-    perform _notify_if_idle(t.id) from unnest(targets) t;
+    perform _notify_of_jobs(t.id,
+      can_start => run_at <= clock, is_blocked => _is_held_back(t, group_key))
+    from unnest(targets) t
+    where not _no_idle_consumer(t.id);
   end if;
   return cardinality(targets)::bigint;
 end
@@ -8674,46 +9584,11 @@ set jit = off
 as $$
 declare
   ids bigint[];
-  target bigint;
   missing bigint;
 begin
-  if num_nonnulls(dead_ids, queue) <> 1 then
-    raise exception 'exactly one of dead_ids and queue is required' using errcode = '22023';
-  end if;
-  if exists (select from unnest(dead_ids) u (id) where u.id is null) then
-    raise exception 'dead_ids must not contain nulls' using errcode = '22023';
-  end if;
-  if n < 0 then
-    raise exception 'n must not be negative'
-      using errcode = '22023', detail = format('n = %s', n);
-  end if;
-  if n is not null and queue is null then
-    raise exception 'n is not allowed with dead_ids' using errcode = '22023';
-  end if;
+  perform _check_dead_selection(dead_ids, queue, n);
   if queue is not null then
-    target := (_queue_ids(queue))[1];
-    if target is null then
-      perform _find_queue(queue);
-    end if;
-    select coalesce(array_agg(x.id order by x.id), '{}') into ids
-    from (
-      select d.id
-      from dead_job d
-      where d.queue_id = target
-      order by d.dead_at
-      limit n
-      for update skip locked
-    ) x;
-    -- Dead letters are live jobs, so a caller that means them gets nothing.
-    if ids = '{}' and n is distinct from 0 then
-      perform _warn_of_dead_letters(target);
-      if exists (select from _scan_dead_letters(target, 1) l where l.origin is not null) then
-        raise warning 'queue "%" holds dead letters, which are not dead jobs', queue
-          using errcode = '01JQ1',
-            hint = 'Call redrive_queue to replay them, or change_jobs to cancel them.';
-      end if;
-    end if;
-    return ids;
+    return _lock_oldest_dead_jobs(queue, n, skipped => '{}');
   end if;
   select coalesce(array_agg(x.id), '{}') into ids
   from (
@@ -8843,11 +9718,22 @@ begin
   perform _check_caller('redrive');
   perform _check_bulk_caller() where dead_ids is null;
   perform _check_not_null('dry_run', dry_run);
-  members := _lock_dead_members(_dead_tree_ids(orphans => true,
-    ids => array(select d.id from dead_job d where d.id = any (dead_ids))));
-  ids := _lock_dead_jobs(dead_ids, queue, n);
-  if queue is not null then
+  perform _check_dead_selection(dead_ids, queue, n);
+  if queue is null then
+    members := _lock_dead_members(_dead_tree_ids(orphans => true,
+      ids => array(select d.id from dead_job d where d.id = any (dead_ids))));
+    perform _lock_dead_jobs(dead_ids, queue => null, n => null);
+  else
+    -- Orphans stay the oldest jobs, so they would use up n in every call.
+    ids := _lock_oldest_dead_jobs(queue, n, skipped => _oldest_orphans(queue, n));
     members := _lock_dead_trees(ids);
+    -- A caller that redrives in batches takes an empty result for the end.
+    if members = '{}' and n > 0 and cardinality(ids) = n then
+      raise warning 'no job was redriven, but queue "%" may have later dead jobs', queue
+        using errcode = '01JQ1',
+          detail = 'the selected jobs belong to trees that are locked or whose parent has ended',
+          hint = 'Omit n, or discard the dead jobs that cannot return.';
+    end if;
   end if;
   members := _without_obstacles(
     members, array(select d.id from dead_job d where d.id = any (members)));
@@ -8922,6 +9808,13 @@ begin
     end if;
   end if;
   members := _without_obstacles(_lock_dead_trees(selected), selected);
+  -- A caller that replays in batches takes an empty result for the end.
+  if members = '{}' and n > 0 and cardinality(selected) = n then
+    raise warning 'no dead letter was replayed, but queue "%" may have later ones', target.name
+      using errcode = '01JQ1',
+        detail = 'the selected dead letters belong to trees that another transaction has locked',
+        hint = 'Omit n, or repeat the call later.';
+  end if;
   return query
   select row_number() over (order by s.place, r.letter_id), r.letter_id, r.queue,
     case when not dry_run then r.job_id end
@@ -9076,6 +9969,7 @@ begin
   restored := _reenter_job(
     restored, 'restore', _register_producer(restored.lane_id), settings.expires_in);
   perform _reset_side_rows(array[ended.id], options => false);
+  delete from retry_state s where s.job_id = ended.id;
   perform _add_lane(restored.lane_id, restored.group_key is not null, has_links and suspended);
   -- Release 0001 stored no restore_data.
   if ended.restore_data is null then
@@ -9392,6 +10286,10 @@ begin
     -- The next claim recomputes the usage. A locked row is being replaced by an open claim.
     delete from throttle t where t.ctid = any (array(
       select x.ctid from throttle x where x.queue_id = updated.id for update skip locked));
+    -- Idle consumers sleep until the time that the old limits allowed.
+    if coalesce(before.max_running, before.rate_limit) is not null then
+      perform _notify_if_idle(updated.id);
+    end if;
   end if;
   if updated.group_limit > before.group_limit then
     -- Later claims unpark any jobs beyond the first batch.
@@ -9525,6 +10423,7 @@ begin
   perform _warn_of_capped_delay(created, retry_delay, retry_max_delay);
   insert into lane (id) values (_lane_id(created.id));
   perform _set_queue_options(created.id, options, '{}');
+  perform _notify_queue_change(created, dropped => false);
   return true;
 end
 $$;
@@ -9630,6 +10529,7 @@ begin
   perform _warn_of_follow_up_queue(m.queue, m.named_by)
   from _missing_follow_up_queues(10000) m
   where m.queue = target.name;
+  perform _notify_queue_change(target, dropped => true);
   return dropped;
 end
 $$;
@@ -10435,18 +11335,23 @@ declare
   first_lane bigint;
   last_lane bigint;
   ids bigint[] := '{}'::bigint[];
+  -- One range of run_at covers all the states, so the caller must still test each job. Running jobs
+  -- share the range of ready jobs, because no index may contain the lease.
   earliest constant timestamptz := case when states <question mark>| '{ready,running,retrying}' then '-infinity'
     when states <question mark>| '{scheduled,sleeping,awaiting_signal}' then _now() else 'infinity' end;
   latest constant timestamptz := case when states <question mark>| '{waiting,suspended}' then 'infinity'
     when states <question mark> 'scheduled' or states <question mark>| _substate_names() then '294276-01-01 UTC'
     else _now() end;
 begin
+  -- Each queue that has had the name is one range of lanes. Without a name, one range has them all.
   for first_lane, last_lane in
     select _first_lane(q.id), _last_lane(q.id) from unnest(queue_ids) q (id)
     union all
     select 1, 9223372036854775807 where filter ->> 'queue' is null
   loop
     ids := ids || array(
+      -- Find the lanes with one probe of job_claim each, since a dropped queue can have jobs but no
+      -- row in lane.
       with recursive lanes (id) as (
         (
           select j.lane_id from job j
@@ -10462,6 +11367,7 @@ begin
       )
       select x.id
       from lanes l
+      -- `offset 0` keeps one index range for each lane.
       cross join lateral (
         select j.id from job j
         where j.lane_id = l.id and j.lane_id > 0 and j.run_at between earliest and latest
@@ -10817,7 +11723,7 @@ as $$
 declare
   target constant queue := _find_queue(queue_stats.queue);
   clock constant timestamptz := _now();
-  limited constant boolean := (select * from _has_group_limits(target.id));
+  has_group_limits constant boolean := (select * from _has_group_limits(target.id));
   lane bigint;
   tail timestamptz;
   counts record;
@@ -10835,7 +11741,11 @@ begin
   stats.suspended := 0;
   stats.running := 0;
   stats.exact := true;
+
+  -- Count the live jobs in three ranges of run_at in each lane.
   for lane, tail in select l.id, l.tail from _queue_lanes(target.id, clock) l loop
+    -- 1. Due jobs are running or ready. Running jobs lie between the tail watermark and the ready
+    -- jobs, so the first `bound` rows include them all unless more than that are running.
     select count(*) as total, count(x.since) filter (where x.free) as ready,
       min(x.since) filter (where x.free) as oldest
     into counts
@@ -10845,7 +11755,8 @@ begin
       from _first_jobs(lane, tail, clock, bound) j
     ) x;
     stats.running := stats.running + counts.total - counts.ready;
-    if limited then
+    -- The due jobs of a held group count as waiting. Finding them takes a second scan.
+    if has_group_limits then
       due := _ready_in_lane(target, lane, counts.ready, clock);
       stats.ready := stats.ready + due.ready;
       stats.waiting := stats.waiting + due.held;
@@ -10856,14 +11767,16 @@ begin
     end if;
     stats.exact := stats.exact and counts.total < bound;
 
+    -- 2. Future jobs are scheduled, except that those which _hold_group postponed are waiting.
     select count(*) as total into counts
     from (
       select from job j
       where j.lane_id = lane and j.lane_id > 0 and j.run_at > clock and j.run_at < 'infinity'
       limit bound
     ) x;
-    if limited then
+    if has_group_limits then
       select count(*) into postponed
+      -- The bounds are inclusive, so a date in the last valid year excludes infinity.
       from _first_jobs(lane, clock + interval '1 microsecond', '294276-01-01Z', bound) x
       where x.group_key is not null
         and (select * from _is_postponed(target.id, x.group_key, x.run_at, x.id));
@@ -10872,6 +11785,7 @@ begin
     stats.waiting := stats.waiting + postponed;
     stats.exact := stats.exact and counts.total < bound;
 
+    -- 3. Jobs at infinity are waiting if they are parked, and otherwise suspended.
     select count(*) as total, count(*) filter (where _is_parked(x.turn)) as waiting into counts
     from _first_jobs(lane, 'infinity', 'infinity', bound) x;
     stats.waiting := stats.waiting + counts.waiting;
@@ -10879,6 +11793,8 @@ begin
     stats.exact := stats.exact and counts.total < bound;
   end loop;
 
+  -- Count the dead jobs, latest first, so that the bound omits old ones. As in the view dead_jobs,
+  -- they include the jobs of dropped queues that had the same name.
   select count(*), count(*) filter (where x.dead_at > clock - interval '1 minute')
   into stats.dead, stats.dead_last_minute
   from (
@@ -10889,6 +11805,7 @@ begin
     ) d
     limit bound
   ) x;
+  -- A queue without keep_done has no complete history, so done_last_minute stays null.
   if target.keep_done is not null then
     select count(*) into stats.done_last_minute
     from (
@@ -10911,7 +11828,7 @@ security definer
 set search_path from current
 as $$
 begin
-  return '0006';
+  return '0007';
 end
 $$;
 
@@ -11167,6 +12084,8 @@ begin
   end if;
   first_minute := this_minute - _fixed_interval(period) + interval '1 minute';
   return query
+  -- 1. Combine the rows that concurrent writers added for one queue and minute. Counts add up, but
+  -- a backlog is a sample, so the total is the sum of each queue's largest.
   with per_queue as (
     select g.minute, sum(m.completed) as completed, sum(m.retried) as retried, sum(m.dead) as dead,
       sum(max(m.backlog)) over (partition by g.minute) as total_backlog,
@@ -11174,7 +12093,10 @@ begin
       sum(m.waits) as waits, sum(m.wait_seconds) as waited, max(m.max_wait_seconds) as max_wait,
       sum(m.runs) as runs, sum(m.run_seconds) as ran, max(m.max_run_seconds) as max_run
     from generate_series(first_minute, this_minute, '1 minute') g (minute)
+    -- The outer join keeps the minutes without rows. `offset 0` keeps index lookups for each
+    -- minute.
     left join lateral (
+      -- The row of queue 0 makes the backlog of a sampled minute 0 instead of null.
       select * from queue_minute r where r.minute = g.minute and r.queue_id = 0
       union all
       select * from queue_minute r
@@ -11184,6 +12106,7 @@ begin
     ) m on true
     group by g.minute, m.queue_id
   )
+  -- 2. Combine the queues and minutes of each step.
   select date_bin(_fixed_interval(step), p.minute, first_minute),
     coalesce(sum(p.completed), 0)::bigint,
     coalesce(sum(p.retried), 0)::bigint,
@@ -11313,8 +12236,20 @@ declare
   known_roles constant oid[] := array(
     select a.grantee from pg_namespace n, aclexplode(n.nspacl) a
     where n.nspname = current_schema());
+  creator text;
   statement text;
 begin
+  -- This is the one privilege that a role loses although it also applies to other objects.
+  for creator in
+    select case x.grantee when 0 then 'PUBLIC' else format('role %s', x.grantee::regrole) end
+    from pg_namespace n, aclexplode(n.nspacl) x
+    where n.nspname = current_schema() and x.privilege_type = 'CREATE' and x.grantee <> n.nspowner
+  loop
+    raise warning '% loses CREATE on schema %', creator, quote_ident(current_schema())
+      using errcode = '01JQ1',
+        detail = 'its objects could gain the privileges of the queue''s functions',
+        hint = 'If it must create objects there, give the queue a schema of its own.';
+  end loop;
   for statement in
     select format('revoke %s on %s from %s cascade', x.privilege, x.object,
       case x.grantee when 0 then 'public' else x.grantee::regrole::text end)
@@ -11351,10 +12286,15 @@ stable
 set search_path from current
 set quote_all_identifiers = off
 as $$
-  select c.capability, c.name, format('function %s', p.oid::regprocedure), 'EXECUTE'
+  with functions as materialized (
+    select split_part(o.name, '(', 1) as name, to_regprocedure(o.name) as id
+    from _own_objects() o
+    where o.kind = 'function' and not starts_with(o.name, '_') or o.name = '_now()'
+  )
+  select c.capability, c.name, format('function %s', f.id), 'EXECUTE'
   from _capabilities() c
-  join pg_proc p on p.oid = to_regproc(quote_ident(c.name))
-  where c.kind = 'function'
+  join functions f on f.name = c.name
+  where c.kind = 'function' and f.id is not null
   union all
   select c.capability, c.name, format('table %I', c.name), 'SELECT'
   from _capabilities() c
@@ -11394,36 +12334,31 @@ language sql
 stable
 set search_path from current
 set quote_all_identifiers = off
-set enable_seqscan = on
 set jit = off
 as $$
-  with blanket as materialized (
+  with functions as materialized (select * from _schema_functions() f where f.is_own),
+  blanket as materialized (
     select b.grantee
-    from pg_proc p
-    cross join lateral aclexplode(p.proacl) b
-    where p.pronamespace = to_regnamespace(quote_ident(current_schema()))
-      and p.proname ~ '^_'
-      and p.proname <> '_now'
+    from functions f
+    cross join lateral aclexplode(f.acl) b
+    where f.name ~ '^_' and f.name <> '_now'
   )
   select x.grantee, o.object, x.privilege_type,
     x.privilege_type = o.read_privilege
       and not (x.privilege_type = 'EXECUTE' and (x.grantee = 0 or x.grantee in (table blanket)))
-  from pg_namespace n
-  cross join lateral (
-    select format('function %s', p.oid::regprocedure), p.proowner,
-      coalesce(p.proacl, acldefault('f', p.proowner)),
-      case when p.proname in (select c.name from _capabilities() c where c.capability = 'observer')
+  from (
+    select f.object, f.owner, f.acl,
+      case when f.name in (select c.name from _capabilities() c where c.capability = 'observer')
         then 'EXECUTE' else '' end
-    from pg_proc p where p.pronamespace = n.oid
+    from functions f
     union all
-    select format('%s %I', case c.relkind when 'S' then 'sequence' else 'table' end, c.relname),
-      c.relowner, c.relacl, 'SELECT'
-    from pg_class c where c.relnamespace = n.oid and c.relkind in ('r', 'p', 'v', 'S')
+    select r.object, r.owner, r.acl, 'SELECT' from _schema_relations() r where r.is_own
     union all
     select format('schema %I', n.nspname), n.nspowner, n.nspacl, 'USAGE'
+    from pg_namespace n where n.nspname = current_schema()
   ) o (object, owner, acl, read_privilege)
   cross join lateral aclexplode(o.acl) x
-  where n.nspname = current_schema() and x.grantee <> o.owner
+  where x.grantee <> o.owner
 $$;
 
 create or replace function _is_subscriber()
@@ -11456,8 +12391,8 @@ begin
       and not (reads_tables and p.privilege = 'SELECT')
     order by p.privilege = 'USAGE'
   loop
-    continue when unused.privilege = 'USAGE' and exists (
-      select from _granted_privileges() g where g.grantee = role and g.object <> unused.object);
+    continue when unused.privilege = 'USAGE' and (_has_other_privileges(role) or exists (
+      select from _granted_privileges() g where g.grantee = role and g.object <> unused.object));
     execute format('revoke %s on %s from %s cascade', unused.privilege, unused.object, role);
   end loop;
 end
@@ -11588,6 +12523,19 @@ begin
   end if;
   if action = 'replay' then
     -- The group and the headers of the job that died are in the payload of its dead letter.
+    if jsonb_typeof(filter #> '{payload_has,headers}') = 'object'
+      and jsonb_typeof(filter -> 'headers_has') = 'object'
+    then
+      -- Both keys have conditions on the headers, and all of them apply.
+      filter := jsonb_set(filter, '{payload_has,headers}',
+        (filter -> 'headers_has') || (filter #> '{payload_has,headers}'));
+    end if;
+    if not filter #> '{payload_has,group_key}' @> (filter -> 'group_key')
+      or not filter #> '{payload_has,headers}' @> (filter -> 'headers_has')
+    then
+      raise exception 'payload_has must not give other values for group_key or headers_has'
+        using errcode = '22023', hint = 'Give each condition in only one filter key.';
+    end if;
     filter := filter - '{group_key,headers_has}'::text[] || jsonb_build_object('payload_has',
       (select jsonb_object_agg(k.name, k.value)
         from (
@@ -11888,6 +12836,7 @@ declare
   limits record;
   ahead bigint[];
 begin
+  -- 1. Report the reasons that stop the whole group.
   return query
   select 'blocked group',
     format('dead job %s blocks the group until it is redriven, discarded or unblocked', d.id),
@@ -11903,6 +12852,8 @@ begin
         else 'the group is paused' end,
       null::bigint, nullif(limits.paused_until, 'infinity');
   end if;
+  -- held_until is the later of the ends of the pause and of the exhausted rate. The rate is no
+  -- reason if the pause outlasts it.
   if limits.held_until is distinct from limits.paused_until then
     return query select 'group rate limit',
       format('the group has reached its rate limit of %s per %s',
@@ -11913,10 +12864,13 @@ begin
     return;
   end if;
 
+  -- 2. Find the jobs that have the group's slots or will get them next. Jobs with unmet
+  -- prerequisites do not count, because a claim parks them first.
   ahead := array(
-    select m.id
+    select candidate.id
     from (
-      select j.id, j.lease_until is not null as leased, _has_started(j.token) as begun,
+      -- The slot holders. One that is running or not due counts whatever its prerequisites.
+      select j.id, j.lease_until is not null as leased, _has_started(j.token) as started,
         coalesce(j.resume_at, j.run_at) as due
       from job j
       where _queue_of(j.lane_id) = target.id
@@ -11927,6 +12881,7 @@ begin
           or not _needs_evaluation(j.linked, j.children)
           or not exists (select from _explain_links(j.id, j.waits_for, j.on_dead)))
       union all
+      -- The first jobs in each other state. Only queued jobs are known to lie above the tail.
       select first.id, false,
         _has_started(first.token) and state.turn <> _turn_parked_group(), first.due
       from (
@@ -11944,17 +12899,22 @@ begin
             and j.turn <> _turn_holds_slot()
             and coalesce(j.resume_at, j.run_at) between state.since and clock
           order by due, j.id
+          -- The conditions below can skip up to 1,000 jobs, which bounds the cost of the call.
           limit limits.slots + 1000
         ) x
+        -- A queued job that is suspended or not due takes no slot. An expired job takes one only if
+        -- its death will block the group.
         where (x.turn <> _turn_queued() or x.run_at <= clock)
           and (x.expires_at is null or x.expires_at > clock or target.dead_group = 'block')
           and (not _needs_evaluation(x.linked, x.children)
             or not exists (select from _explain_links(x.id, x.waits_for, x.on_dead)))
         limit limits.slots
       ) first
-    ) m
-    order by m.leased desc, m.begun desc, m.due, m.id
+    ) candidate
+    order by candidate.leased desc, candidate.started desc, candidate.due, candidate.id
     limit limits.slots);
+
+  -- 3. The job waits for its group if other jobs take all slots.
   if cardinality(ahead) = limits.slots and subject.id <> all (ahead) then
     return query select 'group',
       format('job %s is ahead in the group, and group_limit is %s%s', ahead[1], limits.slots,
@@ -12026,6 +12986,8 @@ declare
   scanned integer := 0;
 begin
   for edge in
+    -- The link to waits_for comes first, because the limit below could omit it. Both queries negate
+    -- on_id to match the index link_of.
     select l.on_id, l.child, l.outcome
     from link l where l.job_id = _explain_links.job_id and -l.on_id = -waits_for
     union all
@@ -12035,11 +12997,14 @@ begin
     )
   loop
     scanned := scanned + 1;
+    -- A live prerequisite takes precedence, because on_dead applies only after all have ended. The
+    -- link of an acked dependency has no outcome either, so look for the job.
     if edge.outcome is null and exists (select from job j where j.id = edge.on_id) then
       return query select case when edge.child then 'children' else 'dependency' end,
         format('job %s must end first', edge.on_id), edge.on_id, null::timestamptz;
       return;
     elsif edge.outcome <> 'acked' and coalesce(on_dead <> 'run', not edge.child) then
+      -- The failure matters unless on_dead is run, which is the default for a child.
       failed_id := coalesce(failed_id, edge.on_id);
     end if;
   end loop;
@@ -12047,8 +13012,10 @@ begin
     return query select 'failed dependency',
       format('job %s did not succeed, so %s (%s)', failed_id,
         case
+          -- A job that is already held has the failed prerequisite in waits_for.
           when on_dead is distinct from 'hold' and waits_for is distinct from failed_id
             then 'a claim will cancel this job'
+          -- Mention a redrive only if the failed job is still stored or has a dead letter.
           when exists (select from _stored_job(failed_id, _now())) or exists (
             select from link l
             where l.on_id = failed_id and l.on_id > 0 and _is_letter_link(l.child, l.outcome))
@@ -12058,6 +13025,7 @@ begin
         split_part(_failure_of(job_id, failed_id), e'\n', 1)),
       failed_id, null::timestamptz;
   elsif scanned > 1000 then
+    -- The links that were not read may include an unmet prerequisite.
     return query select 'unchecked',
       'a claim must check the job''s children and dependencies, of which there are 1000 or more',
       null::bigint, null::timestamptz;
@@ -12200,7 +13168,7 @@ set enable_bitmapscan = off
 set jit = off
 as $$
 declare
-  nodes bigint[] := array[job_id];
+  reached bigint[] := array[job_id];
   edges job_link[] := '{}'::job_link[];
   edge job_link;
 begin
@@ -12209,36 +13177,41 @@ begin
     raise exception 'n must be between 1 and 1000'
       using errcode = '22023', detail = format('n = %s', n);
   end if;
+  -- Each pass adds the links of one job, and appends the jobs at their other ends to `reached`.
   for i in 1..n loop
-    exit when i > cardinality(nodes) or cardinality(edges) = n;
+    exit when i > cardinality(reached) or cardinality(edges) = n;
     for edge in
       select e.job_id, e.on_id, case when e.child then 'child' else 'dependency' end
       from (
         (
+          -- The parent and the dependents. Tombstones and the links of dead letters are internal.
           select l.job_id, l.on_id, l.child, row_number() over (order by l.job_id) as rank
           from link l
-          where l.on_id = nodes[i] and l.on_id > 0 and l.job_id <> _tombstone()
+          where l.on_id = reached[i] and l.on_id > 0 and l.job_id <> _tombstone()
             and not _is_letter_link(l.child, l.outcome)
           order by l.job_id
           limit n
         )
         union all
         (
+          -- The children and the dependencies.
           select l.job_id, l.on_id, l.child, row_number() over (order by -l.on_id)
           from link l
-          where l.job_id = nodes[i] and l.job_id <> _tombstone()
+          where l.job_id = reached[i] and l.job_id <> _tombstone()
             and not _is_letter_link(l.child, l.outcome)
           order by -l.on_id
           limit n
         )
       ) e
-      where not array[e.job_id, e.on_id] && nodes[1:i - 1]
+      -- An earlier pass has added the links to the jobs before this one.
+      where not array[e.job_id, e.on_id] && reached[1:i - 1]
+      -- Alternate between the two directions, so that many children cannot displace the parent.
       order by e.rank, e.job_id
       limit n - cardinality(edges)
     loop
       edges := edges || edge;
-      nodes := nodes
-        || array(select u from unnest(array[edge.job_id, edge.waits_for]) u where u <> all (nodes));
+      reached := reached || array(
+        select u from unnest(array[edge.job_id, edge.waits_for]) u where u <> all (reached));
     end loop;
   end loop;
   return query select * from unnest(edges);
@@ -12436,7 +13409,8 @@ as $$
           'job_retention', 'dead_purge', 'dead_scan', 'failure_hook', 'follow_up', 'crash_count',
           'mark', 'mark_seq_seq', 'throttle', 'throttle_seq_seq', 'replacement',
           'replacement_seq_seq', 'attempt_start', 'custom_lease', 'group_throttle',
-          'postponed_job', 'job_step', 'job_wait', 'step_failure']),
+          'passed_producer', 'postponed_job', 'job_step', 'job_wait', 'step_failure',
+          'stopping_lease', 'retry_state']),
         ('logged', array[
           'queue', 'queue_id_seq', 'queue_version_seq', 'queue_option', 'lane', 'schedule',
           'schedule_declaration', 'schedule_owner', 'moved_jobs', 'remote_subscription',
@@ -12661,6 +13635,11 @@ begin
   from import_line l, jsonb_populate_record(null::step_failure, l.fields) r
   where l.type = 'step_failure';
 
+  insert into retry_state (job_id, sweep_at, retries, failures, state)
+  select _imported_id(r.job_id), _now(), r.retries, r.failures, l.fields -> 'state'
+  from import_line l, jsonb_populate_record(null::retry_state, l.fields - 'state') r
+  where l.type = 'retry_state';
+
   insert into link (job_id, on_id, child, outcome, error, result)
   select _imported_id(r.job_id), _imported_id(r.on_id), r.child, r.outcome, r.error,
     l.fields -> 'result'
@@ -12751,7 +13730,8 @@ begin
   join (
     values ('queue', '{version}'::text[]), ('link', '{job_id,on_id}'), ('error', '{job_id,number}'),
       ('step_failure', '{job_id,depth,name}'), ('external_id', '{queue,external_id}'),
-      ('group_setting', '{queue,group_key}'), ('group_starts', '{queue,group_key}')
+      ('group_setting', '{queue,group_key}'), ('group_starts', '{queue,group_key}'),
+      ('retry_state', '{job_id}')
   ) k (type, key) on k.type = l.type
   group by l.type, l.fields ->> k.key[1], l.fields ->> k.key[2], l.fields ->> k.key[3]
   having count(*) > 1
@@ -12811,6 +13791,7 @@ declare
   j job;
   t group_throttle;
   f step_failure;
+  r retry_state;
   invalid text;
 begin
   if fields - known <> '{}' then
@@ -12909,6 +13890,12 @@ begin
         or f.max_attempts < 1 or not isfinite(f.failed_at) or f.is_followed and not f.is_final
       then
         raise exception 'a field of the failure has an invalid value' using errcode = '22023';
+      end if;
+    when 'retry_state' then
+      r := jsonb_populate_record(r, given - 'state');
+      -- The upper limit leaves room for adding the job's attempts.
+      if r.failures not between 0 and least(r.retries, 1000000000) then
+        raise exception 'a field of the retry state has an invalid value' using errcode = '22023';
       end if;
     when 'unpark' then
       perform jsonb_populate_record(null::passed_over, given);
@@ -13106,6 +14093,13 @@ begin
   from _exported_jobs(queue_ids, clock) x
   cross join lateral (select * from step_failure k where k.job_id = x.id offset 0) f
   order by f.job_id, f.depth, f.name;
+
+  return query
+  select (_to_record('retry_state', null, to_jsonb(s) - '{sweep_at,state}'::text[])
+    || _json_field('state', s.state))::text
+  from _exported_jobs(queue_ids, clock) x
+  cross join lateral (select * from retry_state k where k.job_id = x.id offset 0) s
+  order by s.job_id;
 
   -- A dead letter brings the links of the job that died.
   return query
@@ -13356,6 +14350,10 @@ begin
     returning id, current
   )
   insert into lane (id) select _lane_id(i.id) from inserted i where i.current;
+  perform _notify_queue_change(q, dropped => false)
+  from import_id i
+  cross join lateral (select * from queue v where v.id = i.new_id and v.current offset 0) q
+  where i.kind = 'queue' and q.id <> all (existing);
   insert into given_retry_limit
   select _imported_id((l.fields ->> 'version')::bigint, 'settings')
   from import_line l
@@ -13423,6 +14421,7 @@ begin
       ('failure_hook', 'failure_hook', '{}'),
       ('step', 'job_step', '{name}'),
       ('step_failure', 'step_failure', '{name}'),
+      ('retry_state', 'retry_state', '{}'),
       ('link', 'link', '{}'),
       ('dedup_key', 'dedup', '{queue}'),
       ('external_id', null, '{queue,external_id,job_id}'),
@@ -13679,7 +14678,10 @@ begin
             (select m.head from _watermark(_key_cursor_id(q.id)) m where m.head <= clock),
             '-infinity')
         union all
-        select from passed_over p where p.queue_id = q.id));
+        select from passed_over p where p.queue_id = q.id
+        union all
+        select from passed_producer p
+        where p.lane_id between _first_lane(q.id) and _last_lane(q.id)));
 end
 $$;
 
@@ -13728,8 +14730,10 @@ as $$
 #variable_conflict use_column
 declare
   clock constant timestamptz := _now();
-  most constant integer := 1000;
+  max_counted constant integer := 1000;
 begin
+  -- 1. Open producers. A lane's tail watermark stops at its oldest job or at an open producer. If
+  -- the tail is a minute old and no job is there, report the sessions that hold the lane's lock.
   return query
   select 'warning', 'open producer', format('queue "%s"', q.name),
     format('priority %s, since %s, pids %s', _priority_of(l.id), m.tail, p.pids),
@@ -13748,6 +14752,7 @@ begin
     where k.locktype = 'advisory'
       and k.objsubid = 1
       and k.mode = 'ShareLock'
+      -- pg_locks splits a bigint key into two columns. Lane 0 stands for all lanes.
       and (k.classid::bigint << 32) | k.objid::bigint in (_lane_lock_key(l.id), _lane_lock_key(0))
       and k.database = (select d.oid from pg_database d where d.datname = current_database())
   ) p
@@ -13755,20 +14760,22 @@ begin
     and j.id is null
     and p.pids is not null;
 
+  -- 2. Expired leases and backlogs. One scan of the first due jobs of each lane finds both.
   return query
   with late as materialized (
     select q.id, q.name, _is_paused(q.id, q.paused) as paused, due.*
     from queue q
     cross join lateral (
       select min(x.lease_until) as lease_until, sum(x.ready)::bigint as ready,
-        max(x.total) < most as exact, clock - min(x.since) as oldest_ready
+        max(x.total) < max_counted as exact, clock - min(x.since) as oldest_ready
       from _queue_lanes(q.id, clock) l
       cross join lateral (
         select count(*) as total, min(j.lease_until) as lease_until,
           count(*) filter (where j.since <= clock) as ready, min(j.since) as since
         from (
+          -- A job with a lease counts as ready from the end of that lease.
           select r.lease_until, coalesce(r.lease_until, r.run_at) as since
-          from _first_jobs(l.id, l.tail, clock, most) r
+          from _first_jobs(l.id, l.tail, clock, max_counted) r
         ) j
       ) x
     ) due
@@ -13794,10 +14801,13 @@ begin
         'Check that workers are running, add workers, or claim larger batches.')) end
   from late q
   cross join lateral (select * from _has_group_limits(q.id) offset 0) g (limited)
+  -- The scan counts the jobs of held groups as ready. queue_stats omits them but scans again, so
+  -- only a queue with group limits calls it.
   cross join lateral (
     select q.ready, q.exact, q.oldest_ready where not g.limited
     union all
-    select x.ready, x.exact, x.oldest_ready from queue_stats(q.name, most) x where g.limited
+    select x.ready, x.exact, x.oldest_ready
+    from queue_stats(q.name, max_counted) x where g.limited
     offset 0
   ) s
   where s.oldest_ready > interval '5 minutes'
@@ -14087,12 +15097,19 @@ as $$
 #variable_conflict use_column
 declare
   clock constant timestamptz := _now();
+  -- With defer_maintenance, the session's later claims of this second will not sweep.
+  due_by constant timestamptz := case when _defers_maintenance()
+    then to_timestamp(_sweep_second(date_part('epoch', clock)) + 1 - _maintenance_interval())
+    else clock end;
   lane bigint;
   swept record;
 begin
   recovered := 0::bigint;
   exhausted := 0::bigint;
-  late := 0::bigint;
+  late := _recover_late_jobs(queue_id, least(n, (_budget_left('leases')).n));
+  if late > 0 then
+    perform _spend_budget('leases', late);
+  end if;
   for lane in
     select l.id
     from (
@@ -14101,7 +15118,7 @@ begin
     ) l
     left join _watermark(l.id) m on true
     where whole
-      or _lane_sweep_is_due(m, clock)
+      or _lane_sweep_is_due(m, due_by)
       -- The watermark does not show leases past the head.
       or cardinality(_expired_leases_past_head(
         l.id, m.head, m.head_id, _jobs_checked_past_head())) > 0
@@ -14309,11 +15326,13 @@ begin
   from pg_stat_user_tables t
   where t.schemaname = current_schema()
     and t.n_dead_tup > 100000
-    and t.n_dead_tup > t.n_live_tup;
+    and t.n_dead_tup > t.n_live_tup
+    and t.relid in (select r.id from _schema_relations() r where r.is_own);
 
   return query select * from _function_findings();
   return query select * from _installation_findings();
   return query select * from _privilege_findings();
+  return query select * from _reader_findings();
   return query select * from _storage_findings();
   return query select * from _index_findings();
 
@@ -14642,16 +15661,21 @@ set enable_bitmapscan = off
 set jit = off
 as $$
 declare
+  -- One element for each group, which is null unless the common case applies.
   heads constant tid[] := array(
     select
+      -- The group has no unparked or parked job. The scan reads backward, because the entries of
+      -- finished jobs precede the others; `offset 0` keeps the planner from discarding that order.
       case when not exists (
           select from job j
           where _queue_of(j.lane_id) = target.id
             and j.group_key = g.key
             and j.turn > _turn_holds_slot()
+            -- Repeats the predicate of job_line, so that the planner can use that index.
             and j.turn <> _turn_holds_slot()
           order by j.turn desc, coalesce(j.resume_at, j.run_at) desc, j.id desc
           offset 0)
+        -- It has no slot holder.
         and not exists (
           select from job j
           where _queue_of(j.lane_id) = target.id
@@ -14659,6 +15683,8 @@ declare
             and j.turn = _turn_holds_slot()
             and j.run_at >= tail
           offset 0)
+        -- No dead job blocks it. The inner subquery runs once, and saves the lookup for each group
+        -- if no group of the queue is blocked.
         and not exists (
           select from dead_job d
           where exists (select from dead_job x where x.queue_id = target.id and x.blocks)
@@ -14667,6 +15693,7 @@ declare
             and d.blocks
           offset 0)
       then (
+        -- The first queued job that is due. If it is unevaluated, no later job may overtake it.
         select case when not _needs_evaluation(j.linked, j.children) then j.ctid end
         from job j
         where _queue_of(j.lane_id) = target.id
@@ -14675,6 +15702,7 @@ declare
           and coalesce(j.resume_at, j.run_at) >= tail
           and coalesce(j.resume_at, j.run_at) <= clock
           and j.run_at <= clock
+          -- An expired job keeps its position only if its death will block the group.
           and (j.expires_at is null or j.expires_at > clock or target.dead_group = 'block')
         order by coalesce(j.resume_at, j.run_at), j.id
         limit 1
@@ -14684,6 +15712,7 @@ begin
   if array_position(heads, null) is null then
     return heads;
   end if;
+  -- _next_in_groups decides for the other groups, with a share of one job each.
   return array_remove(heads, null) || _next_in_groups(
     target, array(select u.key from unnest(groups, heads) u (key, first) where u.first is null),
     array_fill(1, array[cardinality(array_positions(heads, null))]), tail, clock, null);
@@ -14928,20 +15957,25 @@ set enable_bitmapscan = off
 set jit = off
 as $$
 declare
-  heads constant tid[] := array(
-    select case when heads.ready then heads.ctid end
+  next_jobs constant tid[] := array(
+    select case when chosen.ready then chosen.ctid end
     from unnest(groups, shares) g (key, share)
+    -- 1. Count the group's free slots. The slot of a holder without a lease counts as free, because
+    -- that holder is a candidate in step 2.
     cross join lateral (
-      select array_agg(holder.ctid) filter (where holder.waits) as waiting,
-        target.group_limit - coalesce(sum(holder.slots) filter (where not holder.waits), 0) as free
+      select array_agg(holder.ctid) filter (where holder.unleased) as unleased_holders,
+        target.group_limit - coalesce(sum(holder.slots) filter (where not holder.unleased), 0)
+          as free
       from (
         (
-          select j.ctid, j.lease_until is null as waits, 1 as slots
+          select j.ctid, j.lease_until is null as unleased, 1 as slots
           from job j
           where _queue_of(j.lane_id) = target.id
             and j.group_key = g.key
             and j.turn = _turn_holds_slot()
             and j.run_at >= tail
+            -- A group with unlimited slots needs no count, and can have many holders. Read only
+            -- those without a lease that have been due longest.
             and j.run_at <= case target.group_limit when unlimited() then clock else 'infinity' end
             and (j.lease_until is null or target.group_limit < unlimited())
           order by j.run_at
@@ -14949,32 +15983,41 @@ declare
             when unlimited() then coalesce(run, g.share) + _holder_lookahead()::bigint end
         )
         union all
-        select null, false, target.group_limit
+        -- A dead job that blocks the group takes all slots. The subquery runs once, and saves the
+        -- lookup for each group if no group of the queue is blocked.
+        select null, false as unleased, target.group_limit as slots
         from dead_job d
         where exists (select from dead_job x where x.queue_id = target.id and x.blocks)
           and d.queue_id = target.id and d.group_key = g.key and d.blocks
       ) holder
     ) slots
+    -- 2. Read the first candidates in each state. The holders come from step 1. job_line sorts
+    -- the other three states separately, so each needs its own scan.
     cross join lateral (
-      select first.ctid, first.ready
+      select ranked.ctid, ranked.ready
       from (
-        select l.ctid, l.ready,
-          bool_or(l.stops) over (order by l.begun desc, l.due, l.id rows unbounded preceding)
-            as stopped
+        select candidate.ctid, candidate.ready,
+          bool_or(candidate.stops) over (
+            order by candidate.started desc, candidate.due, candidate.id rows unbounded preceding
+          ) as stopped
         from (
           (
-            select j.ctid, j.id, _has_started(j.token) as begun,
+            -- Holders between attempts. One that is not ready keeps only its own slot.
+            select j.ctid, j.id, _has_started(j.token) as started,
               coalesce(j.resume_at, j.run_at) as due,
               j.run_at <= clock and not _needs_evaluation(j.linked, j.children) as ready,
               false as stops
             from job j
-            where j.ctid = any (slots.waiting)
+            where j.ctid = any (slots.unleased_holders)
           )
           union all
           (
+            -- Queued jobs that are due. An unevaluated one may be able to run, so no later job may
+            -- overtake it.
             select j.ctid, j.id, _has_started(j.token), coalesce(j.resume_at, j.run_at) as due,
-              not _needs_evaluation(j.linked, j.children) and (j.expires_at <= clock) is not true,
-              _needs_evaluation(j.linked, j.children)
+              not _needs_evaluation(j.linked, j.children)
+                and (j.expires_at <= clock) is not true as ready,
+              _needs_evaluation(j.linked, j.children) as stops
             from job j
             where _queue_of(j.lane_id) = target.id
               and j.group_key = g.key
@@ -14982,17 +16025,22 @@ declare
               and coalesce(j.resume_at, j.run_at) >= tail
               and coalesce(j.resume_at, j.run_at) <= clock
               and j.run_at <= clock
+              -- In this scan and the next two, an expired job counts only if its death will block
+              -- the group.
               and (j.expires_at is null or j.expires_at > clock or target.dead_group = 'block')
             order by due, j.id
+            -- Read 10 more than the share, because those expired jobs are read but not returned.
             limit coalesce(run, least(target.group_limit, g.share + 10::bigint))
           )
           union all
           (
+            -- Unparked jobs. They keep their position, which can lie below the tail. One that was
+            -- unparked for a time after `clock` stops the group until then.
             select j.ctid, j.id, _has_started(j.token), coalesce(j.resume_at, j.run_at) as due,
               j.run_at <= clock
                 and not _needs_evaluation(j.linked, j.children)
-                and (j.expires_at <= clock) is not true,
-              j.run_at > clock or _needs_evaluation(j.linked, j.children)
+                and (j.expires_at <= clock) is not true as ready,
+              j.run_at > clock or _needs_evaluation(j.linked, j.children) as stops
             from job j
             where _queue_of(j.lane_id) = target.id
               and j.group_key = g.key
@@ -15004,7 +16052,9 @@ declare
           )
           union all
           (
-            select j.ctid, j.id, false, coalesce(j.resume_at, j.run_at) as due, false, true
+            -- Jobs that are parked for a slot. They must be unparked before a later job runs.
+            select j.ctid, j.id, false as started, coalesce(j.resume_at, j.run_at) as due,
+              false as ready, true as stops
             from job j
             where _queue_of(j.lane_id) = target.id
               and j.group_key = g.key
@@ -15013,15 +16063,19 @@ declare
             order by due, j.id
             limit coalesce(run, least(target.group_limit, g.share + 10::bigint))
           )
-        ) l
-        order by l.begun desc, l.due, l.id
+        ) candidate
+        -- 3. Give the free slots to the first candidates. Started jobs come first, because other
+        -- jobs may wait for them. A batch needs only one free slot.
+        order by candidate.started desc, candidate.due, candidate.id
         limit case when slots.free > 0 then coalesce(run, slots.free) else 0 end
-      ) first
-      where not first.stopped and (first.ready or run is not null)
+      ) ranked
+      -- 4. Omit the first job that stops the group, and all later ones. A batch keeps the other
+      -- jobs that are not ready, so that the caller can end it there.
+      where not ranked.stopped and (ranked.ready or run is not null)
       limit g.share
-    ) heads);
+    ) chosen);
 begin
-  return case when run is null then array_remove(heads, null) else heads end;
+  return case when run is null then array_remove(next_jobs, null) else next_jobs end;
 end
 $$;
 
@@ -15140,7 +16194,9 @@ begin
     for polled in select * from poll_queues(array[queue]) loop
       begin
         max_ms := least(max_ms, case
-          when polled.due_in = '0' then claim_delay_ms(polled.queue, max_ms)
+          -- poll_queues also returns these values for a running job and for an open producer.
+          when polled.due_in in ('0', _commit_check_interval())
+            then claim_delay_ms(polled.queue, max_ms)
           else ceil(1000 * extract(epoch from polled.due_in)) end)::integer;
       exception when sqlstate 'JQ001' then
         null;
@@ -15188,30 +16244,7 @@ begin
   if target.paused then
     return nullif(_pause_end(target.id), 'infinity');
   end if;
-  return least(_next_due(target), (
-    select min(first_job.run_at)
-    from lane l
-    left join _watermark(l.id) m on m.head <= clock
-    cross join lateral (
-      select j.id, j.run_at
-      from job j
-      where j.lane_id = l.id
-        and j.lane_id > 0
-        and (j.run_at, j.id) >= (coalesce(m.head, '-infinity'), coalesce(m.head_id, 0))
-        and j.run_at < 'infinity'
-        and j.lease_until is null
-        and (j.turn is distinct from _turn_holds_slot()
-          or j.run_at > clock
-          or not _blocked_in_group(j))
-      order by j.run_at, j.id
-      limit 1
-    ) first_job
-    where l.id between _first_lane(target.id) and _last_lane(target.id)
-      and case when first_job.run_at < clock + interval '50 years' then true
-        else not exists (
-          select from _open_waits(first_job.id) w
-          where w.deadline is null and _is_due_by_wait(first_job.run_at, w.created_at, null)) end
-  ));
+  return (select * from _first_due_at(target, clock));
 end
 $$;
 
@@ -15236,6 +16269,7 @@ declare
       select _queue_of(j.lane_id) from job j
       where j.expires_at <= clock order by j.expires_at desc limit 100
     ) e (id));
+  has_producer_of_all constant boolean := not _lock_is_free(_lane_lock_key(_all_lanes()));
 begin
   perform _check_queue_list(queues);
   return query
@@ -15254,10 +16288,14 @@ begin
   ) q
   cross join lateral (
     select least(
-      (select min(oldest.run_at)
+      (select min(least(oldest.run_at, case
+           -- The commit of an open producer may send no notification.
+           when (has_producer_of_all or not _lock_is_free(_lane_lock_key(l.id)))
+             and not _is_paused(q.id, q.paused)
+           then clock + _commit_check_interval() end))
        from lane l
        left join _watermark(l.id) m on m.head <= clock
-       cross join lateral (
+       left join lateral (
          select j.run_at
          from job j
          where j.lane_id = l.id
@@ -15265,7 +16303,7 @@ begin
            and (j.run_at, j.id) >= (coalesce(m.tail, '-infinity'), coalesce(m.tail_id, 0))
          order by j.run_at, j.id
          limit 1
-       ) oldest
+       ) oldest on true
        where l.id between _first_lane(q.id) and _last_lane(q.id)),
       (select s.due_at from schedule s
        where s.queue = q.name and s.due_at < 'infinity'
@@ -15359,15 +16397,24 @@ as $$
 declare
   outcomes text[];
   with_next_claim boolean := false;
+  expects_commits boolean := false;
+  defers_maintenance boolean := false;
+  target queue;
+  commit_check_at timestamptz;
   next_claim record;
 begin
   -- 1. Read the options. Any key that remains is rejected in stage 3.
   if options -> 'next_claim' is not null then
-    if jsonb_typeof(options -> 'next_claim') <> 'boolean' then
-      raise exception 'next_claim must be true or false' using errcode = '22023';
-    end if;
-    with_next_claim := options -> 'next_claim' = 'true';
+    with_next_claim := _boolean_option(options, 'next_claim');
     options := options - 'next_claim';
+  end if;
+  if options -> 'expect_commits' is not null then
+    expects_commits := _boolean_option(options, 'expect_commits');
+    options := options - 'expect_commits';
+  end if;
+  if options -> 'defer_maintenance' is not null then
+    defers_maintenance := _boolean_option(options, 'defer_maintenance');
+    options := options - 'defer_maintenance';
   end if;
 
   -- 2. Settle. This comes first, so that the claim can use the slots that the jobs held.
@@ -15380,7 +16427,16 @@ begin
     return next;
   end loop;
 
-  -- 3. Claim. A single named queue has no list to check and no limits to share.
+  -- A call that only settles has no list of queues to check.
+  if queues = '{}' and num_nonnulls(limits, by_group) = 0 and options = '{}' then
+    return;
+  end if;
+
+  -- 3. Claim.
+  if defers_maintenance then
+    perform _set_deferred_maintenance(true);
+  end if;
+  -- A single named queue has no list to check and no limits to share.
   if queues = array[queues[1]] and not _is_queue_pattern(queues[1])
     and num_nonnulls(limits, by_group) = 0 and options = '{}'
     -- If n is 0, only this branch rejects a missing queue. Released versions do not reject it in a
@@ -15395,6 +16451,9 @@ begin
     return query select * from _claim_from_queues(
       queues, worker, n, visibility_timeout, max_bytes, limits, by_group);
   end if;
+  if defers_maintenance then
+    perform _set_deferred_maintenance(false);
+  end if;
 
   -- 4. Report when to claim again, once for each named queue.
   if with_next_claim then
@@ -15402,10 +16461,15 @@ begin
     for i in 1..cardinality(queues) loop
       queue := queues[i];
       continue when _is_queue_pattern(queue) or array_position(queues, queue) < i;
-      next_claim := _next_claim(_find_queue(queue));
+      target := _find_queue(queue);
+      -- This comes first, so that _next_claim sees the jobs of a producer that has just ended.
+      commit_check_at := case when expects_commits and not target.paused and _awaits_commit(target)
+        then _now() + _commit_check_interval() end;
+      next_claim := _next_claim(target);
       outcome := next_claim.outcome;
       ordinal := i::bigint;
-      run_at := next_claim.run_at;
+      run_at := least(
+        next_claim.run_at, case when outcome in ('idle', 'poll') then commit_check_at end);
       observed_at := _now();
       return next;
     end loop;
@@ -15680,6 +16744,7 @@ declare
   place integer := 0;
   detail text;
   hint text;
+  misplaced_option text;
 begin
   if (case jsonb_typeof(items) when 'array' then jsonb_array_length(items) <> cardinality(payloads)
     else items is not null end)
@@ -15713,9 +16778,10 @@ begin
       requests[place] := request;
     end loop;
   exception when invalid_parameter_value or sqlstate 'JQ005' then
-    get stacked diagnostics detail = pg_exception_detail, hint = pg_exception_hint;
+    get stacked diagnostics detail = pg_exception_detail, hint = pg_exception_hint,
+      misplaced_option = column_name;
     raise exception '%', sqlerrm
-      using errcode = sqlstate,
+      using errcode = sqlstate, column = misplaced_option, datatype = place,
         detail = concat_ws(': ', 'item ' || place, nullif(detail, '')),
         hint = coalesce(nullif(hint, ''), 'Correct this element of items.');
   end;
@@ -16186,6 +17252,9 @@ begin
   delete from mark d where d.ctid = any (array(
     select x.ctid from mark x where x.lane_id = _key_cursor_id(queue_id)
     limit n for update skip locked));
+  delete from passed_producer d where d.ctid = any (array(
+    select x.ctid from passed_producer x
+    where x.lane_id between first_lane and last_lane limit n for update skip locked));
   delete from queue_option d where d.ctid = any (array(
     select x.ctid from queue_option x where x.queue_id = queue_id limit n for update skip locked));
   delete from queue_pause d where d.ctid = any (array(
@@ -16242,6 +17311,9 @@ begin
   delete from step_failure f
   where f.ctid = any (array(
     select x.ctid from step_failure x where x.job_id = any (ids) for update skip locked));
+  delete from retry_state s
+  where s.ctid = any (array(
+    select x.ctid from retry_state x where x.job_id = any (ids) for update skip locked));
 end
 $$;
 
@@ -16564,6 +17636,8 @@ as $$
       '(last_id)'),
     ('passed_over_queue', 'passed_over', 'plain',
       '(queue_id, job_id)'),
+    ('passed_producer_pkey', 'passed_producer', 'primary',
+      '(lane_id, bucket, passed_at)'),
     ('postponed_job_pkey', 'postponed_job', 'primary',
       '(queue_id, group_key, run_at, job_id)'),
     ('postponed_job_sweep', 'postponed_job', 'plain',
@@ -16592,6 +17666,10 @@ as $$
       '((pattern || ''.''))'),
     ('replacement_pkey', 'replacement', 'primary',
       '(xact, queue_id, key, seq)'),
+    ('retry_state_pkey', 'retry_state', 'primary',
+      '(job_id)'),
+    ('retry_state_sweep', 'retry_state', 'plain',
+      '(sweep_at)'),
     ('routine_pkey', 'routine', 'primary',
       '(signature)'),
     ('run_limit_pkey', 'run_limit', 'primary',
@@ -16612,6 +17690,8 @@ as $$
       '(job_id, depth, name)'),
     ('step_failure_sweep', 'step_failure', 'plain',
       '(sweep_at)'),
+    ('stopping_lease_pkey', 'stopping_lease', 'primary',
+      '(job_id, token)'),
     ('subscription_pkey', 'subscription', 'primary',
       '(queue_id, pattern)'),
     ('subscription_words', 'subscription', 'plain',
@@ -17054,7 +18134,7 @@ set jit = off
 as $$
 declare
   clock constant timestamptz := _now();
-  most constant integer := 10000;
+  max_counted constant integer := 10000;
   target queue;
   tail timestamptz;
 begin
@@ -17065,6 +18145,8 @@ begin
   loop
     tail := _queue_tail(target.id, clock);
     return query
+    -- Find how long the first job has waited in each group that is paused without end, or has a
+    -- rate and is not paused. A pause with an end needs no finding.
     with waiting as materialized (
       select g.key, l.paused_until, l.rate_limit, l.rate_interval, clock - b.since as waited
       from _waiting_groups(target.id, clock) g (key)
@@ -17076,6 +18158,7 @@ begin
       ) b
       where b.since is not null
     )
+    -- One finding for the queue names the paused group that has waited longest.
     (select 'info', 'paused group', format('queue "%s"', target.name),
       format('group "%s" is paused without end, and a job has waited for %s%s',
         left(w.key, 200), date_trunc('second', w.waited),
@@ -17088,9 +18171,10 @@ begin
     order by w.waited desc, w.key
     limit 1)
     union all
+    -- Counting a backlog is expensive, so only the 10 groups that have waited longest are examined.
     (select 'warning', 'group backlog', format('queue "%s"', target.name),
       format('group "%s" has %s%s jobs waiting at a rate of %s per %s, the first for %s',
-        left(w.key, 200), b.jobs, case when b.jobs = most then ' or more' end, w.rate_limit,
+        left(w.key, 200), b.jobs, case when b.jobs = max_counted then ' or more' end, w.rate_limit,
         w.rate_interval, date_trunc('second', w.waited)),
       'Raise the group''s rate with set_group_limits, or enqueue fewer jobs for it.'
     from (
@@ -17102,10 +18186,15 @@ begin
     ) w
     cross join lateral (
       select count(*) as jobs
-      from (select from _group_backlog(target.id, w.key, most, tail, clock) limit most) j
+      from (
+        select from _group_backlog(target.id, w.key, max_counted, tail, clock) limit max_counted
+      ) j
     ) b
+    -- The backlog exceeds what the rate allows in an hour, or in a longer rate_interval. At a high
+    -- rate, a count that stopped at its bound cannot show that, so the age of the first job
+    -- decides.
     where b.jobs * extract(epoch from w.rate_interval) > w.rate_limit * extract(epoch from w.period)
-      or b.jobs = most and w.waited > w.period
+      or b.jobs = max_counted and w.waited > w.period
     order by w.waited desc, w.key);
   end loop;
 end
@@ -17343,7 +18432,7 @@ begin
     select target.id, key, until, unnest(postponed)
     on conflict do nothing;
     -- Another consumer may be asleep until a later time.
-    perform _notify_if_idle(target.id);
+    perform _notify_of_jobs(target.id, can_start => false);
   elsif not parked then
     return false;
   end if;
@@ -17519,6 +18608,7 @@ set jit = off
 as $$
 #variable_conflict use_column
 begin
+  -- 1. Missing and invalid indexes. Only a unique index affects correctness.
   return query
   select case when b.kind in ('primary', 'unique') then 'error' else 'warning' end,
     case when b.present then 'index invalid' else 'index missing' end,
@@ -17529,6 +18619,7 @@ begin
         else 'calls can fail or store duplicates in table %s'
       end, b.table_name),
     'Use pgq migrate, or as the owner of the schema, one statement at a time, run: ' || (
+      -- Calls queue behind a statement that waits for a table lock, so it gets a timeout.
       select string_agg(format(case when s.blocks
           then 'begin; set local statement_timeout = 800; %s; commit;' else '%s;' end,
         s.statement), ' ' order by s.ordinality)
@@ -17536,6 +18627,8 @@ begin
   from _broken_indexes() b
   order by b.index_name;
 
+  -- 2. Bloated indexes. The sizes come from statistics, so no index is read. A busy queue refills a
+  -- small index between vacuums, so only one of at least 100 MB is a warning.
   return query
   select case when c.bytes >= 100 * 2 ^ 20 then 'warning' else 'info' end,
     'index bloated', format('index "%s"', c.relname),
@@ -17549,13 +18642,17 @@ begin
     offset 0
   ) c
   cross join lateral (
-    select r.relname, greatest(r.reltuples::bigint,
+    select r.oid, r.relname, greatest(r.reltuples::bigint,
       pg_stat_get_live_tuples(r.oid) + pg_stat_get_dead_tuples(r.oid)) as tuples
     from pg_class r
     where r.oid = (select i.indrelid from pg_index i where i.indexrelid = c.oid and i.indisvalid)
     offset 0
   ) t
   where c.bytes >= 10 * 2 ^ 20
+    -- An application can have its own tables in the schema.
+    and t.oid in (select r.id from _schema_relations() r where r.is_own)
+    -- An index is bloated at five times its expected size. Each row of the table, live or dead, is
+    -- expected to take 64 bytes plus its text keys. A key without statistics counts as 1,000 bytes.
     and c.bytes > 5 * t.tuples * (64 + (
       select coalesce(sum(coalesce((
         select max(s.avg_width) from pg_stats s
@@ -17593,7 +18690,8 @@ begin
     perform _check_jobs(target, payloads, null, null, null, null);
   end if;
   if not _no_idle_consumer(target.id) then
-    perform _notify_if_idle(target.id);
+    perform _notify_of_jobs(target.id,
+      can_start => true, is_blocked => _is_held_back(target, null));
   end if;
   return ids;
 end
@@ -17704,6 +18802,9 @@ as $$
       ('release_many', 'function', '{worker}', '0001', 'worker'),
       ('heartbeat', 'function', '{worker}', '0001', 'worker'),
       ('heartbeat_many', 'function', '{worker}', '0001', 'worker'),
+      ('announce_stop', 'function', '{worker}', '0007', 'worker'),
+      ('save_retry_state', 'function', '{worker}', '0007', 'worker'),
+      ('get_retry_state', 'function', '{worker,observer,admin}', '0007', 'job'),
       ('require_lease', 'function', '{worker}', '0001', 'worker'),
       ('save_step', 'function', '{worker}', '0003', 'worker'),
       ('wait_for', 'function', '{worker}', '0003', 'worker'),
@@ -17942,7 +19043,8 @@ begin
 
   return query
   with seen as materialized (
-    select j.lane_id, q.name, j.id, j.attempt, j.run_at, j.lease_until,
+    select j.lane_id, q.name, j.id, j.run_at, j.lease_until,
+      _failed_runs(j.id, j.attempt, j.last_error) as failures,
       case when j.token > 0 and j.lease_until is null and j.headers <question mark> 'task'
         and (select * from _has_unknown_task(j.id, j.token, j.last_error, j.run_at, clock))
         then left(j.headers ->> 'task', 200)
@@ -17956,7 +19058,7 @@ begin
     cross join _first_jobs(l.id, r.earliest, r.latest, _lane_sample_size()) j
     where q.current
   ), attempted as (
-    select s.lane_id, s.id, s.attempt, s.lease_until from seen s where s.attempt > 0
+    select s.lane_id, s.id, s.failures, s.lease_until from seen s where s.failures > 0
     union all
     select backlog.lane_id, j.*
     from (
@@ -17964,14 +19066,14 @@ begin
       group by s.lane_id having count(*) = _lane_sample_size()
     ) backlog
     cross join lateral (
-      select r.id, r.attempt, r.lease_until
+      select r.id, _failed_runs(r.id, r.attempt, r.last_error) as failures, r.lease_until
       from job r
       where r.lane_id = backlog.lane_id and r.lane_id > 0
         and r.run_at between backlog.run_at and clock
       order by r.run_at desc, r.id desc
       limit 100
     ) j
-    where j.attempt > 0
+    where j.failures > 0
   )
   (select 'warning', case when s.task is null then 'outbox fails' else 'unknown task' end,
     format('queue "%s"', s.name),
@@ -17992,9 +19094,9 @@ begin
   order by s.name, s.task)
   union all
   select * from _retry_findings(array(
-    select a.id from attempted a where a.attempt >= _failure_threshold()
+    select a.id from attempted a where a.failures >= _failure_threshold()
     union all
-    -- For jobs with fewer attempts, the finding needs only an example. A job that has failed can
+    -- For jobs with fewer failures, the finding needs only an example. A job that has failed can
     -- have reached a wait since then.
     select (
       select u.id from unnest(l.ids) u (id) where _substate(u.id, clock) = 'retrying' limit 1)
@@ -18860,7 +19962,7 @@ set jit = off
 as $$
 #variable_conflict use_variable
 declare
-  start timestamptz;
+  queue_position timestamptz;
   scan record;
   examined bigint;
   last_at timestamptz;
@@ -18869,25 +19971,34 @@ declare
 begin
   for scan in
     select s.ctid, s.dead_after, s.dead_until,
-      s.waits and age(s.xmin) <= age(pg_snapshot_xmin(pg_current_snapshot())::xid) as waiting
+      -- A transaction that was open when the row was written can still commit a job in the range.
+      -- Its id is lower than the row's xmin; see _add_dead_scan.
+      s.waits and age(s.xmin) <= age(pg_snapshot_xmin(pg_current_snapshot())::xid)
+        as has_older_transaction
     from dead_scan s
     where s.queue_id = queue_id
     order by s.dead_until
     limit least(n, 100)
   loop
     exit when n <= 0;
+
+    -- 1. Skip a row that must stay as it is, or that another sweep has locked.
     if scan.dead_until = 'infinity' then
+      -- This row is the queue's position. It is deleted once no job is left before it, or if the
+      -- clock was set back before it.
       continue when scan.dead_after < _now() and exists (
         select from dead_job d where d.queue_id = queue_id and d.dead_at <= scan.dead_after);
     else
-      continue when scan.waiting;
+      continue when scan.has_older_transaction;
     end if;
     perform from dead_scan s where s.ctid = scan.ctid for update skip locked;
     continue when not found;
 
-    start := (select s.dead_after from _dead_scan_start(queue_id, _now()) s);
-    if scan.dead_until < 'infinity' and scan.dead_after < start then
-      scan.dead_until := least(scan.dead_until, start);
+    -- 2. Purge the part of the range that lies before the queue's position.
+    -- _purge_by_queue_retention reads everything after the position.
+    queue_position := (select s.dead_after from _dead_scan_start(queue_id, _now()) s);
+    if scan.dead_until < 'infinity' and scan.dead_after < queue_position then
+      scan.dead_until := least(scan.dead_until, queue_position);
       select count(*), max(d.dead_at) into examined, last_at
       from (
         select x.dead_at
@@ -18899,23 +20010,29 @@ begin
         limit n
       ) d;
       if examined > 0 then
+        -- These jobs are not all due, because keep_dead was raised. The range stays until they are.
         exit when last_at >= cutoff;
         deleted := (_purge_dead_range(queue_id, scan.dead_after, last_at, n)).purged;
         purged := purged + deleted;
         n := n - examined::integer;
+        -- The jobs that were examined but not deleted also count against the budget.
         perform _spend_budget('dead', greatest(examined - deleted, 0));
+        -- The range stays while it has a job to delete, such as one that was locked.
         continue when exists (
           select from dead_job d
           where d.queue_id = queue_id
             and d.dead_at > scan.dead_after and d.dead_at <= last_at
             and not d.blocks
             and _own_keep_dead(d.id, d.redrives) is null);
+        -- The limit ended the scan inside the range, so the next call continues from there.
         if n = 0 and last_at < scan.dead_until then
           update dead_scan s set dead_after = last_at, waits = false where s.ctid = scan.ctid;
           exit;
         end if;
       end if;
     end if;
+
+    -- 3. Delete the row, which no sweep needs any more.
     delete from dead_scan s where s.ctid = scan.ctid;
   end loop;
   return purged;
@@ -19542,7 +20659,7 @@ begin
     perform _unpark_group_jobs(items);
   end if;
   if subject.run_at < 'infinity' then
-    perform _notify_if_idle(_queue_of(subject.lane_id));
+    perform _notify_of_jobs(_queue_of(subject.lane_id), can_start => subject.run_at <= stamp);
   end if;
 end
 $$;
@@ -19783,7 +20900,10 @@ begin
     select coalesce(bit_xor(hashtextextended(
       concat_ws(' ', f.depth, f.attempts, f.is_followed, f.name), 1)), 0)
     from step_failure f
-    where f.job_id = _steps_digest.job_id);
+    where f.job_id = _steps_digest.job_id) # (
+    select coalesce(bit_xor(hashtextextended(concat_ws(' ', r.retries, r.state), 2)), 0)
+    from retry_state r
+    where r.job_id = _steps_digest.job_id);
 end
 $$;
 
@@ -19990,7 +21110,7 @@ begin
     _sweep_errors(n), _sweep_run_limits(n), _sweep_external_ids(n), _sweep_suspects(n),
     _sweep_attempt_starts(n), _sweep_job_retentions(n), _sweep_group_limits(n), _sweep_steps(n),
     _sweep_failure_hooks(n), _sweep_follow_ups(n), _sweep_step_failures(n),
-    _sweep_crash_counts(n)]);
+    _sweep_crash_counts(n), _sweep_stopping_leases(n), _sweep_retry_states(n)]);
 end
 $$;
 
@@ -20387,6 +21507,9 @@ declare
 begin
   perform _check_job_filter(filter);
   perform _check_bound(bound);
+
+  -- 1. Choose the queues whose dead jobs are read, including dropped ones, and the dead-letter
+  -- queues whose live jobs are read.
   if not filter <question mark> 'queue' then
     select array_agg(distinct v.id),
       array_agg(distinct v.dead_letter_queue_id) filter (where v.current)
@@ -20395,10 +21518,13 @@ begin
   else
     target := _find_queue(filter ->> 'queue');
     origin_ids := _queue_ids(target.name);
+    -- The queue's dead-letter queue, and the queue itself if it receives dead letters.
     letter_queue_ids := array[target.dead_letter_queue_id, (
       select target.id from queue o
       where o.dead_letter_queue_id = target.id and o.current limit 1)];
   end if;
+
+  -- 2. Read up to `bound` of the latest jobs of each of these queues.
   return query
   with dead as (
     select q.name, null as letters_in, d.*, count(*) over (partition by q.id) < bound as exact
@@ -20411,8 +21537,11 @@ begin
     select l.origin, q.name, l.id, l.reason, l.error, l.dead_at, l.exact
     from (select v.id, v.name from queue v where v.id = any (letter_queue_ids) and v.current) q
     cross join _scan_dead_letters(q.id, bound) l
+    -- A job without an origin is no dead letter. Queues can share a dead-letter queue, so if the
+    -- filter names a queue, the letter must come from that queue or be in it.
     where l.origin is not null and coalesce(target.name, q.name) in (l.origin, q.name)
   )
+  -- 3. Count by error pattern. The filter's other keys are tested only on the jobs that were read.
   select d.name, d.letters_in, d.reason,
     _unambiguous_pattern(
       g.pattern, max(length(g.pattern)) over (partition by _without_causes(g.pattern))),
@@ -20922,6 +22051,7 @@ declare
 begin
   perform _check_caller('set_group_limits');
   perform _require_read_committed('set_group_limits');
+  -- The old limits are not known yet, so any call counts as one that can lift a limit.
   target := _lock_limits(queue, lifting => true);
   perform _require_group_key(group_key);
   perform _check_group_limit('group_limit', group_limit, 10000);
@@ -20936,6 +22066,8 @@ begin
     null::timestamptz);
 
   if num_nonnulls(group_limit, rate_limit, rate_interval) = 0 then
+    -- The row may also record a pause, so it stays. Without a pause, paused_until gets a time that
+    -- has passed, so that a sweep deletes the row.
     update group_setting s
     set group_limit = null, rate_limit = null, rate_interval = null,
       paused_until = greatest(s.paused_until, _now())
@@ -20950,9 +22082,11 @@ begin
     where (s.group_limit, s.rate_limit, s.rate_interval)
       is distinct from (excluded.group_limit, excluded.rate_limit, excluded.rate_interval);
   end if;
+  -- Neither statement writes a row whose limits are already the given ones.
   if not found then
     return false;
   end if;
+  -- Jobs that were parked or postponed under the old limits may now be able to run.
   perform _wake_groups(target, group_key);
   return true;
 end
@@ -21129,14 +22263,18 @@ begin
   for figures in
     with reported as (
       select n.task, t.value, n.task = any (known) as is_known,
-        count(*) filter (where n.task <> '' and n.task <> all (known)) over (order by n.task) as nth
+        count(*) filter (where n.task <> '' and n.task <> all (known)) over (order by n.task)
+          as nth_new_name
       from jsonb_each(tasks) t
       cross join lateral (select _tracked_task(to_jsonb(t.key)) collate "C") n (task)
+      -- A task without a positive figure needs no row.
       where t.value @<question mark> '$.* <question mark> (@ > 0)'
     )
     select
-      case when r.is_known or cardinality(known) + r.nth <= _max_tasks() then r.task else '' end
-        as task,
+      -- Once the minute has _max_tasks names, further ones count as ''. Concurrent reports do not
+      -- see each other's names, so each can add that many.
+      case when r.is_known or cardinality(known) + r.nth_new_name <= _max_tasks()
+        then r.task else '' end as task,
       coalesce(sum(f.completed), 0) as completed,
       coalesce(sum(f.retried), 0) + coalesce(sum(f.dead), 0) as failed,
       coalesce(sum(f.runs), 0) as runs,
@@ -21148,6 +22286,8 @@ begin
       max_run_seconds numeric)
     group by 1
   loop
+    -- Reports never wait for each other. If the task's rows are locked, add another row; readers
+    -- combine them.
     select m.ctid into target
     from task_minute m
     where m.minute = this_minute and m.queue_id = _add_to_tasks.queue_id and m.task = figures.task
@@ -21167,6 +22307,7 @@ begin
       max_run_seconds = greatest(m.max_run_seconds, figures.max_run_seconds)
     where m.ctid = target;
   end loop;
+  -- A call that adds a row also deletes expired ones, which bounds the table.
   if has_grown then
     delete from task_minute m
     where m.ctid = any (array(
@@ -21318,14 +22459,16 @@ set enable_bitmapscan = off
 set jit = off
 as $$
 declare
-  most constant integer := 1000;
+  scan_limit constant integer := 1000;
   pages constant bigint := pg_relation_size('job') / current_setting('block_size')::integer;
 begin
-  with recursive line (key, idx) as (
+  -- 1. List the first keys of job_line and of job_place, reading one entry per group. A key beyond
+  -- scan_limit shows that the list is incomplete.
+  with recursive line_keys (key, idx) as (
     select '' collate "C", 0
     union all
     select x.group_key, l.idx + 1
-    from line l
+    from line_keys l
     cross join lateral (
       select j.group_key from job j
       where _queue_of(j.lane_id) = queue_id and j.group_key > l.key
@@ -21333,12 +22476,12 @@ begin
       order by j.group_key
       limit 1
     ) x
-    where l.idx <= most
-  ), holding (key, idx) as (
+    where l.idx <= scan_limit
+  ), holder_keys (key, idx) as (
     select '' collate "C", 0
     union all
     select x.group_key, h.idx + 1
-    from holding h
+    from holder_keys h
     cross join lateral (
       select j.group_key from job j
       where _queue_of(j.lane_id) = queue_id and j.group_key > h.key
@@ -21346,16 +22489,18 @@ begin
       order by j.group_key
       limit 1
     ) x
-    where h.idx <= most
+    where h.idx <= scan_limit
   )
-  select array_agg(v.key), max(v.idx) <= most into keys, complete
-  from (select * from line union all select * from holding) v
+  select array_agg(v.key), max(v.idx) <= scan_limit into keys, complete
+  from (select * from line_keys union all select * from holder_keys) v
   where v.idx > 0;
   if keys is null then
     return query select '{}'::text[], true;
     return;
   end if;
 
+  -- 2. Add the samples, and rank the keys by their count in the sample of pages, and then by their
+  -- count at the ends of the lanes.
   return query
   select array_agg(g.key collate "default" order by g.sampled desc, g.at_end desc, g.key), complete
   from (
@@ -21364,6 +22509,9 @@ begin
       select u.key collate "C", 0, 0 from unnest(keys) u (key)
       union all
       (
+        -- About 500 pages of the table show a large group wherever its key and its jobs sort. A
+        -- table of up to 8,000 pages, or about 100,000 jobs, is read whole. The fixed seed makes
+        -- repeated calls agree.
         select j.group_key, count(*), 0
         from job j
           tablesample system (case when pages <= 8000 then 100 else 100.0 * 500 / pages end)
@@ -21374,6 +22522,8 @@ begin
       )
       union all
       (
+        -- Parked jobs sort last in their lane. The ends of the lanes therefore show a parked
+        -- backlog even if other queues fill the table.
         select e.group_key, 0, count(*)
         from (
           select last.group_key
@@ -21385,9 +22535,9 @@ begin
             select j.group_key from job j
             where j.lane_id = l.id and j.lane_id > 0 and j.run_at >= tail
             order by j.run_at desc, j.id desc
-            limit most
+            limit scan_limit
           ) last
-          limit 10 * most
+          limit 10 * scan_limit
         ) e
         where e.group_key is not null
         group by 1 order by 3 desc, 1
@@ -21434,6 +22584,7 @@ begin
   delete from job_step s where s.job_id = job_id;
   delete from job_wait w where w.job_id = job_id;
   delete from step_failure f where f.job_id = job_id;
+  delete from retry_state s where s.job_id = job_id;
   perform _reset_side_rows(array[job_id], options => true);
 end
 $$;
@@ -21443,19 +22594,17 @@ returns table (grantee oid, table_name name, column_name name, privilege text)
 language sql
 stable
 set search_path from current
-set enable_seqscan = on
 set jit = off
 as $$
-  select distinct x.grantee, c.relname, a.attname, x.privilege_type
-  from pg_namespace n
-  join pg_class c on c.relnamespace = n.oid and c.relkind in ('r', 'p', 'v')
+  select distinct x.grantee, r.name, a.attname, x.privilege_type
+  from _schema_relations() r
   cross join lateral (
     select t.attname, t.attacl from pg_attribute t
-    where t.attrelid = c.oid and not t.attisdropped
+    where t.attrelid = r.id and not t.attisdropped
     offset 0
   ) a
   cross join lateral aclexplode(a.attacl) x
-  where n.nspname = current_schema() and x.grantee <> c.relowner and x.privilege_type <> 'SELECT'
+  where r.is_own and x.grantee <> r.owner and x.privilege_type <> 'SELECT'
 $$;
 
 create or replace function _count_deaths(queue text, deaths bigint, clock timestamptz)
@@ -21726,11 +22875,10 @@ as $$
     select n.oid, n.nspowner from pg_namespace n where n.nspname = current_schema()
   ),
   grantable as (
-    select x.grantee, format('function %s', p.oid::regprocedure) as object
-    from installation n
-    join pg_proc p on p.pronamespace = n.oid
-    cross join lateral aclexplode(p.proacl) x
-    where x.is_grantable
+    select x.grantee, f.object
+    from _schema_functions() f
+    cross join lateral aclexplode(f.acl) x
+    where f.is_own and x.is_grantable
   ),
   granted as materialized (
     select distinct g.grantee, g.object, g.privilege from _granted_privileges() g where not g.reads
@@ -21788,6 +22936,7 @@ as $$
 declare
   subject bigint;
 begin
+  -- 1. Choose the next job among 1,000 in each state. Running jobs do not count.
   select x.id into subject
   from (
     (
@@ -21816,25 +22965,32 @@ begin
       limit 1000
     ) first
   ) x
+  -- Prefer the jobs that are due, which include those parked for a slot, and then the one that will
+  -- be due first. Among the due jobs, unevaluated ones come last: a claim may park them.
   order by case when x.turn = _turn_parked_group() then clock else greatest(x.run_at, clock) end,
     _needs_evaluation(x.linked, x.children) is true, coalesce(x.resume_at, x.run_at), x.id
   limit 1;
 
+  -- 2. Explain that job. If it waits for a job of the group that is not running, the second pass
+  -- explains that job instead.
   for step in 1..2 loop
     exit when subject is null;
     select e.reason, e.detail,
+      -- These reasons concern the queue or the group, and no single job.
       case when e.reason in ('paused', 'group paused', 'group rate limit', 'max running',
           'rate limit', 'no live worker') then null
         else coalesce(e.blocking_job_id, subject) end,
       e.until
     into reason, detail, blocking_job_id, until
     from explain_job(subject) with ordinality e
+    -- A pause or a blocking dead job takes precedence over the order of explain_job.
     order by e.reason in ('paused', 'blocked group', 'group paused') desc, e.ordinality
     limit 1;
     select j.id into subject
     from job j
     where j.id = blocking_job_id and reason = 'group' and (j.lease_until > clock) is not true;
   end loop;
+  -- A job that only waits for its turn in the queue gives no row, and neither does a null reason.
   if reason not in ('ready', 'backlog') then
     return next;
   end if;
@@ -21970,13 +23126,24 @@ stable
 set search_path from current
 set jit = off
 as $$
-  select 'error', 'function changed', coalesce(i.signature, r.signature),
-    case when r.signature is null then 'new since the release was installed'
-      when i.signature is null then 'missing' else 'not as the release installed it' end,
-    case when r.signature is null
-      then format('Keep your own functions in another schema. To drop this one, run: '
-        'drop routine %s;',
-        (pg_identify_object('pg_proc'::regclass, to_regprocedure(i.signature), 0)).identity)
+  with differences as materialized (
+    select coalesce(i.signature, r.signature) as signature, i.hash, r.hash as recorded_hash
+    from _function_hashes() i
+    full join routine r on r.signature = i.signature
+    where i.hash is distinct from r.hash and exists (select from routine)
+  ), overloads as materialized (
+    -- _check_caller looks up a public function by its name alone.
+    select substr(f.object, length('function ') + 1) as signature, f.name
+    from _schema_functions() f
+    where not f.is_own and f.name in (select i.name from _interface() i where i.kind = 'function')
+  )
+  select 'error', 'function changed', r.signature,
+    case when r.recorded_hash is null then 'new since the release was installed'
+      when r.hash is null then 'missing' else 'not as the release installed it' end,
+    case when r.recorded_hash is null
+      then format('Find out who added the function. If it belongs to your application, record it '
+        'as the owner of the schema, and run: insert into %I.routine values (%L, %L);',
+        current_schema(), r.signature, r.hash)
       when r.signature ~ '_(committed|edited)[(][)]$'
       then format('Find out why this trigger function changed. As the owner of the schema, set '
         'search_path to %I, pg_temp. Then repeat its definition from sql/tables of release %s with '
@@ -21990,9 +23157,16 @@ as $$
         -- A backslash in a literal would depend on standard_conforming_strings.
         chr(92))
     end
-  from _function_hashes() i
-  full join routine r on r.signature = i.signature
-  where i.hash is distinct from r.hash and exists (select from routine)
+  from differences r
+  -- An application that shares the schema adds and changes its own functions.
+  where case when _is_own_function(r.signature) then true
+      when r.recorded_hash is null then not (select _has_application()) end
+    and r.signature not in (select o.signature from overloads o)
+  union all
+  select 'error', 'function changed', o.signature, 'new since the release was installed',
+    format('Calls of the queue''s function %s can fail, because its name is not unique. Rename '
+      'this function, or move it to another schema.', o.name)
+  from overloads o
 $$;
 
 create or replace function _group_size(
@@ -22433,7 +23607,7 @@ create or replace function _may_have_substate(j job, clock timestamptz)
 returns boolean
 language sql
 immutable
-return (j.attempt > 0 or j.run_at > clock and _has_started(j.token))
+return (j.attempt > 0 or _has_started(j.token) and (j.run_at > clock or j.last_error is not null))
   and j.run_at < 'infinity' and (j.lease_until is null or j.lease_until <= clock);
 
 create or replace function _open_waits(job_id bigint)
@@ -22475,12 +23649,21 @@ set quote_all_identifiers = off
 set enable_seqscan = on
 set jit = off
 as $$
-  with found as materialized (
+  with functions as materialized (select * from _schema_functions()),
+  installation as materialized (
+    select n.nspowner,
+      exists (select from functions f where not f.is_own)
+        or exists (select from _schema_relations() r where not r.is_own) as is_shared
+    from pg_namespace n
+    where n.nspname = current_schema()
+  ),
+  found as materialized (
     select x.*
-    from _excess_privileges() x
-    join pg_namespace n on n.nspname = current_schema()
+    from _excess_privileges() x, installation n
     -- A grant adds nothing for a superuser or a role that inherits the owner's privileges.
-    where x.grantee = 0 or not pg_has_role(x.grantee, n.nspowner, 'usage')
+    where (x.grantee = 0 or not pg_has_role(x.grantee, n.nspowner, 'usage'))
+      -- An application needs its default privileges. A migration revokes what they give the queue.
+      and not (n.is_shared and x.kind = 'default')
   ),
   excess as materialized (
     select x.*, case x.grantee when 0 then 'public' else x.grantee::regrole::text end as role
@@ -22491,13 +23674,13 @@ as $$
         and f.object in (select p.object from _capability_privileges() p where p.name <> '_now'))
   ),
   routines as materialized (
-    select p.proacl, format('function %s', p.oid::regprocedure) as object,
-      case when to_regproc(quote_ident(p.proname)) = p.oid
-        then format('%I.%I', current_schema(), p.proname)
-        else (pg_identify_object('pg_proc'::regclass, p.oid, 0)).identity
+    select f.object,
+      case when to_regproc(quote_ident(f.name)) = f.id
+        then format('%I.%I', current_schema(), f.name)
+        else (pg_identify_object('pg_proc'::regclass, f.id, 0)).identity
       end as name
-    from pg_proc p
-    where p.pronamespace = to_regnamespace(quote_ident(current_schema()))
+    from functions f
+    where f.is_own
   ),
   callers as materialized (
     select x.grantee, x.role, count(*) > 10 as revoke_all,
@@ -22531,7 +23714,7 @@ as $$
     union all
     select x.grantee, 2,
       format('alter default privileges for role %I in schema %I revoke %s on %s from %s;',
-        (select pg_get_userbyid(n.nspowner) from pg_namespace n where n.nspname = current_schema()),
+        (select pg_get_userbyid(n.nspowner) from installation n),
         current_schema(), lower(string_agg(x.privilege, ', ' order by x.privilege)), x.object,
         x.role)
     from excess x
@@ -22559,7 +23742,15 @@ as $$
   select 'warning', 'excess privileges',
     case d.grantee when 0 then 'PUBLIC' else format('role "%s"', pg_get_userbyid(d.grantee)) end,
     'no capability gives its privileges on ' || d.objects,
-    'As the owner of the schema, run: ' || h.hint
+    'As the owner of the schema, run: ' || case
+      -- A statement on all objects of a shared schema would include those of the application.
+      when (select n.is_shared from installation n) then concat(
+        (select format('revoke grant option for execute on routine %s from %s cascade; ',
+            c.held_names, c.role)
+          from callers c where c.grantee = d.grantee and c.held_names is not null),
+        format('select %I.repair();', current_schema()))
+      else h.hint
+    end
   from (
     select c.grantee, string_agg(
         case c.kind when 'schema' then 'the schema' when 'default' then 'future objects'
@@ -22837,6 +24028,7 @@ begin
     (select q.expires_in from queue q where q.version = r.settings)) j;
   perform _reset_side_rows(ids, options => false);
   delete from step_failure f where f.job_id = any (ids) and f.depth = 0 and not f.is_followed;
+  delete from retry_state s where s.job_id = any (ids);
   if exists (select from job j where j.id = any (ids) and num_nonnulls(j.linked, j.parent_id) > 0)
   then
     perform _restore_links(ids);
@@ -22955,11 +24147,14 @@ begin
   return query
   with retrying as (
     select j.id, _queue_of(j.lane_id) as queue_id,
-      j.attempt >= _failure_threshold() as keeps_failing
+      _failed_runs(j.id, j.attempt, j.last_error) >= _failure_threshold() as keeps_failing
     from job j
     where j.id = any (ids)
       -- The jobs of an outbox have their own finding.
       and not _is_outbox_job(j.max_attempts, j.headers)
+      -- A job is not at fault if its lease expired after its worker had begun to stop.
+      and not ((j.lease_until is not null or _may_be_suspect(j.last_error))
+        and _is_stop_announced(j.id, j.token))
       -- CASE makes the cheap test run first.
       and case when _may_have_substate(j, clock) then _substate(j.id, clock) = 'retrying' end
   ), failing as (
@@ -23353,6 +24548,8 @@ declare
   has_letters constant boolean := exists (
     select from queue q where q.dead_letter_queue_id = queue_id);
 begin
+  -- 1. Queued and running jobs, from the same ranges of each lane as in queue_stats: due, future,
+  -- and parked or suspended. Each range has its own bound.
   return query
   select x.task, count(*) filter (where not x.running), count(*) filter (where x.running),
     0::bigint, 0::bigint, sum(count(*)) over (partition by l.id, r.n) < bound
@@ -23370,6 +24567,8 @@ begin
   ) x
   group by l.id, r.n, x.task;
 
+  -- 2. Retrying jobs, as count_substates finds them. They also count as queued. This scan reaches
+  -- its bound only if stage 1 did, so its rows need not report that.
   return query
   select x.task, 0::bigint, 0::bigint, count(*), 0::bigint, true
   from _scan_substates(array[_stored_by_task.queue_id], bound, waits => false) s
@@ -23380,6 +24579,7 @@ begin
   where s.substate = 'retrying'
   group by x.task;
 
+  -- 3. The latest dead jobs, including those of dropped queues that had the same name.
   return query
   select x.task, 0::bigint, 0::bigint, 0::bigint, count(*), sum(count(*)) over () < bound
   from (
@@ -23424,6 +24624,7 @@ declare
   waits record;
 begin
   select j.attempt, j.run_at, j.lease_until, j.max_attempts, j.settings,
+    _failed_runs(j.id, j.attempt, j.last_error) > 0 as has_failed,
     exists (select from job_step s where s.job_id = j.id and s.depth = 0 offset 0) as has_steps
   into subject
   from job j where j.id = job_id;
@@ -23433,7 +24634,7 @@ begin
       (select q.max_attempts from queue q where q.version = subject.settings))
       and _max_crashes_error(job_id) is null then 'retrying' end;
   elsif subject.has_steps then
-    if subject.attempt > 0 then
+    if subject.has_failed then
       select e.failed_at into failed_at
       from job_error e where e.job_id = job_id order by e.number desc limit 1;
     end if;
@@ -23450,7 +24651,7 @@ begin
         case waits.only_sleeps when true then 'sleeping' when false then 'awaiting_signal' end end;
     end if;
   end if;
-  return case when subject.attempt > 0 then 'retrying' end;
+  return case when subject.has_failed then 'retrying' end;
 end
 $$;
 
@@ -23783,7 +24984,12 @@ begin
     raise exception 'job_id and token must not be null' using errcode = '22023';
   end if;
   perform _check_step_name('name', name);
+  -- An older snapshot would miss a signal that did not change the job.
   perform _require_read_committed(caller);
+
+  -- 1. Lock the job, which excludes `signal`: either this function sees the signal, or `signal`
+  -- sees the released job. Read the clock afterwards, because the lease can expire during the lock
+  -- wait.
   select j.lease_until into lease_until
   -- test point: wait lock
   from job j where j.id = job_id and j.token = token for update;
@@ -23793,6 +24999,7 @@ begin
     return;
   end if;
 
+  -- 2. Read the wait. Only the first call stores it, so later calls keep its signals and deadline.
   loop
     select * into wait from job_step s
     where s.job_id = job_id and s.depth = 0 and not s.is_signal and s.name = name collate "C";
@@ -23806,17 +25013,22 @@ begin
   outcome := wait.outcome;
   deadline := wait.deadline;
 
+  -- 3. End an open wait if one of its signals has arrived, or else if its deadline has passed.
   if outcome is null then
     select w.signals into signals from job_wait w
     where w.job_id = job_id and w.depth = 0 and w.name = name collate "C";
+    -- A wait for one signal has no list in job_wait. The result is null if no signal can end the
+    -- wait.
     wait.signal := _first_signal(job_id, coalesce(signals, array[wait.signal]));
     outcome := case
       when wait.signal is not null then 'signalled' when deadline <= clock then 'timed out' end;
+    -- If a sweep has locked the wait or its signal, the wait stays open until a later call.
     if outcome is not null and not _end_wait(job_id, name, wait.signal, outcome) then
       outcome := null;
     end if;
   end if;
 
+  -- 4. Return the signal, or release the job if the wait is still open and the caller allows it.
   if outcome = 'signalled' then
     select s.name, s.value into signal, value from job_step s
     where s.job_id = job_id and s.depth = 0 and s.is_signal and s.name = wait.signal;
@@ -23835,6 +25047,7 @@ begin
         using errcode = '22023', detail = format('job %s, name "%s"', job_id, left(unknown, 200));
     end if;
     beside := beside || name;
+    -- An earlier ack may have abandoned these waits. The job has now returned to them.
     update job_wait w
     set abandoned = false
     where w.job_id = job_id and w.depth = 0 and w.abandoned and w.name = any (beside collate "C");
@@ -23982,7 +25195,7 @@ as $$
 declare
   queue_ids bigint[];
   ids bigint[];
-  inexact bigint[];
+  inexact_queue_ids bigint[];
 begin
   perform _check_job_filter(filter);
   perform _check_bound(bound);
@@ -23991,10 +25204,15 @@ begin
   else
     queue_ids := array(select q.id from queue q where q.current);
   end if;
+
+  -- 1. Find the retrying jobs. A row without a job means that its queue has reached the bound.
   select coalesce(array_agg(s.job_id) filter (where s.substate = 'retrying'), '{}'),
     coalesce(array_agg(s.queue_id) filter (where s.job_id is null), '{}')
-  into ids, inexact
+  into ids, inexact_queue_ids
   from _scan_substates(queue_ids, bound, waits => false) s;
+
+  -- 2. Apply the filter's other keys. Its own `state` becomes also_state, so that a job must both
+  -- match that and be retrying.
   if filter - 'queue' <> '{}' then
     ids := array(
       select s.job_id
@@ -24002,6 +25220,8 @@ begin
         filter || jsonb_build_object('state', 'retrying', 'also_state', filter -> 'state'), ids) s
       where s.matches);
   end if;
+
+  -- 3. Count by queue and error pattern. The job with the highest id provides the example.
   return query
   select (select q.name from queue q where q.id = g.queue_id and q.current),
     _unambiguous_pattern(
@@ -24009,11 +25229,11 @@ begin
     g.count,
     (select _error_message(_retry_error(j.id, j.lease_until, j.last_error))
       from job j where j.id = g.job_id) collate "default",
-    g.job_id, g.max_attempt, g.next_run_at, g.queue_id <> all (inexact)
+    g.job_id, g.max_attempt, g.next_run_at, g.queue_id <> all (inexact_queue_ids)
   from (
     select _queue_of(j.lane_id) as queue_id,
       _error_group(_retry_error(j.id, j.lease_until, j.last_error)) as pattern, count(*) as count,
-      max(j.id) as job_id, max(j.attempt) as max_attempt,
+      max(j.id) as job_id, max(_failed_runs(j.id, j.attempt, j.last_error)) as max_attempt,
       min(coalesce(_lease_end(j), j.run_at)) as next_run_at
     from job j
     where j.id = any (ids)
@@ -24085,6 +25305,7 @@ begin
   into subject
   from job j where j.id = job_id;
   if not found then
+    -- A job that is not live is in dead_job, has become a dead letter with another id, or is gone.
     too_late := case when exists (select from dead_job d where d.id = job_id)
       or _letter_of(job_id) is not null then 'dead' end;
   elsif subject.expired then
@@ -24096,10 +25317,12 @@ begin
       where not w.abandoned and not w.sleep
       order by 1);
     too_late := case
+      -- An open wait can take the signal, even in a dead letter or after an earlier wait timed out.
       when name = any (waiting_for) then null
       when subject.is_letter then 'dead'
       when exists (
         select from job_step s
+        -- Only a wait for several signals lists them in job_wait.
         left join lateral (
           select x.signals from job_wait x
           where x.job_id = s.job_id and x.depth = 0 and x.name = s.name offset 0) w on true
@@ -24107,6 +25330,7 @@ begin
           and name collate "C" = any (coalesce(w.signals, array[s.signal]))) then 'timed out'
     end;
   end if;
+  -- A signal that a wait has taken was in time, whatever has happened to the job since.
   if exists (
     select from job_step s
     where s.job_id = job_id and s.depth = 0 and s.is_signal and s.name = name collate "C"
@@ -24177,32 +25401,40 @@ declare
   sizes bigint[];
   share integer := 0;
   next_share integer;
-  large integer;
+  large_groups integer;
 begin
   if (n between 1 and 100) is not true then
     raise exception 'n must be between 1 and 100'
       using errcode = '22023', detail = format('n = %s', n);
   end if;
   perform _check_bound(bound);
+
+  -- 1. Rank the candidates without counting all their jobs. Each round divides about 50,000 reads
+  -- among the large groups, which are those that exceeded the previous round's share.
   select * into keys, complete from _candidate_groups(target.id, tail);
-  large := cardinality(keys);
-  sizes := array_fill(1, array[large]);
+  large_groups := cardinality(keys);
+  sizes := array_fill(1, array[large_groups]);
   for round in 1..3 loop
-    exit when large <= n;
-    next_share := 50000 / large;
+    -- All large groups fit in the result, so step 2 can order them.
+    exit when large_groups <= n;
+    next_share := 50000 / large_groups;
+    -- Too many groups are still large for this round to count further than the previous one.
     exit when next_share <= share;
     sizes := array(
+      -- A size within the previous share is exact. One more job shows that a group exceeds a share.
       select case when g.size <= share then g.size
         else (select s.jobs from _group_size(target.id, g.key, next_share + 1, tail, clock) s) end
       from unnest(keys, sizes) with ordinality g (key, size, rank)
       order by g.rank);
     share := next_share;
-    large := (select count(*)::integer from unnest(sizes) size where size > share);
+    large_groups := (select count(*)::integer from unnest(sizes) size where size > share);
   end loop;
 
+  -- 2. Count the n largest groups up to `bound`, and explain each. The order of _candidate_groups
+  -- decides between the groups that exceeded the last share.
   return query
   select g.key, least(s.jobs, bound), least(s.running, bound), s.jobs <= bound,
-    not complete or large > n, e.reason, e.detail, e.blocking_job_id, e.until
+    not complete or large_groups > n, e.reason, e.detail, e.blocking_job_id, e.until
   from (
     select * from unnest(keys, sizes) with ordinality u (key, size, rank)
     order by u.size desc, u.rank
@@ -24258,7 +25490,7 @@ begin
       count(*) filter (where s.substate = 'sleeping') as sleeping,
       count(*) filter (where s.substate = 'awaiting_signal') as awaiting_signal,
       bool_and(s.job_id is not null) as exact,
-      max((select j.attempt from job j where j.id = s.job_id))
+      max((select _failed_runs(j.id, j.attempt, j.last_error) from job j where j.id = s.job_id))
         filter (where s.substate = 'retrying') as attempts
     from _scan_substates(array(select q.id from queue q where q.current), 1000, waits => true) s
     group by s.queue_id
@@ -24956,10 +26188,15 @@ create or replace function _next_claim(
 language plpgsql
 volatile
 set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
 as $$
 declare
   stopped_early boolean := _maintenance_is_unfinished(target.id);
-  deferred boolean;
+  clock constant timestamptz := _now();
+  deferred boolean := false;
   due timestamptz;
 begin
   -- Unfinished maintenance and progress are each reported only once, so that the consumer does not
@@ -24967,11 +26204,14 @@ begin
   if stopped_early then
     perform _clear_unfinished_maintenance(target.id);
   else
-    run_at := next_run_at(target.name);
-    -- Dependents whose unpark is deferred are still parked, so next_run_at ignores them.
-    deferred := exists (
-      select from passed_over p
-      where p.queue_id = target.id and p.job_id is not null and not target.paused);
+    if target.paused then
+      run_at := next_run_at(target.name);
+    else
+      run_at := (select * from _first_due_at(target, clock));
+      -- Dependents whose unpark is deferred are still parked, so _first_due_at ignores them.
+      deferred := exists (
+        select from passed_over p where p.queue_id = target.id and p.job_id is not null);
+    end if;
     due := least(run_at, case when deferred then _now() end);
     if due is not null and coalesce(target.max_running, target.rate_limit) is not null then
       -- Limits delay jobs but not schedule ticks, which a claim enqueues even at a limit.
@@ -25273,11 +26513,13 @@ set jit = off
 as $$
 declare
   members constant bigint[] := _dead_tree_ids(ids, orphans => true);
+  -- Parallel to members. The links of a dead letter's job remain under the id of that job.
   member_jobs constant bigint[] := array(
     select coalesce(_job_of_letter(u.id), u.id) from unnest(members) u (id));
   dependents bigint[];
   returned bigint[];
 begin
+  -- 1. Lock the rows for both of the following steps now, to keep the lock order.
   if not dry_run then
     dependents := _cancelled_dependents(member_jobs);
     perform from done_job d where d.id = any (dependents) order by d.id for update;
@@ -25286,6 +26528,8 @@ begin
       array(select _linked_parent(u.id) from unnest(member_jobs || dependents) u (id)),
       descendants => false);
   end if;
+
+  -- 2. Redrive or replay the batch, and collect the jobs that have returned.
   for job_id, outcome in select * from _change_dead_batch(action, filter, ids, dry_run) loop
     if outcome in ('redriven', 'replayed') then
       returned := array_append(returned, member_jobs[array_position(members, job_id)]);
@@ -25293,15 +26537,21 @@ begin
     return next;
   end loop;
 
+  -- 3. Restore their dependents. The nearest come first, so a restored job counts as a live
+  -- prerequisite of the later ones. A dry run reports at most 1,000.
   foreach job_id in array _cancelled_dependents(returned, case when dry_run then 1000 end) loop
     select case
+      -- restore_job would raise an error for a dropped queue or an ended parent.
       when not exists (select from queue q where q.id = d.queue_id and q.current offset 0)
         then 'queue dropped'
+      -- The parent's link is gone, or the parent is dead and does not return with this batch.
       when d.parent_id is not null and _linked_parent(d.id) is null
         or d.parent_id <> all (returned)
           and exists (select from dead_job p where p.id = d.parent_id offset 0)
         then 'parent ended'
+      -- A dry run does not examine dedup keys.
       when dry_run then case when _is_superseded(d.id) then 'duplicate' else 'restored' end
+      -- Restore the job only if one of its prerequisites is live.
       when exists (
         select from link l, lateral (select from job j where j.id = l.on_id offset 0) p
         where l.job_id = d.id)
@@ -25863,48 +27113,70 @@ declare
   letter_queues constant bigint[] := array(select distinct q.dead_letter_queue_id from queue q);
 begin
   return query
-  with sizes as (
-    select t.name, max(s.pages) as pages, div(sum(s.pages), 100)::bigint + 1 as step,
-      sum(sum(s.pages)) over () as total
+  -- 1. Choose a stride for each table that yields about 100 pages. Each page number is read in
+  -- every partition. The stride therefore uses the total size of the partitions, and the page
+  -- numbers end at the last page of the largest.
+  with tables as (
+    select t.name, max(s.pages) as largest_pages, div(sum(s.pages), 100)::bigint + 1 as stride,
+      sum(sum(s.pages)) over () as pages_of_all_tables
     from unnest('{job,dead_job,done_job}'::text[]) t (name)
+    -- pg_partition_tree returns no row for a table that is not partitioned.
     left join pg_partition_tree(t.name) p on true,
       lateral (select pg_relation_size(coalesce(p.relid, t.name::regclass))
         / current_setting('block_size')::integer) s (pages)
     where t.name <> 'done_job' or estimate_jobs.history
     group by t.name
-  ), sampled as (
+  ),
+  -- 2. Read one page of each run. Each job on that page stands for `stride` jobs.
+  sampled as (
     select x.queue_id, _tracked_task(x.task) as task, x.group_key, x.state, x.substate,
-      sum(s.step)::bigint as jobs, s.name = 'done_job' as history
-    from sizes s, generate_series(0, case when s.total > 1000 then s.pages end, s.step) g,
-      -- The mask clears the sign of the hash.
-      lateral (select g + (hashint8(g) & _max_integer()) % s.step) p (page),
+      sum(t.stride)::bigint as jobs, t.name = 'done_job' as is_history
+    from tables t,
+      -- Small tables need no estimate. The end of the series is then null, so it has no rows.
+      generate_series(
+        0, case when t.pages_of_all_tables > 1000 then t.largest_pages end, t.stride) run_start,
+      -- A hash chooses the page, so that all callers read the same ones. The mask clears its sign.
+      lateral (select run_start + (hashint8(run_start) & _max_integer()) % t.stride) p (page),
+      -- The rows of a page are numbered from 1, so they lie strictly between these two values.
+      -- `offset 0` computes the values once for each page.
       lateral (
-        select format('(%s,0)', page)::tid, format('(%s,0)', page + 1)::tid offset 0) r (low, high),
+        select format('(%s,0)', page)::tid, format('(%s,0)', page + 1)::tid offset 0
+      ) bounds (page_start, page_end),
+      -- Only the branch for t.name runs. `offset 0` keeps the union out of the join, so that the
+      -- branch is a TID range scan of one page.
       lateral (
         select _queue_of(j.lane_id), _task_of(j, _queue_of(j.lane_id) = any (letter_queues)),
           j.group_key, _live_state(j, clock),
           case when _may_have_substate(j, clock) then _substate(j.id, clock) end
-        from job j where s.name = 'job' and j.ctid > low and j.ctid < high
+        from job j where t.name = 'job' and j.ctid > page_start and j.ctid < page_end
         union all
         select d.queue_id, d.headers -> 'task', d.group_key, 'dead', null
-        from dead_job d where s.name = 'dead_job' and d.ctid > low and d.ctid < high
+        from dead_job d where t.name = 'dead_job' and d.ctid > page_start and d.ctid < page_end
         union all
         select d.queue_id, d.headers -> 'task', d.group_key, replace(outcome, 'acked', 'done'), null
         from done_job d
-        where s.name = 'done_job' and d.ctid > low and d.ctid < high and d.keep_until > clock
+        where t.name = 'done_job' and d.ctid > page_start and d.ctid < page_end
+          and d.keep_until > clock
         offset 0
       ) x (queue_id, task, group_key, state, substate)
     group by 1, 2, 3, 4, 5, 7
-  ), parts as (
-    select s.*, sum(s.jobs) over (partition by s.queue_id, s.history) as size from sampled s
+  ),
+  -- 3. Add the size of each queue. Its history has a separate size.
+  sized as (
+    select s.*, sum(s.jobs) over (partition by s.queue_id, s.is_history) as queue_size
+    from sampled s
   )
-  select q.name::text, nullif(p.task, ''), p.group_key collate "default",
-    case when p.state = 'ready' and p.group_key is not null and (
-      select l.held_until is not null from _group_limits(q, p.group_key, clock) l)
-    then 'waiting' else p.state end,
-    p.substate, p.jobs, sum(p.jobs) over (order by p.history, p.size, p.queue_id) > 150000
-  from parts p
-  join queue q on q.id = p.queue_id and q.current;
+  select q.name::text, nullif(s.task, ''), s.group_key collate "default",
+    -- As in queue_stats, a ready job counts as waiting while its group is paused or at its rate.
+    case when s.state = 'ready' and s.group_key is not null and (
+      select l.held_until is not null from _group_limits(q, s.group_key, clock) l)
+    then 'waiting' else s.state end,
+    s.substate, s.jobs,
+    -- `large` compares a running total, from the smallest queue up and with history last. Rows that
+    -- sort equally share one total, so the limit never divides a queue or its history.
+    sum(s.jobs) over (order by s.is_history, s.queue_size, s.queue_id) > 150000
+  from sized s
+  join queue q on q.id = s.queue_id and q.current;
 end
 $$;
 
@@ -25946,6 +27218,9 @@ begin
     raise exception 'the data of the failure is too large'
       using errcode = 'JQ007', hint = 'The limit is 65536 bytes of JSON text.';
   end if;
+
+  -- 1. Lock the job, to order the failures of concurrent steps. This mode does not conflict with
+  -- the lock of an open transaction that has saved a step.
   select * into held from job j
   where j.id = job_id and j.token = token and j.lease_until > _now()
   for no key update;
@@ -25953,6 +27228,7 @@ begin
     outcome := _lost_or_gone(job_id);
     return;
   end if;
+  -- Steps and waits share their names. A step that already has a result cannot fail.
   select s.signal is not null into is_wait from job_step s
   where s.job_id = job_id and s.depth = 0 and not s.is_signal and s.name = name collate "C";
   if is_wait then
@@ -25963,6 +27239,7 @@ begin
     return;
   end if;
 
+  -- 2. Count the failure.
   select * into stored from step_failure f
   where f.job_id = job_id and f.depth = 0 and f.name = name collate "C"
   for update;
@@ -25970,6 +27247,8 @@ begin
     raise exception 'the job has too many steps that have failed'
       using errcode = 'JQ008', detail = format('job %s', job_id), hint = 'The limit is 1000.';
   end if;
+  -- A final failure does not change, and each claim counts once, so the call is safe to repeat. The
+  -- condition in parentheses is null at the step's first failure.
   if (stored.is_final or stored.token = token) is not true then
     attempts := coalesce(stored.attempts, 0) + 1;
     insert into step_failure as f (
@@ -25989,6 +27268,7 @@ begin
     update job j set last_error = error where j.id = job_id;
   end if;
 
+  -- 3. Return the final failure, or the job's backoff for the number of the step's attempts.
   attempts := stored.attempts;
   if stored.is_final then
     outcome := 'failed';
@@ -26226,11 +27506,15 @@ begin
     raise exception 'job_id and token must not be null' using errcode = '22023';
   end if;
   perform _check_step_name('name', name), _require_read_committed('wait_for_children');
+  -- The lock waits for the transactions that are adding children.
   select * into held from job j where j.id = job_id and j.token = token for update;
   if (held.lease_until > _now()) is not true then
     outcome := _lost_or_gone(job_id);
     return;
   end if;
+
+  -- An earlier run may have saved the number as a step. The job then does not wait for the children
+  -- that it added after that call.
   select s.value into saved from job_step s
   where s.job_id = job_id and s.depth = 0 and not s.is_signal and s.name = name collate "C";
   if found and not coalesce(_is_number_between(saved, 0, 1e18, whole => true), false) then
@@ -26240,6 +27524,8 @@ begin
   children := saved::bigint;
 
   if not _has_unmet_deps(job_id, held.on_dead) then
+    -- No prerequisite is left to wait for. Setting job.children marks the job as evaluated, so that
+    -- its ack is final. As in _evaluate_deps, a job without a group then needs no turn.
     total := (select count(*) from link l where l.job_id = job_id and l.child);
     update job j
     set children = total, turn = case when j.group_key is not null then j.turn end
@@ -26254,8 +27540,10 @@ begin
       limit children) c
     where c.outcome is null)
   then
+    -- The children that the saved number covers have ended, so the others do not delay this call.
     outcome := 'ended';
   else
+    -- Park the job by reinserting its row, and refund the attempt.
     delete from job j where j.id = job_id;
     held.attempt := held.attempt - 1;
     perform _reinsert_parents(array[held]);
@@ -26357,6 +27645,7 @@ as $$
 #variable_conflict use_column
 declare
   clock constant timestamptz := _now();
+  waits_from constant timestamptz := clock - interval '2 seconds';
   lane record;
   horizon timestamptz;
   first_ready record;
@@ -26398,7 +27687,7 @@ begin
     exit when not _lock_is_free(_import_lock_key(_advance_heads.queue_id));
     -- The head waits only 2 seconds for an open producer. Sweeps find the jobs of a slower one,
     -- because the tail never passes them.
-    horizon := _producer_horizon(lane.id, greatest(lane.head, clock - interval '2 seconds'));
+    horizon := _producer_horizon(lane.id, greatest(lane.head, waits_from));
 
     -- This new snapshot sees the commits before the horizon. The statement must not skip locked
     -- jobs, because an uncommitted claim can roll back.
@@ -26439,6 +27728,12 @@ begin
       case when behind then clock - interval '100 ms' else clock end,
       coalesce(lane.sweep_at, clock), lane.passed
     );
+    -- The horizon has ignored the producers before those 2 seconds. One that has committed since
+    -- the snapshot above is not recorded, so its jobs wait for the lane's next sweep.
+    if lane.head < waits_from and not _no_open_producer(lane.id) then
+      perform _record_passed_producers(
+        lane.id, lane.head, least(coalesce(first_ready.run_at, horizon), waits_from));
+    end if;
   end loop;
   return any_behind;
 end
@@ -26523,7 +27818,7 @@ begin
   if edited.tick_at <> before.tick_at then
     edited.due_at := edited.tick_at;
     edited.last_error := null;
-    perform _notify_if_idle(q.id) from queue q
+    perform _notify_of_jobs(q.id, can_start => edited.tick_at <= clock) from queue q
     where q.name = edited.queue and q.current and edited.tick_at < clock + interval '1 minute';
   end if;
 
@@ -26658,6 +27953,9 @@ begin
   select job_id, token, c.crashed_at, c.attempt, c.crashes
   from crash_count c
   where c.job_id = job_id and c.token = token - 1
+  on conflict do nothing;
+  insert into stopping_lease (job_id, token)
+  select job_id, token + 1 from stopping_lease s where s.job_id = job_id and s.token = token
   on conflict do nothing;
 end
 $$;
@@ -27513,8 +28811,14 @@ begin
   select 'warning', 'job keeps crashing', format('queue "%s"', c.queue),
     concat(format('the lease of job %s has expired %s times in a row', c.job_id, c.crashes),
       '; task "' || c.task || '"'),
-    'If this number keeps rising, the job kills or blocks its workers. Set the queue''s '
-      'max_crashes to dead-letter such jobs. '
+    'If this number keeps rising, the job kills or blocks its workers. '
+      || coalesce((
+        select format('The queue''s max_crashes dead-letters it at %s crashes in a row. ',
+          trim_scale(o.value::numeric))
+        from queue q
+        join queue_option o on o.queue_id = q.id and o.name = 'max_crashes'
+        where q.name = c.queue collate "C" and q.current
+      ), 'Set the queue''s max_crashes to dead-letter such jobs. ')
       || _listing_hint(jsonb_build_object('queue', c.queue, 'ids', array[c.job_id]))
   from (
     select j.*, row_number() over (partition by j.queue order by j.crashes desc, j.job_id) as place
@@ -27928,7 +29232,11 @@ begin
     perform _check_jobs(target, payloads, headers, priorities, delays, run_ats);
   end if;
   if _is_due_soon(first_due, clock) and not _no_idle_consumer(target.id) then
-    perform _notify_if_idle(target.id);
+    perform _notify_of_jobs(target.id,
+      can_start => first_due <= _now() and not _request_may_wait(shared),
+      is_blocked => true = all (
+        select _is_held_back(target, k.group_key)
+        from (select distinct unnest(coalesce(group_keys, array[null::text]))) k (group_key)));
   end if;
   return ids;
 end
@@ -27992,7 +29300,10 @@ begin
 
   -- A busy queue has no idle consumer, so its producers do not serialize on NOTIFY.
   if not _no_idle_consumer(target.id) then
-    perform _notify_if_idle(target.id) where _is_due_soon(run_at, clock);
+    perform _notify_of_jobs(target.id,
+      can_start => run_at <= clock and not _request_may_wait(r),
+      is_blocked => _is_held_back(target, r.group_key))
+    where _is_due_soon(run_at, clock);
   end if;
   return job_id;
 end
@@ -28405,10 +29716,9 @@ set extra_float_digits = 1
 as $$
 declare
   clock constant double precision := date_part('epoch', _now());
-  due_at constant double precision := _next_maintenance_at(queue_id);
-  first_or_unfinished constant boolean := due_at = 0;
+  first_or_unfinished constant boolean := _next_maintenance_at(queue_id) = 0;
   -- A session's first call in each second sweeps.
-  sweep_due constant boolean := floor(due_at) <> _sweep_second(clock);
+  sweep_due constant boolean := not _sweep_is_done(queue_id, clock);
   next_at double precision := clock + _maintenance_interval();
   lanes_idle boolean;
   outcome text := 'finished';
@@ -28496,22 +29806,26 @@ as $$
 declare
   crashes integer;
   max_crashes numeric;
+  lease_token bigint;
 begin
   -- The row of crash_count does not yet count this lease.
   select c.crashes + 1, (
     select o.value::numeric from queue_option o
-    where o.queue_id = _queue_of(j.lane_id) and o.name = 'max_crashes')
-  into crashes, max_crashes
+    where o.queue_id = _queue_of(j.lane_id) and o.name = 'max_crashes'), j.token
+  into crashes, max_crashes, lease_token
   from crash_count c
   cross join lateral (
-    select x.lane_id from job x
+    select x.lane_id, x.token from job x
     where x.id = c.job_id and _crash_count_applies(x, c.token, c.attempt)
     offset 0
   ) j
   where c.job_id = _max_crashes_error.job_id;
 
-  -- A lease that ended at max_run_time has another error, and is no crash.
-  if crashes >= max_crashes and _expiry_errors(array[job_id]) = array[_expiry_error()] then
+  -- A lease is no crash if it ended at max_run_time, which has another error, or after its consumer
+  -- had begun to stop.
+  if crashes >= max_crashes and _expiry_errors(array[job_id]) = array[_expiry_error()]
+    and not _is_stop_announced(job_id, lease_token)
+  then
     return format('max_crashes reached: the lease expired %s times in a row', crashes);
   end if;
   return null;
@@ -28661,12 +29975,15 @@ begin
 
   -- 3. Maintain the queue, even if it is paused, since there may be no separate sweeper.
   if n > 0 and _maintenance_is_due(id, _now()) then
-    if not _maintain_for_claim(id) then
-      -- The watermark is within a long run of expired jobs, all of which this claim would read.
-      return;
+    -- Between the sweeps of two seconds, maintenance only advances the heads.
+    if not (_defers_maintenance() and _sweep_is_done(id, date_part('epoch', _now()))) then
+      if not _maintain_for_claim(id) then
+        -- The watermark is within a long run of expired jobs, all of which this claim would read.
+        return;
+      end if;
+      -- Maintenance may have added jobs, such as the queue's first one with a group.
+      must_read_lanes := true;
     end if;
-    -- Maintenance may have added jobs, such as the queue's first one with a group.
-    must_read_lanes := true;
   end if;
 
   -- 4. Prepare for groups, dependencies and max_run_time. A plain queue has none of them.
@@ -29081,7 +30398,9 @@ begin
       replaced.id, coalesce((_last_replacement(target.id, r.dedup_key)).calls, 0) + 1, timing);
   end if;
   if not _no_idle_consumer(target.id) then
-    perform _notify_if_idle(target.id)
+    perform _notify_of_jobs(target.id,
+      can_start => kept.run_at <= clock and not _request_may_wait(r),
+      is_blocked => _is_held_back(target, r.group_key))
     where _is_due_soon(coalesce(kept.resume_at, kept.run_at), clock);
   end if;
   return replaced.id;
@@ -29141,12 +30460,19 @@ declare
   -- Any other error than _expiry_error means that the attempt reached max_run_time.
   overdue constant bigint[] := array(
     select u.id from unnest(failed, errors) u (id, error) where u.error <> _expiry_error());
-  -- A lease that was not renewed suggests that the job crashed its worker.
-  crashed constant bigint[] := array(select unnest(retryable) except select unnest(overdue));
+  unrenewed constant bigint[] := array(select unnest(retryable) except select unnest(overdue));
+  crashed bigint[];
+  stopped bigint[];
 begin
   if retryable is not null then
+    -- A lease that was not renewed suggests that the job crashed its worker, unless the worker had
+    -- begun to stop.
+    stopped := array(
+      select j.id from job j where j.id = any (unrenewed) and _is_stop_announced(j.id, j.token));
+    crashed := array(select unnest(unrenewed) except select unnest(stopped));
     perform _record_suspects(crashed);
     perform _record_crashes(crashed);
+    perform _record_stopped_attempts(stopped);
   end if;
 
   -- The clock is read after this call, so that no watermark has passed the new run_at.
@@ -29651,6 +30977,7 @@ declare
   due timestamptz;
   new_id bigint;
 begin
+  -- 1. Find the queue. If it is missing, record that for doctor.
   select * into target from queue q where q.name = (hook ->> 'queue') collate "C" and q.current;
   if not found then
     raise warning 'job % is dead, but queue "%" of its on_failure does not exist',
@@ -29659,6 +30986,9 @@ begin
     return;
   end if;
   target := _apply_job_options(target, r.options);
+
+  -- 2. Build the payload. As for a dead letter, max_payload does not apply. The failed job's
+  -- payload is added separately, because it alone can exceed the limits of jsonb.
   payload := jsonb_build_object('failure', jsonb_build_object(
     'job_id', failed.id,
     'queue', (select q.name from queue q where q.version = failed.settings),
@@ -29673,9 +31003,13 @@ begin
     raise warning 'the payload of job % is too large for its follow-up job', failed.id;
   end;
 
+  -- 3. Insert the job. As for a dead letter, the queue's policy sets no dedup key. A policy that
+  -- runs one job per key puts it in the group ''.
   grouped := _policy_serializes(target.policy);
   lane := _lane_id(target.id, r.priority);
+  -- Register as a producer before looking for the lane, so that no sweep removes the lane.
   clock := _producer_clock(lane);
+  -- create_queue has added the lane of priority 0, but a grouped job must mark it as ordered.
   if r.priority <> 0 or grouped then
     perform _add_lane(lane, ordered => grouped);
   end if;
@@ -29696,7 +31030,7 @@ begin
     perform _store_side_options(array[new_id], r.options);
   end if;
   perform _record_follow_up(failed.id, letter_id, target.name, new_id);
-  perform _notify_if_idle(target.id);
+  perform _notify_of_jobs(target.id, can_start => due <= clock);
 end
 $$;
 
@@ -30171,8 +31505,8 @@ begin
   end if;
   raise warning 'the on_failure of % needs queue "%"', named_by, left(queue, 200)
     using errcode = '01JQ1',
-      hint = 'Create the queue. While it is missing, jobs die without their follow-up jobs, '
-        'and schedules that name it enqueue nothing.';
+      hint = 'Create the queue, or move it here if it is on another shard. While it is missing, '
+        'jobs die without their follow-up jobs, and schedules that name it enqueue nothing.';
 end
 $$;
 
@@ -30364,10 +31698,1951 @@ cross join lateral jsonb_each(o.options) e
 -- A DELETE on the view schedules leaves the options behind.
 where exists (select from schedule s where s.name = o.schedule);
 
-create or replace function _advance_watermarks(queue_id bigint)
+create or replace function _awaits_commit(target queue)
+returns boolean
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  -- An open producer does not notify if no consumer was idle when it enqueued. Its jobs may also
+  -- lie below the head, until maintenance recovers them.
+  return exists (
+    select from lane l
+    where l.id between _first_lane(target.id) and _last_lane(target.id)
+      and not _no_open_producer(l.id)
+    union all
+    select from passed_producer p
+    where p.lane_id between _first_lane(target.id) and _last_lane(target.id));
+end
+$$;
+
+create or replace function _boolean_option(options jsonb, name text)
+returns boolean
+language plpgsql
+immutable
+set search_path from current
+as $$
+begin
+  if jsonb_typeof(options -> name) <> 'boolean' then
+    raise exception '% must be true or false', name using errcode = '22023';
+  end if;
+  return (options -> name = 'true') is true;
+end
+$$;
+
+create or replace function _bucket_is_free(lane_id bigint, bucket timestamptz)
+returns boolean
+language sql
+volatile
+return _lock_is_free(_bucket_lock_key(lane_id, bucket))
+  and _lock_is_free(_bucket_lock_key(_all_lanes(), bucket));
+
+create or replace function _check_dead_selection(dead_ids bigint[], queue text, n integer)
+returns void
+language plpgsql
+immutable
+set search_path from current
+as $$
+begin
+  if num_nonnulls(dead_ids, queue) <> 1 then
+    raise exception 'exactly one of dead_ids and queue is required' using errcode = '22023';
+  end if;
+  if exists (select from unnest(dead_ids) u (id) where u.id is null) then
+    raise exception 'dead_ids must not contain nulls' using errcode = '22023';
+  end if;
+  if n < 0 then
+    raise exception 'n must not be negative'
+      using errcode = '22023', detail = format('n = %s', n);
+  end if;
+  if n is not null and queue is null then
+    raise exception 'n is not allowed with dead_ids' using errcode = '22023';
+  end if;
+end
+$$;
+
+create or replace function _commit_check_interval()
+returns interval
+language sql
+immutable
+return interval '500 ms';
+
+create or replace function _defers_maintenance()
+returns boolean
+language sql
+stable
+return (current_setting(_setting_name('deferred'), true) = 'true') is true;
+
+create or replace function _released_failures(job_id bigint)
+returns integer
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_variable
+begin
+  return coalesce((select r.failures from retry_state r where r.job_id = job_id), 0);
+end
+$$;
+
+create or replace function _failed_runs(job_id bigint, attempt integer, last_error text)
+returns integer
+language sql
+stable
+return attempt + case when last_error is null then 0 else _released_failures(job_id) end;
+
+create or replace function _first_due_at(target queue, clock timestamptz)
+returns setof timestamptz
+language sql
+stable
+as $$
+  select least(_next_due(target), (
+    select min(first_job.run_at)
+    from lane l
+    left join _watermark(l.id) m on m.head <= clock
+    cross join lateral (
+      select j.id, j.run_at
+      from job j
+      where j.lane_id = l.id
+        and j.lane_id > 0
+        and (j.run_at, j.id) >= (coalesce(m.head, '-infinity'), coalesce(m.head_id, 0))
+        and j.run_at < 'infinity'
+        and j.lease_until is null
+        and (j.turn is distinct from _turn_holds_slot()
+          or j.run_at > clock
+          or not _blocked_in_group(j))
+      order by j.run_at, j.id
+      limit 1
+    ) first_job
+    where l.id between _first_lane(target.id) and _last_lane(target.id)
+      and case when first_job.run_at < clock + interval '50 years' then true
+        else not exists (
+          select from _open_waits(first_job.id) w
+          where w.deadline is null and _is_due_by_wait(first_job.run_at, w.created_at, null)) end
+  ))
+$$;
+
+create or replace function _group_is_blocked(queue_id bigint, key text)
+returns boolean
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+begin
+  if current_setting('transaction_isolation') = 'serializable' then
+    return null;
+  end if;
+  return (select * from _has_parked_jobs(queue_id, key));
+end
+$$;
+
+create or replace function _has_application()
+returns boolean
+language sql
+stable
+set search_path from current
+set jit = off
+as $$
+  select exists (select from _schema_relations() r where not r.is_own)
+    or exists (
+      select replace(r.signature, '"', '') from routine r
+      except
+      select o.name from _own_objects() o)
+$$;
+
+create or replace function _has_other_privileges(role oid)
+returns boolean
+language sql
+stable
+set search_path from current
+set jit = off
+as $$
+  with relations as (select r.id, r.acl from _schema_relations() r where not r.is_own)
+  select exists (
+    select
+    from (
+      select f.acl from _schema_functions() f where not f.is_own
+      union all
+      select r.acl from relations r
+      union all
+      select a.attacl from relations r join pg_attribute a on a.attrelid = r.id
+    ) o
+    cross join lateral aclexplode(o.acl) x
+    where x.grantee = role)
+$$;
+
+create or replace function _is_held_back(target queue, group_key text)
+returns boolean
+language sql
+stable
+return _is_paused(target.id, target.paused)
+  or group_key is not null and _group_is_blocked(target.id, group_key);
+
+create or replace function _is_own_function(signature text)
+returns boolean
+language plpgsql
+immutable
+set search_path from current
+as $$
+begin
+  return exists (
+    select from _own_objects() o
+    where o.kind = 'function' and o.name = replace(signature, '"', ''));
+end
+$$;
+
+create or replace function _is_stop_announced(job_id bigint, token bigint)
+returns boolean
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_variable
+begin
+  return exists (select from stopping_lease s where s.job_id = job_id and s.token = token);
+end
+$$;
+
+create or replace function _lock_oldest_dead_jobs(queue text, n integer, skipped bigint[])
+returns bigint[]
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  target constant bigint := (_queue_ids(queue))[1];
+  ids bigint[];
+begin
+  if target is null then
+    perform _find_queue(queue);
+  end if;
+  select coalesce(array_agg(x.id order by x.id), '{}') into ids
+  from (
+    select d.id
+    from dead_job d
+    -- A subquery is hashed, whereas `<> all` would search the array for each row.
+    where d.queue_id = target and d.id not in (select unnest(skipped))
+    order by d.dead_at
+    limit n
+    for update skip locked
+  ) x;
+  -- Dead letters are live jobs, so a caller that means them gets nothing.
+  if ids = '{}' and skipped = '{}' and n is distinct from 0 then
+    perform _warn_of_dead_letters(target);
+    if exists (select from _scan_dead_letters(target, 1) l where l.origin is not null) then
+      raise warning 'queue "%" holds dead letters, which are not dead jobs', queue
+        using errcode = '01JQ1',
+          hint = 'Call redrive_queue to replay them, or change_jobs to cancel them.';
+    end if;
+  end if;
+  return ids;
+end
+$$;
+
+create or replace function _max_tested_buckets()
+returns integer
+language sql
+immutable
+return 6000;
+
+create or replace function _notify_queue_change(changed queue, dropped boolean)
 returns void
 language plpgsql
 volatile
+set search_path from current
+as $$
+begin
+  if changed.notify then
+    perform pg_notify('pgq_queues', case when dropped then _channel(changed.id) else '' end);
+  end if;
+end
+$$;
+
+create or replace function _oldest_orphans(queue text, n integer)
+returns bigint[]
+language plpgsql
+stable
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  max_orphans constant bigint := 10000::bigint;
+  target constant bigint := (_queue_ids(queue))[1];
+  examined bigint := 0::bigint;
+  step bigint := n::bigint;
+  ids bigint[];
+  orphans bigint[] := '{}'::bigint[];
+begin
+  -- A null n ends the loop at once. Such a redrive reaches every job without this search.
+  while step > 0 loop
+    ids := array(
+      select d.id from dead_job d
+      where d.queue_id = target
+      order by d.dead_at
+      offset examined limit step);
+    orphans := orphans
+      || array(select unnest(ids) except select unnest(_dead_tree_ids(ids, orphans => false)));
+    examined := examined + cardinality(ids);
+    exit when cardinality(ids) < step or examined - cardinality(orphans) >= n;
+    step := least(examined, n + max_orphans - examined);
+  end loop;
+  return orphans;
+end
+$$;
+
+create or replace function _own_objects()
+returns table (kind text, name text)
+language plpgsql
+immutable
+rows 1000
+set search_path from current
+as $$
+begin
+  return query select 'function', unnest(array[
+    '_absent(bigint)',
+    '_ack_in_slices(bigint[],bigint[],jsonb[])',
+    '_ack_remaining(bigint[],bigint[],jsonb[],bigint[],bigint[],bigint[],bigint[])',
+    '_action_filter(text,jsonb)',
+    '_add_dead_scan(bigint,timestamp with time zone,timestamp with time zone,boolean)',
+    '_add_dependencies(bigint[],bigint[])',
+    '_add_done_day(timestamp with time zone)',
+    '_add_ended_children(bigint[],jsonb)',
+    '_add_error_details(bigint,jsonb)',
+    '_add_job(queue,job_request)',
+    '_add_lane(bigint,boolean,boolean)',
+    '_add_to_series(bigint,timestamp with time zone,jsonb)',
+    '_add_to_tasks(bigint,timestamp with time zone,jsonb)',
+    '_adopt(bigint[],bigint)',
+    '_advance_heads(bigint)',
+    '_advance_marks(bigint)',
+    '_advance_sweep_cursor(bigint[],boolean,boolean,bigint)',
+    '_advance_tail(bigint,mark,timestamp with time zone,timestamp with time zone,boolean)',
+    '_advance_watermarks(bigint)',
+    '_ailing_schedules()',
+    '_align_window(bigint,interval,interval)',
+    '_all_lanes()',
+    '_announce(bigint)',
+    '_apply_grants()',
+    '_apply_group_limits(queue,group_state[],text[],timestamp with time zone)',
+    '_apply_import()',
+    '_apply_item(job_request,jsonb)',
+    '_apply_job_options(queue,jsonb)',
+    '_apply_job_replacement(bigint)',
+    '_apply_on_dead(bigint[])',
+    '_apply_policy(queue,text,interval,text,text)',
+    '_apply_queue_settings(queue,queue,text,text[])',
+    '_apply_replacement(bigint,text)',
+    '_apply_retry_for(queue,job_request)',
+    '_apply_schedule_edit(schedule,schedule)',
+    '_apply_storage(boolean)',
+    '_argument_forms(text)',
+    '_argument_path(text,text)',
+    '_array_bounds(anyarray)',
+    '_array_select(anyarray,bigint[])',
+    '_assign_external_id(bigint,text,bigint)',
+    '_assign_key(bigint,text,bigint,timestamp with time zone,interval)',
+    '_assign_keys(bigint,bigint[],text[],bigint[],bigint[])',
+    '_assign_request_key(bigint,job_request,bigint,timestamp with time zone)',
+    '_at_hand(tid[],integer,timestamp with time zone)',
+    '_attach_children(bigint[],bigint)',
+    '_attempt_deadline(job,interval,timestamp with time zone,boolean)',
+    '_attempt_start(job)',
+    '_awaits_commit(queue)',
+    '_backlog(bigint,integer,timestamp with time zone)',
+    '_backlog_hint(bigint,text)',
+    '_backlogged_groups(queue,integer,timestamp with time zone,timestamp with time zone)',
+    '_backoff(integer,text,double precision,interval,interval,numrange)',
+    '_batch_items(jsonb,integer,text[],interval[],timestamp with time '
+    'zone[],text,interval,interval,jsonb)',
+    '_batch_requests(job_request,jsonb,jsonb[],integer[],interval[],timestamp with time '
+    'zone[],jsonb[],text[],text[])',
+    '_begin_sweep(text,integer)',
+    '_begin_wait(bigint,text,text[],interval,timestamp with time zone,boolean,timestamp with '
+    'time zone)',
+    '_blocked_in_group(job)',
+    '_boolean_option(jsonb,text)',
+    '_broken_indexes()',
+    '_bucket_is_free(bigint,timestamp with time zone)',
+    '_bucket_lock_key(bigint,timestamp with time zone)',
+    '_budget()',
+    '_budget_is_per_queue(integer)',
+    '_budget_is_spent()',
+    '_budget_left(text)',
+    '_bury(bigint[],text,text[])',
+    '_bury_expired(integer,boolean)',
+    '_bury_orphans(bigint,integer)',
+    '_call_enqueue(text,job_request)',
+    '_can_be_job(jsonb,jsonb,integer,interval,timestamp with time zone,integer,timestamp with '
+    'time zone)',
+    '_can_replay(jsonb)',
+    '_can_run(bigint)',
+    '_cancel_batch(jsonb,bigint[],boolean,boolean)',
+    '_cancel_dependent(job,bigint)',
+    '_cancel_family(bigint,boolean)',
+    '_cancel_locked(bigint[])',
+    '_cancel_subtree(bigint,boolean)',
+    '_cancelled_by(jsonb)',
+    '_cancelled_dependents(bigint[],integer)',
+    '_candidate_groups(bigint,timestamp with time zone)',
+    '_candidates_within_bytes(tid[])',
+    '_capabilities()',
+    '_capability_privileges()',
+    '_carry_crash_count(bigint,bigint)',
+    '_carry_on(job[])',
+    '_ceil_to_ms(double precision)',
+    '_change_dead_batch(text,jsonb,bigint[],boolean)',
+    '_change_live_batch(text,jsonb,bigint[],boolean)',
+    '_change_queued_batch(text,jsonb,bigint[],boolean,timestamp with time zone)',
+    '_change_queues(boolean)',
+    '_channel(bigint)',
+    '_check_access(name,text)',
+    '_check_alignment(jsonb,text,interval)',
+    '_check_arrays(text[],text[])',
+    '_check_batch(jsonb[],text[])',
+    '_check_batch_keys(text[],text,interval,interval,interval[],timestamp with time '
+    'zone[],text[])',
+    '_check_bound(integer)',
+    '_check_bulk_caller()',
+    '_check_caller(regproc)',
+    '_check_choice(text,text,text[])',
+    '_check_counts(jsonb)',
+    '_check_dead_letter(bigint,text,jsonb,jsonb)',
+    '_check_dead_selection(bigint[],text,integer)',
+    '_check_dedup(text,text,interval,interval,boolean,bigint)',
+    '_check_duration(text,interval,boolean)',
+    '_check_edited_job(schedule,schedule)',
+    '_check_filter(text,text)',
+    '_check_group(text,bigint)',
+    '_check_group_limit(text,integer,integer)',
+    '_check_import()',
+    '_check_items(bigint[],bigint[],text[])',
+    '_check_job(queue,jsonb,jsonb,integer,interval,timestamp with time zone)',
+    '_check_job_filter(jsonb)',
+    '_check_job_option(text,jsonb)',
+    '_check_jobs(queue,jsonb[],jsonb[],integer[],interval[],timestamp with time zone[])',
+    '_check_key(text,text,interval,interval,boolean,bigint)',
+    '_check_keys(text[],text,interval,interval,interval[],timestamp with time zone[],text[])',
+    '_check_lease(text,interval)',
+    '_check_letter(bigint,text,jsonb,jsonb)',
+    '_check_limits(text,integer,integer,interval,integer,text)',
+    '_check_links(bigint[],text)',
+    '_check_move(text[])',
+    '_check_node(jsonb,integer,integer)',
+    '_check_not_null(text,anyelement)',
+    '_check_options(jsonb)',
+    '_check_other_job_options(jsonb)',
+    '_check_pattern(text)',
+    '_check_queue_list(text[],integer[],boolean[])',
+    '_check_queue_name(text)',
+    '_check_queue_options(jsonb)',
+    '_check_record(text,jsonb,text[],text[])',
+    '_check_run_options(integer,interval,interval,text,double '
+    'precision,interval,interval,numrange)',
+    '_check_run_time(timestamp with time zone,interval)',
+    '_check_schedule(text,text,interval,text)',
+    '_check_schedule_runs(schedule,timestamp with time zone)',
+    '_check_settle_arrays(bigint[],bigint[],text[],text[])',
+    '_check_step_name(text,text)',
+    '_check_step_record(jsonb)',
+    '_check_task_counts(jsonb)',
+    '_check_times(text,interval,text)',
+    '_check_topic(text)',
+    '_checked_pause_end(timestamp with time zone,interval,timestamp with time zone)',
+    '_checked_request(job_request)',
+    '_choose_batch(queue,tid[],bigint[],integer,timestamp with time zone,timestamp with time '
+    'zone)',
+    '_choose_for_round(queue,integer,bigint,boolean,boolean,integer,boolean)',
+    '_claim_after_suspects(text,text,integer,interval,bigint,boolean,integer)',
+    '_claim_budget_bytes()',
+    '_claim_budget_rows()',
+    '_claim_from_queues(text[],text,integer,interval,bigint,integer[],boolean[])',
+    '_claim_grouped(text,text,integer,interval,boolean,boolean,integer)',
+    '_claim_in_order(text,text,integer,interval,boolean,boolean,integer)',
+    '_claim_in_rounds(text,text,integer,interval,bigint,boolean,boolean,boolean)',
+    '_claim_jobs(text,text,integer,interval,bigint,boolean,boolean,boolean)',
+    '_claim_limited(text,text,integer,interval,boolean,boolean)',
+    '_claim_listed_queue(text,text,integer,interval,bigint,boolean,boolean)',
+    '_claim_made_progress(bigint)',
+    '_claim_past_suspects(text,text,integer,integer,interval,boolean)',
+    '_claim_within_bytes(text,text,integer,interval,boolean,boolean)',
+    '_claim_within_limits(text,text,integer,interval,bigint,boolean,boolean,boolean)',
+    '_clean_up_acks(loose_end[],bigint[],bigint[],jsonb[])',
+    '_clean_up_jobs(text,loose_end[],bigint[],bigint[],jsonb[],text[])',
+    '_cleanup_item(bigint,bigint,text,text,boolean)',
+    '_clear_progress(bigint)',
+    '_clear_side_rows(bigint)',
+    '_clear_unfinished_maintenance(bigint)',
+    '_clock_change(text,timestamp with time zone,timestamp with time zone)',
+    '_column_write_privileges()',
+    '_commit_check_interval()',
+    '_complete_request(queue,job_request)',
+    '_copy_errors(bigint,bigint)',
+    '_count_by_error(jsonb,integer)',
+    '_count_deaths(text,bigint,timestamp with time zone)',
+    '_count_declined_lock()',
+    '_count_deferred_unparks(bigint,bigint)',
+    '_count_sweep_lock()',
+    '_count_within_bytes(bigint,integer,bigint)',
+    '_crash_count_applies(job,bigint,integer)',
+    '_crash_findings()',
+    '_crashes_until_isolated()',
+    '_cron_days(bigint[],date)',
+    '_cron_next_in_zone(bigint[],text,timestamp with time zone)',
+    '_cron_next_local(bigint[],timestamp without time zone)',
+    '_cron_value(text,text[])',
+    '_dead_family(bigint[],boolean)',
+    '_dead_ids(bigint[],text,integer)',
+    '_dead_letter_expired(bigint[])',
+    '_dead_letter_jobs(bigint[],text,text[])',
+    '_dead_member(bigint)',
+    '_dead_scan_start(bigint,timestamp with time zone)',
+    '_dead_tree_ids(bigint[],boolean)',
+    '_debounce_run_at(timestamp with time zone,interval,timestamp with time zone,timestamp with'
+    ' time zone)',
+    '_debounced(timestamp with time zone,interval,timestamp with time zone,timestamp with time '
+    'zone)',
+    '_declaration_status(schedule_declaration)',
+    '_declare_schedule(schedule_declaration,jsonb)',
+    '_declined_locks()',
+    '_dedup_window(text,interval)',
+    '_defer_group_unparks(queue,bigint)',
+    '_defer_link_flag(bigint)',
+    '_defer_replacement(queue,job_request)',
+    '_defer_suspects(bigint[],text)',
+    '_deferred_link_flags()',
+    '_defers_maintenance()',
+    '_delete_dead_jobs(bigint[])',
+    '_delete_done_job(bigint)',
+    '_delete_for_replace(bigint)',
+    '_delete_history(regclass,date)',
+    '_delete_links(bigint[])',
+    '_delete_moved_queues(bigint[],bigint[],integer)',
+    '_delete_moved_schedules(text[])',
+    '_delete_queue_rows(bigint,integer)',
+    '_delete_side_rows(bigint[])',
+    '_delete_steps(bigint[],bigint)',
+    '_depend(bigint[],bigint[])',
+    '_descend(bigint[])',
+    '_dims(anyarray)',
+    '_done_day(timestamp with time zone)',
+    '_doublings(double precision)',
+    '_drop_legacy_tables()',
+    '_due_before_wait(bigint,timestamp with time zone)',
+    '_duration_option(jsonb,text,boolean)',
+    '_earlier_version(text,text[],text[])',
+    '_empty_legacy_tables()',
+    '_end_of_waits(bigint,text[])',
+    '_end_wait(bigint,text,text,text)',
+    '_enforce_group_limits(queue,group_state[],text[],timestamp with time zone)',
+    '_enqueue_each(queue,job_request[],text[])',
+    '_enqueue_follow_up(job,text,text)',
+    '_enqueue_items(queue,jsonb,text[],jsonb[],integer[],interval[],timestamp with time '
+    'zone[],jsonb[],integer,interval,interval,text,double precision,interval,interval,numrange,'
+    'text[],text[],text,interval,interval,bigint,bigint[],text,jsonb)',
+    '_enqueue_job(queue,jsonb,integer,interval,timestamp with time '
+    'zone,integer,interval,interval,text,double precision,interval,interval,numrange,text,text,'
+    'text,interval,interval,bigint,bigint[],text,jsonb)',
+    '_enqueue_tick(schedule,timestamp with time zone)',
+    '_enter_timeline()',
+    '_entomb(bigint[],text,text[],bigint[])',
+    '_epoch_lock_key()',
+    '_error_group(text)',
+    '_error_message(text)',
+    '_error_pattern(text)',
+    '_evaluate_deps(bigint[])',
+    '_evaluate_group_heads(queue,text[])',
+    '_evaluate_lane_heads(bigint,integer)',
+    '_exact(interval)',
+    '_exact_or_forever(interval)',
+    '_excess_privileges()',
+    '_excess_slot_holders(bigint[],integer)',
+    '_exhaustion_errors(bigint[])',
+    '_expected_indexes()',
+    '_expire_in_batches(integer,integer)',
+    '_expire_in_queue(bigint,integer,boolean)',
+    '_expire_jobs(integer,boolean)',
+    '_expire_oldest_jobs(integer)',
+    '_expire_queue_jobs(bigint,integer)',
+    '_expired_at_export(timestamp with time zone,timestamp with time zone)',
+    '_expired_leases_past_head(bigint,timestamp with time zone,bigint,integer)',
+    '_expired_legacy_tables(date)',
+    '_expired_until(integer)',
+    '_expires_for(bigint,bigint)',
+    '_expiry_checked_at(bigint,timestamp with time zone)',
+    '_expiry_cursor(integer)',
+    '_expiry_days(regclass)',
+    '_expiry_error()',
+    '_expiry_errors(bigint[])',
+    '_expiry_overlap()',
+    '_explain_backlog(job,timestamp with time zone)',
+    '_explain_group(queue,job,timestamp with time zone)',
+    '_explain_limits(queue,timestamp with time zone)',
+    '_explain_links(bigint,bigint,text)',
+    '_explain_next_in_group(bigint,text,timestamp with time zone,timestamp with time zone)',
+    '_export_records(bigint[])',
+    '_export_schedules(text[])',
+    '_exported_jobs(bigint[],timestamp with time zone)',
+    '_external_id_holder(bigint,text)',
+    '_failed_dependency(bigint,text)',
+    '_failed_runs(bigint,integer,text)',
+    '_failover_is_checked()',
+    '_failure_hook(bigint,integer)',
+    '_failure_of(bigint,bigint)',
+    '_failure_threshold()',
+    '_filter_direction(jsonb)',
+    '_filter_ids(jsonb)',
+    '_filter_run_time(jsonb)',
+    '_filter_sources(jsonb)',
+    '_find_queue(text)',
+    '_find_schedule(text)',
+    '_finish_jobs(job[],text,bigint[],jsonb[])',
+    '_finish_release()',
+    '_fire(schedule,timestamp with time zone,integer)',
+    '_fire_due_schedules(integer,bigint)',
+    '_fire_schedule(schedule,timestamp with time zone,integer)',
+    '_fire_schedules(integer,bigint)',
+    '_first_bit(bigint,integer)',
+    '_first_due_at(queue,timestamp with time zone)',
+    '_first_in_groups(queue,text[],timestamp with time zone,timestamp with time zone)',
+    '_first_job_is_locked(bigint,text,timestamp with time zone,timestamp with time zone)',
+    '_first_jobs(bigint,timestamp with time zone,timestamp with time zone,bigint)',
+    '_first_lane(bigint)',
+    '_first_signal(bigint,text[])',
+    '_fits(jsonb,integer)',
+    '_fixed_interval(interval)',
+    '_fixed_interval_or_inf(interval)',
+    '_flag_linked(bigint[])',
+    '_flag_links_on_replica()',
+    '_flag_queue_side_rows(bigint)',
+    '_flag_side_rows(bigint[])',
+    '_flush_wal()',
+    '_follow_up_findings()',
+    '_follow_up_option_names()',
+    '_follow_up_request(jsonb)',
+    '_forget(bigint[])',
+    '_forget_lost_jobs()',
+    '_forget_old_declarations(timestamp with time zone)',
+    '_forward_external_ids(bigint,bigint)',
+    '_forward_side_rows(bigint,bigint,boolean)',
+    '_forward_steps(bigint,bigint,integer)',
+    '_free_keys(loose_end[],boolean)',
+    '_free_places(queue,text)',
+    '_free_slots(queue,text)',
+    '_function_findings()',
+    '_function_hashes()',
+    '_give_key(bigint,text,bigint,timestamp with time zone,interval)',
+    '_give_keys(bigint,bigint[],text[],bigint[],bigint[])',
+    '_give_up(bigint[])',
+    '_granted_privileges()',
+    '_group_backlog(bigint,text,integer,timestamp with time zone,timestamp with time zone)',
+    '_group_can_start(queue,text,timestamp with time zone)',
+    '_group_findings()',
+    '_group_is_blocked(bigint,text)',
+    '_group_is_due(bigint,text,bigint,timestamp with time zone,timestamp with time zone)',
+    '_group_key(bigint,text)',
+    '_group_limits(queue,text,timestamp with time zone)',
+    '_group_limits_lock_key(bigint)',
+    '_group_limits_swept_until()',
+    '_group_lock_key(bigint,text)',
+    '_group_size(bigint,text,bigint,timestamp with time zone,timestamp with time zone)',
+    '_group_stall(queue,timestamp with time zone)',
+    '_groups_below(bigint,integer,bigint,text,integer,timestamp with time zone,timestamp with '
+    'time zone)',
+    '_handle_failover()',
+    '_has_application()',
+    '_has_begun(bigint)',
+    '_has_done_day(timestamp with time zone)',
+    '_has_given_retry_limit(bigint)',
+    '_has_group_limits(bigint)',
+    '_has_initial_state(jsonb)',
+    '_has_jobs()',
+    '_has_other_privileges(oid)',
+    '_has_outlasted_children(bigint)',
+    '_has_parked_jobs(bigint,text)',
+    '_has_pending_link_flags()',
+    '_has_queued_jobs(bigint,text,timestamp with time zone)',
+    '_has_recent_claims(queue,timestamp with time zone,timestamp with time zone)',
+    '_has_retry_formula(double precision)',
+    '_has_side_options(jsonb)',
+    '_has_side_rows(job)',
+    '_has_started(bigint)',
+    '_has_unknown_task(bigint,bigint,text,timestamp with time zone,timestamp with time zone)',
+    '_has_unmet_deps(bigint,text)',
+    '_head_is_behind()',
+    '_head_is_stalled(bigint,timestamp with time zone)',
+    '_held_up(job)',
+    '_history_findings()',
+    '_history_row(job,text,jsonb,timestamp with time zone)',
+    '_hold_back(bigint[])',
+    '_hold_group(queue,text,integer)',
+    '_holder_lookahead()',
+    '_id_as_number(jsonb)',
+    '_idle_key(bigint)',
+    '_idle_lock_key(bigint)',
+    '_ids_to_lock(bigint[],boolean)',
+    '_import_committed()',
+    '_import_expired_leases()',
+    '_import_external_ids()',
+    '_import_groups(bigint[])',
+    '_import_keys()',
+    '_import_lines_read()',
+    '_import_live_jobs(bigint[])',
+    '_import_lock_key(bigint)',
+    '_import_queues()',
+    '_import_schedules(jsonb)',
+    '_imported_id(bigint,text)',
+    '_imported_job(jsonb,bigint)',
+    '_in_id_order(bigint[])',
+    '_in_turn(bigint[],tid[],boolean)',
+    '_index_findings()',
+    '_index_repair(text,text,text,text)',
+    '_inherit_delay(job,interval,timestamp with time zone)',
+    '_input_index(bigint,bigint[],integer[])',
+    '_insert_batch(queue,job_request,jsonb[],integer[],interval[],timestamp with time '
+    'zone[],jsonb[],text[])',
+    '_insert_job(queue,job_request)',
+    '_insert_job_with_options(queue,job_request)',
+    '_insert_jobs(queue,jsonb[],integer[],interval[],timestamp with time '
+    'zone[],jsonb[],text[],integer,interval,interval,text,double '
+    'precision,interval,interval,numrange)',
+    '_insert_new_batch(queue,job_request,jsonb[],integer[],interval[],timestamp with time '
+    'zone[],jsonb[],text[])',
+    '_insert_new_job(queue,job_request,bigint)',
+    '_insert_plain_batch(queue,jsonb[])',
+    '_insert_restored_job(done_job)',
+    '_insert_step(bigint,boolean,text,jsonb,text,timestamp with time zone)',
+    '_installation_findings()',
+    '_interface()',
+    '_interleave_groups(queue,text[],integer,timestamp with time zone,timestamp with time zone)',
+    '_is_ascending(bigint[])',
+    '_is_dead_letter(jsonb)',
+    '_is_due_by_wait(timestamp with time zone,timestamp with time zone,timestamp with time '
+    'zone)',
+    '_is_due_soon(timestamp with time zone,timestamp with time zone)',
+    '_is_held_back(queue,text)',
+    '_is_in_sorted(bigint,bigint[])',
+    '_is_in_wait(bigint)',
+    '_is_letter_link(boolean,text)',
+    '_is_number_between(jsonb,numeric,numeric,boolean)',
+    '_is_outbox_job(integer,jsonb)',
+    '_is_own_function(text)',
+    '_is_parked(smallint)',
+    '_is_paused(bigint,boolean)',
+    '_is_plain_follow_up(jsonb)',
+    '_is_postponed(bigint,text,timestamp with time zone,bigint)',
+    '_is_queue_pattern(text)',
+    '_is_read_committed()',
+    '_is_same_application(schedule_declaration,text,text[])',
+    '_is_small_json(jsonb)',
+    '_is_stop_announced(bigint,bigint)',
+    '_is_subscriber()',
+    '_is_superseded(bigint)',
+    '_is_unlogged()',
+    '_is_valid_batch(bigint[],bigint[])',
+    '_is_valid_content(jsonb,jsonb,integer)',
+    '_is_valid_duration(interval)',
+    '_is_valid_external_id(jsonb)',
+    '_is_valid_headers(jsonb,integer)',
+    '_is_valid_job(jsonb,jsonb,integer,interval,timestamp with time zone,integer,timestamp with'
+    ' time zone)',
+    '_is_valid_key(text)',
+    '_is_valid_position(integer,interval,timestamp with time zone,timestamp with time zone)',
+    '_is_valid_priority(integer)',
+    '_is_valid_retry_for(interval)',
+    '_is_valid_run_at(timestamp with time zone,timestamp with time zone)',
+    '_job_bytes(bigint)',
+    '_job_digest(bigint,timestamp with time zone,text,timestamp with time zone,jsonb,jsonb)',
+    '_job_findings()',
+    '_job_of_dead(dead_job)',
+    '_job_of_done(done_job)',
+    '_job_of_letter(bigint)',
+    '_job_option_names()',
+    '_job_settings(queue,jsonb)',
+    '_job_state(bigint)',
+    '_job_timeout(job,bigint,interval)',
+    '_job_updates()',
+    '_jobs_checked_past_head()',
+    '_jobs_with_external_id(text)',
+    '_jobs_within_budget(text,bigint[])',
+    '_jobs_within_bytes(text,integer,bigint)',
+    '_json_bytes(jsonb)',
+    '_json_digest(jsonb)',
+    '_json_field(text,jsonb)',
+    '_judge(bigint[])',
+    '_judge_groups(queue,text[])',
+    '_keep(job[],text,bigint[],jsonb[])',
+    '_keep_house(bigint)',
+    '_keep_key_until(bigint,timestamp with time zone)',
+    '_keep_links_for_replay(bigint[],bigint[])',
+    '_keeps_position(job,job_request,timestamp with time zone)',
+    '_kept_by_replacement(job,queue,job_request,timestamp with time zone)',
+    '_kept_lane(bigint)',
+    '_key_cursor_id(bigint)',
+    '_key_holders(text,bigint[])',
+    '_key_row(bigint,text)',
+    '_lane_has_side_rows(lane)',
+    '_lane_id(bigint,integer)',
+    '_lane_key(bigint)',
+    '_lane_lock_key(bigint)',
+    '_lane_sample_size()',
+    '_lane_sweep_is_due(mark,timestamp with time zone)',
+    '_lapsed(bigint,timestamp with time zone,bigint,integer)',
+    '_last_lane(bigint)',
+    '_last_replacement(bigint,text)',
+    '_latest_tick(bigint[],interval,text,timestamp with time zone,timestamp with time zone)',
+    '_lease_end(job)',
+    '_let_go(bigint[])',
+    '_let_in(queue,text,boolean,boolean)',
+    '_letter_of(bigint)',
+    '_letter_options(jsonb)',
+    '_letter_payload(job,text,text,timestamp with time zone)',
+    '_letter_settings(jsonb,queue)',
+    '_like_pattern(text)',
+    '_limit_lock_key(bigint)',
+    '_limited_until(queue)',
+    '_limits_lock_key_0003(bigint)',
+    '_line_up(queue,integer)',
+    '_link(bigint[],bigint,bigint[],text,job)',
+    '_link_committed()',
+    '_link_dead_letter(bigint,bigint,text)',
+    '_link_key()',
+    '_link_lock_key()',
+    '_link_new_jobs(bigint[],bigint,bigint[],text,job)',
+    '_link_request(bigint[],job_request,job)',
+    '_linked_children(bigint,bigint,integer,integer)',
+    '_linked_parent(bigint)',
+    '_listing_hint(jsonb)',
+    '_live_dead_or_gone(bigint)',
+    '_live_state(job,timestamp with time zone)',
+    '_lock_batch(bigint[],bigint[])',
+    '_lock_dead_jobs(bigint[],text,integer)',
+    '_lock_dead_members(bigint[])',
+    '_lock_dead_trees(bigint[])',
+    '_lock_for_move(bigint[])',
+    '_lock_group_batch(queue,text,timestamp with time zone,integer)',
+    '_lock_in_order(bigint[],bigint[])',
+    '_lock_is_free(bigint)',
+    '_lock_is_shareable(bigint)',
+    '_lock_jobs(bigint[],boolean)',
+    '_lock_jobs_to_recover(bigint,mark,integer,integer,timestamp with time zone)',
+    '_lock_limit_usage(queue)',
+    '_lock_limits(text,boolean,boolean)',
+    '_lock_oldest_dead_jobs(text,integer,bigint[])',
+    '_lock_queue_table(boolean)',
+    '_locks_left()',
+    '_long_running_jobs(bigint,timestamp with time zone)',
+    '_longest_duration()',
+    '_longest_retry_delay(double precision)',
+    '_look_again(loose_end[])',
+    '_look_ahead(bigint,integer)',
+    '_loose_end(bigint,bigint,text,text,boolean)',
+    '_lost(bigint,text)',
+    '_lost_or_gone(bigint)',
+    '_lowest_sufficient(double precision,text,double precision,double precision,double '
+    'precision,double precision,double precision,double precision,double precision)',
+    '_maintain_for_claim(bigint)',
+    '_maintain_queue(bigint)',
+    '_maintenance_failed_at(bigint)',
+    '_maintenance_interval()',
+    '_maintenance_is_due(bigint,timestamp with time zone)',
+    '_maintenance_is_unfinished(bigint)',
+    '_make_days(bigint)',
+    '_make_due(timestamp with time zone,timestamp with time zone,timestamp with time zone)',
+    '_mark_later(bigint)',
+    '_mark_linked(bigint[])',
+    '_matching_jobs(jsonb,bigint,integer)',
+    '_max_bytes()',
+    '_max_crashes_error(bigint)',
+    '_max_drained_lanes()',
+    '_max_expired_run()',
+    '_max_follow_up_bytes()',
+    '_max_groups_per_scan()',
+    '_max_integer()',
+    '_max_retry_delay(interval,interval,queue)',
+    '_max_tasks()',
+    '_max_tested_buckets()',
+    '_may_be_suspect(text)',
+    '_may_have_substate(job,timestamp with time zone)',
+    '_mend_links(integer)',
+    '_merge_queue_settings(queue,integer,interval,text,double precision,interval,interval,numra'
+    'nge,interval,interval,interval,text,text,integer,integer,interval,integer,text,boolean,int'
+    'eger,text[])',
+    '_misfire_window(text,interval)',
+    '_missing_follow_up_queues(integer)',
+    '_move_group_cursor(bigint,bigint,text)',
+    '_move_to_dead(bigint[],text,text[],bigint[])',
+    '_must_wait(bigint,text)',
+    '_named_zone(text)',
+    '_need_read_committed(text)',
+    '_needs_evaluation(boolean,bigint)',
+    '_new_declaration(text,jsonb[],text[])',
+    '_new_run_time(timestamp with time zone,interval)',
+    '_next_claim(queue)',
+    '_next_due(queue)',
+    '_next_in_groups(queue,text[],integer[],timestamp with time zone,timestamp with time '
+    'zone,integer)',
+    '_next_job_id()',
+    '_next_maintenance_at(bigint)',
+    '_next_queues(bigint,bigint)',
+    '_next_run(bigint[],text,timestamp with time zone)',
+    '_next_tick(bigint[],interval,text,timestamp with time zone)',
+    '_next_time(bigint[],timestamp without time zone)',
+    '_next_token(bigint,bigint)',
+    '_next_within_limits(queue,text[],integer[],timestamp with time zone,timestamp with time '
+    'zone)',
+    '_no_idle_consumer(bigint)',
+    '_no_job()',
+    '_no_open_producer(bigint)',
+    '_nobody_waits(bigint)',
+    '_note_custom_lease(interval,bigint,text,timestamp with time zone)',
+    '_nothing_to_sweep(bigint,timestamp with time zone)',
+    '_notify_if_idle(bigint)',
+    '_notify_job_queues(bigint[])',
+    '_notify_of_jobs(bigint,boolean,boolean)',
+    '_notify_queue_change(queue,boolean)',
+    '_notify_running(bigint[])',
+    '_now()',
+    '_obtain_external_id(bigint,text,bigint[])',
+    '_old_xid_age(timestamp with time zone)',
+    '_oldest_orphans(text,integer)',
+    '_open_claim_budget()',
+    '_open_waits(bigint)',
+    '_option_keys()',
+    '_order_candidates(bigint[],tid[],boolean)',
+    '_ours(xid)',
+    '_outbox_arguments(jsonb)',
+    '_outbox_attempts()',
+    '_outbox_request(jsonb,jsonb,jsonb)',
+    '_outdated_versions(bigint[])',
+    '_oversized_results(bigint[],jsonb[])',
+    '_own_keep_dead(bigint,integer)',
+    '_own_objects()',
+    '_own_run_at(job)',
+    '_page_of_jobs(jsonb,bigint,integer)',
+    '_park_dependents(bigint[])',
+    '_park_group_backlog(queue,integer)',
+    '_park_group_jobs(queue,text,bigint[],integer,timestamp with time zone,timestamp with time '
+    'zone)',
+    '_parse_cron(text)',
+    '_parse_cron_field(text,integer)',
+    '_pass_key(bigint,text,bigint)',
+    '_pause_end(bigint)',
+    '_payload_bytes(jsonb,jsonb)',
+    '_pending_cancellations(bigint)',
+    '_pending_link_flags()',
+    '_pending_wait(bigint,timestamp with time zone,timestamp with time zone)',
+    '_pick(anyarray,bigint[])',
+    '_pick_up(bigint,integer)',
+    '_plain_jobs_within_bytes(bigint,integer)',
+    '_policy(queue,text,interval,text,text)',
+    '_policy_frees_key_on_claim(text)',
+    '_policy_serializes(text)',
+    '_postpone_suspects(bigint,integer,integer)',
+    '_prepare_claim(text,text,integer,interval,bigint)',
+    '_prepare_first_registration()',
+    '_prepare_request(queue,job_request)',
+    '_priority_of(bigint)',
+    '_privilege_findings()',
+    '_producer_clock(bigint)',
+    '_producer_horizon(bigint,timestamp with time zone)',
+    '_prune_schedule(text,timestamp with time zone)',
+    '_publish_each(queue[],job_request)',
+    '_purge_by_own_retention(bigint,integer)',
+    '_purge_by_queue_retention(bigint,timestamp with time zone,integer)',
+    '_purge_dead_jobs(queue,integer)',
+    '_purge_dead_range(bigint,timestamp with time zone,timestamp with time zone,integer)',
+    '_queue_findings()',
+    '_queue_ids(text)',
+    '_queue_lanes(bigint,timestamp with time zone)',
+    '_queue_of(bigint)',
+    '_queue_of_job(bigint)',
+    '_queue_option_names()',
+    '_queue_run_limit(bigint)',
+    '_queue_tail(bigint,timestamp with time zone)',
+    '_queues_to_sweep()',
+    '_read_dead_letter(bigint)',
+    '_reader_findings()',
+    '_readmit(queue,jsonb,jsonb,text)',
+    '_ready_in_lane(queue,bigint,bigint,timestamp with time zone)',
+    '_ready_jobs(bigint,integer,timestamp with time zone)',
+    '_recent_outcomes(bigint,integer,timestamp with time zone)',
+    '_recheck_dead_jobs(bigint,timestamp with time zone,integer)',
+    '_recheck_groups(bigint,text[])',
+    '_reconfigure_batch(jsonb,bigint[],boolean)',
+    '_reconfigured_letter(jsonb)',
+    '_record_crashes(bigint[])',
+    '_record_deadline(bigint,bigint,interval,timestamp with time zone)',
+    '_record_declaration(schedule_declaration,text[],boolean,boolean,bytea,timestamp with time '
+    'zone)',
+    '_record_errors(bigint[],text[])',
+    '_record_expiry_check(bigint,timestamp with time zone)',
+    '_record_failed_attempts(bigint[],integer[],bigint[],text[],timestamp with time zone)',
+    '_record_failed_unpark(bigint,bigint)',
+    '_record_failover_check(bigint)',
+    '_record_fields(text)',
+    '_record_follow_up(bigint,bigint,text,bigint)',
+    '_record_group_limit_sweep(timestamp with time zone)',
+    '_record_link_outcome(bigint[],text,jsonb[],text[])',
+    '_record_maintenance_failure(bigint,timestamp with time zone)',
+    '_record_moved_jobs(bigint[],integer)',
+    '_record_passed_producers(bigint,timestamp with time zone,timestamp with time zone)',
+    '_record_progress(bigint)',
+    '_record_replacement(bigint,bigint,text)',
+    '_record_reported_failures(bigint[])',
+    '_record_side_row_sweep(timestamp with time zone)',
+    '_record_start(bigint,bigint,timestamp with time zone)',
+    '_record_stopped_attempts(bigint[])',
+    '_record_suspects(bigint[])',
+    '_record_sweep(boolean)',
+    '_record_unfinished_maintenance(bigint)',
+    '_record_unknown_task(bigint,bigint)',
+    '_recover_late_jobs(bigint,integer)',
+    '_redrive_jobs(bigint[],boolean)',
+    '_redrive_obstacle(bigint)',
+    '_redrive_with_dependents(text,jsonb,bigint[],boolean)',
+    '_reenter_job(job,text,timestamp with time zone,interval)',
+    '_register_job_lanes(bigint[])',
+    '_register_producer(bigint)',
+    '_registered_lanes()',
+    '_reinsert_parents(job[])',
+    '_reject_follow_up_queue(text)',
+    '_reject_remote_topic(text)',
+    '_rejoin_absent_parent(bigint[],bigint)',
+    '_release_keys(loose_end[],boolean)',
+    '_release_keys_and_slots(loose_end[],boolean)',
+    '_release_suspects(bigint[],text)',
+    '_release_to_wait(bigint,bigint,timestamp with time zone)',
+    '_released_failures(bigint)',
+    '_remove_drained_lanes(bigint,integer)',
+    '_remove_jobs(bigint,boolean)',
+    '_renew_budget(text)',
+    '_renewable_rows(integer)',
+    '_reopen(bigint[])',
+    '_repair()',
+    '_repair_job_links(bigint[],integer)',
+    '_repair_links(integer)',
+    '_replace_job(job,queue,job_request)',
+    '_replacement_committed()',
+    '_replacement_timing(job_request,interval)',
+    '_replaces(text)',
+    '_replayed_id(bigint)',
+    '_report(bigint[],text,jsonb[],text[])',
+    '_request_may_wait(job_request)',
+    '_requeue_parents(job[])',
+    '_requeue_swept_jobs(bigint,bigint[],bigint[],bigint[],text[])',
+    '_require_group_key(text)',
+    '_require_live_jobs(bigint[])',
+    '_require_read_committed(text)',
+    '_required_privileges()',
+    '_reschedule_batch(jsonb,bigint[],boolean,timestamp with time zone)',
+    '_reserve_external_id(bigint,text)',
+    '_reserve_key(bigint,text,boolean,boolean)',
+    '_reserve_keys(bigint,text[],boolean,boolean)',
+    '_reserve_outbox_keys(queue,jsonb[])',
+    '_reset_queue_settings(queue,text[])',
+    '_reset_side_rows(bigint[],boolean)',
+    '_reset_steps(job)',
+    '_resolve_dedup(queue,text,boolean,boolean)',
+    '_resolve_key(queue,text,boolean,boolean)',
+    '_resolve_request(queue,job_request)',
+    '_restore_lanes()',
+    '_restore_links(bigint[])',
+    '_restore_queue_lanes(bigint)',
+    '_retry_error(bigint,timestamp with time zone,text)',
+    '_retry_findings(bigint[])',
+    '_retry_for_option(jsonb)',
+    '_retry_formula(double precision,double precision)',
+    '_retry_settings(jsonb,interval,integer,text,double precision,interval,interval,numrange)',
+    '_retry_unparks(bigint,integer)',
+    '_retry_window_findings()',
+    '_revive(bigint[])',
+    '_revoke_reads(regrole,text,text[])',
+    '_role_capabilities()',
+    '_rollout_period()',
+    '_rotate_candidates(queue,integer,boolean,boolean)',
+    '_rotate_groups(queue,bigint,integer,text[],timestamp with time zone,timestamp with time '
+    'zone)',
+    '_round_robin_candidates(queue,integer,boolean)',
+    '_routes(text)',
+    '_routines()',
+    '_run_maintenance(bigint,boolean,boolean)',
+    '_run_maintenance_steps(bigint,boolean,boolean)',
+    '_run_of_group(queue,text,timestamp with time zone,integer)',
+    '_run_time(timestamp with time zone,interval,timestamp with time zone)',
+    '_running_jobs(bigint,integer,timestamp with time zone,timestamp with time zone)',
+    '_sample_queues()',
+    '_scan_candidates(queue,integer,boolean,integer)',
+    '_scan_dead_letters(bigint,integer)',
+    '_scan_in_order(queue,integer,boolean,integer,boolean)',
+    '_scan_jobs(jsonb,bigint[],bigint,integer,text[])',
+    '_scan_lanes(queue,integer,boolean,integer,boolean)',
+    '_scan_round_robin(queue,integer,boolean,boolean)',
+    '_scan_substates(bigint[],integer,boolean)',
+    '_schedule_dead_purges(bigint[])',
+    '_schedule_edited()',
+    '_schedule_findings()',
+    '_schedule_from_json(jsonb)',
+    '_schedule_retries(bigint[],integer[],bigint[],text[],interval[],timestamp with time zone)',
+    '_schedules_to_declare(schedule_declaration,jsonb[],boolean,text[])',
+    '_schema_comment()',
+    '_schema_functions()',
+    '_schema_relations()',
+    '_search_payload_index(text,jsonb,integer)',
+    '_search_state_index(jsonb,integer)',
+    '_seconds(double precision)',
+    '_seek_places(queue,bigint)',
+    '_seen_alive(bigint[])',
+    '_select_for_round(queue,integer,boolean,boolean,integer,boolean)',
+    '_select_grouped(queue,integer,boolean,boolean,integer,boolean)',
+    '_select_queues_to_sweep(integer)',
+    '_serves_queue(text[],text)',
+    '_set_budget(jsonb)',
+    '_set_deferred_link_flags(bigint[])',
+    '_set_deferred_maintenance(boolean)',
+    '_set_import_lines_read(bigint)',
+    '_set_initial_state(bigint[],jsonb)',
+    '_set_keep_done(bigint[],bigint[],interval[],text[])',
+    '_set_locks_left(integer)',
+    '_set_next_maintenance(bigint,double precision)',
+    '_set_queue_options(bigint,jsonb,text[])',
+    '_set_registered_lanes(text)',
+    '_set_run_time(job,timestamp with time zone)',
+    '_set_started(bigint,boolean)',
+    '_set_suspect_threshold(integer)',
+    '_set_sweep_position(bigint,boolean)',
+    '_set_tree_node(text)',
+    '_setting_hint(text)',
+    '_setting_name(text)',
+    '_settings(queue,integer,interval,text,double precision,interval,interval,numrange,interval'
+    ',interval,interval,text,text,integer,integer,interval,integer,text,boolean,integer,text[])',
+    '_settle_before_claim(bigint[],bigint[],text[],jsonb[],text[],interval[],boolean[],jsonb[],'
+    'interval[])',
+    '_settle_mixed(bigint[],bigint[],text[],jsonb[],text[],interval[],boolean[],jsonb[])',
+    '_settled(bigint,timestamp with time zone)',
+    '_side_rows_are_swept(timestamp with time zone)',
+    '_side_rows_flag(jsonb)',
+    '_skip_stored_jobs()',
+    '_skipping_schedules(timestamp with time zone)',
+    '_slice_size()',
+    '_slot(timestamp with time zone)',
+    '_slot_holders(bigint,text,timestamp with time zone)',
+    '_slot_item(bigint,text)',
+    '_slot_key(bigint,timestamp with time zone)',
+    '_snapshot_findings()',
+    '_sort_batch(bigint[])',
+    '_spend_budget(text,bigint,bigint)',
+    '_spend_bytes(jsonb,jsonb)',
+    '_spend_locks(integer)',
+    '_spread_clock(timestamp with time zone,integer)',
+    '_stall_findings()',
+    '_stands_still(bigint,timestamp with time zone)',
+    '_start_custom_lease(interval,bigint,bigint,timestamp with time zone)',
+    '_start_dead_retention(bigint[])',
+    '_start_deadline(bigint,bigint,interval,timestamp with time zone)',
+    '_start_epoch(bigint,bigint)',
+    '_start_follow_up(job,text,text,bigint)',
+    '_start_of_done(done_job)',
+    '_state(bigint)',
+    '_state_names()',
+    '_step_failure_value(step_failure)',
+    '_steps_digest(bigint)',
+    '_still_matching(jsonb,bigint[])',
+    '_storage_classes(boolean)',
+    '_storage_findings()',
+    '_store_failure_hook(bigint[],jsonb)',
+    '_store_job_options(bigint[],jsonb)',
+    '_store_keep_dead(bigint[],interval)',
+    '_store_run_limit(bigint[],interval)',
+    '_store_side_options(bigint[],jsonb)',
+    '_stored_by_task(bigint,text,integer)',
+    '_stored_job(bigint,timestamp with time zone)',
+    '_subscribers(text)',
+    '_substate(bigint,timestamp with time zone)',
+    '_substate_names()',
+    '_subtree_ids(bigint[])',
+    '_successor(bigint)',
+    '_sum_of_delays(text,double precision,double precision,double precision,double precision)',
+    '_supersede(bigint)',
+    '_surplus(bigint[],integer)',
+    '_suspect_delay(interval)',
+    '_suspect_threshold()',
+    '_suspend_job(bigint)',
+    '_sweep_attempt_starts(integer)',
+    '_sweep_batch(bigint,integer)',
+    '_sweep_bounds(bigint,timestamp with time zone)',
+    '_sweep_crash_counts(integer)',
+    '_sweep_dropped_queue(bigint,integer)',
+    '_sweep_errors(integer)',
+    '_sweep_external_ids(integer)',
+    '_sweep_failure_hooks(integer)',
+    '_sweep_follow_ups(integer)',
+    '_sweep_group_limits(integer)',
+    '_sweep_history()',
+    '_sweep_is_done(bigint,double precision)',
+    '_sweep_job_retentions(integer)',
+    '_sweep_keys(bigint,integer,boolean)',
+    '_sweep_lane(bigint,integer,boolean)',
+    '_sweep_lanes(bigint,integer,boolean)',
+    '_sweep_locks_tried()',
+    '_sweep_position()',
+    '_sweep_queue(bigint,integer,boolean)',
+    '_sweep_queues(bigint[],integer)',
+    '_sweep_retry_states(integer)',
+    '_sweep_run_limits(integer)',
+    '_sweep_second(double precision)',
+    '_sweep_side_rows(integer)',
+    '_sweep_step_failures(integer)',
+    '_sweep_steps(integer)',
+    '_sweep_stopping_leases(integer)',
+    '_sweep_suspects(integer)',
+    '_sweep_whole_queue(bigint,integer)',
+    '_sync_access_grants()',
+    '_tail(bigint,timestamp with time zone)',
+    '_take_death_counts(text)',
+    '_take_dedup_key(queue,job_request)',
+    '_take_free_key(bigint,text)',
+    '_take_job_keys(queue,job_request)',
+    '_take_key(bigint,text,boolean,boolean)',
+    '_take_keys(bigint,text[],boolean,boolean)',
+    '_take_new_external_id(bigint,text)',
+    '_task_of(job,boolean)',
+    '_tended(bigint)',
+    '_throttle_key(bigint)',
+    '_throttled(queue)',
+    '_tick_after_change(schedule,schedule,timestamp with time zone)',
+    '_tick_headers(jsonb,text,timestamp with time zone)',
+    '_tie_up(loose_end[],boolean)',
+    '_time_bucket(timestamp with time zone)',
+    '_time_to_resume(job,timestamp with time zone)',
+    '_timeline()',
+    '_to_record(text,text,jsonb)',
+    '_tombstone()',
+    '_too_large(bigint[],jsonb[])',
+    '_tracked_task(jsonb)',
+    '_transfer_key(bigint,text,bigint)',
+    '_tree_node()',
+    '_tree_nodes(jsonb,integer,integer)',
+    '_trim_to_bytes(tid[],bigint)',
+    '_try_lock_in_order(tid[],tid[],integer,timestamp with time zone)',
+    '_try_lock_jobs(bigint[])',
+    '_try_lock_queue_table()',
+    '_try_lock_ready(tid[],integer,timestamp with time zone)',
+    '_try_share_limits(bigint)',
+    '_try_sweep_lock(bigint,double precision)',
+    '_turn_holds_slot()',
+    '_turn_parked_dependency()',
+    '_turn_parked_group()',
+    '_turn_queued()',
+    '_turn_unparked()',
+    '_unambiguous_pattern(text,integer)',
+    '_unblock_dead_jobs(bigint,integer)',
+    '_undo_wait_times(job[],timestamp with time zone)',
+    '_unlink(job[],text,bigint[],jsonb[])',
+    '_unmarked()',
+    '_unpark_batch()',
+    '_unpark_deferred_dependents(bigint,integer)',
+    '_unpark_dependents(bigint[])',
+    '_unpark_failed_in(bigint,bigint)',
+    '_unpark_for_claim(bigint)',
+    '_unpark_group_jobs(loose_end[])',
+    '_unpark_waiting_jobs(bigint[],bigint[],integer)',
+    '_unrecorded_capabilities()',
+    '_unwrap_dead_letter(bigint,bigint[])',
+    '_utc_offset_change(text,timestamp with time zone,timestamp with time zone)',
+    '_version_timeout(bigint)',
+    '_wait(text,bigint,bigint,text,text[],interval,timestamp with time zone,boolean,text[])',
+    '_waiting_groups(bigint,timestamp with time zone)',
+    '_waiting_parent_findings()',
+    '_wake(bigint)',
+    '_wake_groups(queue,text)',
+    '_wake_job(bigint)',
+    '_wake_postponed_jobs(bigint,text,timestamp with time zone)',
+    '_wake_queues(bigint[])',
+    '_wal_timeline()',
+    '_walk(queue,integer,boolean,integer)',
+    '_warn_of_capped_delay(queue,interval,interval)',
+    '_warn_of_dead_letters(bigint)',
+    '_warn_of_failed_dependency(bigint)',
+    '_warn_of_follow_up_queue(text,text)',
+    '_warn_of_months(text,interval,text)',
+    '_warn_of_repeated_work(bigint[])',
+    '_was_claimed(bigint)',
+    '_was_claimed_since(queue,timestamp with time zone)',
+    '_watermark(bigint)',
+    '_whole_trees(bigint[])',
+    '_withdraw(bigint)',
+    '_within_lock_share(text,integer,integer)',
+    '_without_causes(text)',
+    '_without_keys(jsonb,text[])',
+    '_without_obstacles(bigint[],bigint[])',
+    '_worker_findings()',
+    '_written_by_this_xact(xid)',
+    '_yields_external_ids(bigint,bigint[])',
+    'ack(bigint,bigint,jsonb)',
+    'ack_and_keep(bigint,bigint,interval,jsonb)',
+    'ack_many(bigint[],bigint[],jsonb[])',
+    'alter_queue(text,integer,interval,text,double precision,interval,interval,numrange,interva'
+    'l,interval,interval,text,text,integer,integer,interval,integer,text,boolean,integer,text[]'
+    ',jsonb)',
+    'announce_stop(bigint[],bigint[])',
+    'begin_step(bigint,bigint)',
+    'blocked_groups()',
+    'cancel(bigint,boolean)',
+    'cancel_tree(bigint)',
+    'change_jobs(text,jsonb,text,integer,boolean,boolean)',
+    'child_counts(bigint[])',
+    'child_results(bigint)',
+    'claim(text,text,integer,interval)',
+    'claim_delay_ms(text,integer)',
+    'claim_group(text,text,integer,interval)',
+    'count_dead_by_error(text,integer)',
+    'count_dead_letters(text,integer)',
+    'count_jobs(text,text)',
+    'count_matching(jsonb,integer)',
+    'count_matching_by_error(jsonb,integer)',
+    'count_retrying_by_error(jsonb,integer)',
+    'count_substates(text,integer)',
+    'crashing_jobs()',
+    'create_queue(text,integer,interval,text,double precision,interval,interval,numrange,interv'
+    'al,interval,interval,text,text,integer,integer,interval,integer,text,boolean,integer,jsonb'
+    ')',
+    'dead_letter(bigint,bigint,text)',
+    'dead_letter_job(bigint,text)',
+    'dead_letter_many(bigint[],bigint[],text[])',
+    'declare_schedules(text,jsonb[],text[],boolean,boolean)',
+    'deliver_outbox(text,jsonb[],interval)',
+    'discard_dead(bigint[],text,integer)',
+    'discard_done(bigint)',
+    'doctor()',
+    'drop_queue(text,boolean)',
+    'enqueue(text,jsonb,integer,interval,timestamp with time '
+    'zone,integer,interval,interval,text,double precision,interval,interval,numrange,text,text,'
+    'text,interval,interval,bigint,bigint[],text,jsonb,jsonb)',
+    'enqueue_many(text,jsonb[],integer[],interval[],timestamp with time '
+    'zone[],jsonb[],integer,interval,interval,text,double precision,interval,interval,numrange,'
+    'text[],text[],text,interval,interval,bigint,bigint[],text,jsonb)',
+    'enqueue_outbox(text,text,jsonb,jsonb,jsonb)',
+    'enqueue_tree(jsonb,integer,integer)',
+    'estimate_jobs(boolean)',
+    'explain_job(bigint)',
+    'explain_signal(bigint,text)',
+    'export_jobs(text[],jsonb)',
+    'fail_step(bigint,bigint,text,integer,text,text,jsonb,text)',
+    'find_jobs(jsonb,bigint,integer)',
+    'get_external_ids(bigint)',
+    'get_job(bigint)',
+    'get_job_by_external_id(text,text)',
+    'get_job_errors(bigint)',
+    'get_job_options(bigint)',
+    'get_keep_dead(bigint)',
+    'get_progress(bigint)',
+    'get_result(bigint)',
+    'get_retry_state(bigint)',
+    'get_started_at(bigint)',
+    'get_step_failures(bigint)',
+    'get_steps(bigint)',
+    'get_waits(bigint)',
+    'grant_access(name,text)',
+    'heartbeat(bigint,bigint,interval,jsonb)',
+    'heartbeat_many(bigint[],bigint[],interval[],jsonb[])',
+    'import_jobs(text[],jsonb)',
+    'job_links(bigint,integer)',
+    'job_moved_to(bigint)',
+    'largest_groups(text,integer,integer)',
+    'list_jobs(text,text,text,jsonb,bigint,integer)',
+    'list_workers(text)',
+    'min_client_version()',
+    'next_run_at(text)',
+    'next_runs(text,interval,text,integer,timestamp with time zone)',
+    'pause_children(bigint)',
+    'pause_group(text,text,timestamp with time zone,interval)',
+    'pause_queue(text)',
+    'pause_queue_until(text,timestamp with time zone,interval)',
+    'pause_schedule(text)',
+    'poll_queues(text[])',
+    'pop(text,integer)',
+    'promote(bigint)',
+    'publish(text,jsonb,integer,interval,timestamp with time '
+    'zone,text,jsonb,text,text,interval,interval,interval,boolean,jsonb)',
+    'purge_queue(text)',
+    'queue_metrics()',
+    'queue_series(text,interval,interval)',
+    'queue_stats(text,integer)',
+    'raise_epoch(bigint)',
+    'redrive(bigint[],text,integer,boolean)',
+    'redrive_queue(text,integer,boolean)',
+    'release(bigint,bigint,interval)',
+    'release_dedup_key(text,text)',
+    'release_many(bigint[],bigint[],interval[])',
+    'reopen_step(bigint,text)',
+    'repair()',
+    'report_worker(text,text[],text,bigint,text,bigint,text,integer,integer,jsonb,text,boolean,'
+    'interval,jsonb)',
+    'reprioritize(bigint,integer)',
+    'require_lease(bigint,bigint)',
+    'rerun_for_children(bigint,bigint,bigint,bigint[])',
+    'reschedule(bigint,timestamp with time zone,interval)',
+    'reserve_sweep(interval)',
+    'restart_attempts(bigint,bigint)',
+    'restore_job(bigint)',
+    'resume(bigint)',
+    'resume_children(bigint)',
+    'resume_group(text,text)',
+    'resume_queue(text)',
+    'resume_schedule(text)',
+    'retry(bigint,bigint,text,interval)',
+    'retry_many(bigint[],bigint[],text[],interval[])',
+    'retry_window(text)',
+    'revoke_access(name,text)',
+    'run_schedule(text)',
+    'save_retry_state(bigint,bigint,integer,jsonb,text)',
+    'save_step(bigint,bigint,text,jsonb)',
+    'schedule(text,text,text,interval,jsonb,text,text,interval,text,integer,integer,interval,in'
+    'terval,text,double precision,interval,interval,numrange,text,text,jsonb,jsonb)',
+    'schema_version()',
+    'set_group_limits(text,text,integer,integer,interval)',
+    'set_remote_subscriptions(integer,text[])',
+    'set_shard(integer)',
+    'set_storage(text)',
+    'settle_and_claim(text[],text,integer,bigint[],bigint[],text[],jsonb[],text[],interval[],bo'
+    'olean[],integer[],boolean[],bigint,interval,jsonb[],interval[],jsonb)',
+    'shard_number()',
+    'signal(bigint,text,jsonb)',
+    'signal_by_external_id(text,text,text,jsonb)',
+    'stall_metrics()',
+    'subscribe(text,text)',
+    'suspend(bigint)',
+    'sweep(integer)',
+    'sweep_queue(text,integer)',
+    'task_stats(text,interval,integer)',
+    'test_routing(text)',
+    'unblock_group(text,text)',
+    'unlimited()',
+    'unschedule(text)',
+    'unsubscribe(text,text)',
+    'wait_begin(text)',
+    'wait_end(text)',
+    'wait_for(bigint,bigint,text,interval,text)',
+    'wait_for_any(bigint,bigint,text,text[],interval,timestamp with time zone,jsonb)',
+    'wait_for_children(bigint,bigint,text)']);
+  return query select 'relation', unnest(array[
+    'access_grant',
+    'alembic_version',
+    'all_jobs',
+    'attempt_start',
+    'claimed_job',
+    'crash_count',
+    'custom_lease',
+    'dead_job',
+    'dead_jobs',
+    'dead_purge',
+    'dead_scan',
+    'death_count',
+    'dedup',
+    'dedup_keys',
+    'done_job',
+    'done_job_expiring',
+    'done_job_forever',
+    'done_job_legacy',
+    'done_job_permanent',
+    'done_jobs',
+    'epoch',
+    'failure_hook',
+    'follow_up',
+    'given_retry_limit',
+    'group_cursor',
+    'group_setting',
+    'group_settings',
+    'group_state',
+    'group_sweep',
+    'group_throttle',
+    'import_id',
+    'import_line',
+    'job',
+    'job_count',
+    'job_error',
+    'job_errors',
+    'job_external_id',
+    'job_id_seq',
+    'job_link',
+    'job_request',
+    'job_retention',
+    'job_step',
+    'job_wait',
+    'jobs',
+    'lane',
+    'last_sweep',
+    'link',
+    'loose_end',
+    'lost_ids',
+    'mark',
+    'mark_seq_seq',
+    'moved_jobs',
+    'passed_over',
+    'passed_producer',
+    'postponed_job',
+    'pruned_pause',
+    'queue',
+    'queue_id_seq',
+    'queue_minute',
+    'queue_option',
+    'queue_options',
+    'queue_pause',
+    'queue_state',
+    'queue_version_seq',
+    'queues',
+    'remote_subscription',
+    'remote_subscriptions',
+    'replacement',
+    'replacement_seq_seq',
+    'retry_state',
+    'routine',
+    'run_limit',
+    'schedule',
+    'schedule_declaration',
+    'schedule_option',
+    'schedule_options',
+    'schedule_owner',
+    'schedules',
+    'starts_known_from',
+    'step_failure',
+    'stopping_lease',
+    'subscription',
+    'subscriptions',
+    'substate_count',
+    'suspect',
+    'sweep_cursor',
+    'task_minute',
+    'task_state',
+    'throttle',
+    'throttle_seq_seq',
+    'timeline',
+    'worker_report',
+    'workers']);
+end
+$$;
+
+create or replace function _prepare_first_registration()
+returns text
+language plpgsql
+volatile
+set search_path from current
+as $$
+begin
+  perform _handle_failover();
+  return '';
+end
+$$;
+
+create or replace function _reader_findings()
+returns table (severity text, finding text, subject text, detail text, hint text)
+language plpgsql
+stable
+set search_path from current
+set enable_seqscan = on
+set jit = off
+as $$
+declare
+  namespace constant oid := to_regnamespace(quote_ident(current_schema()))::oid;
+  observers constant oid[] := array(
+    select r.grantee from _role_capabilities() r where r.capability in ('observer', 'admin'));
+  tables constant oid[] := array(
+    select r.id
+    from _schema_relations() r
+    cross join lateral (
+      select from pg_attribute a where a.attrelid = r.id and a.attname = 'payload' offset 0
+    ) payload
+    where r.is_own);
+  -- _installation_findings reports the functions that are open to PUBLIC.
+  functions constant oid[] := array(
+    select f.id
+    from _schema_functions() f
+    where case when f.is_own and f.name in ('export_jobs', 'find_jobs', 'get_job', 'list_jobs')
+      then not has_function_privilege('public', f.id, 'execute') end);
+begin
+  return query
+  with candidates (name, subject) as (
+    select 'public'::name, 'PUBLIC'
+    union all
+    select r.rolname, format('role "%s"', r.rolname)
+    from pg_roles r
+    -- current_user is the owner. A superuser has the privileges of every role.
+    where not starts_with(r.rolname, 'pg_')
+      and not pg_has_role(r.oid, current_user, 'usage')
+      and not exists (select from unnest(observers) o (id) where pg_has_role(r.oid, o.id, 'usage'))
+  ),
+  readers as materialized (
+    select c.name, c.subject
+    from candidates c
+    where case when has_schema_privilege(c.name, namespace, 'usage') then
+      exists (
+        select from unnest(tables) t (id)
+        where has_column_privilege(c.name, t.id, 'payload', 'select'))
+      or exists (
+        select from unnest(functions) f (id) where has_function_privilege(c.name, f.id, 'execute'))
+    end
+  )
+  select 'info', 'reads without capability', r.subject,
+    'it can read the payloads of all jobs without the capability observer',
+    'If that is not intended, revoke its SELECT and EXECUTE privileges on the queue''s objects, '
+      'the default privileges that grant them, and its membership in pg_read_all_data.'
+  from readers r
+  -- Every role has the privileges of PUBLIC.
+  where r.name = 'public' or not exists (select from readers p where p.name = 'public')
+  order by r.name
+  limit 100;
+end
+$$;
+
+create or replace function _record_passed_producers(
+  lane_id bigint,
+  since timestamptz,
+  until timestamptz
+)
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+#variable_conflict use_variable
+declare
+  width constant interval := interval '100 ms';
+  earliest constant timestamptz := greatest(since, until - _max_tested_buckets() * width);
+begin
+  insert into passed_producer (lane_id, bucket, passed_at)
+  select lane_id, b.bucket, _now()
+  from generate_series(_time_bucket(until), earliest - width, -width) b (bucket)
+  where case when _bucket_is_free(lane_id, b.bucket) then false
+    else not exists (
+      select from passed_producer p where p.lane_id = lane_id and p.bucket = b.bucket offset 0) end
+  on conflict do nothing;
+end
+$$;
+
+create or replace function _record_stopped_attempts(job_ids bigint[])
+returns void
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  with_crashes bigint[];
+  suspects bigint[];
+begin
+  with carried as (
+    insert into crash_count (job_id, token, crashed_at, attempt, crashes)
+    select j.id, j.token, c.crashed_at, j.attempt, c.crashes
+    from job j
+    cross join lateral (
+      select * from crash_count i
+      where i.job_id = j.id and _crash_count_applies(j, i.token, i.attempt)
+      offset 0
+    ) c
+    where j.id = any (job_ids)
+    -- An import can bring a job back with an earlier token.
+    on conflict do nothing
+    returning job_id
+  ), still_suspected as (
+    update suspect s
+    set attempt = s.attempt + 1, holder = null
+    where s.job_id = any (job_ids)
+      and s.attempt = (select j.attempt from job j where j.id = s.job_id)
+      -- A row without a limit only records that an attempt did not crash.
+      and s.max_held < _max_integer()
+    returning s.job_id
+  )
+  select array(select * from carried), array(select * from still_suspected)
+  into with_crashes, suspects;
+
+  -- The other jobs get the error of an expired lease too, but their next crash is their first.
+  perform _record_reported_failures(
+    array(select unnest(job_ids) except select unnest(with_crashes || suspects)));
+end
+$$;
+
+create or replace function _recover_late_jobs(queue_id bigint, n integer)
+returns bigint
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+  lane record;
+  bounds mark;
+  late bigint[];
+  total bigint := 0::bigint;
+begin
+  for lane in
+    select ended.lane_id as id, min(ended.bucket) as since, array_agg(ended.ctid) as producers
+    from (
+      select p.ctid, p.lane_id, p.bucket
+      from passed_producer p
+      where p.lane_id between _first_lane(queue_id) and _last_lane(queue_id)
+        and _bucket_is_free(p.lane_id, p.bucket)
+      limit n
+      for update skip locked
+    ) ended
+    group by ended.lane_id
+    order by ended.lane_id desc
+  loop
+    -- The snapshots of these statements see the commits of the producers.
+    bounds := _sweep_bounds(lane.id, clock);
+    late := array(
+      select j.id
+      from job j
+      where j.lane_id = lane.id
+        and j.lane_id > 0
+        and j.run_at >= greatest(lane.since, bounds.tail)
+        and (j.run_at, j.id) < (bounds.head, bounds.head_id)
+        and j.lease_until is null
+        -- Jobs past expires_at are left to _dead_letter_expired.
+        and (j.expires_at is null or j.expires_at > clock)
+      order by j.run_at, j.id
+      limit n - total
+      for update skip locked);
+    if late <> '{}' then
+      perform _requeue_swept_jobs(lane.id, null, late, null, null);
+      total := total + cardinality(late);
+    end if;
+    -- At the limit, the rows stay for the next call.
+    exit when total = n;
+    delete from passed_producer p where p.ctid = any (lane.producers);
+  end loop;
+  return total;
+end
+$$;
+
+create or replace function _reject_follow_up_queue(queue text)
+returns void
+language plpgsql
+stable
+set search_path from current
+as $$
+declare
+  shard constant integer := (
+    select (s.seqmin >> 46)::integer from pg_sequence s
+    where s.seqrelid = 'job_id_seq'::regclass and s.seqmin >> 46 = s.seqmax >> 46);
+  named constant text := format('queue "%s"', left(queue, 200));
+begin
+  if shard is null then
+    raise exception 'no such queue'
+      using errcode = 'JQ001', table = left(queue, 200), detail = named,
+        hint = 'Create it with create_queue, unless it is on another shard. The queue of '
+          'on_failure must be in the same installation as the job.';
+  end if;
+  raise exception 'no such queue'
+    using errcode = 'JQ001', constraint = 'same_shard',
+      detail = format('%s is not on shard %s', named, shard),
+      hint = 'The queue of on_failure must be on the shard of the job. If it is on another shard, '
+        'move one of the two queues. If it is on none, create it on this shard.';
+end
+$$;
+
+create or replace function _request_may_wait(r job_request)
+returns boolean
+language sql
+immutable
+return (cardinality(r.depends_on) > 0 or r.options -> 'suspended' = 'true') is true;
+
+create or replace function _schema_functions()
+returns table (id oid, name name, object text, owner oid, acl aclitem[], is_own boolean)
+language plpgsql
+stable
+set search_path from current
+set quote_all_identifiers = off
+set enable_seqscan = on
+set jit = off
+as $$
+declare
+  namespace constant oid := to_regnamespace(quote_ident(current_schema()))::oid;
+begin
+  return query
+  select p.oid, p.proname, 'function ' || p.signature, p.proowner,
+    coalesce(p.proacl, acldefault('f', p.proowner)),
+    replace(p.signature, '"', '') in (select o.name from _own_objects() o where o.kind = 'function')
+  from (
+    select x.oid, x.proname, x.proowner, x.proacl, x.oid::regprocedure::text as signature
+    from pg_proc x
+    where x.pronamespace = namespace
+    offset 0
+  ) p;
+end
+$$;
+
+create or replace function _schema_relations()
+returns table (id oid, name name, object text, owner oid, acl aclitem[], is_own boolean)
+language plpgsql
+stable
+set search_path from current
+set quote_all_identifiers = off
+set enable_seqscan = on
+set jit = off
+as $$
+declare
+  namespace constant oid := to_regnamespace(quote_ident(current_schema()))::oid;
+  names constant name[] := array(
+    select o.name::name from _own_objects() o where o.kind = 'relation');
+begin
+  return query
+  with relations as materialized (
+    select c.oid, c.relname, c.relkind, c.relowner, c.relacl
+    from pg_class c
+    where c.relnamespace = namespace and c.relkind in ('r', 'p', 'v', 'm', 'f', 'S')
+  )
+  select r.oid, r.relname,
+    format('%s %I', case r.relkind when 'S' then 'sequence' else 'table' end, r.relname),
+    r.relowner, r.relacl,
+    -- The partitions of the history have generated names.
+    r.relname = any (names) or exists (
+      select from pg_inherits i
+      where i.inhrelid = r.oid
+        and i.inhparent in (select p.oid from relations p where p.relname = any (names)))
+  from relations r;
+end
+$$;
+
+create or replace function _set_deferred_maintenance(defers boolean)
+returns text
+language sql
+volatile
+return set_config(_setting_name('deferred'), defers::text, true);
+
+create or replace function _sweep_is_done(queue_id bigint, unix_time double precision)
+returns boolean
+language sql
+stable
+return floor(_next_maintenance_at(queue_id)) = _sweep_second(unix_time);
+
+create or replace function _sweep_retry_states(n integer)
+returns boolean
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+  due constant tid[] := array(
+    select s.ctid from retry_state s
+    where s.sweep_at <= clock
+    order by s.sweep_at
+    limit n
+    for update skip locked);
+begin
+  if cardinality(due) = 0 then
+    return false;
+  end if;
+  delete from retry_state s
+  where s.ctid = any (due) and not exists (select from _stored_job(s.job_id, clock) offset 0);
+  update retry_state s set sweep_at = clock + interval '6 hours' where s.ctid = any (due);
+  return cardinality(due) = n;
+end
+$$;
+
+create or replace function _sweep_stopping_leases(n integer)
+returns boolean
+language plpgsql
+volatile
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  examined constant tid[] := array(select s.ctid from stopping_lease s order by s.job_id limit n);
+begin
+  if cardinality(examined) = 0 then
+    return false;
+  end if;
+  delete from stopping_lease s
+  where s.ctid = any (array(
+    select e.ctid
+    from stopping_lease e
+    where e.ctid = any (examined)
+      and not exists (select from job j where j.id = e.job_id and j.token = e.token offset 0)
+    for update skip locked));
+  return found and cardinality(examined) = n;
+end
+$$;
+
+create or replace function announce_stop(job_ids bigint[], tokens bigint[])
+returns integer
+language plpgsql
+volatile
+security definer
+set search_path from current
+set plan_cache_mode = force_generic_plan
+set enable_seqscan = off
+set enable_bitmapscan = off
+set jit = off
+as $$
+declare
+  clock constant timestamptz := _now();
+  announced integer;
+begin
+  perform _check_settle_arrays(job_ids, tokens, '{}', '{}');
+  with held as (
+    select distinct u.id, u.token
+    from unnest(job_ids, tokens) u (id, token)
+    cross join lateral (
+      select from job j where j.id = u.id and j.token = u.token and j.lease_until > clock offset 0
+    ) valid
+  ), inserted as (
+    -- The order keeps concurrent calls for the same leases from deadlocking.
+    insert into stopping_lease (job_id, token)
+    select h.id, h.token from held h order by h.id
+    on conflict do nothing
+  )
+  select count(*)::integer into announced from held;
+  return announced;
+end
+$$;
+
+create or replace function get_retry_state(job_id bigint)
+returns table (retries integer, failures integer, state jsonb)
+language plpgsql
+stable
+security definer
 set search_path from current
 set plan_cache_mode = force_generic_plan
 set enable_seqscan = off
@@ -30375,1171 +33650,27 @@ set enable_bitmapscan = off
 set jit = off
 as $$
 #variable_conflict use_column
-declare
-  clock constant timestamptz := _now();
-  lane record;
-  horizon timestamptz;
-  first_ready record;
-  behind boolean;
 begin
-  for lane in
-    select l.id, m.sweep_at, coalesce(first_job.passed, false) as passed,
-      coalesce(m.head, '-infinity') as head,
-      coalesce(m.head_id, 0) as head_id,
-      coalesce(m.tail,
-        (select case when min(v.created_at) <= clock then min(v.created_at) else '-infinity' end
-         from queue v where v.id = _advance_watermarks.queue_id)) as tail,
-      coalesce(m.tail_id, 0) as tail_id
-    from (
-      select distinct i.id from lane i
-      where i.id between _first_lane(_advance_watermarks.queue_id)
-        and _last_lane(_advance_watermarks.queue_id)
-    ) l
-    left join _watermark(l.id) m on m.head <= clock + interval '1 second'
-    left join lateral (
-      select j.lease_until is not null
-        or j.expires_at <= clock
-        or (j.run_at, j.id) > (coalesce(m.head, '-infinity'), coalesce(m.head_id, 0)) as passed
-      from job j
-      where j.lane_id = l.id
-        and j.lane_id > 0
-        and (j.run_at, j.id) >= (coalesce(m.head, '-infinity'), coalesce(m.head_id, 0))
-        and j.run_at <= clock
-      order by j.run_at, j.id
-      limit 1
-    ) first_job on true
-    where (m.made_at is null or not m.made_at between clock - interval '50 ms' and clock)
-      and (first_job.passed or m.busy)
-  loop
-    exit when not _lock_is_free(_import_lock_key(_advance_watermarks.queue_id));
-    horizon := _producer_horizon(lane.id, greatest(lane.head, clock - interval '2 seconds'));
-    select j.run_at, j.id, j.expires_at <= clock as expired into first_ready
-    from job j
-    where j.lane_id = lane.id
-      and j.lane_id > 0
-      and (j.run_at, j.id) >= (lane.head, lane.head_id)
-      and j.run_at < horizon
-      and j.lease_until is null
-    order by j.run_at, j.id
-    -- test point: watermark limit
-    limit 1;
-    if first_ready.expired then
-      select x.run_at, x.id, x.expired into first_ready
-      from (
-        select e.run_at, e.id, e.expires_at <= clock as expired,
-          e.lease_until is null and (e.expires_at is null or e.expires_at > clock) as ready,
-          row_number() over (order by e.run_at, e.id rows unbounded preceding) as position
-        from job e
-        where e.lane_id = lane.id
-          and e.lane_id > 0
-          and (e.run_at, e.id) >= (first_ready.run_at, first_ready.id)
-          and e.run_at < horizon
-      ) x
-      where x.ready or x.expired and x.position > _max_expired_run()
-      limit 1;
-    end if;
-    behind := coalesce(first_ready.expired, false);
-    if behind then
-      perform set_config(_setting_name('behind'), 'on', true);
-    end if;
-    insert into mark (lane_id, head, head_id, tail, tail_id, made_at, sweep_at, busy)
-    values (
-      lane.id, coalesce(first_ready.run_at, horizon), coalesce(first_ready.id, 0), lane.tail,
-      lane.tail_id, case when behind then clock - interval '100 ms' else clock end,
-      coalesce(lane.sweep_at, clock), lane.passed
-    );
-  end loop;
-end
-$$;
-
-create or replace function _start_deadline(
-  job_id bigint,
-  old_token bigint,
-  queue_limit interval,
-  clock timestamptz
-)
-returns timestamptz
-language plpgsql
-volatile
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-declare
-  duration constant interval := coalesce(
-    (select r.max_run_time from run_limit r
-      where r.job_id = _start_deadline.job_id and r.token = 0),
-    queue_limit);
-begin
-  if duration is null or current_setting(_setting_name('popping'), true) = 'on' then
-    return null;
-  end if;
-  insert into run_limit (job_id, token, max_run_time, deadline, sweep_at)
-  values (job_id, greatest(old_token, pg_sequence_last_value('epoch') << 32) + 1, duration,
-    clock + duration, clock + interval '1 minute')
-  on conflict do nothing;
-  return clock + duration;
-end
-$$;
-
-create or replace function _store_run_limit(job_ids bigint[], duration interval)
-returns void
-language plpgsql
-volatile
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-begin
-  perform _flag_side_rows(job_ids);
-  insert into run_limit (job_id, token, max_run_time, sweep_at)
-  select u.id, 0, duration, _now() + interval '1 minute'
-  from unnest(job_ids) u (id)
-  group by u.id
-  on conflict (job_id, token) do update set max_run_time = excluded.max_run_time;
-end
-$$;
-
-create or replace function _store_job_options(job_ids bigint[], options jsonb)
-returns void
-language plpgsql
-volatile
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-begin
-  if options <question mark>| '{attempt,last_error,child_results,suspended}' then
-    perform _apply_job_replacement(id) from unnest(job_ids) id;
-    if options -> 'child_results' not in ('null', '[]') then
-      perform _add_ended_children(job_ids, options -> 'child_results');
-    end if;
-    if options -> 'suspended' = 'true' then
-      perform _suspend_job(id) from unnest(job_ids) id;
-    end if;
-  end if;
-  if options <question mark>| '{attempt,last_error}' then
-    update job j
-    set attempt = coalesce((options ->> 'attempt')::numeric::integer, 0),
-      last_error = left(options ->> 'last_error', 8192)
-    where j.id = any (job_ids);
-  end if;
-  if options ->> 'keep_dead' is not null then
-    perform _apply_job_replacement(id) from unnest(job_ids) id;
-    perform _store_keep_dead(job_ids, _duration_option(options, 'keep_dead', forever => true));
-  end if;
-  if options ->> 'max_run_time' is not null then
-    perform _apply_job_replacement(id) from unnest(job_ids) id;
-    perform _store_run_limit(job_ids, _duration_option(options, 'max_run_time'));
-  end if;
-  if options -> 'on_failure' <> 'null' then
-    perform _apply_job_replacement(id) from unnest(job_ids) id;
-    perform _store_failure_hook(job_ids, options -> 'on_failure');
-  end if;
-end
-$$;
-
-create or replace function _maintain_queue(queue_id bigint)
-returns void
-language plpgsql
-volatile
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-set extra_float_digits = 1
-as $$
-declare
-  before constant double precision := _next_maintenance_at(queue_id);
-  clock constant double precision := date_part('epoch', _now());
-  this_second constant double precision := floor(clock + 0.05);
-  sweep_due constant boolean := floor(before) <> this_second;
-  next_at double precision := clock + 0.05;
-  lanes_idle boolean;
-begin
-  perform set_config(_setting_name('behind'), '', true) where _head_is_behind();
-  perform
-  from lane l
-  cross join _watermark(l.id) m
-  where l.id between _first_lane(queue_id) and _last_lane(queue_id)
-    and date_part('epoch', m.made_at) between greatest(clock, this_second) - 0.05 and next_at;
-  if before = 0 or not found then
-    -- More than nine lanes may include some for _remove_drained_lanes.
-    select count(*) <= 9 and not bool_or(
-      (m.busy or (m.tail, m.tail_id) < (m.head, m.head_id)) is true or exists (
-        select from job j
-        where j.lane_id = l.id
-          and j.lane_id > 0
-          and (j.run_at, j.id) >= (coalesce(m.tail, '-infinity'), coalesce(m.tail_id, 0))
-          and j.run_at <= to_timestamp(clock)
-        offset 0))
-    into lanes_idle
-    from lane l
-    left join _watermark(l.id) m on m.head <= to_timestamp(clock)
-    where l.id between _first_lane(queue_id) and _last_lane(queue_id);
-    if (sweep_due or not lanes_idle) and _run_maintenance(queue_id, sweep_due, lanes_idle) then
-      next_at := 0;
-    elsif date_part('epoch', _now()) > clock + 0.025 then
-      -- A single consumer needs time to work between long sweeps.
-      next_at := date_part('epoch', _now()) + 0.05;
-    end if;
-  end if;
-  perform set_config(_setting_name('tended') || '_' || queue_id, next_at::text, false);
-end
-$$;
-
-create or replace function _run_maintenance(queue_id bigint, sweep_due boolean, lanes_idle boolean)
-returns boolean
-language plpgsql
-volatile
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-set lock_timeout = '100 ms'
-as $$
-declare
-  clock constant timestamptz := _now();
-  until constant double precision := date_part('epoch', clock) + 0.05;
-  failed_at constant text := _setting_name(concat('failed_', queue_id));
-  unfinished boolean := false;
-  failure text;
-begin
-  if coalesce(current_setting(_setting_name('timeline'), true), '') = '' then
-    perform _handle_failover();
-  end if;
-  -- test point: maintenance isolation check
-  if current_setting('transaction_isolation') <> 'read committed'
-    or until - nullif(current_setting(failed_at, true), '')::double precision between 0 and 1
-  then
-    return false;
-  end if;
-  begin
-    if lanes_idle and _nothing_to_sweep(queue_id, clock) then
-      perform _record_expiry_check(queue_id, clock);
-      return false;
-    end if;
-  exception when others then
-    failure := sqlerrm;
-  end;
-  begin
-    perform _advance_watermarks(queue_id);
-    if _head_is_behind() then
-      return true;
-    end if;
-  exception when others then
-    failure := sqlerrm;
-  end;
-  if (sweep_due or exists (
-      select
-      from lane l
-      cross join _watermark(l.id) m
-      where l.id between _first_lane(queue_id) and _last_lane(queue_id)
-        and (m.tail, m.tail_id) < (m.head, m.head_id)
-        and not m.sweep_at between clock and clock + interval '1 hour'))
-    and _try_sweep_lock(queue_id, floor(until))
-  then
-    perform _open_claim_budget();
-    begin
-      unfinished := _sweep_batch(queue_id, 1000);
-    exception when others then
-      failure := sqlerrm;
-      begin
-        perform _sweep_lanes(queue_id, 1000);
-      exception when others then
-        null;
-      end;
-    end;
-    begin
-      if (_fire_due_schedules(100, queue_id)).unfinished then
-        unfinished := true;
-      end if;
-    exception when others then
-      failure := sqlerrm;
-    end;
-  end if;
-  if failure is not null then
-    perform set_config(failed_at, until::text, false);
-    raise warning 'queue maintenance failed: %', failure
-      using errcode = 'JQ004', hint = 'Call sweep() to see the whole error.';
-  end if;
-  return unfinished;
-end
-$$;
-
-create or replace function _claim_grouped(
-  queue text,
-  worker text,
-  n integer,
-  visibility_timeout interval,
-  linked boolean,
-  together boolean default false,
-  round integer default 1
-)
-returns setof claimed_job
-language plpgsql
-volatile
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-declare
-  target constant queue := _find_queue(queue);
-  run_time constant interval := case when linked then _queue_run_limit(target.id) end;
-  chosen record;
-  taken integer;
-  too_few_jobs boolean;
-  parking_moved_jobs boolean;
-  use_round_robin boolean := false;
-  applied record;
-begin
-  if target.paused or n is null or n < 1 then
-    return;
-  end if;
-  perform _require_read_committed('claiming from a queue with groups or limits');
-
-  loop
-    chosen := _select_for_round(target, n, linked, together, round, use_round_robin);
-    -- test point: grouped claim update
-    return query
-    with claimed as (
-      update job j
-      set token = greatest(j.token, (select pg_sequence_last_value('epoch')) << 32) + 1,
-        attempt = j.attempt + 1,
-        turn = case when j.group_key is not null then _turn_holds_slot() else j.turn end,
-        awaited = case when target.max_running is null then j.awaited else true end,
-        worker = _claim_grouped.worker,
-        lease_until = least(chosen.clock + coalesce(
-          (select _note_custom_lease(
-            _claim_grouped.visibility_timeout, target.id, _claim_grouped.worker, chosen.clock)),
-          _start_custom_lease(_claim_grouped.visibility_timeout, j.id, j.token, chosen.clock),
-          j.visibility_timeout,
-          case when j.settings = target.version then target.visibility_timeout
-            else _version_timeout(j.settings) end),
-          case when _has_side_rows(j) or run_time is not null
-            then _start_deadline(j.id, j.token, run_time, chosen.clock) end)
-      where j.ctid = any (array(
-          select x.ctid
-          from job x
-          where x.id = any (chosen.free)
-            and x.group_key is null
-            and x.run_at <= chosen.clock
-            and x.lease_until is null
-            and (x.expires_at is null or x.expires_at > chosen.clock)
-          for update skip locked
-        ) || array(
-          select x.ctid
-          from unnest(chosen.candidates) u (ctid)
-          cross join lateral (
-            select y.ctid
-            from job y
-            where y.ctid = u.ctid
-              and y.run_at <= chosen.clock
-              and y.lease_until is null
-              and (y.expires_at is null or y.expires_at > chosen.clock)
-            for update skip locked
-          ) x
-          limit n - cardinality(chosen.free)
-        ))
-      returning j.id, j.token, j.payload, j.headers, j.attempt, j.max_attempts, j.settings,
-        j.lane_id, j.group_key, j.run_at, j.resume_at, j.enqueued_at, j.lease_until, j.last_error,
-        j.parent_id, j.children
-    )
-    select
-      c.id, c.token, _claim_grouped.queue, c.payload, c.headers, c.attempt,
-      coalesce(
-        c.max_attempts,
-        case when c.settings = target.version then target.max_attempts
-          else (select q.max_attempts from queue q where q.version = c.settings) end),
-      _priority_of(c.lane_id), c.group_key,
-      case when c.attempt > 1 then c.run_at else coalesce(c.resume_at, c.run_at) end,
-      c.enqueued_at, c.lease_until, chosen.clock, c.last_error, c.parent_id,
-      nullif(c.children, 0)
-    from claimed c
-    where not exists (select from claimed a where _may_be_suspect(a.last_error)) or c.id <> all ((
-      select _defer_suspects(array(select a.id from claimed a), _claim_grouped.worker))::bigint[])
-    order by case when together then coalesce(c.resume_at, c.run_at) end,
-      case when not together then -c.lane_id end, case when not together then c.run_at end, c.id;
-
-    get diagnostics taken = row_count;
-    if chosen.states is not null then
-      if taken < cardinality(chosen.free) + cardinality(chosen.candidates) then
-        -- No other claim can have leased a candidate of a locked group.
-        chosen.keys := array(
-          select j.group_key from job j
-          where j.id = any (chosen.ids) and j.lease_until is not null);
-      end if;
-      applied := _enforce_group_limits(target, chosen.states, chosen.keys, chosen.clock);
-      if applied.limits_moved_jobs then
-        chosen.reached_target := false;
-        chosen.jobs_may_remain := true;
-      end if;
-      -- A backlog that is not yet parked would hide the other groups from a scan.
-      use_round_robin := applied.backlog_hides_groups
-        or chosen.use_round_robin and applied.limits_moved_jobs;
-    end if;
-    -- A concurrent claim may have taken the next job of a group that the scan counted.
-    too_few_jobs := taken < case when together or chosen.reached_target then 1 else n end;
-    exit when not too_few_jobs and chosen.skipped_jobs <= 200;
-    parking_moved_jobs := false;
-    if round > 3 or not chosen.jobs_may_remain or chosen.skipped_jobs > 200 then
-      parking_moved_jobs := _park_group_backlog(target, 1000);
-    end if;
-    exit when not (too_few_jobs and (chosen.jobs_may_remain or parking_moved_jobs) and round < 6);
-    -- Another round would receive all of max_bytes again.
-    exit when taken > 0 and _max_bytes() is not null;
-    n := n - taken;
-    round := round + 1;
-  end loop;
-end
-$$;
-
-create or replace function _claim_limited(
-  queue text,
-  worker text,
-  n integer,
-  visibility_timeout interval,
-  linked boolean,
-  together boolean default false
-)
-returns setof claimed_job
-language plpgsql
-volatile
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-declare
-  target constant queue := _find_queue(queue);
-  state throttle;
-begin
-  if target.paused or n is null or n < 1 then
-    return;
-  end if;
-  perform _require_read_committed('claiming from a queue with groups or limits');
-  if _locks_left() < 400 then
-    if (next_run_at(queue) <= _now()) is not true or _limited_until(target) > _now() then
-      return;
-    end if;
-  end if;
-  perform _spend_locks(1);
-  state := _lock_limit_usage(target);
-  n := least(
-    n,
-    target.max_running - cardinality(state.job_ids),
-    target.rate_limit - (select coalesce(sum(c), 0)::integer from unnest(state.counted) c));
-  if n < 1 or state.queue_id is null then
-    return;
-  end if;
+  perform _check_not_null('job_id', get_retry_state.job_id);
   return query
-  with claimed as materialized (
-    select * from _claim_grouped(queue, worker, n, visibility_timeout, linked, together)
-  ), recorded as (
-    insert into throttle (queue_id, job_ids, tokens, counted_until, counted)
-    select target.id, state.job_ids || array_agg(c.job_id), state.tokens || array_agg(c.token),
-      state.counted_until || date_bin(
-          target.rate_interval / 100, max(c.observed_at), timestamptz '2000-01-01 00:00:00+00')
-        + target.rate_interval * 1.01,
-      state.counted || count(*)::integer
-    from claimed c
-    having count(*) > 0
-  ), superseded as (
-    delete from throttle t
-    where t.queue_id = target.id and t.seq = state.seq and exists (select from claimed)
-  )
-  select * from claimed;
+  select s.retries, s.failures, s.state
+  from retry_state s
+  where s.job_id = get_retry_state.job_id
+    and exists (select from _stored_job(get_retry_state.job_id, _now()));
 end
 $$;
 
-create or replace function _defer_suspects(job_ids bigint[], worker text)
-returns bigint[]
-language plpgsql
-volatile
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-declare
-  clock constant timestamptz := _now();
-  held bigint;
-  max_held integer := 0;
-  claimed record;
-  in_group integer;
-  ids bigint[];
-  tokens bigint[];
-  groups text[];
-  delays interval[];
-begin
-  if current_setting(_setting_name('popping'), true) = 'on'
-    or not exists (select from suspect s where s.job_id = any (job_ids))
-  then
-    return array[]::bigint[];
-  end if;
-  if pg_try_advisory_xact_lock(hashtextextended(worker, 'suspect'::regclass::bigint)) then
-    -- Otherwise each claim would read every suspect that the worker has completed.
-    delete from suspect s
-    where s.job_id = any (array(
-      select e.job_id
-      from suspect e
-      where e.holder = _defer_suspects.worker collate "C"
-        and not exists (select from job j where j.id = e.job_id offset 0)
-      for update skip locked));
-
-    select count(*), min(s.max_held) into held, max_held
-    from suspect s
-    where s.holder = _defer_suspects.worker collate "C"
-      and s.job_id <> all (job_ids)
-      and exists (
-        select from job j
-        where j.id = s.job_id and j.attempt = s.attempt and j.lease_until > clock
-        offset 0);
-  end if;
-
-  for claimed in
-    select j.id, j.token, j.group_key, s.max_held, s.since
-    from job j
-    left join lateral (
-      select * from suspect i where i.job_id = j.id and i.attempt = j.attempt offset 0
-    ) s on true
-    where j.id = any (job_ids)
-    order by case when j.group_key is null then j.lane_id end desc,
-      coalesce(j.resume_at, j.run_at), j.id
-  loop
-    in_group := case when claimed.group_key is not null
-      then array_position(groups, claimed.group_key) end;
-    continue when in_group is null and claimed.max_held is null;
-    if in_group is null and held < least(max_held, claimed.max_held) then
-      update suspect s set holder = _defer_suspects.worker where s.job_id = claimed.id;
-      held := held + 1;
-      max_held := least(max_held, claimed.max_held);
-    else
-      ids := ids || claimed.id;
-      tokens := tokens || claimed.token;
-      groups := groups || claimed.group_key;
-      delays := delays || coalesce(delays[in_group], _suspect_delay(clock - claimed.since));
-    end if;
-  end loop;
-  if ids is null then
-    return array[]::bigint[];
-  end if;
-  perform set_config(_setting_name('held'),
-    case when held is null or held >= max_held then 2147483647 else held end::text, true);
-  return array(
-    select r.job_id from release_many(ids, tokens, delays) r where r.outcome = 'released');
-end
-$$;
-
-create or replace function _candidates_within_bytes(ctids tid[])
-returns tid[]
-language plpgsql
-volatile
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-declare
-  max_bytes constant bigint := _max_bytes();
-begin
-  return ctids[1:coalesce((
-    select x.idx
-    from (
-      select u.idx,
-        sum((select _payload_bytes(j.payload, j.headers) from job j where j.ctid = u.ctid))
-          over (order by u.idx rows unbounded preceding) as bytes
-      from unnest(ctids) with ordinality u (ctid, idx)
-    ) x
-    where x.bytes > max_bytes
-    limit 1), cardinality(ctids))];
-end
-$$;
-
-create or replace function _claim_past_suspects(
-  queue text,
-  worker text,
-  n integer,
-  taken integer,
-  visibility_timeout interval,
-  together boolean
+create or replace function save_retry_state(
+  job_id bigint,
+  token bigint,
+  retries integer,
+  state jsonb default null,
+  error text default null
 )
-returns setof claimed_job
+returns text
 language plpgsql
 volatile
-set search_path from current
-as $$
-declare
-  target constant queue := _find_queue(queue);
-  held integer;
-  more integer;
-begin
-  if current_setting(_setting_name('continuing'), true) = 'on' then
-    return;
-  end if;
-  perform set_config(_setting_name('continuing'), 'on', true);
-  for round in 1..3 loop
-    held := nullif(current_setting(_setting_name('held')), '')::integer;
-    exit when held is null or taken >= n or taken > 0 and (together or _max_bytes() is not null);
-    perform set_config(_setting_name('held'), '', true);
-    exit when not _postpone_suspects(target.id, n - taken, held);
-    return query
-    select *
-    from _claim_within_bytes(queue, worker, n - taken, visibility_timeout, together, false);
-    get diagnostics more = row_count;
-    taken := taken + more;
-  end loop;
-  perform set_config(_setting_name('continuing'), '', true),
-    set_config(_setting_name('held'), '', true);
-end
-$$;
-
-create or replace function _claim_within_bytes(
-  queue text,
-  worker text,
-  n integer,
-  visibility_timeout interval,
-  together boolean,
-  spend boolean
-)
-returns setof claimed_job
-language plpgsql
-volatile
-set search_path from current
-as $$
-begin
-  if n > 1 and _max_bytes() is not null then
-    n := _plain_jobs_within_bytes((_find_queue(queue)).id, n);
-  end if;
-  if together then
-    return query
-    select * from claim_group(queue, worker, n, visibility_timeout) c
-    where not spend or _spend_bytes(c.payload, c.headers);
-  else
-    return query
-    select * from claim(queue, worker, n, visibility_timeout) c
-    where not spend or _spend_bytes(c.payload, c.headers);
-  end if;
-end
-$$;
-
-create or replace function _head_is_behind()
-returns boolean
-language sql
-stable
-return current_setting(_setting_name('behind'), true) is not distinct from 'on';
-
-create or replace function _insert_batch(
-  target queue,
-  shared job_request,
-  payloads jsonb[],
-  priorities integer[],
-  delays interval[],
-  run_ats timestamptz[],
-  headers jsonb[],
-  group_keys text[]
-)
-returns bigint[]
-language plpgsql
-volatile
-set search_path from current
-as $$
-#variable_conflict use_variable
-declare
-  visibility_timeout constant interval := _fixed_interval(shared.visibility_timeout);
-  expires_in constant interval := _fixed_interval(shared.expires_in);
-  retry_delay constant interval := _fixed_interval(shared.retry_delay);
-  retry_max_delay constant interval := _fixed_interval(shared.retry_max_delay);
-  used integer[] := array[0];
-  priority integer;
-  lane bigint;
-  clock timestamptz;
-  clocks timestamptz[];
-  ids bigint[];
-  first_due timestamptz;
-begin
-  if priorities is not null then
-    used := array(select distinct coalesce(p, 0) from unnest(priorities) p order by 1);
-  end if;
-  foreach priority in array used loop
-    lane := _lane_id(target.id, priority);
-    clock := _producer_clock(lane);
-    if priority <> 0 or group_keys is not null then
-      perform _add_lane(lane, ordered => group_keys is not null);
-    end if;
-  end loop;
-  if cardinality(group_keys) > 100 then
-    clocks := _spread_clock(clock, cardinality(group_keys));
-  end if;
-
-  with inserted as (
-    insert into job (
-      lane_id, run_at, enqueued_at, settings, turn, expires_at, expires_in, keep_done, group_key,
-      max_attempts, visibility_timeout, retry_backoff, retry_factor, retry_delay, retry_max_delay,
-      retry_jitter, headers, payload
-    )
-    select _lane_id(target.id, coalesce(u.priority, 0)),
-      _run_time(coalesce(u.clock, clock), u.delay, u.run_at), clock,
-      target.version, case when u.group_key is not null then _turn_queued() end,
-      _run_time(coalesce(u.clock, clock), u.delay, u.run_at)
-        + coalesce(expires_in, target.expires_in),
-      expires_in, target.keep_done, u.group_key, shared.max_attempts, visibility_timeout,
-      shared.retry_backoff, shared.retry_factor, retry_delay, retry_max_delay, shared.retry_jitter,
-      u.headers, u.payload
-    from (
-      select unnest(payloads), unnest(headers), unnest(priorities), unnest(group_keys),
-        unnest(delays), unnest(run_ats), unnest(clocks)
-    ) u (payload, headers, priority, group_key, delay, run_at, clock)
-    where _is_valid_job(
-      u.payload, u.headers, u.priority, u.delay, u.run_at, target.max_payload, clock)
-    returning id, run_at
-  )
-  select array_agg(i.id), min(i.run_at) into ids, first_due from inserted i;
-  if cardinality(ids) is distinct from cardinality(payloads) then
-    perform _check_jobs(target, payloads, headers, priorities, delays, run_ats);
-  end if;
-  if first_due < clock + interval '1 minute' and not _no_idle_consumer(target.id) then
-    perform _notify_if_idle(target.id);
-  end if;
-  return ids;
-end
-$$;
-
-create or replace function _insert_job(
-  target queue,
-  r job_request,
-  out job_id bigint,
-  out outcome text
-)
-language plpgsql
-volatile
-set search_path from current
-as $$
-#variable_conflict use_variable
-declare
-  window_for interval;
-  timing text;
-  previous record;
-  replacements bigint;
-  resolved record;
-  taken_id bigint;
-  lane bigint;
-  clock timestamptz;
-  since timestamptz;
-  run_at timestamptz;
-  replaced job;
-  waited boolean;
-  suspended boolean;
-begin
-  outcome := 'inserted';
-  if r.dedup_key is not null then
-    window_for := case when r.dedup_mode = 'debounce' then null else r.dedup_for end;
-    if r.dedup_mode <> 'ignore' then
-      if pg_trigger_depth() > 0 and num_nonnulls(r.parent_id, r.depends_on, window_for) = 0 then
-        timing := case when r.dedup_mode = 'debounce' then 'debounce'
-          when num_nonnulls(r.delay, r.run_at) > 0 then 'explicit' else 'priority ' || r.priority
-          end || coalesce(' keep ' || target.keep_done, '');
-      end if;
-      previous := _last_replacement(target.id, r.dedup_key);
-      replacements := coalesce(previous.calls, 0) + 1;
-      if previous.calls >= 100 and previous.timing = timing then
-        job_id := previous.job_id;
-        outcome := 'replaced';
-        insert into replacement (
-          queue_id, key, calls, job_id, job_row, timing, settings, payload, priority, delay, run_at,
-          max_attempts, visibility_timeout, expires_in, retry_backoff, retry_factor, retry_delay,
-          retry_max_delay, retry_jitter, group_key, dedup_mode, dedup_for, dedup_max_wait, on_dead,
-          headers, keep_done)
-        values (
-          target.id, r.dedup_key, replacements, job_id, previous.job_row, timing,
-          target.version, r.payload, r.priority, r.delay, r.run_at, r.max_attempts,
-          r.visibility_timeout, r.expires_in, r.retry_backoff, r.retry_factor, r.retry_delay,
-          r.retry_max_delay, r.retry_jitter, r.group_key, r.dedup_mode, r.dedup_for,
-          r.dedup_max_wait, r.on_dead, r.headers, target.keep_done);
-        return;
-      elsif previous.deferred then
-        perform _apply_replacement(target.id, r.dedup_key);
-      end if;
-    end if;
-
-    if window_for is null then
-      taken_id := _take_free_key(target.id, r.dedup_key);
-    end if;
-    if taken_id is null then
-      resolved := _resolve_key(target, r.dedup_key, coalesce(r.dedup_mode <> 'ignore', false),
-        windowed => window_for is not null);
-      outcome := resolved.outcome;
-      if outcome = 'existing' then
-        job_id := resolved.holder;
-        if r.depends_on is not null then
-          perform _warn_of_failed_dependency(job_id);
-        end if;
-        return;
-      end if;
-      replaced := resolved.replaced;
-      -- The earlier producer may be waiting for the result, so the job's own retention stays.
-      if replaced.keep_done > coalesce(target.keep_done, '0') then
-        target.keep_done := coalesce(
-          nullif(replaced.keep_done,
-            (select q.keep_done from queue q where q.version = replaced.settings)),
-          target.keep_done);
-      end if;
-    end if;
-  end if;
-
-  lane := _lane_id(target.id, r.priority);
-  clock := _producer_clock(lane);
-  if r.priority <> 0 or r.group_key is not null then
-    perform _add_lane(lane, ordered => r.group_key is not null);
-  end if;
-  since := clock;
-  if outcome = 'replaced' then
-    -- A job that was parked or claimed keeps its group position in resume_at, but needs a run_at
-    -- that is not behind the watermark.
-    waited := replaced.turn <> _turn_queued();
-    suspended := replaced.run_at = 'infinity' and waited is not true;
-    if r.dedup_mode = 'debounce' and replaced.attempt = 0 then
-      since := replaced.enqueued_at;
-    end if;
-  end if;
-  if r.dedup_mode = 'debounce' then
-    run_at := _debounce_run_at(
-      clock, _fixed_interval(r.dedup_for), since + _fixed_interval(r.dedup_max_wait),
-      case when replaced.lane_id = lane then coalesce(replaced.resume_at, replaced.run_at) end);
-  elsif replaced.lane_id = lane and num_nonnulls(r.delay, r.run_at) = 0
-    and (replaced.expires_at <= clock) is not true
-  then
-    run_at := coalesce(replaced.resume_at, replaced.run_at);
-  else
-    run_at := _run_time(clock, r.delay, r.run_at);
-  end if;
-  if replaced.token > 0 then
-    -- A job that has started goes first in its group, which is right only at its old position.
-    if r.group_key is not null and (r.group_key, run_at)
-      is distinct from (replaced.group_key, coalesce(replaced.resume_at, replaced.run_at))
-    then
-      replaced.token := _set_started(replaced.token, false);
-    end if;
-  end if;
-  insert into job (
-    id, lane_id, run_at, resume_at, enqueued_at, settings, turn, token, expires_at, expires_in,
-    keep_done, dedup_key, group_key, max_attempts, visibility_timeout, retry_backoff,
-    retry_factor, retry_delay, retry_max_delay, retry_jitter, headers, payload
-  )
-  overriding system value
-  values (
-    coalesce(taken_id, replaced.id, nextval('job_id_seq')), lane,
-    case when suspended then 'infinity' when waited then greatest(run_at, clock) else run_at end,
-    case when suspended or waited and r.group_key is not null then run_at end,
-    since, target.version,
-    case when r.group_key is null then null when waited then _turn_unparked() else _turn_queued()
-    end,
-    coalesce(replaced.token, 0),
-    greatest(run_at, clock) + coalesce(r.expires_in, target.expires_in), r.expires_in,
-    target.keep_done, r.dedup_key, r.group_key, r.max_attempts, r.visibility_timeout,
-    r.retry_backoff, r.retry_factor, r.retry_delay, r.retry_max_delay, r.retry_jitter, r.headers,
-    r.payload
-  )
-  returning id into job_id;
-  if r.dedup_key is not null and taken_id is null then
-    perform _assign_key(target.id, r.dedup_key, job_id, since, window_for);
-    if replaced.turn = _turn_holds_slot() and replaced.lane_id = lane
-      and r.dedup_mode = 'replace' and num_nonnulls(r.delay, r.run_at) = 0
-      and (replaced.expires_at <= clock) is not true
-    then
-      perform _inherit_delay(replaced, coalesce(r.expires_in, target.expires_in), clock);
-    end if;
-  end if;
-  if num_nonnulls(replaced.linked, replaced.parent_id, r.parent_id, r.depends_on, r.on_dead) > 0
-  then
-    perform _apply_job_replacement(r.parent_id) where r.parent_id is not null;
-    perform _link_new_jobs(array[job_id], r.parent_id, r.depends_on, r.on_dead, replaced);
-  end if;
-  if replaced.awaited then
-    perform _unpark_group_jobs(array[
-      _cleanup_item(replaced.id, lane, null, replaced.group_key, true)]);
-  end if;
-  if timing is not null and outcome = 'replaced' then
-    perform _record_replacement(job_id, replacements, timing);
-  end if;
-  if run_at < clock + interval '1 minute' and not _no_idle_consumer(target.id) then
-    perform _notify_if_idle(target.id);
-  end if;
-end
-$$;
-
-create or replace function _insert_job_with_options(
-  target queue,
-  request job_request,
-  out job_id bigint,
-  out outcome text
-)
-language plpgsql
-volatile
-set search_path from current
-as $$
-declare
-  external_id constant text := request.options ->> 'external_id';
-  result record;
-begin
-  if external_id is not null then
-    job_id := _obtain_external_id(target.id, external_id, request.depends_on);
-    outcome := 'existing';
-    if job_id is not null then
-      return;
-    end if;
-  end if;
-  result := _insert_job(target, request);
-  job_id := result.job_id;
-  outcome := result.outcome;
-  if external_id is not null then
-    perform _assign_external_id(target.id, external_id, job_id);
-  end if;
-  if request.options - '{keep_done,external_id}'::text[] <> '{}' and outcome <> 'existing' then
-    perform _store_job_options(array[job_id], request.options);
-    if request.options -> 'dedup_aligned' = 'true' then
-      perform _align_window(job_id, _fixed_interval(request.dedup_for),
-        coalesce(_duration_option(request.options, 'dedup_offset'), '0'));
-    end if;
-  end if;
-end
-$$;
-
-create or replace function _max_bytes()
-returns bigint
-language sql
-volatile
-return nullif(current_setting(_setting_name('max_bytes'), true), '')::bigint;
-
-create or replace function _plain_jobs_within_bytes(queue_id bigint, n integer)
-returns integer
-language plpgsql
-volatile
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-declare
-  clock constant timestamptz := _now();
-  max_bytes constant bigint := _max_bytes();
-begin
-  return coalesce((
-    select x.jobs
-    from (
-      select row_number() over w as jobs, sum(ready.bytes) over w as bytes
-      from (
-        select distinct l.id, bool_or(l.ordered) over () as ordered
-        from lane l
-        where l.id between _first_lane(queue_id) and _last_lane(queue_id)
-        order by l.id desc
-      ) lane
-      left join _watermark(lane.id) m on m.head <= clock
-      cross join lateral (
-        select _payload_bytes(j.payload, j.headers) as bytes
-        from job j
-        where j.lane_id = lane.id
-          and j.lane_id > 0
-          and (j.run_at, j.id) >= (coalesce(m.head, '-infinity'), coalesce(m.head_id, 0))
-          and j.run_at <= clock
-          and j.lease_until is null
-          and j.turn is null
-          and (j.expires_at is null or j.expires_at > clock)
-          and not lane.ordered
-        order by j.run_at, j.id
-        limit n
-      ) ready
-      window w as (rows unbounded preceding)
-      limit n
-    ) x
-    where x.bytes > max_bytes
-    limit 1)::integer, n);
-end
-$$;
-
-create or replace function _spend_bytes(payload jsonb, headers jsonb)
-returns boolean
-language sql
-volatile
-return set_config(_setting_name('max_bytes'),
-  (_max_bytes() - _payload_bytes(payload, headers))::text, true) is not null;
-
-create or replace function _store_keep_dead(job_ids bigint[], duration interval)
-returns void
-language plpgsql
-volatile
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-begin
-  perform _flag_side_rows(job_ids);
-  insert into job_retention (job_id, keep_dead, sweep_at)
-  select u.id, least(duration, _longest_duration()), _now() + interval '1 minute'
-  from unnest(job_ids) u (id)
-  group by u.id
-  on conflict (job_id) do update set keep_dead = excluded.keep_dead;
-end
-$$;
-
-create or replace function _prepare_request(target queue, request job_request)
-returns job_request
-language plpgsql
-stable
-set search_path from current
-as $$
-declare
-  keys record;
-begin
-  request.priority := coalesce(request.priority, 0);
-  perform _check_job(
-    target, request.payload, request.headers, request.priority, request.delay, request.run_at);
-  request := _checked_request(request);
-  if request.options ->> 'retry_for' is not null then
-    request := _apply_retry_for(target, request);
-  elsif num_nonnulls(request.retry_delay, request.retry_max_delay) > 0 then
-    perform _warn_of_capped_delay(target, request.retry_delay, request.retry_max_delay);
-  end if;
-  if target.policy <> 'standard' then
-    keys := _apply_policy(
-      target, request.dedup_mode, request.dedup_for, request.dedup_key, request.group_key);
-    request.dedup_key := keys.dedup_key;
-    request.group_key := keys.group_key;
-  end if;
-  return request;
-end
-$$;
-
-create or replace function _select_for_round(
-  target queue,
-  n integer,
-  linked boolean,
-  together boolean,
-  round integer,
-  inout use_round_robin boolean,
-  out free bigint[],
-  out candidates tid[],
-  out clock timestamptz,
-  out skipped_jobs integer,
-  out reached_target boolean,
-  out jobs_may_remain boolean,
-  out states group_state[],
-  out ids bigint[],
-  out keys text[]
-)
-language plpgsql
-volatile
-set search_path from current
-as $$
-declare
-  -- One statement, because most queues have none of these rows.
-  features constant text[] := array(
-    select o.name from queue_option o where o.queue_id = target.id and o.value <> '"fifo"'
-    union all
-    (select 'group_setting' from group_setting s where s.queue_id = target.id limit 1));
-  limited constant boolean := features && '{group_rate_limit,group_setting}';
-  front record;
-  within record;
-  several boolean := target.group_limit > 1;
-  shares integer[];
-  grouped tid[];
-  ungrouped bigint[];
-  tail timestamptz;
-begin
-  if use_round_robin or round = 1 and 'group_order' = any (features) then
-    use_round_robin := true;
-    front := _scan_round_robin(target, case when together then 1 else n end, linked, limited);
-    free := '{}';
-    candidates := front.candidates;
-    grouped := candidates;
-    states := front.states;
-    several := several or limited;
-    jobs_may_remain := true;
-    clock := _now();
-    tail := case when together then _queue_tail(target.id, clock) end;
-  else
-    clock := _now();
-    front := _scan_in_order(target, n, together, round, limited);
-    perform _spend_locks(cardinality(front.groups));
-    free := front.free;
-    -- Read the tail under the group locks: a slot holder may be in a lane that was just added.
-    tail := _queue_tail(target.id, clock);
-    jobs_may_remain := front.reached_target;
-    if cardinality(front.unevaluated) > 0 then
-      jobs_may_remain := _evaluate_deps(front.unevaluated[1:1000]) > 0 or jobs_may_remain;
-    end if;
-    if linked then
-      perform _evaluate_group_heads(target, front.groups);
-    end if;
-    -- test point: grouped claim clock
-    clock := _now();
-    if limited or several then
-      shares := case when front.reached_target then front.shares
-        else array_fill(n, array[cardinality(front.groups)]) end;
-      if limited then
-        within := _next_within_limits(target, front.groups, shares, tail, clock);
-        candidates := within.candidates;
-        several := within.several;
-        states := within.states;
-      else
-        candidates := _next_in_groups(target, front.groups, shares, tail, clock, null);
-      end if;
-    else
-      candidates := _first_in_groups(target, front.groups, tail, clock);
-    end if;
-    if round > 2 or several then
-      -- A widened scan or a group with several slots can yield more than n candidates.
-      grouped := candidates;
-      candidates := _order_candidates(free, candidates, not several);
-      ungrouped := free;
-      free := '{}';
-    end if;
-  end if;
-  if several and cardinality(grouped) > 1 then
-    -- test point: lock candidates in order
-    candidates := _try_lock_in_order(
-      candidates, grouped, case when together then 1 else n end, clock);
-  end if;
-  if together and cardinality(candidates) > 0 then
-    candidates := _choose_batch(target, candidates, ungrouped, n, tail, clock);
-    clock := _now();
-  end if;
-  if n > 1 and _max_bytes() is not null then
-    if cardinality(free) > 0 then
-      candidates := _order_candidates(free, candidates, not several);
-      free := '{}';
-    end if;
-    candidates := _candidates_within_bytes(_try_lock_ready(candidates, n, clock));
-  end if;
-  skipped_jobs := front.skipped_jobs;
-  reached_target := front.reached_target;
-  if states is not null then
-    select array_agg(j.id), array_agg(j.group_key) into ids, keys
-    from job j where j.ctid = any (candidates);
-  end if;
-end
-$$;
-
-create or replace function _enqueue_follow_up(failed job, reason text, error text)
-returns void
-language plpgsql
-volatile
+security definer
 set search_path from current
 set plan_cache_mode = force_generic_plan
 set enable_seqscan = off
@@ -31548,84 +33679,62 @@ set jit = off
 as $$
 #variable_conflict use_variable
 declare
-  hook constant jsonb := _failure_hook(failed.id, failed.redrives);
-  r constant job_request := _follow_up_request(hook);
-  target queue;
-  payload jsonb;
-  grouped boolean;
-  lane bigint;
-  clock timestamptz;
-  due timestamptz;
-  new_id bigint;
+  settings bigint;
+  max_bytes integer;
+  stored retry_state;
+  failures integer;
 begin
-  select * into target from queue q where q.name = (hook ->> 'queue') collate "C" and q.current;
+  if num_nulls(job_id, token, retries) > 0 or retries < 0 then
+    raise exception 'job_id and token must not be null, and retries must be at least 0'
+      using errcode = '22023';
+  end if;
+
+  -- Only an error changes the job's row. The weaker lock does not wait for a transaction in which
+  -- the handler is adding children.
+  if error is null then
+    select j.settings into settings from job j
+    where j.id = job_id and j.token = token and j.lease_until > _now()
+    for key share;
+  else
+    select j.settings into settings from job j
+    where j.id = job_id and j.token = token and j.lease_until > _now()
+    for no key update;
+  end if;
   if not found then
-    raise warning 'job % is dead, but queue "%" of its on_failure does not exist',
-      failed.id, left(hook ->> 'queue', 200);
-    return;
+    return _lost_or_gone(job_id);
   end if;
-  target := _apply_job_options(target, r.options);
-  payload := jsonb_build_object('failure', jsonb_build_object(
-    'job_id', failed.id,
-    'queue', (select q.name from queue q where q.version = failed.settings),
-    'task', case when jsonb_typeof(failed.headers -> 'task') = 'string'
-      then left(failed.headers ->> 'task', 1000) end,
-    'arguments', null,
-    'reason', reason,
-    'error', error));
-  begin
-    payload := jsonb_set(payload, '{failure,arguments}', failed.payload);
-  exception when program_limit_exceeded then
-    raise warning 'the payload of job % is too large for its follow-up job', failed.id;
-  end;
 
-  grouped := _policy_serializes(target.policy);
-  lane := _lane_id(target.id, r.priority);
-  clock := _producer_clock(lane);
-  if r.priority <> 0 or grouped then
-    perform _add_lane(lane, ordered => grouped);
+  -- The state may hold the arguments of a whole call, and a description of the error beside them.
+  select q.max_payload + 65536 into max_bytes from queue q where q.version = settings;
+  if not _fits(state, max_bytes) then
+    raise exception 'the retry state is too large'
+      using errcode = 'JQ007',
+        detail = format('job %s: it has %s bytes as JSON text', job_id, octet_length(state::text)),
+        hint = format('The limit is %s bytes, which is max_payload plus 65536.', max_bytes);
   end if;
-  due := clock + coalesce(_fixed_interval(r.delay), '0');
-  insert into job (
-    lane_id, run_at, enqueued_at, settings, turn, group_key, expires_at, expires_in, keep_done,
-    max_attempts, visibility_timeout, retry_backoff, retry_factor, retry_delay, retry_max_delay,
-    retry_jitter, headers, payload
-  )
-  values (
-    lane, due, clock, target.version, case when grouped then _turn_queued() end,
-    case when grouped then '' end, due + coalesce(r.expires_in, target.expires_in), r.expires_in,
-    target.keep_done, r.max_attempts, r.visibility_timeout, r.retry_backoff, r.retry_factor,
-    r.retry_delay, r.retry_max_delay, r.retry_jitter, r.headers, payload
-  )
-  returning id into new_id;
-  if r.options ->> 'keep_dead' is not null then
-    perform _store_keep_dead(
-      array[new_id], _duration_option(r.options, 'keep_dead', forever => true));
-  end if;
-  if r.options ->> 'max_run_time' is not null then
-    perform _store_run_limit(array[new_id], _duration_option(r.options, 'max_run_time'));
-  end if;
-  perform _notify_if_idle(target.id);
-end
-$$;
 
-create or replace function _store_failure_hook(job_ids bigint[], hook jsonb)
-returns void
-language plpgsql
-volatile
-set search_path from current
-set plan_cache_mode = force_generic_plan
-set enable_seqscan = off
-set enable_bitmapscan = off
-set jit = off
-as $$
-begin
-  perform _flag_side_rows(job_ids);
-  insert into failure_hook (job_id, on_failure, sweep_at)
-  select u.id, hook, _now() + interval '1 minute'
-  from unnest(job_ids) u (id)
-  group by u.id
-  on conflict (job_id) do update set on_failure = excluded.on_failure;
+  select * into stored from retry_state s where s.job_id = job_id for update;
+  if retries <= coalesce(stored.retries, 0) then
+    -- This is no new retry, so a repeated call records its error only once.
+    failures := least(coalesce(stored.failures, 0), retries);
+  elsif error is null then
+    failures := 0;
+  else
+    failures := coalesce(stored.failures, 0) + 1;
+    perform _record_errors(array[job_id], array[error]);
+    update job j set last_error = left(error, 8192) where j.id = job_id;
+  end if;
+
+  insert into retry_state (job_id, sweep_at, retries, failures, state)
+  values (job_id, _now() + interval '10 minutes', retries, failures, state)
+  on conflict on constraint retry_state_pkey do update
+  set retries = excluded.retries, failures = excluded.failures, state = excluded.state;
+  if schema_version() < '0007' then
+    -- A downgrade that found no such state has committed since this call began.
+    raise exception 'the schema was downgraded to a release without retry states'
+      using errcode = 'JQ006';
+  end if;
+  return 'saved';
 end
 $$;
 
@@ -32669,7 +34778,7 @@ comment on function _channel is 'Private: returns the notification channel of a 
 
 comment on function _idle_lock_key is 'Private: returns the key of the advisory lock that idle consumers of a queue hold.';
 
-comment on function _notify_if_idle is 'Private: sends a notification if the queue has an idle consumer and notify is on.';
+comment on function _notify_if_idle is 'Private: tells the idle consumers of a queue that a job can start.';
 
 comment on function _notify_job_queues is 'Private: notifies the idle consumers of those jobs that are due within a minute, or that no longer count toward max_running.';
 
@@ -32749,7 +34858,7 @@ comment on function _suspend_job is 'Private: suspends a job. Returns false if i
 
 comment on function _unpark_group_jobs is 'Private: unparks the next jobs of the groups named in items and returns their number.';
 
-comment on function _groups_below is 'Private: returns the next n groups with keys below `bound`, in descending order, and whether each has a free slot and a due job in the lane.';
+comment on function _groups_below is 'Private: returns the next n groups with keys below `bound`, in descending order, and whether each has a free slot and a due job in the lane. It serves the round robin of _rotate_groups.';
 
 comment on function _align_window is 'Private: ends the dedup window that a job has just opened at the next multiple of its length, counted from the Unix epoch plus `shift`.';
 
@@ -32785,7 +34894,7 @@ comment on function _reserve_keys is 'Private: reserves the dedup keys of a batc
 
 comment on function _sweep_external_ids is 'Private: checks up to n external ids, deletes those whose job is no longer stored, and returns whether more may be due.';
 
-comment on function _sweep_keys is 'Private: visits up to n dedup keys whose sweep_at has passed, and returns the count. It deletes them, except that a live job keeps a key without a window.';
+comment on function _sweep_keys is 'Private: visits up to n dedup keys whose sweep_at has passed, and returns the count. It deletes each key, unless the key has no window and its job is still live.';
 
 comment on function _take_free_key is 'Private: assigns a free dedup key, without a window, to a new job id and returns the id. Returns null if the key may be held; the caller then uses _resolve_key.';
 
@@ -32895,8 +35004,8 @@ If a live job of the queue holds `dedup_key`, `dedup_mode` decides what happens:
 * `debounce` replaces the job and runs it `dedup_for` after the last call, or at most
   `dedup_max_wait` after the first. It requires `dedup_for`, and rejects `delay` and `run_at`.
 
-A job can start up to two seconds late if its transaction commits more than two seconds after its
-first enqueue. A child may depend on earlier siblings and on jobs of older trees.
+A job can start about a second after the commit if workers run other jobs while its transaction is
+open. A child may depend on earlier siblings and on jobs of older trees.
 
 Arguments:
   queue: The name of the queue.
@@ -33786,7 +35895,7 @@ comment on function _check_times is 'Private: validates the cron expression, int
 
 comment on function _find_schedule is 'Private: locks and returns the schedule with the given name.';
 
-comment on function _fire_due_schedules is 'Private: enqueues up to n jobs for due schedules. A null queue_id means all queues. unfinished is true if it stopped at n or at the call''s budget, unless every tick was blocked.';
+comment on function _fire_due_schedules is 'Private: enqueues up to n jobs for due schedules. A null queue_id means all queues. unfinished is true if it stopped at n or at the call''s budget, unless every schedule that it tried timed out on a lock.';
 
 comment on function _fire_schedule is 'Private: enqueues up to n jobs for the due ticks of a schedule, and returns the count.';
 
@@ -34074,6 +36183,10 @@ Pass exactly one of `dead_ids` and `queue`. Each job keeps its id, restarts its 
 from dead-letter queues. A job that died with its parent before its run time keeps that time.
 The call is atomic.
 
+A redrive of `queue` skips the jobs whose parent has ended or is superseded, and the trees that
+another transaction has locked. The first 10,000 jobs of the first kind do not count towards `n`. If
+the call selects `n` jobs and skips all of them, it warns that later jobs may be left.
+
 Returns one row per job: `ordinal` (from 1), `job_id` and the outcome `redriven`.
 
 A role with `control` but not `admin` must pass `dead_ids`.
@@ -34099,6 +36212,9 @@ Each job returns as after `redrive`, with its settings, steps and signals, and t
 other dead members of its tree. It also gets the signals that were sent to the dead letter, and goes
 to the end of its group. A job whose parent has ended continues without one. The other members of a
 tree stay if they are claimed or suspended, or if their queue cannot accept them.
+
+The call skips a tree that another transaction has locked. If it selects `n` dead letters and skips
+all of them, it warns that later ones may be left.
 
 The job keeps its id. It can get a new one only if its dead letter was imported or enqueued by hand.
 For dead letters that an earlier release stored, see "Schema releases and migrations" in the manual.
@@ -34846,7 +36962,7 @@ Returns the installed release of the schema.
 
 Example:
   select pgq_sql.schema_version();
-  -- 0006
+  -- 0007
 $comment$;
 
 comment on function shard_number is $comment$
@@ -34958,13 +37074,13 @@ Example:
   -- t
 $comment$;
 
-comment on function _apply_grants is 'Private: grants what the recorded capabilities call for, and revokes all other privileges except read privileges.';
+comment on function _apply_grants is 'Private: grants what the recorded capabilities call for, and revokes all other privileges on the queue''s objects except read privileges.';
 
 comment on function _capability_privileges is 'Private: returns the privileges that each capability consists of, with objects written as in _granted_privileges.';
 
 comment on function _check_access is 'Private: rejects an unknown capability, an unknown role, and the owner.';
 
-comment on function _granted_privileges is 'Private: returns the privileges that roles other than the owner hold in this schema.';
+comment on function _granted_privileges is 'Private: returns the privileges that roles other than the owner hold on the schema and on the queue''s objects.';
 
 comment on function _is_subscriber is 'Private: returns whether this installation receives its rows by logical replication.';
 
@@ -34977,8 +37093,9 @@ Grants a capability to a role.
 
 A role may have several capabilities. Only the owner of the schema may call this function.
 
-This function, `revoke_access` and upgrades revoke direct grants. They keep `USAGE`, `SELECT`, and a
-named role's `EXECUTE` on the observer's functions, unless that role was granted all functions.
+This function, `revoke_access` and upgrades revoke direct grants on the queue's objects. They keep
+`USAGE`, `SELECT`, and a named role's `EXECUTE` on the observer's functions, unless that role was
+granted all functions. The two functions also revoke `CREATE` on the schema, with a warning.
 
 After you rename a role, grant again: a dump without privileges identifies roles by name.
 
@@ -35420,15 +37537,18 @@ The result is between 1 and `max_ms`, and is never null. It is the time until th
 tick, or until a job is due and `rate_limit` and `max_running` allow it to start. There are three
 special cases:
 
-* 50 if that time has passed.
-* `max_ms` if the queue is empty or paused without an end, or all its jobs are blocked.
-* 1 if this session's claim stopped at a limit on its work, so that the next claim reaches further.
+* The result is 50 if that time has already passed, for example because another transaction has
+  locked the job that is due.
+* It is `max_ms` if the queue is empty or paused without an end, or all its jobs are blocked.
+* It is 1 if this session's last claim stopped early, because one claim does a limited amount of
+  work. The next claim continues that work.
 
 Arguments:
   queue: A queue name, or a pattern in which `*` stands for any characters. For a pattern, the
     result is the shortest delay of the matching queues.
-  max_ms: The longest sleep, at least 1. It bounds how late the consumer notices an expired lease or
-    a missed notification.
+  max_ms: The longest sleep, at least 1. The consumer can take this long to notice an expired lease,
+    a job whose notification it missed, or a job that sends none. A job sends none if it has a delay
+    of more than a minute, or if no consumer was idle when it was enqueued.
 
 Errors: JQ001, 22023.
 
@@ -35480,10 +37600,15 @@ $comment$;
 comment on function poll_queues is $comment$
 Returns the queues that match names or patterns, and when each next needs a claim.
 
-This is much cheaper than a claim from each queue. `ordinal` is the position in `queues`, and an
-element without a match has no row. Unless a job is added, a claim from the queue is unnecessary for
-the interval `due_in`, or indefinitely if that is null. Zero means that the queue has ready or
-running jobs, or needs maintenance.
+This is much cheaper than a claim from each queue. `ordinal` is the position in `queues` of the name
+or pattern that the queue matches. An element that matches no queue has no row.
+
+`due_in` is how long a consumer can wait before it claims from the queue, unless a job is added:
+
+* Zero means that the queue has ready or running jobs, or needs maintenance.
+* Null means that the consumer can wait indefinitely.
+* While another transaction that has enqueued to the queue is open, `due_in` is at most 0.5 seconds,
+  unless the queue is paused.
 
 Arguments:
   queues: Queue names, and patterns in which `*` stands for any characters.
@@ -35515,28 +37640,36 @@ comment on function settle_and_claim is $comment$
 Settles jobs and then claims up to `n` jobs from a list of queues, in one call.
 
 The result begins with one row per settled job, which has `outcome`, `job_id` and the job's
-`ordinal` in `job_ids`. The outcome is that of the action, or `acked without result` if the result
-was too large to store. The claimed jobs follow. They have the outcome `claimed`, the `ordinal` of
-their element of `queues`, and the columns of `claim`.
+`ordinal` in `job_ids`. The outcome is what the action's function, such as `ack`, would return. It
+is `acked without result` if the job's result was too large to store. The claimed jobs follow. They
+have the outcome `claimed`, the `ordinal` of their element of `queues`, and the columns of `claim`.
 
-The arrays from `tokens` to `resent`, `error_details` and `keep_dones` have one element per job.
-`limits` and `by_group` have one per element of `queues`. All queues share one limit on locks and
-maintenance, so after an empty result, sleep only for the time that `claim_delay_ms` returns.
+`tokens`, `actions`, `results`, `errors`, `delays`, `resent`, `error_details` and `keep_dones` have
+one element for each job in `job_ids`. `limits` and `by_group` have one for each element of
+`queues`.
 
-With the option `next_claim`, the result instead ends with a row for each queue that `queues` names.
-It has the queue's first `ordinal`, `queue`, `observed_at`, and one of these outcomes:
+One call takes a limited number of locks and does a limited amount of maintenance, for all its
+queues together. It can therefore claim nothing although a job is ready. After such a call, sleep
+only for the time that `claim_delay_ms` returns.
 
-* `idle`: no job is due before `run_at`, which is null if none is pending. A new job notifies an
+The option `next_claim` replaces the call of `claim_delay_ms`. The result then ends with a row for
+each queue that `queues` lists by name. That row has `queue`, `observed_at`, the queue's first
+position in `queues` as `ordinal`, and one of these outcomes:
+
+* `idle`: no job is due before `run_at`, which is null if no job is pending. A new job notifies an
   idle consumer; see `wait_begin`. Keep polling for delayed jobs, expired leases and late commits.
-* `poll`: the same, but the next job may not notify, for example because `notify` is off.
+* `poll`: like `idle`, but the next job may send no notification, for example because `notify` is
+  off.
 * `blocked`: a job is due. If a limit of the queue delays it, `run_at` is when it may start.
-  Otherwise claim again at once if you got all the jobs that you asked for, or else in 50 ms.
-* `again`: the claim stopped at a limit on its work. Claim again at once.
+  Otherwise `run_at` is null. In that case, claim again at once if you got all the jobs that you
+  asked for, and after 50 ms if you did not.
+* `again`: the claim stopped early, because one call does a limited amount of work. Claim again at
+  once.
 
 Arguments:
   queues: Queue names, which are tried in order. A name with `*`, which stands for any characters,
     is a pattern, whose queues are tried in random order. A missing queue raises JQ001, which also
-    rolls back the settlements. A pattern never does.
+    rolls back the settlements. A pattern that matches no queue is not an error.
   worker: A label of 1 to 200 bytes, as in `claim`.
   n: The maximum number of jobs to claim in all. Null or a value below 1 claims none.
   job_ids: The jobs to settle. Null settles none.
@@ -35547,11 +37680,12 @@ Arguments:
     `doctor` reports the job until its next claim.
   delays: The delay of each `retry` or `release`.
   resent: True for a job whose settlement is repeated because the response was lost. If the first
-    call appears to have settled the job, the outcome is the action's normal one.
+    call appears to have settled the job, the outcome is the same as if this call had settled it.
   limits: The maximum number of jobs from each element of `queues`. Null means no limit.
   by_group: True for an element of `queues` whose jobs are taken as in `claim_group`.
-  max_bytes: The call ends with the job at which the payloads and headers exceed about this size.
-    With `limits`, it applies to each element of `queues`. Null means no limit.
+  max_bytes: An approximate limit on the total size of the claimed payloads and headers. The job
+    that exceeds it is the last one claimed. With `limits`, it applies separately to each element of
+    `queues`. Null means no limit.
   visibility_timeout: The length of the new leases, as in `claim`.
   error_details: A JSON value of up to 8 kB for each failure, which appears in `job_errors`.
     A larger value becomes `{"omitted_bytes": N}`.
@@ -35560,6 +37694,14 @@ Arguments:
 
 Options:
   next_claim: If true, also returns when to claim again.
+  expect_commits: If true, the `run_at` of the outcomes `idle` and `poll` is at most 0.5 seconds
+    away while another transaction that has enqueued to the queue is open, unless the queue is
+    paused. The commit of that transaction may send no notification. The option has no effect
+    without `next_claim`.
+  defer_maintenance: If true, only the session's first claim from a queue in each second runs
+    maintenance. That claim recovers leases and fires schedules. Use the option after a
+    notification, to start the job sooner. Omit it while the queue has a backlog: until maintenance
+    runs again, each claim would have to scan past the jobs that have finished in that second.
 
 Errors: JQ001, JQ005, 22023; 25001 as in `claim`.
 
@@ -35575,6 +37717,14 @@ Registers the session as an idle consumer, so that producers of a queue send not
 Returns the channel to `LISTEN` on, which must be quoted as an identifier. Claim once more before
 you sleep, and keep polling, because a notification can be missed. Pair each call with one
 `wait_end`. A rollback does not undo the registration.
+
+The session's own enqueue does not notify it; that of another session does. A job that is due in
+more than a minute sends no notification. The payload is empty if the job is probably ready, `later`
+if it is delayed or may wait for others, and `blocked` if its queue is paused or a claim has found
+its group busy. The payload is only a hint, so claim after each notification.
+
+Dropping the queue ends the registration, and `wait_end` then raises an error. If the queue is
+created again, call `wait_begin` again and listen on the new channel.
 
 Arguments:
   queue: The name of the queue.
@@ -35865,7 +38015,7 @@ comment on function _start_dead_retention is 'Private: makes sweeps apply keep_d
 
 comment on function _start_of_done is 'Private: returns the start of the attempt in which a done or cancelled job ended, or null.';
 
-comment on function _steps_digest is 'Private: returns a hash of a job''s steps, failures, waits and signals, or 0 without any.';
+comment on function _steps_digest is 'Private: returns a hash of a job''s steps, failures, waits, signals and own retries, or 0 without any.';
 
 comment on function _subscribers is 'Private: returns the local and remote subscriptions whose pattern matches a topic.';
 
@@ -36594,7 +38744,7 @@ comment on function _check_task_counts is 'Private: validates the option task_co
 
 comment on function _clear_side_rows is 'Private: deletes the errors, steps and options that remain of a deleted job.';
 
-comment on function _column_write_privileges is 'Private: returns the privileges other than SELECT that were granted on columns.';
+comment on function _column_write_privileges is 'Private: returns the privileges other than SELECT that were granted on columns of the queue''s tables and views.';
 
 comment on function _count_deaths is 'Private: adds to the number of jobs that have died in a queue.';
 
@@ -36622,7 +38772,7 @@ comment on function _first_signal is 'Private: returns the earliest of these sig
 
 comment on function _flag_links_on_replica is 'Private: does the work of the trigger link_committed now, if it will not fire because session_replication_role is replica.';
 
-comment on function _function_findings is 'Private: returns doctor''s findings about functions that were changed, added or dropped.';
+comment on function _function_findings is 'Private: returns doctor''s findings about functions that were changed, added, dropped or overloaded.';
 
 comment on function _group_size is 'Private: returns one row with the number of a group''s live jobs, up to n, and how many of those are running.';
 
@@ -36745,7 +38895,8 @@ Counts retrying jobs by their last error, most frequent first.
 
 Returns one row for each `queue` and `pattern`, which is as in `count_dead_by_error`. `example` is
 the unchanged message of the job `job_id`. `max_attempt` is the highest number of attempts that a
-job has used, and `next_run_at` is the earliest time at which one is due.
+job has used, counted as in `queue_metrics`, and `next_run_at` is the earliest time at which one is
+due.
 
 A filter with this `queue`, the `state` `retrying` and this `error_pattern` selects the jobs of a
 row.
@@ -36768,7 +38919,8 @@ Counts the jobs that are retrying, sleeping or awaiting a signal.
 These substates select some of the `ready` and `scheduled` jobs. A job has at most one.
 
 - `retrying`: The job's last attempt failed or its lease expired, and it waits for the next attempt.
-  A release is not an attempt, so it does not change this. A redriven job is not retrying.
+  A release is not an attempt, so it does not change this, unless it follows a failure that
+  `save_retry_state` has recorded. A redriven job is not retrying.
 - `sleeping`: The job was released until the end of a sleep.
 - `awaiting_signal`: The job was released until a signal, whether or not it also sleeps.
 
@@ -36864,8 +39016,8 @@ Returns one row of figures for each queue, for a metrics exporter.
 
 The columns from `paused` to `oldest_ready` are those of `queue_stats`. The next four are those of
 `count_substates`, and `retrying_attempts` is the highest number of attempts that a retrying job has
-used. The three columns about dead letters are those of `count_dead_letters`. Each count has the
-default bound of its function.
+used, plus the failures that `save_retry_state` has counted. The three columns about dead letters
+are those of `count_dead_letters`. Each count has the default bound of its function.
 
 `deaths` counts every job that has died in a queue of this name on this server, also as a dead
 letter. It is exact, and does not fall when dead jobs are redriven or deleted. An import adds
@@ -36883,9 +39035,9 @@ comment on function repair is $comment$
 Restores the privileges and the installation record after a restore or `TRUNCATE`.
 
 It closes the functions to PUBLIC, gives each role the privileges of its capabilities, and revokes
-all others except read privileges. If the record of the release is missing, it records the functions
-as they are now. It changes no job, queue, index or function, and can be called at any time. Only
-the owner of the schema may call it.
+all others on the queue's objects except read privileges. If the record of the release is missing,
+it records the functions as they are now. It changes no job, queue, index or function, and can be
+called at any time. Only the owner of the schema may call it.
 
 Also call it after you load a data-only dump into a new installation. That dump must exclude the
 tables `alembic_version` and `routine`.
@@ -37190,7 +39342,8 @@ comment on function estimate_jobs is $comment$
 Estimates the numbers of jobs by queue, task, group, state and substate, from a sample.
 
 It reads about 100 pages each of live jobs, dead jobs and history, so it can miss a kind of job that
-is below 1% of its table. It returns no rows if these tables have at most 1,000 pages together.
+is below 1% of its table. It returns no rows if the tables that it would read have at most 1,000
+pages together.
 
 `large` is false for the smallest queues, up to 150,000 jobs in total, which are cheap enough to
 count exactly. A queue's history is ranked separately, after the other jobs of all queues.
@@ -37424,7 +39577,7 @@ comment on function _attempt_deadline is 'Private: records and returns the time 
 
 comment on function _budget_is_per_queue is 'Private: returns whether sweep(n) gives each queue its own n rows.';
 
-comment on function _carry_crash_count is 'Private: passes the count of crashes that applies to a job''s lease on to its next token.';
+comment on function _carry_crash_count is 'Private: passes the count of crashes that applies to a job''s lease on to its next token, and likewise a call of announce_stop, which keeps that count from rising.';
 
 comment on function _ceil_to_ms is 'Private: rounds seconds up to a whole number of milliseconds.';
 
@@ -37827,53 +39980,170 @@ comment on column schedule_options.value is 'Value of the option.';
 comment on view schedule_options is
   'The options that a schedule gives its jobs, one row per schedule and option.';
 
-comment on function _advance_watermarks is 'Private: advances the head of each lane of a queue in which claims have progressed.';
+comment on function _awaits_commit is 'Private: returns whether a queue may get jobs from a commit that sends no notification.';
 
-comment on function _start_deadline is 'Private: records and returns the deadline of the attempt that a claim is starting, or returns null if the job has no max_run_time.';
+comment on function _boolean_option is 'Private: returns the value of a boolean option, or false if it is absent.';
 
-comment on function _store_run_limit is 'Private: gives jobs their own max_run_time.';
+comment on function _bucket_is_free is 'Private: returns true only if no other transaction is a producer that has registered for a lane in a time bucket.';
 
-comment on function _store_job_options is 'Private: stores the options of jobs that the caller has just inserted or replaced.';
+comment on function _check_dead_selection is 'Private: checks the arguments with which redrive and discard_dead select jobs.';
 
-comment on function _maintain_queue is 'Private: runs the bounded maintenance of one queue during a claim, unless another session has just done so.';
+comment on function _commit_check_interval is 'Private: the time between the claims of an idle consumer while a job may become claimable without a notification.';
 
-comment on function _run_maintenance is 'Private: runs the steps of _maintain_queue, and returns whether work is left.';
+comment on function _defers_maintenance is 'Private: returns whether the current claim has the option defer_maintenance. Such a claim runs maintenance only if its session has not yet swept the queue in the current second.';
 
-comment on function _claim_grouped is 'Private: claims up to n jobs from a queue with groups. `linked` means that the queue may have dependencies, and `together` that the caller is claim_group.';
+comment on function _failed_runs is 'Private: returns how many runs of a job have failed, with or without using an attempt. A running attempt counts too.';
 
-comment on function _claim_limited is 'Private: claims as many of n jobs as max_running and rate_limit allow.';
+comment on function _first_due_at is 'Private: returns one row with the result of next_run_at for a queue that is not paused.';
 
-comment on function _defer_suspects is 'Private: releases the newly claimed suspects that a worker may not hold, and returns their ids.';
+comment on function _group_is_blocked is 'Private: returns whether a new job of a group would wait behind parked ones.';
 
-comment on function _candidates_within_bytes is 'Private: returns the jobs up to the one at which their size exceeds _max_bytes.';
+comment on function _has_application is 'Private: returns whether an application is known to share the schema, because it has a table or view there, or a function that table routine records.';
 
-comment on function _claim_past_suspects is 'Private: continues a claim of n jobs that took only `taken`, because _defer_suspects released the others. `together` means that the caller is claim_group.';
+comment on function _has_other_privileges is 'Private: returns whether a role was granted a privilege on an object of an application that shares the schema.';
 
-comment on function _claim_within_bytes is 'Private: calls claim, or claim_group if `together` is set, within _max_bytes.';
+comment on function _is_held_back is 'Private: returns whether a new job must wait for the end of its queue''s pause, or behind parked jobs of its group. It returns null if _group_is_blocked does.';
 
-comment on function _head_is_behind is 'Private: returns whether this claim''s maintenance left a head within a run of expired jobs.';
+comment on function _is_own_function is 'Private: returns whether a signature, as in table routine, is in _own_objects.';
 
-comment on function _insert_batch is 'Private: inserts a nonempty batch of jobs in one statement and returns their ids. `shared` has the run options of all jobs.';
+comment on function _is_stop_announced is 'Private: returns whether announce_stop was called for the lease with this token.';
 
-comment on function _insert_job is 'Private: inserts, replaces or deduplicates one job. The caller has applied _check_job, _apply_job_options, _checked_request and _apply_policy. The field `options` is ignored.';
+comment on function _lock_oldest_dead_jobs is 'Private: locks the oldest n dead jobs of a queue that are not among `skipped`, and returns their sorted ids. A null n selects all.';
 
-comment on function _insert_job_with_options is 'Private: calls _insert_job unless the job''s external id is taken, and stores the options of the request.';
+comment on function _max_tested_buckets is 'Private: the number of time buckets whose locks one call tests. They span ten minutes.';
 
-comment on function _max_bytes is 'Private: returns the bytes of payloads and headers that settle_and_claim may still claim, or null if there is no limit.';
+comment on function _notify_of_jobs is 'Private: sends a notification if the queue has an idle consumer and notify is on. Its payload says how soon the consumer should claim.';
 
-comment on function _plain_jobs_within_bytes is 'Private: returns how many of a queue''s next n jobs it takes to exceed _max_bytes, or n. A queue with groups returns n, because _candidates_within_bytes limits it.';
+comment on function _notify_queue_change is 'Private: tells workers that a queue was created or dropped. The payload is empty for a new queue, and the channel of a dropped one.';
 
-comment on function _spend_bytes is 'Private: subtracts a claimed job from _max_bytes, and returns true.';
+comment on function _oldest_orphans is 'Private: returns those of a queue''s oldest dead jobs that a redrive of the queue must skip, because the parent of their tree has ended or is superseded.';
 
-comment on function _store_keep_dead is 'Private: gives jobs their own keep_dead.';
+comment on function _own_objects is 'Private: returns the signature of each function, and the name of each table, view, sequence and type, that this release or an earlier one installs.';
 
-comment on function _prepare_request is 'Private: validates a request as enqueue does, and returns it with the keys of the queue''s policy. The caller has applied _apply_job_options.';
+comment on function _prepare_first_registration is 'Private: checks for a failover in a session that has never registered as a producer, and returns an empty list of lanes in the form of _registered_lanes.';
 
-comment on function _select_for_round is 'Private: selects the jobs that one round of _claim_grouped should try to lease.';
+comment on function _reader_findings is 'Private: returns a finding of doctor for each role that can read payloads without the capability observer or admin.';
 
-comment on function _enqueue_follow_up is 'Private: enqueues the job that the option on_failure of a job describes. The caller has just moved that job to dead_job or to a dead-letter queue.';
+comment on function _record_passed_producers is 'Private: records the open producers of a lane that registered between `since` and `until`. The caller has moved the head to `until` or beyond.';
 
-comment on function _store_failure_hook is 'Private: gives jobs the option on_failure.';
+comment on function _record_stopped_attempts is 'Private: passes the count of crashes and the state as a suspect on to the next attempt of jobs whose leases have expired after announce_stop.';
+
+comment on function _recover_late_jobs is 'Private: recovers up to n jobs that the ended producers in passed_producer have committed below the heads of a queue, and returns their number.';
+
+comment on function _reject_follow_up_queue is 'Private: raises the error for an on_failure whose queue is not in this database.';
+
+comment on function _released_failures is 'Private: returns how many of a job''s latest retries had an error and used no attempt.';
+
+comment on function _request_may_wait is 'Private: returns whether the job of a request is suspended or depends on other jobs.';
+
+comment on function _schema_functions is 'Private: returns the functions and procedures in this schema, and whether each belongs to the queue. The others belong to an application that shares the schema.';
+
+comment on function _schema_relations is 'Private: returns the tables, views and sequences in this schema, and whether each belongs to the queue. The others belong to an application that shares the schema.';
+
+comment on function _set_deferred_maintenance is 'Private: sets what _defers_maintenance returns.';
+
+comment on function _sweep_is_done is 'Private: returns whether this session has finished the maintenance of a queue in the current second.';
+
+comment on function _sweep_retry_states is 'Private: checks up to n rows of retry_state, deletes those whose job is no longer stored, and returns whether more may be due.';
+
+comment on function _sweep_stopping_leases is 'Private: checks the first n rows of stopping_lease and deletes those that no longer apply. It returns whether more may be left.';
+
+comment on function announce_stop is $comment$
+Records that the consumer of these leases has begun to stop, so that their expiry is no crash.
+
+Call it as soon as the consumer is told to stop, and again for the jobs of a claim that returns
+later. Continue to renew and settle the leases. If one expires, as after SIGKILL, it uses an
+attempt, but does not count towards `max_crashes` or make the job a suspect. Do not call it if the
+consumer stops because it is unhealthy, since one of its jobs may be the cause.
+
+Returns the number of these leases that are valid, and ignores the others. The call can be repeated.
+
+Arguments:
+  job_ids: The jobs, as `claim` returned them.
+  tokens: The token of each job's lease. Both arrays must have the same length.
+
+Errors: 22023.
+
+Example:
+  select pgq_sql.announce_stop(job_ids => '{1}', tokens => '{1}');
+  -- 1
+$comment$;
+
+comment on function get_retry_state is $comment$
+Returns what `save_retry_state` has stored for a job, or no row.
+
+`failures` is the number of the latest retries that had an error.
+
+Arguments:
+  job_id: A live, dead or done job.
+
+Errors: 22023.
+
+Example:
+  select pgq_sql.save_retry_state(job_id => 1, token => 1, retries => 1, error => 'timeout');
+  select retries, failures from pgq_sql.get_retry_state(job_id => 1);
+  -- 1 | 1
+$comment$;
+
+comment on function save_retry_state is $comment$
+Stores the number of a running job's retries, for a consumer that counts them itself.
+
+Call it before you `release` the job, and read the values with `get_retry_state` after the next
+claim. Such a retry uses no attempt, so `max_attempts` limits only the runs that crash.
+
+If `retries` has increased and `error` is given, the error is added to the job's history, and the
+released job counts as `retrying`. A retry without an error, such as that of a job that polls, ends
+that substate. A call that does not increase `retries` records no error, so it is safe to repeat.
+
+A redrive, a restore or a replacement deletes the values, and a dead letter does not get them.
+
+Returns `saved`, or `lost` or `gone` as in `ack`.
+
+Arguments:
+  job_id: The job, as `claim` returned it.
+  token: The token of the lease, as `claim` returned it.
+  retries: The number of retries, including the one that follows this run.
+  state: Any JSON value for the next run, which replaces the stored one. It may exceed the queue's
+    `max_payload` by 65536 bytes.
+  error: The error that has caused the retry, of which the first 8192 characters are stored.
+
+Errors: 22023, JQ007.
+
+Example:
+  select pgq_sql.save_retry_state(
+    job_id => 1, token => 1, retries => 1, state => '{"page": 2}', error => 'connection refused');
+  -- saved
+$comment$;
+
+comment on table passed_producer is
+  'Producers whose jobs commit below a head. Processed and deleted by _recover_late_jobs.';
+
+comment on table retry_state is
+  'Retries that use no attempt, including those of recently deleted jobs.';
+
+comment on table stopping_lease is 'Leases whose consumer has announced that it is stopping.';
+
+comment on column passed_producer.bucket is 'The time bucket in which the producers registered.';
+
+comment on column passed_producer.lane_id is 'Id of the lane.';
+
+comment on column passed_producer.passed_at is
+  'Database time of the insert. It keeps concurrent inserts from waiting for each other.';
+
+comment on column retry_state.failures is
+  'Number of the latest retries that had an error. A retry without one resets it to 0.';
+
+comment on column retry_state.job_id is 'Id of the job.';
+
+comment on column retry_state.retries is 'Number of retries, as the consumer counts them.';
+
+comment on column retry_state.state is 'JSON value that the consumer has left for the next run.';
+
+comment on column retry_state.sweep_at is 'When _sweep_retry_states next looks for the job.';
+
+comment on column stopping_lease.job_id is 'Id of the job, which may have ended since.';
+
+comment on column stopping_lease.token is 'The token of the lease.';
 
 perform set_config('check_function_bodies', check_bodies, true);
 
@@ -37881,7 +40151,7 @@ do $$ begin perform _finish_release(); end $$;
 
 end $release$;
 
-insert into alembic_version (version_num) values ('0006');
+insert into alembic_version (version_num) values ('0007');
 
 $changes$, '<question mark>', chr(63)), chr(13), '');
 exception when others or query_canceled then
@@ -37893,22 +40163,55 @@ exception when others or query_canceled then
     hint = coalesce(nullif(hint, ''), 'Nothing was changed.');
 end;
 perform set_config('client_min_messages', messages, true);
-elsif replace(installed, 'base', '0000') < '0006' then
+elsif replace(installed, 'base', '0000') < '0007' then
   raise exception 'schema % is at %, this script starts from base',
     quote_ident(schema_name), installed
     using errcode = 'JQ006', hint = case installed
       when 'base' then 'Run install.sql. If the queue is in another schema, edit schema_name at '
         'the top of this file.'
-      else format('Run upgrade_from_%s.sql.', installed) end;
+      else format('Run upgrade_from_%s.sql of the archive that make dist builds, or the script '
+        'that this command prints: pgq sql --no-transaction --from %s', installed, installed) end;
 end if;
 
--- Ends every migration: repairs the installation if necessary, and restores the settings of the
--- transaction, which may belong to an application and continue.
+-- Rejects a renamed schema whose functions the migration does not replace.
 do $$
+declare
+  target constant text := current_setting('pgq_install.schema');
+  former_name constant text := current_setting('pgq_install.former_name');
 begin
-  if to_regproc('_repair') is not null then
-    perform _repair();
+  if former_name <> '' then
+    raise exception 'schema % was renamed, and its functions still use schema %',
+      quote_ident(target), quote_ident(former_name)
+      using errcode = 'JQ006',
+        hint = format('Restore its former name, or run: pgq migrate --schema %L', target);
   end if;
+end $$;
+
+-- Ends every migration: repairs the installation if necessary, sends the collected warnings, and
+-- restores the settings of the transaction, which may belong to an application and continue.
+do $$
+declare
+  item text;
+begin
+  -- After a removal, a function of that name is the application's.
+  if to_regclass('alembic_version') is not null then
+    if to_regprocedure('_repair()') is not null then
+      perform _repair();
+    end if;
+    -- remove.sql reads this comment. It needs none if the role cannot create schemas.
+    if current_setting('pgq_install.schema_is_given')::boolean
+      and has_database_privilege(current_database(), 'create')
+    then
+      comment on table alembic_version is
+        'The schema existed before the queue was installed, so a removal keeps it.';
+    end if;
+  end if;
+  foreach item in array current_setting('pgq_install.grants')::text[] loop
+    execute item;
+  end loop;
+  foreach item in array current_setting('pgq_install.warnings')::text[] loop
+    raise warning '%', item using errcode = '01JQ1';
+  end loop;
   perform set_config('search_path', current_setting('pgq_install.search_path'), true);
   perform set_config('lock_timeout', current_setting('pgq_install.lock_timeout'), true);
 end $$;
