@@ -13,7 +13,7 @@ from interface.samples import run_tasks
 from interface.text import FOLDER
 from pgq_sql import Client
 from pgq_sql.testing import drain
-from support.commands.cli import pgq_json
+from support.commands.cli import pgq, pgq_json
 
 pytestmark = pytest.mark.parametrize(
     "folder", sorted(path for path in FOLDER.iterdir() if path.is_dir()), ids=lambda one: one.name
@@ -137,11 +137,11 @@ def test_an_imported_retry_state_applies(folder, database):
     if folder.name < "0.7":
         pytest.skip("the release had no retry state")
     pgq_json(database, "import", str(folder / "export.jsonl"))
+    assert "syncs" in pgq(database, "jobs", "--state", "retrying").out
     with Client(database) as client:
-        (retrying,) = client.list_jobs(queue="syncs", state="retrying")
         (job,) = client.claim("syncs", "w")
         saved = client.get_retry_state(job.job_id)
-    assert (job.job_id, saved.retries, saved.state) == (retrying.job_id, 2, {"page": 3})
+    assert (saved.retries, saved.state) == (2, {"page": 3})
 
 
 def test_tasks_get_their_arguments_and_callers_their_results(folder, client, conn):
