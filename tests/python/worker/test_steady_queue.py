@@ -114,13 +114,14 @@ def test_a_burst_fills_every_slot_of_an_idle_worker(client, conn):
         gate.open.set()
 
 
-def test_a_downgrade_does_not_interrupt_the_claims(client, conn, caplog):
+@pytest.mark.parametrize(("release", "earlier"), [("0005", "0004"), ("0007", "0006")])
+def test_a_downgrade_does_not_interrupt_the_claims(client, conn, caplog, release, earlier):
     # Only a downgrade by one release keeps the functions of a claim that is running at its commit.
-    migrate(conn, "0005")
+    migrate(conn, release)
     record = Record()
     with running(Worker(client, {"q": record}, poll_interval=FOREVER, report_interval=None)):
         wait_until(lambda: listening(conn), WAIT_TIMEOUT)
-        migrate(conn, "0004")
+        migrate(conn, earlier)
         client.enqueue("q")
         record.wait(1)
     assert messages(caplog.records, logging.ERROR) == []
