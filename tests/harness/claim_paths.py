@@ -58,7 +58,7 @@ PATHS = {
 """The condition under which a lease lies on each path. `new` is the row of the leased job."""
 
 BRANCHES = {
-    "settle_and_claim": 7,
+    "settle_and_claim": 8,
     "_claim_from_queues": 6,
     "_claim_jobs": 4,
     "_prepare_claim": 11,
