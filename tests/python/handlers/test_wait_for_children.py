@@ -9,8 +9,11 @@ import pytest
 
 from pgq_sql import BatchConsumer, Client, DeadLetter, testing
 from pgq_sql.tasks import Tasks, current_job
+from support.postgres.servers import wait_until
 from support.worker.handlers import (
     HOUR,
+    SECOND,
+    WAIT_TIMEOUT,
     connect,
     every_runner,
     in_runners,
@@ -20,6 +23,8 @@ from support.worker.handlers import (
     own_transaction,
     resolved,
     transaction,
+    until_noted,
+    wait_for_note,
     without_children,
 )
 
@@ -208,6 +213,37 @@ def test_an_ack_with_conn_counts_while_children_are_unfinished(mode, client):
 
     client.enqueue("q")
     assert outcomes(mode.run(client, handle)) == {"acked": 1}
+
+
+async def continues_after_its_ack(job):
+    if job.payload == "parent":
+        add(job, [1])
+        async with own_transaction(job) as conn:
+            await resolved(job.ack(conn=conn))
+    note(job.job_id, "waits")
+    await until_noted(job, "go")
+    note(job.job_id, f"lost: {job.lost.is_set()}")
+
+
+@in_runners("threads", "loop")
+def test_a_renewal_after_an_ack_with_conn_does_not_lose_the_parent(mode, client, conn):
+    parent, other = (client.enqueue("q", role).job_id for role in ("parent", "other"))
+    options = {"concurrency": 2, "renew_interval": SECOND / 5}
+    with mode.running(client, continues_after_its_ack, **options) as worker:
+        for job_id in (parent, other):
+            wait_for_note(conn, job_id, "waits")
+        # The other job shows when the worker has renewed its leases after the parent's commit.
+        lease_ends = set()
+
+        def has_renewed():
+            lease_ends.add(client.get_job(other).lease_until)
+            return len(lease_ends) > 3
+
+        wait_until(has_renewed, WAIT_TIMEOUT)
+        for job_id in (parent, other):
+            note(job_id, "go")
+    assert outcomes(worker.report) == {"acked": 2}
+    assert "lost: False" in notes(conn, parent)
 
 
 async def runs_once(job):

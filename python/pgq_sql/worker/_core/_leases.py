@@ -188,7 +188,8 @@ class Leases:
             claim = job._claim
             if until is None:
                 claim.no_renewal_before = math.inf
-                event = Event.RENEWAL_GONE if outcome == "gone" else Event.RENEWAL_LOST
+                is_gone = outcome == "gone" or claim.is_requeued_by_ack(time.monotonic())
+                event = Event.RENEWAL_GONE if is_gone else Event.RENEWAL_LOST
                 if claim.apply(event) and claim.has_ended:
                     lost.append(job)
             else:

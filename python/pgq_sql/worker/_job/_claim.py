@@ -63,7 +63,8 @@ TRANSITIONS: dict[State, dict[Event, State]] = {
         SETTLE: SETTLING,
         **_RESPONSES,
     },
-    # A job that is gone was acked by the handler. One that is lost still exists, so it was not.
+    # A job that is gone was acked by the handler. One that is lost still exists, so it was not,
+    # unless `is_requeued_by_ack`. The worker then treats it as gone.
     ACK_SENT: {
         Event.COMMIT_ACK: ACKED,
         Event.ROLL_BACK_ACK: HELD,
@@ -159,6 +160,14 @@ class Claim:
     def is_overdue(self, now: float) -> bool:
         """Return whether the handler must stop, because the job has reached its `max_run_time`."""
         return self.is_final and self.should_cancel(now)
+
+    def is_requeued_by_ack(self, now: float) -> bool:
+        """Return whether the response `lost` means that the handler's own ack has committed.
+
+        An ack puts a job with children back in its queue. No other worker can have taken the job
+        from this claim while the lease lasts.
+        """
+        return self.state is ACK_SENT and self.expires_at > now
 
     def may_run_again(self, now: float) -> bool:
         """Return whether another worker can have a lost job, unlike after a cancel."""

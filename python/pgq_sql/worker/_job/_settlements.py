@@ -143,8 +143,8 @@ def conclude(settlement: Settlement, response: str) -> str | None:
     """
     job = settlement.job
     is_checking_ack = response == "lost" and settlement.error == NOT_COMMITTED
-    if is_checking_ack and job._claim.expires_at > time.monotonic():
-        response = "gone"  # the lease lasts, so the ack has requeued the job for its children
+    if is_checking_ack and job._claim.is_requeued_by_ack(time.monotonic()):
+        response = "gone"
     if not job._claim.apply(_REJECTIONS.get(response, END)):
         return job._claim.outcome
     if response == "acked":
